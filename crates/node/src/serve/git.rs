@@ -1,6 +1,7 @@
 //! Git work of one repository, on threads of its own: libgit2 blocks, and a slow remote must delay no other. One thread talks
 //! to the remote; the other one reads what is here, and builds it, so that a slow chart holds up no repair.
 
+mod history;
 mod read;
 mod work;
 
