@@ -15,9 +15,6 @@ pub struct Options {
     /// For both, after the build.
     #[serde(rename = "substitute")]
     pub variables: Variables,
-    /// What the random values of templates follow from, besides their place. Whoever applies the objects gives a secret of
-    /// the installation: with none, everybody who knows the chart can compute the passwords that it makes.
-    pub seed: String,
 }
 
 impl Options {
@@ -38,6 +35,9 @@ pub struct Helm {
     pub namespace: String,
     /// Paths from the chart's folder, or from the repository's root when they begin with `/`. Later ones win.
     pub values_files: Vec<String>,
+    /// They win over the files, and later ones over earlier ones.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub values_from: Vec<Reference>,
     /// They win over all files.
     pub values: Map<String, Value>,
     /// Version of the cluster; the one that Helm knows if empty.
@@ -46,6 +46,31 @@ pub struct Helm {
     pub api_versions: Vec<String>,
     /// Leaves out the chart's `crds/`.
     pub skip_crds: bool,
+    /// A file that SOPS encrypted, from the repository's root. Random values of templates follow from its content. Without
+    /// it, anybody who knows the chart can compute them.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub seed_file: String,
+}
+
+/// A ConfigMap or a Secret in Git that holds values or variables.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Reference {
+    /// `ConfigMap` or `Secret`.
+    pub kind: String,
+    /// Its name, without the hash that a generator appends.
+    pub name: String,
+    /// Tells objects of one name apart; any if empty.
+    pub namespace: String,
+    /// The manifest, or the folder that gives the object, from the repository's root.
+    pub path: String,
+    /// For charts: the key to read; `values.yaml` if empty.
+    pub values_key: String,
+    /// For charts: the one value to set, as for `helm --set`. If empty, the key holds a values file.
+    pub target_path: String,
+    /// Whether the build goes on without it.
+    #[serde(rename = "optional")]
+    pub is_optional: bool,
 }
 
 /// Changes to the kustomization of the folder, as Flux knows them.
@@ -120,6 +145,9 @@ pub struct Variables {
     /// By name.
     #[serde(rename = "variables")]
     pub values: BTreeMap<String, String>,
+    /// More of them. Later ones win over earlier ones, and `values` over all.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub from: Vec<Reference>,
     /// Whether a name with neither a value nor a default is a mistake. Otherwise it gives nothing.
     #[serde(rename = "strict")]
     pub is_strict: bool,

@@ -10,6 +10,7 @@
 
 pub mod apply;
 pub mod build;
+pub mod confidential;
 pub mod config;
 pub mod field;
 pub mod finding;

@@ -86,6 +86,9 @@ pub struct SourceTree {
     pub unread: BTreeMap<String, Unread>,
     /// What kustomize or Helm makes of the files; absent where they are plain manifests.
     pub built: Option<Arc<Built>>,
+    /// The objects in plain manifests that SOPS encrypted, by blob. The files keep their ciphertext, so that no edit can
+    /// commit a plaintext.
+    pub decrypted: BTreeMap<BlobId, Arc<Built>>,
 }
 
 /// What a tool makes of files.

@@ -2,7 +2,7 @@
 
 use crate::fields::{Fields, Reader};
 use crate::yaml::Content;
-use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Target, Variables};
+use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Reference, Target, Variables};
 use std::collections::BTreeMap;
 
 const TARGET_FIELDS: [&str; 7] = [
@@ -14,18 +14,36 @@ const TARGET_FIELDS: [&str; 7] = [
     "labelSelector",
     "annotationSelector",
 ];
+const SUBSTITUTE_FROM_FIELDS: [&str; 5] = ["kind", "name", "namespace", "path", "optional"];
+const VALUES_FROM_FIELDS: [&str; 7] = [
+    "kind",
+    "name",
+    "namespace",
+    "path",
+    "optional",
+    "valuesKey",
+    "targetPath",
+];
 
 pub(crate) fn options(reader: &mut Reader<'_>, fields: Fields<'_>) -> Options {
     Options {
         helm: helm(reader, fields).unwrap_or_default(),
         kustomize: kustomize(reader, fields).unwrap_or_default(),
         variables: variables(reader, fields).unwrap_or_default(),
-        seed: String::new(),
     }
 }
 
 fn helm(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Helm> {
-    let known = ["releaseName", "valuesFiles", "values", "skipCRDs"];
+    let known = [
+        "releaseName",
+        "valuesFiles",
+        "valuesFrom",
+        "values",
+        "skipCRDs",
+        "kubeVersion",
+        "apiVersions",
+        "seedFile",
+    ];
     let fields = reader.fields(fields.get("helm")?, "spec.helm", &known)?;
     let values = fields.get("values").and_then(|node| {
         let values = node.clone().into_value();
@@ -39,6 +57,15 @@ fn helm(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Helm> {
         values_files: texts(reader, fields, "valuesFiles"),
         values: values.unwrap_or_default(),
         skip_crds: reader.flag(fields, "skipCRDs").unwrap_or_default(),
+        values_from: references(
+            reader,
+            fields,
+            "spec.helm.valuesFrom[]",
+            &VALUES_FROM_FIELDS,
+        ),
+        kube_version: text(reader, fields, "kubeVersion"),
+        api_versions: texts(reader, fields, "apiVersions"),
+        seed_file: text(reader, fields, "seedFile"),
         ..Helm::default()
     })
 }
@@ -49,7 +76,7 @@ fn kustomize(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Kustomize> {
     let images = maps(
         reader,
         fields,
-        "images",
+        "spec.kustomize.images[]",
         &["name", "newName", "newTag", "digest"],
     );
     let images = images.into_iter().map(|image| {
@@ -62,7 +89,12 @@ fn kustomize(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Kustomize> {
         }
     });
     let images = images.collect();
-    let patches = maps(reader, fields, "patches", &["patch", "target"]);
+    let patches = maps(
+        reader,
+        fields,
+        "spec.kustomize.patches[]",
+        &["patch", "target"],
+    );
     let patches = patches.into_iter().map(|patch| {
         reader.required(patch, "patch");
         Patch {
@@ -97,7 +129,7 @@ fn target(reader: &mut Reader<'_>, patch: Fields<'_>) -> Option<Target> {
 }
 
 fn variables(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Variables> {
-    let known = ["substitute", "strict"];
+    let known = ["substitute", "substituteFrom", "strict"];
     let fields = reader.fields(fields.get("postBuild")?, "spec.postBuild", &known)?;
     let mut values = BTreeMap::new();
     if let Some(node) = fields.get("substitute") {
@@ -119,28 +151,68 @@ fn variables(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Variables> {
     }
     Some(Variables {
         values,
+        from: references(
+            reader,
+            fields,
+            "spec.postBuild.substituteFrom[]",
+            &SUBSTITUTE_FROM_FIELDS,
+        ),
         is_strict: reader.flag(fields, "strict").unwrap_or_default(),
     })
 }
 
-/// The maps in a list.
+fn references<'n>(
+    reader: &mut Reader<'_>,
+    fields: Fields<'n>,
+    place: &'n str,
+    known: &[&str],
+) -> Vec<Reference> {
+    let maps = maps(reader, fields, place, known);
+    maps.into_iter().map(|it| reference(reader, it)).collect()
+}
+
+fn reference(reader: &mut Reader<'_>, fields: Fields<'_>) -> Reference {
+    if fields.get("kind").is_none() {
+        reader.missing(fields, "kind");
+    }
+    let kinds = ["ConfigMap", "Secret"].map(|it| (it, it));
+    let kind = reader.word(fields, "kind", &kinds).unwrap_or_default();
+    let name = reader.required(fields, "name").map_or("", |(name, _)| name);
+    let path = text(reader, fields, "path");
+    if path.is_empty() {
+        reader.fail(
+            fields.at(),
+            "MissingField",
+            "`path` is missing: regraft reads values from Git, not from the cluster",
+            "add `path` with the file or folder that holds the object, from the root of the repository",
+        );
+    }
+    Reference {
+        kind: kind.to_owned(),
+        name: name.to_owned(),
+        namespace: text(reader, fields, "namespace"),
+        path,
+        values_key: text(reader, fields, "valuesKey"),
+        target_path: text(reader, fields, "targetPath"),
+        is_optional: reader.flag(fields, "optional").unwrap_or_default(),
+    }
+}
+
+/// The maps in a list. `place` names an item: `spec.kustomize.images[]`.
 fn maps<'n>(
     reader: &mut Reader<'_>,
     fields: Fields<'n>,
-    name: &str,
+    place: &'n str,
     known: &[&str],
 ) -> Vec<Fields<'n>> {
+    let list = place.trim_end_matches("[]");
+    let name = list.rsplit('.').next().unwrap_or(list);
     let Some(node) = fields.get(name) else {
         return Vec::new();
     };
     let Content::List(items) = &node.content else {
-        let place = format!("spec.kustomize.{name}");
-        reader.wrong_type(node, &place, "a list of maps");
+        reader.wrong_type(node, list, "a list of maps");
         return Vec::new();
-    };
-    let place = match name {
-        "images" => "spec.kustomize.images[]",
-        _ => "spec.kustomize.patches[]",
     };
     let items = items.iter();
     let maps = items.filter_map(|item| reader.fields(item, place, known));
