@@ -5,9 +5,10 @@ use crate::intent::Intent;
 use crate::{Engine, READ_AGAIN_MS, TrackedRepository};
 use regraft_model::InvariantId;
 use regraft_model::build::Options;
-use regraft_model::config::{Fleet, HandsOff, MetricsSpec, Scaling};
+use regraft_model::config::{Detector, Fleet, HandsOff, MetricsSpec, Scaling};
 use regraft_model::git::Relation;
 use regraft_model::id::{MemberId, RepositoryName, TargetKey};
+use regraft_model::order::Order;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
 use regraft_state::command::{
@@ -240,6 +241,8 @@ impl Engine {
         }
         for application in fleet.applications.values_mut() {
             application.policy.scaling = Scaling::default();
+            application.policy.detector = Detector::default();
+            application.order = Order::default();
             application.hands_off = HandsOff::default();
             application.build = Options::default();
         }

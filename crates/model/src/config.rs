@@ -5,6 +5,7 @@ use crate::field::FieldPath;
 use crate::health_check::HealthCheck;
 use crate::id::{ApplicationName, ClusterName, RepositoryName};
 use crate::object::ObjectKey;
+use crate::order::Order;
 use crate::problem::Location;
 use crate::time::Seconds;
 use crate::words;
@@ -154,6 +155,9 @@ pub struct Application {
     /// What regraft leaves alone of it.
     #[serde(default, skip_serializing_if = "HandsOff::is_nothing")]
     pub hands_off: HandsOff,
+    /// When its commits may reach a cluster.
+    #[serde(default, skip_serializing_if = "Order::is_nothing")]
+    pub order: Order,
     /// How the kustomization or the chart in its folder is built.
     #[serde(default, skip_serializing_if = "Options::is_nothing")]
     pub build: Options,

@@ -3,6 +3,7 @@
 use crate::health::Health;
 use crate::id::{Fence, MemberId, TargetKey};
 use crate::object::ObjectKey;
+use crate::order::{Hold, Occasion};
 use crate::signal::Signal;
 use crate::source::{Revision, TreeId};
 use crate::time::Timestamp;
@@ -144,8 +145,11 @@ pub struct TargetStatus {
     pub member: MemberId,
     /// Under which assignment.
     pub fence: Fence,
-    /// The inputs last applied in full, absent before the first time.
+    /// The inputs last applied in full, or in part if `unfinished` says so; absent before the first time.
     pub applied: Option<AppliedInputs>,
+    /// Present while later waves or hooks of `applied` wait for earlier ones; recorded since format 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished: Option<Occasion>,
     /// Whether the cluster is what Git says.
     pub sync: SyncStatus,
     /// The worst health among its objects.
@@ -183,6 +187,13 @@ pub struct TargetStatus {
 }
 
 impl TargetStatus {
+    /// Whether a dependency, a staged rollout or a window keeps the newest commit from it.
+    pub fn is_held(&self) -> bool {
+        Hold::ALL
+            .iter()
+            .any(|it| it.to_string() == self.sync.reason)
+    }
+
     /// Whether anybody can say how its workloads are. Nobody can while their pods are not seen, even if all that Git
     /// asks for is applied.
     pub fn is_judged(&self) -> bool {

@@ -23,6 +23,7 @@ pub mod invariant;
 pub mod inventory;
 pub mod measure;
 pub mod object;
+pub mod order;
 pub mod plan;
 pub mod problem;
 pub mod signal;

@@ -128,9 +128,23 @@ impl Object {
             .as_str()
     }
 
-    /// Whether a person keeps it from being pruned.
+    /// Whether a person keeps it from being pruned, in the words of regraft, Flux or Argo CD.
     pub fn is_kept(&self) -> bool {
-        self.annotation(PRUNE_ANNOTATION) == Some(PRUNE_DISABLED)
+        let flux = "kustomize.toolkit.fluxcd.io/prune";
+        let marks = [
+            self.annotation(PRUNE_ANNOTATION),
+            self.annotation(flux),
+            self.label(flux),
+        ];
+        let argo = self.annotation("argocd.argoproj.io/sync-options");
+        let mut options = argo.unwrap_or_default().split(',').map(str::trim);
+        marks.contains(&Some(PRUNE_DISABLED))
+            || options.any(|it| {
+                matches!(
+                    it,
+                    "Prune=false" | "Prune=confirm" | "Delete=false" | "Delete=confirm"
+                )
+            })
     }
 
     /// The owner whose `controller` is true, as (kind, name, uid).

@@ -8,6 +8,7 @@ use crate::hands_off::hands_off;
 use crate::health_check::health_check;
 use crate::metrics::metrics;
 use crate::options::options;
+use crate::order::{check_dependencies, order};
 use crate::policy::{MODES, policy};
 use crate::reference::{KINDS, names};
 use crate::schedule::schedules;
@@ -74,6 +75,8 @@ pub fn configuration(repository: &RepositoryName, files: &SourceTree) -> (Fleet,
         let named = read.flatten().map(|check| (draft.name.to_owned(), check));
         fleet.health_checks.extend(named);
     }
+    let is_written = |name: &str| names.taken.contains_key(&("Application", name));
+    problems.extend(check_dependencies(&mut fleet, is_written));
     problems.sort();
     (fleet, problems)
 }
@@ -363,6 +366,7 @@ fn application(
             .map_or("default", |(namespace, _)| namespace)
             .to_owned(),
         path: path?,
+        order: order(reader, fields, clusters.as_deref()?),
         clusters: clusters?,
         policy,
         hands_off: hands_off(reader, fields),

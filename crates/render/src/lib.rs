@@ -29,6 +29,7 @@ mod manifests;
 mod metrics;
 mod object;
 mod options;
+mod order;
 mod policy;
 pub mod reference;
 mod schedule;
@@ -42,6 +43,7 @@ pub use config::configuration;
 pub use inputs::inputs_of;
 pub use left_out::leaves_out;
 pub use manifests::{MAX_OBJECTS, Rendered, RenderedObject, checked_manifests, manifests};
+pub use order::{Closed, closed};
 pub use schedule::{Hours, hours};
 pub use scopes::KindScopes;
 pub use yaml::{

@@ -178,6 +178,27 @@ const APPLICATION: &[Field] = &[
         "for any folder: values for `${domain}` and `${domain:=example.org}` in the built objects, as in Flux. `substituteFrom`: [ConfigMaps and Secrets in Git](secrets.md#values-from-configmaps-and-secrets). `strict`: a variable with neither a value nor a default is a mistake",
     ),
     field(
+        "dependsOn",
+        "list",
+        "[]",
+        "[{name: database, cluster: east}]",
+        "applications that have to be [current and healthy first](order.md#dependencies): names, or `name` and `cluster`",
+    ),
+    field(
+        "rollout",
+        "map",
+        "{}",
+        "{partitions: [{clusters: [east], pause: 30m}], maxUnavailable: 25%}",
+        "brings each commit to the clusters [in steps](order.md#staged-rollouts), and stops where it fails",
+    ),
+    field(
+        "syncWindows",
+        "list",
+        "[]",
+        "[{kind: deny, schedule: 0 16 * * fri, duration: 64h, timeZone: Europe/Berlin}]",
+        "[times](order.md#sync-windows) that allow or deny commits, in the words of Argo CD",
+    ),
+    field(
         "scaleSchedule",
         "list",
         "[]",

@@ -7,7 +7,9 @@ use regraft_render::reference::{Field, KINDS, Kind};
 use std::fmt::Write as _;
 
 const CLUSTER: &str = "apiVersion: regraft.dev/v1alpha1\nkind: Cluster\nmetadata: {name: east}\n---\n\
-                       apiVersion: regraft.dev/v1alpha1\nkind: Policy\nmetadata: {name: quick}\n---\n";
+                       apiVersion: regraft.dev/v1alpha1\nkind: Policy\nmetadata: {name: quick}\n---\n\
+                       apiVersion: regraft.dev/v1alpha1\nkind: Application\nmetadata: {name: database}\n\
+                       spec: {path: database, clusters: [east]}\n---\n";
 
 /// The configuration that an object with these values gives.
 fn configured(kind: &Kind, value: fn(&Field) -> &'static str) -> Fleet {

@@ -1,0 +1,71 @@
+//! `dependsOn`, `rollout` and `syncWindows` of an Application.
+
+mod dependencies;
+mod rollout;
+mod windows;
+
+pub(crate) use dependencies::check_dependencies;
+pub use windows::{Closed, closed};
+
+use crate::closest::did_you_mean;
+use crate::fields::{Fields, Reader, excerpt};
+use crate::yaml::{Content, Node};
+use globset::Glob;
+use regraft_model::ClusterName;
+use regraft_model::order::Order;
+use std::collections::BTreeSet;
+
+/// Most entries of each list: a cluster that waits asks all of them again and again.
+const MAX_ENTRIES: usize = 64;
+
+/// Reads them for an application that runs in `clusters`.
+pub(crate) fn order(reader: &mut Reader<'_>, spec: Fields<'_>, clusters: &[ClusterName]) -> Order {
+    Order {
+        depends_on: dependencies::read(reader, spec),
+        partitions: rollout::read(reader, spec, clusters).unwrap_or_default(),
+        windows: windows::read(reader, spec, clusters),
+    }
+}
+
+/// The entries of the list at `path`.
+fn entries<'n>(reader: &mut Reader<'_>, node: Option<&'n Node>, path: &str) -> &'n [Node] {
+    let Some(node) = node else {
+        return &[];
+    };
+    match &node.content {
+        Content::List(items) if items.len() <= MAX_ENTRIES => return items,
+        Content::List(items) => reader.fail(
+            node.at,
+            "TooMany",
+            format!("`{path}` has {} entries", items.len()),
+            format!("write at most {MAX_ENTRIES}"),
+        ),
+        _ => reader.wrong_type(node, path, "a list"),
+    }
+    &[]
+}
+
+/// The clusters among `all` that the names and patterns in the field `clusters` select, in the order of these.
+fn selected(reader: &mut Reader<'_>, fields: Fields<'_>, all: &[ClusterName]) -> Vec<ClusterName> {
+    let (mut selected, mut seen) = (Vec::new(), BTreeSet::new());
+    for (pattern, at) in reader.texts(fields, "clusters").unwrap_or_default() {
+        let glob = pattern.contains(['*', '?']).then(|| Glob::new(pattern));
+        let glob = glob.and_then(Result::ok).map(|it| it.compile_matcher());
+        let fits = |name: &&ClusterName| match &glob {
+            Some(glob) => glob.is_match(name.as_str()),
+            None => name.as_str() == pattern,
+        };
+        let mut found = all.iter().filter(fits).peekable();
+        if found.peek().is_none() {
+            let meant = did_you_mean(pattern, all.iter().map(ClusterName::as_str));
+            reader.fail(
+                at,
+                "UnknownReference",
+                format!("`{}` is not in `spec.clusters`{meant}", excerpt(pattern)),
+                "write a cluster of this application, or a pattern such as `eu-*`",
+            );
+        }
+        selected.extend(found.filter(|name| seen.insert(*name)).cloned());
+    }
+    selected
+}
