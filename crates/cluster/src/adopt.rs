@@ -4,10 +4,12 @@
 //! names in `metadata.managedFields`, and with it all they ever wrote: an env variable by hand, a port that left Git.
 //! Expected flow: `added` tells from a watched object or from a dry run whether there is such a field; `patch` makes
 //! these fields ours, without a change of any value; the apply after it takes out what Git does not say.
-//! Guarantees: only entries of clients that people use are touched. What controllers, the server and other GitOps tools
-//! own stays with them; an unknown name is taken for a controller's.
+//! Guarantees: only entries of people's clients are touched, and with `conflicts: Force` those of Flux and Argo CD
+//! ([`predecessor`]). Controllers and the server keep their fields; an unknown name counts as a controller's.
 
 use crate::managed::Entry;
+use crate::predecessor;
+use regraft_model::config::Conflicts;
 use regraft_model::field::{FieldPath, Step};
 use regraft_model::object::{DIGEST_ANNOTATION, FIELD_MANAGER, MARKS_DOMAIN, RESTARTED_AT};
 use serde::Deserialize as _;
@@ -34,7 +36,10 @@ const OTHERS: &[&str] = &[
 
 /// Whether the fields of a manager are looked at. An unknown one may turn out to be one of them.
 pub(crate) fn is_read(manager: &str) -> bool {
-    manager.is_empty() || manager == FIELD_MANAGER || is_client(manager)
+    manager.is_empty()
+        || manager == FIELD_MANAGER
+        || is_client(manager)
+        || predecessor::is_manager(manager)
 }
 
 fn is_client(manager: &str) -> bool {
@@ -47,39 +52,76 @@ fn is_client(manager: &str) -> bool {
     CLIENTS.iter().any(|name| begins(name)) && !OTHERS.iter().any(|name| begins(name))
 }
 
-/// An entry whose fields are to be ours: a client's, or one of ours that no apply wrote.
-fn is_adopted(entry: &Entry, version: &str) -> bool {
-    let written_by_us = entry.manager == FIELD_MANAGER && entry.operation != "Apply";
-    // Fields of another version have other names.
-    (written_by_us || is_client(&entry.manager))
-        && entry.subresource.is_empty()
-        && entry.api_version == version
+/// The application's say in an adoption.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Terms<'a> {
+    /// Fields that are left to others.
+    pub(crate) leave: &'a [FieldPath],
+    pub(crate) conflicts: Conflicts,
+}
+
+impl Terms<'_> {
+    /// Whether the fields of an entry are to be ours: a client's, a predecessor's, or ours that no apply wrote.
+    fn adopts(self, entry: &Entry, version: &str) -> bool {
+        let written_by_us = entry.manager == FIELD_MANAGER && entry.operation != "Apply";
+        // Fields of another version have other names.
+        (written_by_us || is_client(&entry.manager) || self.succeeds(&entry.manager))
+            && entry.subresource.is_empty()
+            && entry.api_version == version
+    }
+
+    fn succeeds(self, manager: &str) -> bool {
+        self.conflicts == Conflicts::Force && predecessor::is_manager(manager)
+    }
+
+    fn fate(self, entry: &Entry, path: &FieldPath) -> Fate {
+        if stays(path, self.leave) {
+            Fate::Stays
+        } else if self.succeeds(&entry.manager) {
+            predecessor::fate(&entry.api_version, path)
+        } else {
+            Fate::Taken
+        }
+    }
+}
+
+/// Whether the answer to a dry run shows fields to adopt. A predecessor also loses the fields that it shares with us.
+pub(crate) fn is_needed(object: &Value, terms: Terms<'_>) -> bool {
+    let entries = object["metadata"]["managedFields"].as_array();
+    let mut managers = entries
+        .into_iter()
+        .flatten()
+        .filter_map(|it| it["manager"].as_str());
+    match managers.any(|manager| terms.succeeds(manager)) {
+        true => patch(object, terms, &[]).is_some(),
+        false => !added_to(object, terms).is_empty(),
+    }
 }
 
 /// What clients own alone in an object that we applied, by manager; nothing in others.
-pub(crate) fn added(entries: &[Entry]) -> Vec<(&str, Vec<FieldPath>)> {
+pub(crate) fn added<'a>(entries: &'a [Entry], terms: Terms<'_>) -> Vec<(&'a str, Vec<FieldPath>)> {
     let Some(ours) = entries.iter().find(|entry| entry.is_ours()) else {
         return Vec::new();
     };
     let theirs = entries
         .iter()
-        .filter(|entry| is_adopted(entry, &ours.api_version));
+        .filter(|entry| terms.adopts(entry, &ours.api_version));
     let added = theirs.map(|entry| {
         let mut paths = Vec::new();
         let alone = minus(&entry.fields, &ours.fields);
         gather(&alone, &mut Vec::new(), &mut paths);
-        paths.retain(|path| !stays(path, &[]));
+        paths.retain(|path| terms.fate(entry, path) == Fate::Taken);
         (entry.manager.as_str(), paths)
     });
     added.filter(|(_, paths)| !paths.is_empty()).collect()
 }
 
 /// The same of an object as the server answered it, but for what is left to others.
-pub(crate) fn added_to(object: &Value, leave: &[FieldPath]) -> Vec<FieldPath> {
+pub(crate) fn added_to(object: &Value, terms: Terms<'_>) -> Vec<FieldPath> {
     let entries = Vec::<Entry>::deserialize(&object["metadata"]["managedFields"]);
     let entries = entries.unwrap_or_default();
-    let paths = added(&entries).into_iter().flat_map(|(_, paths)| paths);
-    paths.filter(|path| !stays(path, leave)).collect()
+    let added = added(&entries, terms).into_iter();
+    added.flat_map(|(_, paths)| paths).collect()
 }
 
 /// The fields that we own in an object, but for elements of lists and what is left to others.
@@ -97,14 +139,14 @@ pub(crate) fn own(object: &Value, leave: &[FieldPath]) -> Vec<FieldPath> {
 
 /// The merge patch that makes the fields of clients ours in the object as it is; none where there are no such fields.
 /// Nobody owns what is `fixed` after it: it cannot be taken out, and stays as it is.
-pub(crate) fn patch(live: &Value, leave: &[FieldPath], fixed: &[FieldPath]) -> Option<Value> {
+pub(crate) fn patch(live: &Value, terms: Terms<'_>, fixed: &[FieldPath]) -> Option<Value> {
     let managed = live["metadata"]["managedFields"].as_array()?;
     let entries = managed.iter().map(Entry::deserialize);
     let entries: Vec<Entry> = entries.collect::<Result<_, _>>().ok()?;
     let ours = entries.iter().position(Entry::is_ours);
     let first = entries
         .iter()
-        .find(|entry| is_adopted(entry, &entry.api_version));
+        .find(|entry| terms.adopts(entry, &entry.api_version));
     let version = ours.map(|at| &entries[at]).or(first)?.api_version.as_str();
     let mut owned = ours.map_or_else(|| json!({}), |at| entries[at].fields.clone());
     let (mut after, mut has_taken) = (Vec::new(), false);
@@ -112,7 +154,7 @@ pub(crate) fn patch(live: &Value, leave: &[FieldPath], fixed: &[FieldPath]) -> O
         if entry.is_ours() {
             continue;
         }
-        if !is_adopted(entry, version) {
+        if !terms.adopts(entry, version) {
             after.push(whole.clone());
             continue;
         }
@@ -121,8 +163,7 @@ pub(crate) fn patch(live: &Value, leave: &[FieldPath], fixed: &[FieldPath]) -> O
             .any(|it| it.covers(path))
         {
             true => Fate::Free,
-            false if stays(path, leave) => Fate::Stays,
-            false => Fate::Taken,
+            false => terms.fate(entry, path),
         });
         has_taken |= parts.stays != entry.fields;
         join(&mut owned, parts.taken);
@@ -224,8 +265,8 @@ fn plain(value: &Value) -> String {
 }
 
 /// What becomes of a field that a client owns.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fate {
     Taken,
     Stays,
     /// Nobody owns it.
@@ -291,8 +332,8 @@ mod tests {
                 {"manager": "kubectl-edit", "operation": "Update", "apiVersion": "v1", "fieldsV1": fields}]}})
         };
         let protection = json!({"f:metadata": {"f:annotations": {"f:regraft.dev/prune": {}}}});
-        assert_eq!(patch(&live(protection), &[], &[]), None);
+        assert_eq!(patch(&live(protection), Terms::default(), &[]), None);
         let data = json!({"f:data": {"f:a": {}}});
-        assert!(patch(&live(data), &[], &[]).is_some());
+        assert!(patch(&live(data), Terms::default(), &[]).is_some());
     }
 }

@@ -49,6 +49,14 @@ pub(crate) fn immutable(key: &ObjectKey, causes: &[StatusCause]) -> String {
     )
 }
 
+/// Says whose permission is missing when the server forbids an impersonated request.
+pub(crate) fn impersonated(message: &str, user: &str, status: &Status) -> String {
+    match status.message.contains("cannot impersonate") {
+        true => format!("{message}; grant regraft's own user `impersonate` on {user}"),
+        false => format!("{message}; the application acts as {user}: check its roles"),
+    }
+}
+
 /// The command that deletes an object.
 pub(crate) fn delete(key: &ObjectKey) -> String {
     let kind = key.kind.to_lowercase();

@@ -429,6 +429,7 @@ mod tests {
             prune: Vec::new(),
             orphan: Vec::new(),
             replace: Vec::new(),
+            access: Default::default(),
             inventory: inventory(names),
             inventory_before: inventory(listed),
         }

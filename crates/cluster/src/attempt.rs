@@ -4,7 +4,8 @@
 //! ours ([`adopt`]): a dry run says what goes away only then. A question ([`Effect::DryRun`]) leaves that as it is, too.
 //! Errors: the server's refusal, in the words of the model.
 
-use crate::adopt;
+use crate::access;
+use crate::adopt::{self, Terms};
 use crate::classify::{self, Contenders, contenders, failure};
 use crate::connection::Connection;
 use crate::discovery::Resource;
@@ -51,6 +52,7 @@ pub(crate) async fn try_out(
         .find(connection, &kind)
         .await
         .map_err(told)?;
+    access::check(&key, resource.scope)?;
     let path = request::object_path(&resource, &key).map_err(told)?;
     let asked = Asked {
         connection,
@@ -103,6 +105,13 @@ struct Asked<'a> {
 }
 
 impl Asked<'_> {
+    fn terms(&self) -> Terms<'_> {
+        Terms {
+            leave: &self.staged.leave,
+            conflicts: self.staged.conflicts,
+        }
+    }
+
     async fn apply(&self, body: Bytes, ownership: Ownership) -> Result<Value, Error> {
         let request = request::apply(self.path, FIELD_MANAGER, body, Effect::DryRun, ownership)?;
         self.call(Verb::DryRun, request).await
@@ -124,9 +133,8 @@ impl Asked<'_> {
         ownership: Ownership,
         answer: Result<Value, Error>,
     ) -> Result<Value, Error> {
-        let leave = &self.staged.leave;
         let may_help = match &answer {
-            Ok(object) => !adopt::added_to(object, leave).is_empty(),
+            Ok(object) => adopt::is_needed(object, self.terms()),
             // Two ports of one name, the old one a client's.
             Err(error) => error.is_invalid(),
         };
@@ -160,7 +168,7 @@ impl Asked<'_> {
     async fn adopt(&self, live: &mut Value, fixed: &[FieldPath]) -> Result<Option<Value>, Error> {
         let mut writes = 0;
         loop {
-            let Some(patch) = adopt::patch(live, &self.staged.leave, fixed) else {
+            let Some(patch) = adopt::patch(live, self.terms(), fixed) else {
                 return Ok(None);
             };
             writes += 1;
@@ -191,7 +199,7 @@ impl Asked<'_> {
     async fn without_added(&self, answer: Result<Value, Error>) -> Result<Value, Error> {
         let (mut object, added) = match answer {
             Ok(object) => {
-                let added = adopt::added_to(&object, &self.staged.leave);
+                let added = adopt::added_to(&object, self.terms());
                 (object, added)
             }
             Err(error) if error.is_invalid() => self.over_live().await.ok_or(error)?,
@@ -210,7 +218,7 @@ impl Asked<'_> {
     /// nothing. The server refuses some lists of theirs and ours together: two ports without a name.
     async fn over_live(&self) -> Option<(Value, Vec<FieldPath>)> {
         let live = self.connection.get(self.path, &self.subject).await.ok()?;
-        let added = adopt::added_to(&live, &self.staged.leave);
+        let added = adopt::added_to(&live, self.terms());
         if added.is_empty() {
             return None;
         }

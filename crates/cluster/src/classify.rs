@@ -1,5 +1,6 @@
 //! Errors in the words of the model: what to do about them, a stable reason, and the server's own words.
 
+use crate::access;
 use crate::advice;
 use crate::error::Error;
 use crate::failed;
@@ -54,7 +55,10 @@ pub(crate) fn failure(key: Option<ObjectKey>, error: &Error) -> ApplyFailure {
                 _ if secret => fields_only(status),
                 _ => redact(&status_message(status, error)),
             };
-            (retry, reason, message)
+            match access::user().filter(|_| reason == "Forbidden" && key.is_some()) {
+                Some(user) => (retry, reason, advice::impersonated(&message, &user, status)),
+                None => (retry, reason, message),
+            }
         }
         Error::NotConnected { .. } | Error::Unreachable { .. } => {
             (Retry::Transient, "Unreachable", error.to_string())

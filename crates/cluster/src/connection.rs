@@ -7,6 +7,7 @@
 //! Assumptions: watches hold connections of their own and are not counted as requests in flight.
 //! Errors: see [`Error`]; an answer of the server is never retried here.
 
+use crate::access;
 use crate::credentials::{self, Credentials};
 use crate::digest::Digests;
 use crate::discovery::Discovery;
@@ -309,6 +310,9 @@ impl Connection {
         mut request: http::Request<Body>,
     ) -> Result<Value, Error> {
         request.extensions_mut().insert(verb);
+        if request.method() != http::Method::GET {
+            access::impersonate(&mut request, &self.credentials)?;
+        }
         let exchange = async {
             let _permit = self.in_flight.acquire().await;
             tokio::time::timeout(bound, self.exchange(verb, subject, request)).await

@@ -62,6 +62,8 @@ struct Access {
     client: Client,
     reach: Reach,
     proof: Proof,
+    /// Whether the kubeconfig has `as` or `as-groups`.
+    impersonates: bool,
     /// What it was read from, as it was then.
     files: Vec<(PathBuf, Option<Stamp>)>,
 }
@@ -106,6 +108,11 @@ impl Credentials {
     /// Which they are: another number, others.
     pub(crate) fn number(&self) -> u64 {
         self.newest().number
+    }
+
+    /// Whether the kubeconfig itself impersonates somebody.
+    pub(crate) fn impersonates(&self) -> bool {
+        self.newest().impersonates
     }
 
     /// That the server refuses them, and what to do.
@@ -232,6 +239,8 @@ impl Access {
         let given = plugin::replace(&mut config.auth_info).await?;
         let proof = Proof::of(&config.auth_info, given, &source.path);
         read_token(&mut config.auth_info)?;
+        let user = &config.auth_info;
+        let impersonates = user.impersonate.is_some() || user.impersonate_groups.is_some();
         config.connect_timeout = Some(CONNECT_TIMEOUT);
         config.read_timeout = Some(READ_TIMEOUT);
         config.reset_reader_on_write = true;
@@ -254,6 +263,7 @@ impl Access {
             client: builder.build(),
             reach: Reach::new(source.namespace.as_ref()),
             proof,
+            impersonates,
             files,
         })
     }

@@ -11,6 +11,7 @@
 //! [`ApplyRequest`](regraft_model::apply::ApplyRequest). It never deletes what another owner marks (I5), never blocks
 //! its caller while a cluster is away, and never puts a credential or a Secret's value into an error.
 
+mod access;
 mod adopt;
 mod advice;
 mod apply;
@@ -32,6 +33,7 @@ mod leftover;
 mod managed;
 mod patience;
 mod plugin;
+mod predecessor;
 mod preview;
 mod proof;
 mod proxy;
@@ -58,6 +60,7 @@ use crate::connection::Connection;
 use crate::session::Session;
 use crate::task::{Tasks, locked};
 use crate::traffic::Traffic;
+use regraft_model::access::Access;
 use regraft_model::apply::{ApplyFailure, ApplyOutcome, ApplyRequest, ClusterEvent, KindVersion};
 use regraft_model::apply::{Retry, StagedObject};
 use regraft_model::id::ClusterName;
@@ -117,7 +120,9 @@ impl Cluster {
     /// inventory was widened before the first write, so a later request finds everything.
     pub async fn apply(&self, request: ApplyRequest) -> ApplyOutcome {
         match self.link.connection() {
-            Ok(connection) => apply::run(&connection, request).await,
+            Ok(connection) => {
+                access::within(request.access.clone(), apply::run(&connection, request)).await
+            }
             Err(error) => ApplyOutcome {
                 number: request.number,
                 failures: vec![classify::failure(None, &error)],
@@ -134,6 +139,11 @@ impl Cluster {
             Ok(connection) => preview::run(&connection, objects).await,
             Err(error) => preview::unreachable(objects, &error),
         }
+    }
+
+    /// The same within the limits of an application.
+    pub async fn preview_within(&self, access: Access, objects: Vec<StagedObject>) -> Vec<Preview> {
+        access::within(access, self.preview(objects)).await
     }
 
     /// Requests and writes since the start.

@@ -38,7 +38,8 @@ pub(crate) fn kept(entries: &[Entry]) -> Option<Value> {
     let owners = entries.iter().filter(|entry| entry.owns_replicas);
     let owners = owners
         .map(|entry| json!({"manager": entry.manager, "fieldsV1": {"f:spec": {"f:replicas": {}}}}));
-    let added = adopt::added(entries).into_iter().map(|(manager, paths)| {
+    let added = adopt::added(entries, adopt::Terms::default());
+    let added = added.into_iter().map(|(manager, paths)| {
         let paths: Vec<String> = paths
             .iter()
             .take(MAX_PATHS)

@@ -368,6 +368,7 @@ mod tests {
             prune: Vec::new(),
             orphan: Vec::new(),
             replace: Vec::new(),
+            access: Default::default(),
             inventory: Inventory::default(),
             inventory_before: Inventory::default(),
         };

@@ -4,6 +4,7 @@
 //! is gone already, or whose name another pod has by now, is done. Assumptions: the caller knows that a controller makes a
 //! new one. Errors: failures by pod.
 
+use crate::access;
 use crate::advice;
 use crate::classify::failure;
 use crate::connection::Connection;
@@ -63,7 +64,8 @@ async fn delete(connection: &Connection, pod: &PodToReplace, key: &ObjectKey) ->
 fn told(pod: &ObjectKey, mut failure: ApplyFailure) -> ApplyFailure {
     if failure.reason == "Forbidden" {
         failure.message = format!(
-            "regraft may not delete this pod: grant `delete` on `pods` in the namespace {}, or run `{}`",
+            "{} may not delete this pod: grant `delete` on `pods` in the namespace {}, or run `{}`",
+            access::user().as_deref().unwrap_or("regraft"),
             pod.namespace,
             advice::delete(pod)
         );

@@ -278,6 +278,7 @@ fn finish(
             prune,
             orphan,
             replace: Vec::new(),
+            access: Default::default(),
             inventory: Inventory {
                 installation: desired.installation.to_owned(),
                 entries: after,

@@ -118,6 +118,7 @@ pub fn retire(
         prune: leaving.prune,
         orphan: leaving.orphan,
         replace: Vec::new(),
+        access: Default::default(),
         inventory: Inventory {
             installation: inventory.installation.clone(),
             entries: leaving.staying,

@@ -5,7 +5,7 @@ use crate::intent::Intent;
 use crate::{Engine, READ_AGAIN_MS, TrackedRepository};
 use regraft_model::InvariantId;
 use regraft_model::build::Options;
-use regraft_model::config::{Detector, Fleet, HandsOff, MetricsSpec, Scaling};
+use regraft_model::config::{DeletionPolicy, Detector, Fleet, HandsOff, MetricsSpec, Scaling};
 use regraft_model::git::Relation;
 use regraft_model::id::{MemberId, RepositoryName, TargetKey};
 use regraft_model::order::Order;
@@ -244,6 +244,11 @@ impl Engine {
             application.policy.detector = Detector::default();
             application.order = Order::default();
             application.hands_off = HandsOff::default();
+            if !std::mem::take(&mut application.access).is_unlimited() {
+                // A member that falls back on this record must not apply or delete without the limits.
+                application.suspend = true;
+                application.deletion = DeletionPolicy::Orphan;
+            }
             application.build = Options::default();
         }
         Cow::Owned(fleet)

@@ -1,5 +1,6 @@
 //! What crosses the edge to a cluster: watches in, staged applies out.
 
+use crate::access::Access;
 use crate::config::Conflicts;
 use crate::field::FieldPath;
 use crate::id::TargetKey;
@@ -151,6 +152,8 @@ pub struct ApplyRequest {
     /// Pods to delete after the last stage so that their controller makes new ones: those of before a repair that
     /// nothing else replaces.
     pub replace: Vec<PodToReplace>,
+    /// The application's limits. The engine sets them when it sends the request.
+    pub access: Access,
     /// The inventory after success. Written as union with `inventory_before` before anything else, and exactly at the
     /// end.
     pub inventory: Inventory,

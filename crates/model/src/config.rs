@@ -1,5 +1,6 @@
 //! What a person configures in Git: `Cluster`, `Application`, `Policy` of `regraft.dev/v1alpha1`, after parsing.
 
+use crate::access::Access;
 use crate::build::Options;
 use crate::field::FieldPath;
 use crate::health_check::HealthCheck;
@@ -155,6 +156,9 @@ pub struct Application {
     /// What regraft leaves alone of it.
     #[serde(default, skip_serializing_if = "HandsOff::is_nothing")]
     pub hands_off: HandsOff,
+    /// Its limits in a cluster; recorded since format 3.
+    #[serde(default, skip_serializing_if = "Access::is_unlimited")]
+    pub access: Access,
     /// When its commits may reach a cluster.
     #[serde(default, skip_serializing_if = "Order::is_nothing")]
     pub order: Order,

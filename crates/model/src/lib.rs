@@ -8,6 +8,7 @@
 //! Only data, its plain accessors and what makes a foreign text fit to be kept live here: nothing decides, nothing
 //! touches the outside.
 
+pub mod access;
 pub mod apply;
 pub mod build;
 pub mod confidential;

@@ -1,5 +1,6 @@
 //! `.regraft/*.yaml` to the fleet: clusters, applications, policies, with every reference resolved.
 
+use crate::access::access;
 use crate::aside::Place;
 use crate::closest::{closest, did_you_mean};
 use crate::fields::{Fields, Reader, excerpt};
@@ -336,6 +337,7 @@ fn application(
     if let Some((namespace, at)) = namespace {
         check_name(reader, "spec.namespace", namespace, at);
     }
+    let namespace = namespace.map_or("default", |(namespace, _)| namespace);
     let mode = reader
         .word(fields, "mode", MODES)
         .or(policy_mode)
@@ -362,9 +364,8 @@ fn application(
         deletion: reader
             .word(fields, "deletionPolicy", &deletion)
             .unwrap_or_default(),
-        namespace: namespace
-            .map_or("default", |(namespace, _)| namespace)
-            .to_owned(),
+        namespace: namespace.to_owned(),
+        access: access(reader, fields, namespace),
         path: path?,
         order: order(reader, fields, clusters.as_deref()?),
         clusters: clusters?,

@@ -12,6 +12,7 @@
 //! lets one bad object take its siblings with it: what is wrong becomes a [`regraft_model::Problem`] with file, line,
 //! column and one next action.
 
+mod access;
 mod aside;
 mod closest;
 mod config;

@@ -364,6 +364,9 @@ impl Render {
             self.problems
                 .extend(place(&mut rendered, &application.namespace, &scopes));
             let key = rendered.object.key();
+            if !self.allows(application, &key, &rendered.location) {
+                continue;
+            }
             if let Some(other) = first.get(&key) {
                 self.problems.push(problem(
                     rendered.location,
@@ -402,6 +405,17 @@ impl Render {
             doubts: self.doubts,
             unclear: self.unclear,
         }
+    }
+
+    /// Checks the allow-lists. No application prunes a refused object.
+    fn allows(&mut self, application: &Application, key: &ObjectKey, at: &Location) -> bool {
+        let Some(refusal) = application.access.refusal(key) else {
+            return true;
+        };
+        let refused = problem(at.clone(), refusal.reason, refusal.message, refusal.action);
+        self.problems.push(refused);
+        self.unclear.insert(key.name.clone());
+        false
     }
 
     /// What is not applied and has objects all the same: those of them that are known may not leave the cluster.

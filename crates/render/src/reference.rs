@@ -213,6 +213,27 @@ const APPLICATION: &[Field] = &[
         "what happens to fields that somebody else owns when regraft first meets an object: a named conflict, or taken over",
     ),
     field(
+        "serviceAccountName",
+        "name",
+        "null",
+        "deployer",
+        "the [service account](security.md#limit-an-application) that regraft impersonates for every write, dry run and deletion; it lives in `namespace`, or write `NAMESPACE/NAME`",
+    ),
+    field(
+        "allowedKinds",
+        "list of kinds",
+        "[\"*\"]",
+        "[Deployment, Service, \"*.cert-manager.io\"]",
+        "regraft refuses objects of other kinds; a custom kind needs its group",
+    ),
+    field(
+        "allowedNamespaces",
+        "list of names",
+        "[\"*\"]",
+        "[shop, shop-*]",
+        "regraft refuses objects in other namespaces, and cluster-scoped objects unless `allowedKinds` names their kind",
+    ),
+    field(
         "deletionPolicy",
         "Orphan or Delete",
         "Orphan",

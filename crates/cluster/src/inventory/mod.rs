@@ -12,6 +12,7 @@ mod document;
 
 pub(crate) use document::union;
 
+use crate::access;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::request::{self, Effect};
@@ -175,10 +176,10 @@ pub(crate) async fn ensure(
     if object.is_some() {
         let namespace = &connection.stored.namespace;
         namespace
-            .get_or_try_init(|| make_namespace(connection))
+            .get_or_try_init(|| access::as_member(make_namespace(connection)))
             .await?;
     }
-    let store = || store(connection, &name, inventory, object.as_ref());
+    let store = || access::as_member(store(connection, &name, inventory, object.as_ref()));
     match store().await {
         Err(error) if error.is_conflict() || error.is_not_found() => {
             agree(connection, &name, expected, inventory).await?;

@@ -314,6 +314,7 @@ pub(crate) fn request(application: &str, objects: &[Object]) -> ApplyRequest {
         prune: Vec::new(),
         orphan: Vec::new(),
         replace: Vec::new(),
+        access: Default::default(),
         inventory: inventory(objects),
         inventory_before: Inventory::default(),
     }

@@ -50,6 +50,7 @@ impl Bench {
                 deletion: DeletionPolicy::Orphan,
                 policy: Policy::default(),
                 hands_off: HandsOff::default(),
+                access: Default::default(),
                 order: Default::default(),
                 build: Default::default(),
             },

@@ -156,6 +156,11 @@ impl Engine {
         memory.unproven = false;
         self.applies += 1;
         request.number = self.applies;
+        let name = &request.target.application;
+        let retiring = self.view.retiring.get(name).map(|it| &it.application);
+        if let Some(application) = self.application(name).or(retiring) {
+            request.access = application.access.clone();
+        }
         let replaces = request.only_replaces();
         memory.in_flight = Some(InFlight {
             since: now,

@@ -184,6 +184,7 @@ fn nothing_left(target: &TargetKey, revision: Revision, inventory: &Inventory) -
         prune: Vec::new(),
         orphan: Vec::new(),
         replace: Vec::new(),
+        access: Default::default(),
         inventory: inventory.clone(),
         inventory_before: inventory.clone(),
     }

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use regraft_api::{ConnectionState, Standing};
 use regraft_cluster::{Cluster, Preview, Stats};
 use regraft_engine::Event;
+use regraft_model::access::Access;
 use regraft_model::apply::{
     ApplyFailure, ApplyOutcome, ApplyRequest, ClusterEvent, KindVersion, Retry, StagedObject,
 };
@@ -232,6 +233,7 @@ impl Clusters {
     pub(super) async fn preview(
         &self,
         name: &ClusterName,
+        access: Access,
         objects: Vec<StagedObject>,
     ) -> Result<Vec<Preview>, String> {
         let (reply, answer) = oneshot::channel();
@@ -243,7 +245,7 @@ impl Clusters {
                 let cluster = cluster.clone();
                 hand.begin(move || async move {
                     // Who asked may have gone.
-                    let _ = reply.send(cluster.preview(objects).await);
+                    let _ = reply.send(cluster.preview_within(access, objects).await);
                 })
             }
             None => return Err(NO_CONNECTION.to_owned()),

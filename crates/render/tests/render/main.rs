@@ -1,5 +1,6 @@
 //! Files to objects, configuration and problems.
 
+mod access;
 mod bad_input;
 mod beside;
 mod documented;

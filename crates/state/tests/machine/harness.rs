@@ -236,6 +236,7 @@ pub(crate) fn application(name: &str, clusters: &[&str]) -> Application {
         deletion: Default::default(),
         policy: Policy::default(),
         hands_off: HandsOff::default(),
+        access: Default::default(),
         order: Default::default(),
         build: Default::default(),
     }

@@ -240,7 +240,10 @@ async fn previews(
             conflicts: application.conflicts,
         })
         .collect();
-    let previews = member.clusters.preview(cluster, staged).await;
+    let previews = member
+        .clusters
+        .preview(cluster, application.access.clone(), staged)
+        .await;
     Ok(Asked {
         previews: previews.map_err(Incomparable::unreachable)?,
         deletions: wanted.deletions,
