@@ -233,6 +233,7 @@ fn plan(mode: Mode) -> Plan {
         repository: "shop".into(),
         branch: "main".into(),
         action: Action::Rollback(Rollback {
+            also_restores: Default::default(),
             restores: Revision("a".repeat(40)),
             suspects: vec![],
             suspect_inputs: BTreeMap::new(),

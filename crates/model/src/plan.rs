@@ -80,6 +80,8 @@ pub struct Rollback {
     pub suspect_inputs: BTreeMap<String, String>,
     /// Digest of the same workloads' inputs once it is committed; empty in what was stored before format 3.
     pub restored_inputs: BTreeMap<String, String>,
+    /// The same digests for other applications that fail of the same files; known since format 3.
+    pub also_restores: BTreeMap<ApplicationName, BTreeMap<String, String>>,
 }
 
 impl Action {
@@ -118,6 +120,7 @@ static NOTHING: Rollback = Rollback {
     suspects: Vec::new(),
     suspect_inputs: BTreeMap::new(),
     restored_inputs: BTreeMap::new(),
+    also_restores: BTreeMap::new(),
 };
 
 impl Plan {

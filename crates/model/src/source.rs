@@ -3,6 +3,7 @@
 pub mod links;
 
 use self::links::Node;
+use crate::build::Options;
 use crate::object::Object;
 use crate::problem::{Location, Problem};
 use crate::time::Timestamp;
@@ -78,7 +79,8 @@ pub struct SourceTree {
     pub revision: Revision,
     /// What is at the path; empty where there is no such folder.
     pub id: TreeId,
-    /// Path from the repository's root to file. Links are here as they are stored.
+    /// Path from the repository's root to file. Links are here as they are stored. The history of a built application
+    /// lists the files that its builds read, wherever they are.
     pub files: BTreeMap<String, SourceFile>,
     /// What links below the path lead to outside of it: it is read, and never edited.
     pub beyond: Beyond,
@@ -89,6 +91,19 @@ pub struct SourceTree {
     /// The objects in plain manifests that SOPS encrypted, by blob. The files keep their ciphertext, so that no edit can
     /// commit a plaintext.
     pub decrypted: BTreeMap<BlobId, Arc<Built>>,
+    /// The Application at this revision; only in the history of a built application.
+    pub definition: Option<Arc<Definition>>,
+}
+
+/// The document in `.regraft/` that holds an application's build options.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Definition {
+    /// Where the document begins.
+    pub location: Location,
+    /// Its file, which may configure other things too.
+    pub file: SourceFile,
+    /// Its build options.
+    pub options: Options,
 }
 
 /// What a tool makes of files.
@@ -128,11 +143,14 @@ pub enum Unread {
 }
 
 impl SourceTree {
-    /// A file, also one that only a link leads to.
+    /// A file, also one that only a link leads to, or that holds the Application.
     #[must_use]
     pub fn file(&self, path: &str) -> Option<&SourceFile> {
         let own = self.files.get(path);
-        own.or_else(|| self.beyond.files.get(path))
+        own.or_else(|| self.beyond.files.get(path)).or_else(|| {
+            let definition = self.definition.as_deref()?;
+            (definition.location.file == path).then_some(&definition.file)
+        })
     }
 
     /// What stands at a path, as far as it was read.

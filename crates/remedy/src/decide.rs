@@ -139,6 +139,7 @@ pub(crate) fn held_back(guards: Vec<GuardResult>) -> Decision {
 pub(crate) fn restore(case: &Case<'_>, draft: &Draft<'_>, asked: Vec<GuardResult>) -> Plan {
     let suspects = draft.suspects.iter();
     let action = Action::Rollback(Rollback {
+        also_restores: Default::default(),
         restores: case.history.from.clone(),
         suspects: suspects.map(|commit| commit.revision.clone()).collect(),
         suspect_inputs: line::digests(&draft.suspect_inputs),

@@ -48,5 +48,5 @@ pub use order::{Closed, closed};
 pub use schedule::{Hours, hours};
 pub use scopes::KindScopes;
 pub use yaml::{
-    Entry, Form, Hint, Layout, Style, Written, hint, is_json, spelled, text_of, written,
+    Entry, Form, Hint, Layout, Style, Written, hint, is_json, spelled, text_of, values, written,
 };

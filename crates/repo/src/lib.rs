@@ -38,6 +38,7 @@ mod source;
 mod store;
 mod tree;
 mod tree_edit;
+mod trial;
 mod view;
 mod watch;
 mod working_copy;

@@ -244,6 +244,7 @@ impl Desk {
             repository: REPOSITORY.into(),
             branch: "main".into(),
             action: Action::Rollback(Rollback {
+                also_restores: Default::default(),
                 restores: FIRST.into(),
                 suspects: vec![FIRST.into()],
                 suspect_inputs: Default::default(),

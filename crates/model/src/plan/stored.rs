@@ -28,6 +28,8 @@ pub(super) struct Stored {
     suspect_inputs: Option<BTreeMap<String, String>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     restored_inputs: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    also_restores: BTreeMap<ApplicationName, BTreeMap<String, String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     scale: Option<Scale>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -67,6 +69,7 @@ impl From<Plan> for Stored {
             suspects: None,
             suspect_inputs: None,
             restored_inputs: BTreeMap::new(),
+            also_restores: BTreeMap::new(),
             scale: None,
             restart: None,
             memory_limit: None,
@@ -84,6 +87,7 @@ impl From<Plan> for Stored {
                 stored.suspects = Some(rollback.suspects);
                 stored.suspect_inputs = Some(rollback.suspect_inputs);
                 stored.restored_inputs = rollback.restored_inputs;
+                stored.also_restores = rollback.also_restores;
             }
             Action::Scale(scale) => (stored.action, stored.scale) = (Word::Scale, Some(scale)),
             Action::Restart(restart) => {
@@ -107,6 +111,7 @@ impl TryFrom<Stored> for Plan {
                 suspects: stored.suspects.ok_or("missing field `suspects`")?,
                 suspect_inputs: stored.suspect_inputs.unwrap_or_default(),
                 restored_inputs: stored.restored_inputs,
+                also_restores: stored.also_restores,
             }),
             Word::Scale => Action::Scale(stored.scale.ok_or("missing field `scale`")?),
             Word::Restart => Action::Restart(stored.restart.ok_or("missing field `restart`")?),

@@ -23,7 +23,7 @@ use regraft_model::{Location, Problem, Severity};
 use serde_json::{Map, Number, Value};
 pub use spell::spelled;
 pub use text::text_of;
-pub use written::{Entry, Form, Layout, Style, Written, written};
+pub use written::{Entry, Form, Layout, Style, Written, values, written};
 
 /// Largest file read, in bytes. The API server takes requests of 3 MiB; a file may hold several objects.
 pub(crate) const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;

@@ -3,8 +3,9 @@
 //! Guarantees: every range lies within the file, its byte-order mark counted. What is not UTF-8 gives nothing.
 
 use super::build::events;
-use super::{Chunk, chunks, is_json, needs_escape, text_of};
+use super::{Chunk, MAX_NODES, chunks, documents, is_json, needs_escape, text_of};
 use regraft_model::Location;
+use serde_json::Value;
 use serde_saphyr::granit_parser::{Event, ScalarStyle, Span, StructureStyle};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -88,6 +89,15 @@ pub fn written(bytes: &[u8], location: &Location) -> Option<Written> {
     let chunk = chunks.iter().rfind(|it| it.first_line <= location.line)?;
     let mut documents = read(chunk, mark)?.into_iter();
     documents.find_map(|document| document.map_at(at))
+}
+
+/// The readable documents of a file, each with the place that [`written`] finds it at.
+#[must_use]
+pub fn values(file: &str, bytes: &[u8]) -> Vec<(Location, Value)> {
+    let mut room = MAX_NODES;
+    let (nodes, _) = documents(file, bytes, &mut room);
+    let nodes = nodes.into_iter();
+    nodes.map(|it| (it.at.of(file), it.into_value())).collect()
 }
 
 impl Written {

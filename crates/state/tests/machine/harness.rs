@@ -205,6 +205,7 @@ pub(crate) fn plan_for(id: &IncidentId, application: &str) -> Plan {
         repository: "fleet".into(),
         branch: "main".into(),
         action: Action::Rollback(Rollback {
+            also_restores: Default::default(),
             restores: Revision::from("good"),
             suspects: vec![Revision::from("bad0")],
             suspect_inputs: Default::default(),
