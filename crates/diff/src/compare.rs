@@ -151,11 +151,27 @@ pub fn compare(
     inventory: &Inventory,
     confirmation: Option<&str>,
 ) -> Comparison {
-    let mut comparison = Comparison::default();
     if let Some(blocked) = foreign_inventory(desired, inventory) {
-        comparison.blocked.push(blocked);
-        return comparison;
+        return blocked;
     }
+    let (demand, comparison) = demand(desired, cluster, inventory);
+    finish(
+        desired,
+        cluster,
+        inventory,
+        confirmation,
+        demand,
+        comparison,
+    )
+}
+
+/// Compares each object of Git with the live one.
+pub(crate) fn demand(
+    desired: &Desired<'_>,
+    cluster: &ClusterState<'_>,
+    inventory: &Inventory,
+) -> (Demand, Comparison) {
+    let mut comparison = Comparison::default();
     let mut scaled = scale_targets(desired.objects);
     scaled.extend(cluster.scaled.iter().cloned());
     let mut demand = Demand::default();
@@ -205,27 +221,23 @@ pub fn compare(
             }
         }
     }
-    finish(
-        desired,
-        cluster,
-        inventory,
-        confirmation,
-        demand,
-        comparison,
-    )
+    (demand, comparison)
 }
 
 /// What the objects of Git ask for.
 #[derive(Default)]
-struct Demand {
-    staged: Vec<StagedObject>,
+pub(crate) struct Demand {
+    pub(crate) staged: Vec<StagedObject>,
     after: BTreeMap<ObjectKey, String>,
     wanted: BTreeSet<ObjectKey>,
     /// What removes itself once it is done, with its digest.
-    ran: BTreeMap<ObjectKey, String>,
+    pub(crate) ran: BTreeMap<ObjectKey, String>,
+    /// Runs of hooks to delete, each with its `apiVersion`.
+    pub(crate) spent: Vec<(ObjectKey, String)>,
 }
 
-fn finish(
+/// Adds the objects that leave, and makes the request.
+pub(crate) fn finish(
     desired: &Desired<'_>,
     cluster: &ClusterState<'_>,
     inventory: &Inventory,
@@ -238,6 +250,7 @@ fn finish(
         mut after,
         wanted,
         ran,
+        spent,
     } = demand;
     let (mut prune, mut orphan) = (Vec::new(), Vec::new());
     let mut is_settled = desired.complete == Complete::Yes;
@@ -260,6 +273,7 @@ fn finish(
             }
         }
     }
+    prune.extend(spent);
     let notes = match after.is_empty() {
         // Nothing is stored of an empty inventory.
         true => inventory.notes.clone(),
@@ -339,9 +353,12 @@ fn sameness(
     Sameness::Differs(paths)
 }
 
-fn foreign_inventory(desired: &Desired<'_>, inventory: &Inventory) -> Option<Blocked> {
+pub(crate) fn foreign_inventory(
+    desired: &Desired<'_>,
+    inventory: &Inventory,
+) -> Option<Comparison> {
     let other = inventory.installation.as_str();
-    (!other.is_empty() && other != desired.installation).then(|| Blocked {
+    let blocked = (!other.is_empty() && other != desired.installation).then(|| Blocked {
         reason: "ForeignInstallation".to_owned(),
         message: format!(
             "{} is already reconciled by the installation `{other}`; remove the application from one of the two, or, if \
@@ -349,6 +366,10 @@ fn foreign_inventory(desired: &Desired<'_>, inventory: &Inventory) -> Option<Blo
             desired.target
         ),
         ..Blocked::default()
+    })?;
+    Some(Comparison {
+        blocked: vec![blocked],
+        ..Comparison::default()
     })
 }
 

@@ -22,6 +22,7 @@ pub mod prune;
 pub mod scaled;
 mod stages;
 pub mod stamp;
+pub mod waves;
 
 pub use compare::{
     Blocked, ClusterState, Comparison, Complete, Desired, KnownEqual, Notice, compare,

@@ -1,6 +1,6 @@
 //! Marks desired objects as ours, with a digest that changes when what we want changes.
 
-use data_encoding::HEXLOWER;
+use data_encoding::{BASE64, HEXLOWER};
 use regraft_model::id::ApplicationName;
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
 use regraft_model::{Object, ObjectKey};
@@ -79,7 +79,7 @@ fn stamp_one(application: &ApplicationName, installation: &str, mut object: Obje
     object
 }
 
-fn mark(object: &mut Object, folder: &str, key: &str, text: &str) {
+pub(crate) fn mark(object: &mut Object, folder: &str, key: &str, text: &str) {
     let metadata = child(&mut object.0, "metadata");
     if let Some(metadata) = metadata {
         if !metadata.get(folder).is_some_and(Value::is_object) {
@@ -134,29 +134,8 @@ fn data_from_string_data(object: &mut Object) {
     };
     for (key, text) in texts {
         let text = text.as_str().unwrap_or_default();
-        data.insert(key, Value::String(base64(text.as_bytes())));
+        data.insert(key, Value::String(BASE64.encode(text.as_bytes())));
     }
-}
-
-/// RFC 4648 section 4, with padding.
-fn base64(bytes: &[u8]) -> String {
-    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);
-    for chunk in bytes.chunks(3) {
-        let word = chunk
-            .iter()
-            .fold(0u32, |word, byte| word << 8 | u32::from(*byte))
-            << (8 * (3 - chunk.len()));
-        for place in 0..4 {
-            if place <= chunk.len() {
-                let index = (word >> (18 - 6 * place)) & 63;
-                text.push(char::from(ALPHABET[index as usize]));
-            } else {
-                text.push('=');
-            }
-        }
-    }
-    text
 }
 
 fn canonical(value: &Value, out: &mut String) {

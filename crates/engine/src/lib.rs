@@ -10,6 +10,7 @@
 //! replicated state and what the clusters last told, so a lost, late or doubled event costs time, never truth.
 
 mod ahead;
+mod assigned;
 pub mod baselines;
 mod branches;
 mod causes;
@@ -120,6 +121,8 @@ pub struct Engine {
     kept: BTreeMap<ClusterName, kept::Kept>,
     exchange: exchange::Exchange,
     targets: BTreeMap<TargetKey, TargetMemory>,
+    /// Targets of all members that ask for an object of another application.
+    contesting: BTreeSet<TargetKey>,
     /// Applies that were sent.
     applies: u64,
     cases: BTreeMap<IncidentId, heal::CaseMemory>,
@@ -142,6 +145,8 @@ struct Dirty {
     /// What is due by now.
     time: bool,
     everything: bool,
+    /// Everything, at the next tick: a thousand answers in a row share one look.
+    soon: bool,
 }
 
 impl Engine {
@@ -168,6 +173,7 @@ impl Engine {
             kept: BTreeMap::new(),
             exchange: exchange::Exchange::default(),
             targets: BTreeMap::new(),
+            contesting: BTreeSet::new(),
             applies: 0,
             cases: BTreeMap::new(),
             proposals: Proposals::default(),
@@ -340,6 +346,8 @@ impl Engine {
     /// What is due is looked for often, what only a lost event could have changed once in a while.
     fn tick(&mut self, now: Timestamp) {
         self.dirty.time = true;
+        self.dirty.everything |= std::mem::take(&mut self.dirty.soon);
+        self.proposals.expire(now);
         let often = match self.is_calm(now) {
             true => LOOK_OVER_CALM_MS,
             false => LOOK_OVER_MS,
@@ -382,8 +390,11 @@ impl Engine {
         outcome: ProposeOutcome,
         effects: &mut Vec<Effect>,
     ) {
-        // Nothing is decided by what is usual elsewhere.
-        let is_share = matches!(self.proposals.intent(id), Some(Intent::Share(_)));
+        // These are by far the most frequent, and only their own targets wait for them.
+        let is_routine = matches!(
+            self.proposals.intent(id),
+            Some(Intent::Share(_) | Intent::Report(_))
+        );
         match self.proposals.answered(now, self.applied, id, outcome) {
             Some((intent, Refused::Rejected(rejection))) => {
                 self.refused(now, &intent, &rejection, effects);
@@ -393,7 +404,7 @@ impl Engine {
             }
             None => {}
         }
-        self.dirty.everything |= !is_share;
+        self.dirty.everything |= !is_routine;
     }
 
     /// Whether a question may be asked now; notes that it is.
@@ -432,14 +443,6 @@ impl Engine {
         // A proof from later than now is by a clock that was set back since.
         self.proved
             .is_some_and(|proof| proof.at <= now && now.millis_since(proof.at) < CONFIRMED_MS)
-    }
-
-    fn my_targets(&self) -> impl Iterator<Item = &TargetKey> {
-        self.view
-            .assignments
-            .values()
-            .filter(|assignment| assignment.member == self.settings.member)
-            .map(|assignment| &assignment.target)
     }
 
     /// The repositories that configure an application: more than one is a mistake that only a person can mend.

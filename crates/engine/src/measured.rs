@@ -216,10 +216,9 @@ impl Engine {
             Err(problem) => measured.problem = problem,
         }
         self.measured.insert(cluster.clone(), measured);
-        let news = self.my_targets().filter(|target| {
+        let news = self.my_targets_in(cluster).filter(|target| {
             let told = self.view.statuses.get(target);
-            target.cluster == *cluster
-                && told.and_then(|it| it.signals.as_ref()) != self.signals(now, target).as_ref()
+            told.and_then(|it| it.signals.as_ref()) != self.signals(now, target).as_ref()
         });
         let news: Vec<TargetKey> = news.cloned().collect();
         self.dirty.targets.extend(news);

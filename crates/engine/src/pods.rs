@@ -57,7 +57,7 @@ impl Engine {
         let observed = self.observed.get(cluster);
         let autoscalers = observed.map(ObservedCluster::autoscalers);
         let autoscalers = autoscalers.unwrap_or_default();
-        let targets = self.my_targets().filter(|it| it.cluster == *cluster);
+        let targets = self.my_targets_in(cluster);
         let mut all = BTreeMap::new();
         let targets = targets.filter_map(|it| Some((it, self.rendered.get(&it.application)?)));
         for (target, rendered) in targets {

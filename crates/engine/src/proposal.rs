@@ -5,7 +5,7 @@ use crate::event::{ProposalId, ProposeOutcome};
 use crate::intent::Intent;
 use regraft_model::time::Timestamp;
 use regraft_state::command::{Command, Rejection, RejectionReason, Response};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Pause before an intent that was refused, or whose outcome is unknown, is tried again.
 const RETRY_MS: i64 = 500;
@@ -13,12 +13,20 @@ const RETRY_MS: i64 = 500;
 const INVALID_RETRY_MS: i64 = 60_000;
 /// A proposal without an answer is forgotten after this; the runner's own bound is shorter.
 const FORGET_MS: i64 = 30_000;
+/// Reports wait while so many proposals are under way. The runner's queues hold 2,048: the rest is room for repairs.
+const MAX_UNDER_WAY: usize = 1024;
 
 /// Proposals under way.
 #[derive(Debug, Default)]
 pub(crate) struct Proposals {
     next: u64,
     pending: BTreeMap<Intent, Pending>,
+    /// The same intents by the ids of their proposals.
+    intents: BTreeMap<u64, Intent>,
+    /// Ids of answered proposals, after the index that the state must reach before their intents are free again.
+    answered: BTreeSet<(u64, u64)>,
+    /// Reports that found no room.
+    deferred: BTreeSet<Intent>,
     /// Freed intents for which something else was to be proposed meanwhile.
     outdated: Vec<Intent>,
 }
@@ -36,8 +44,6 @@ pub(crate) enum Refused {
 struct Pending {
     id: ProposalId,
     until: Timestamp,
-    /// The index the state must reach before the intent is free again.
-    applied_at: Option<u64>,
     /// Whether something was to be proposed for the intent since.
     outdated: bool,
 }
@@ -56,7 +62,13 @@ impl Proposals {
             known.outdated = true;
             return;
         }
+        self.remove(&intent);
+        if matches!(intent, Intent::Report(_)) && self.pending.len() >= MAX_UNDER_WAY {
+            self.deferred.insert(intent);
+            return;
+        }
         self.next += 1;
+        self.intents.insert(self.next, intent.clone());
         let id = ProposalId(self.next);
         let until = Timestamp(now.0 + FORGET_MS);
         self.pending.insert(
@@ -64,7 +76,6 @@ impl Proposals {
             Pending {
                 id,
                 until,
-                applied_at: None,
                 outdated: false,
             },
         );
@@ -82,9 +93,7 @@ impl Proposals {
 
     /// What a proposal under way is for.
     pub(crate) fn intent(&self, id: ProposalId) -> Option<&Intent> {
-        let mut pending = self.pending.iter();
-        let found = pending.find(|(_, pending)| pending.id == id);
-        found.map(|(intent, _)| intent)
+        self.intents.get(&id.0)
     }
 
     /// Takes an answer in; returns the intent and why it came to nothing, when that is worth telling.
@@ -110,10 +119,13 @@ impl Proposals {
                 return telling.then_some((intent, Refused::Rejected(rejection)));
             }
             ProposeOutcome::Answered { index, .. } if index > applied => {
-                pending.applied_at = Some(index);
+                self.answered.insert((index, id.0));
             }
             ProposeOutcome::Answered { .. } => self.free(&intent),
-            ProposeOutcome::Unknown(_) => pending.until = Timestamp(now.0 + RETRY_MS),
+            ProposeOutcome::Unknown(_) => {
+                pending.until = Timestamp(now.0 + RETRY_MS);
+                pending.outdated = true;
+            }
             ProposeOutcome::Invalid(reason) => {
                 pending.until = Timestamp(now.0 + INVALID_RETRY_MS);
                 return Some((intent, Refused::Invalid(reason)));
@@ -123,31 +135,48 @@ impl Proposals {
     }
 
     /// The state reached `index`: intents answered up to there are free.
-    pub(crate) fn reached(&mut self, now: Timestamp, index: u64) {
-        let is_free = |pending: &Pending| {
-            pending.until <= now || pending.applied_at.is_some_and(|applied| applied <= index)
-        };
-        let free = self.pending.iter().filter(|(_, pending)| is_free(pending));
+    pub(crate) fn reached(&mut self, index: u64) {
+        while let Some(&(_, id)) = self.answered.first().filter(|(at, _)| *at <= index) {
+            self.answered.pop_first();
+            if let Some(intent) = self.intents.get(&id).cloned() {
+                self.free(&intent);
+            }
+        }
+    }
+
+    /// Frees the intents whose pause is over, or whose answer never came.
+    pub(crate) fn expire(&mut self, now: Timestamp) {
+        let free = self.pending.iter().filter(|(_, it)| it.until <= now);
         let free: Vec<Intent> = free.map(|(intent, _)| intent.clone()).collect();
         free.iter().for_each(|intent| self.free(intent));
     }
 
     /// Forgets what is under way: its answers, when they come, mean nothing any more.
     pub(crate) fn forget(&mut self) {
-        self.pending.clear();
+        *self = Self {
+            next: self.next,
+            ..Self::default()
+        };
     }
 
     /// Freed intents for which something else was to be proposed meanwhile, once each.
     pub(crate) fn take_outdated(&mut self) -> Vec<Intent> {
+        let room = MAX_UNDER_WAY.saturating_sub(self.pending.len() + self.outdated.len());
+        let deferred = std::iter::from_fn(|| self.deferred.pop_first());
+        self.outdated.extend(deferred.take(room));
         std::mem::take(&mut self.outdated)
     }
 
     fn free(&mut self, intent: &Intent) {
-        if let Some((intent, pending)) = self.pending.remove_entry(intent)
-            && pending.outdated
-        {
-            self.outdated.push(intent);
+        if self.remove(intent).is_some_and(|it| it.outdated) {
+            self.outdated.push(intent.clone());
         }
+    }
+
+    fn remove(&mut self, intent: &Intent) -> Option<Pending> {
+        let pending = self.pending.remove(intent)?;
+        self.intents.remove(&pending.id.0);
+        Some(pending)
     }
 }
 
@@ -171,7 +200,7 @@ mod tests {
         };
         proposals.answered(now, 6, ProposalId(1), outcome);
         assert_eq!(proposals.take_outdated(), []);
-        proposals.reached(now, 7);
+        proposals.reached(7);
         assert_eq!(proposals.take_outdated(), [intent]);
         assert_eq!(proposals.take_outdated(), []);
     }

@@ -53,10 +53,12 @@ impl Engine {
                 continue;
             }
             let effective = tracked.effective(recorded, basis);
+            let known = self.effective.get(repository);
+            if known.is_none_or(|it| it.fleet != effective.fleet || it.kept != effective.kept) {
+                let all = self.view.assignments.keys().cloned();
+                self.dirty.targets.extend(all);
+            }
             self.effective.insert(repository.clone(), effective);
-            self.dirty
-                .targets
-                .extend(self.view.assignments.keys().cloned());
         }
         let mine: BTreeSet<_> = self
             .my_targets()
@@ -96,7 +98,7 @@ impl Engine {
         };
         let current = self.rendered.get(name).is_some_and(|rendered| {
             Some(&rendered.tree) == tracked.tree(application)
-                && rendered.application == *application
+                && *rendered.application == *application
                 && Some(&rendered.installation) == self.view.installation.as_ref()
         });
         if current {
@@ -171,7 +173,7 @@ impl Engine {
 
     /// Whether this member works on an application.
     fn is_mine(&self, name: &ApplicationName) -> bool {
-        self.my_targets().any(|target| target.application == *name)
+        self.my_targets_of(name).next().is_some()
     }
 
     /// Looks again at who waited for the files of others, once all of them have answered.
@@ -197,7 +199,11 @@ impl Engine {
         match outcome {
             Ok(snapshot) => {
                 self.asked.remove(&question);
+                let was_valid = tracked.is_valid();
                 tracked.take(repository, snapshot);
+                if was_valid && tracked.is_valid() {
+                    return self.touch_changed();
+                }
             }
             Err(reason) => {
                 tracked.unreadable = Some(format!("{} cannot be read: {reason}", revision.short()));
@@ -206,6 +212,36 @@ impl Engine {
             }
         }
         self.touch_all();
+    }
+
+    /// Looks again at the targets that a new head may concern: their files changed, or they wait for something.
+    fn touch_changed(&mut self) {
+        let is_untouched = |target: &TargetKey| {
+            let rendered = self.rendered.get(&target.application)?;
+            let tracked = self.read_head(&rendered.application.repository)?;
+            let is_same = *tracked.tree(&rendered.application)? == rendered.tree;
+            Some(is_same && self.targets.get(target)?.is_at_rest)
+        };
+        let touched = self
+            .my_targets()
+            .filter(|it| is_untouched(it) != Some(true));
+        let touched: Vec<TargetKey> = touched.cloned().collect();
+        self.dirty.targets.extend(touched);
+        self.dirty.everything = true;
+    }
+
+    /// Whether the files of an application are read at the head, and its clusters watch all of its kinds.
+    fn is_read_and_watched(&self, application: &Application) -> bool {
+        let Some(rendered) = self.rendered.get(&application.name) else {
+            return false;
+        };
+        let tracked = self.read_head(&application.repository);
+        tracked.and_then(|it| it.tree(application)) == Some(&rendered.tree)
+            && self.my_targets_of(&application.name).all(|target| {
+                let observed = self.observed.get(&target.cluster);
+                let watched = observed.and_then(|it| it.watched.as_ref());
+                watched.is_some_and(|(_, kinds)| kinds.is_superset(&rendered.kinds))
+            })
     }
 
     pub(crate) fn source_read(
@@ -252,7 +288,8 @@ impl Engine {
         }
         self.answer_neighbours(name);
         self.touch_application(name);
-        // The kinds to watch may be others now.
-        self.dirty.everything = true;
+        self.dirty.incidents = true;
+        self.dirty.soon = true;
+        self.dirty.everything |= !self.is_read_and_watched(&application);
     }
 }

@@ -68,7 +68,7 @@ impl Renderings {
         tree: &TreeId,
     ) -> Option<&BTreeSet<String>> {
         let own = self.by_application.get(&application.name);
-        let own = own.map(|it| (&it.tree, &it.application, &it.unclear));
+        let own = own.map(|it| (&it.tree, &*it.application, &it.unclear));
         let other = self.elsewhere.get(&application.name);
         let other = other.map(|it| (&it.tree, &it.application, &it.unclear));
         let (_, _, unclear) = own

@@ -2,6 +2,7 @@
 
 use crate::Engine;
 use crate::effect::{Effect, Level};
+use regraft_model::finding::TargetStatus;
 use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
 use regraft_model::time::Timestamp;
 use regraft_state::store::Write;
@@ -32,6 +33,8 @@ impl Engine {
             Ok(view) => {
                 let before = std::mem::replace(&mut self.view, view).assignments;
                 self.applied = index;
+                let contesting = self.view.statuses.values().filter(|it| contests(it));
+                self.contesting = contesting.map(|it| it.key.clone()).collect();
                 self.catch_up_with_proof();
                 // What happened to a target in between was not told.
                 let changed =
@@ -70,7 +73,7 @@ impl Engine {
             unreadable_state(&error, effects);
         }
         self.look_afresh(now, &others, effects);
-        self.proposals.reached(now, index);
+        self.proposals.reached(index);
         // Statuses are by far the most frequent; only incidents depend on them.
         let mut only_statuses = true;
         for write in writes {
@@ -127,21 +130,18 @@ impl Engine {
     }
 
     pub(crate) fn touch_application(&mut self, name: &ApplicationName) {
-        self.touch_where(|target| target.application == *name);
+        let touched: Vec<TargetKey> = self.my_targets_of(name).cloned().collect();
+        self.dirty.targets.extend(touched);
     }
 
     pub(crate) fn touch_cluster(&mut self, cluster: &ClusterName) {
-        self.touch_where(|target| target.cluster == *cluster);
+        let touched: Vec<TargetKey> = self.my_targets_in(cluster).cloned().collect();
+        self.dirty.targets.extend(touched);
     }
 
     pub(crate) fn touch_all(&mut self) {
         self.dirty.everything = true;
-        self.touch_where(|_| true);
-    }
-
-    fn touch_where(&mut self, is_touched: impl Fn(&TargetKey) -> bool) {
-        let all = self.view.assignments.keys();
-        let touched = all.filter(|target| is_touched(target)).cloned();
+        let touched: Vec<TargetKey> = self.my_targets().cloned().collect();
         self.dirty.targets.extend(touched);
     }
 
@@ -166,12 +166,28 @@ impl Engine {
                     self.forget_target(&target);
                 }
             }
+            prefix::STATUSES => {
+                let target = target_of(rest);
+                let cluster = target.cluster.clone();
+                let is_news = match self.view.statuses.get(&target).is_some_and(contests) {
+                    true => self.contesting.insert(target),
+                    false => self.contesting.remove(&target),
+                };
+                if is_news {
+                    self.touch_cluster(&cluster);
+                }
+            }
             prefix::SYNCS => self.touch_application(&rest.into()),
             // Who is let go may leave objects that another application asks for.
             prefix::RETIRING | prefix::CONFIGURATIONS | prefix::SUSPENSIONS => self.touch_all(),
             _ => {}
         }
     }
+}
+
+/// Whether a target asks for an object of another application.
+fn contests(status: &TargetStatus) -> bool {
+    status.sync.reason == "OtherApplication"
 }
 
 fn unreadable_state(error: &UnreadableRecord, effects: &mut Vec<Effect>) {

@@ -2,7 +2,7 @@
 
 use regraft_detect::selector;
 use regraft_diff::health::Rules;
-use regraft_diff::stamp;
+use regraft_diff::{stamp, waves};
 use regraft_model::apply::KindVersion;
 use regraft_model::config::{Application, Fleet};
 use regraft_model::git::Snapshot;
@@ -15,6 +15,7 @@ use regraft_model::time::Timestamp;
 use regraft_render::{configuration, inputs_of, manifests};
 use regraft_state::record::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// One tracked branch.
 #[derive(Debug, Default)]
@@ -40,9 +41,15 @@ pub(crate) struct Tracked {
 
 impl Tracked {
     pub(crate) fn take(&mut self, repository: &RepositoryName, snapshot: Snapshot) {
-        let (parsed, problems) = configuration(repository, &snapshot.config);
-        self.parsed = parsed;
-        self.problems = problems;
+        let (known, new) = (
+            self.snapshot.as_ref().map(|it| &it.config),
+            &snapshot.config,
+        );
+        if known.is_none_or(|it| {
+            (&it.files, &it.beyond, &it.unread) != (&new.files, &new.beyond, &new.unread)
+        }) {
+            (self.parsed, self.problems) = configuration(repository, new);
+        }
         self.unreadable = None;
         self.snapshot = Some(snapshot);
     }
@@ -132,11 +139,13 @@ pub(crate) struct Rendered {
     /// A revision that has this tree.
     pub(crate) revision: Revision,
     /// Configuration they were rendered with.
-    pub(crate) application: Application,
+    pub(crate) application: Arc<Application>,
     /// Installation they were stamped with.
     pub(crate) installation: String,
     /// Stamped objects.
     pub(crate) objects: Vec<Object>,
+    /// The digest for which hooks run once; none without hooks and waves.
+    pub(crate) release: Option<String>,
     /// Where each is written.
     pub(crate) locations: BTreeMap<ObjectKey, Location>,
     /// What is wrong.
@@ -188,7 +197,8 @@ impl Rendered {
         Self {
             tree,
             revision: files.revision.clone(),
-            application: application.clone(),
+            application: Arc::new(application.clone()),
+            release: waves::release(&bare),
             installation: installation.to_owned(),
             objects: stamp(&application.name, installation, bare),
             locations,

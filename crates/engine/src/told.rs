@@ -62,10 +62,7 @@ impl Engine {
                 let names = names.iter();
                 names.map(|name| TargetKey::new(name, cluster)).collect()
             }
-            Touched::All => {
-                let all = self.view.assignments.keys();
-                all.filter(|key| key.cluster == *cluster).cloned().collect()
-            }
+            Touched::All => self.my_targets_in(cluster).cloned().collect(),
         };
         let wanting = object
             .into_iter()

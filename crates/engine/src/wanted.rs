@@ -3,6 +3,7 @@
 use crate::Engine;
 use crate::neighbours::Others;
 use crate::target::TargetMemory;
+use regraft_diff::waves::is_passing;
 use regraft_diff::{
     Claim, ClusterState, Complete, Desired, Neighbours, asked, compare, runs_once, scale_targets,
 };
@@ -48,7 +49,9 @@ impl Engine {
             let is_there = observed.is_some_and(|it| it.live.contains_key(&object.key()));
             !is_there && ran.is_some() && ran == runs_once(object).as_ref()
         };
-        let objects_to_be = objects.iter().filter(|object| !is_done(object));
+        let objects_to_be = objects
+            .iter()
+            .filter(|object| !is_done(object) && !is_passing(object));
         let memory = self
             .targets
             .get(&TargetKey::new(&application.name, cluster));

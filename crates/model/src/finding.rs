@@ -189,9 +189,7 @@ pub struct TargetStatus {
 impl TargetStatus {
     /// Whether a dependency, a staged rollout or a window keeps the newest commit from it.
     pub fn is_held(&self) -> bool {
-        Hold::ALL
-            .iter()
-            .any(|it| it.to_string() == self.sync.reason)
+        Hold::ALL.iter().any(|it| it.as_str() == self.sync.reason)
     }
 
     /// Whether anybody can say how its workloads are. Nobody can while their pods are not seen, even if all that Git

@@ -128,7 +128,7 @@ impl Object {
             .as_str()
     }
 
-    /// Whether a person keeps it from being pruned, in the words of regraft, Flux or Argo CD.
+    /// Whether a person keeps it from being pruned, in the words of regraft, Helm, Flux or Argo CD.
     pub fn is_kept(&self) -> bool {
         let flux = "kustomize.toolkit.fluxcd.io/prune";
         let marks = [
@@ -139,6 +139,7 @@ impl Object {
         let argo = self.annotation("argocd.argoproj.io/sync-options");
         let mut options = argo.unwrap_or_default().split(',').map(str::trim);
         marks.contains(&Some(PRUNE_DISABLED))
+            || self.annotation("helm.sh/resource-policy") == Some("keep")
             || options.any(|it| {
                 matches!(
                     it,

@@ -8,6 +8,7 @@ use crate::kubernetes;
 use crate::left_out::LeftOut;
 use crate::made::maker;
 use crate::object::{check, foreign_tool, not_plain};
+use crate::order::{check_marks, name_hook};
 use crate::schedule::strays;
 use crate::scopes::KindScopes;
 use crate::strip::strip;
@@ -316,6 +317,7 @@ impl Render {
 
     fn object(&mut self, place: Place<'_>, mut node: Node) {
         let mut reader = Reader::new(place.at);
+        name_hook(&mut node);
         check(&mut reader, &node);
         if self.judge == Judge::Here && reader.problems.is_empty() {
             kubernetes::check(&mut reader, &node);
@@ -337,6 +339,7 @@ impl Render {
             return made.or_default().push((rendered, maker));
         }
         self.problems.extend(stripped);
+        self.problems.extend(check_marks(&rendered));
         self.found.push(rendered);
     }
 

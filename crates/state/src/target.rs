@@ -66,7 +66,7 @@ pub(crate) fn forget(
     for (key, mut status) in transaction.all::<TargetStatus>(prefix::STATUSES)? {
         if status.key.cluster == *cluster {
             // What ran in the old cluster says nothing of what the new one was ever well with.
-            (status.applied, status.verified) = (None, None);
+            (status.applied, status.verified, status.unfinished) = (None, None, None);
             status.verified_inputs.clear();
             status.earlier.clear();
             status.troubles.clear();

@@ -82,7 +82,13 @@ impl Engine {
         } = *step;
         let fleet = self.effective.get(&application.repository);
         let clusters = fleet.map(|it| it.fleet.active_clusters(application).cloned());
-        let clusters: Vec<ClusterName> = clusters.into_iter().flatten().collect();
+        let mut clusters: Vec<ClusterName> = clusters.into_iter().flatten().collect();
+        if !application.order.is_nothing() {
+            // The others may get the repair days later, in their turn.
+            clusters.retain(|it| {
+                incident.targets.contains_key(it) || incident.signals.contains_key(it)
+            });
+        }
         // What a clock that was far ahead has stamped says nothing; when the repair was applied does.
         let committed_at = incident.phase_since;
         let is_credible = committed_at <= now.plus(MAX_CLOCK_SKEW);

@@ -10,7 +10,7 @@ use events::Events;
 pub(crate) use kinds::{Hidden, KIND_UNSEEN};
 use kinds::{Kinds, Presence};
 use regraft_detect::WorkloadView;
-use regraft_diff::scale_targets;
+use regraft_diff::{scale_target, scale_targets};
 use regraft_model::ApplicationName;
 use regraft_model::apply::{ClusterEvent, Inventory, KindScope, KindVersion};
 use regraft_model::object::{APPLICATION_LABEL, Object, ObjectKey};
@@ -198,7 +198,8 @@ impl ObservedCluster {
                 .or_default()
                 .insert(key.clone());
         }
-        let scales = is_scaler(&object);
+        // The status of an autoscaler changes all the time, its workload hardly ever.
+        let scales = scale_target(&object) != self.live.get(&key).and_then(scale_target);
         if self.are_scalers_unseen() && is_scaled_by_controller(&object) {
             self.scaled.insert(key.clone());
         }

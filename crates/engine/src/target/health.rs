@@ -2,7 +2,7 @@
 
 use super::TargetMemory;
 use super::answers::{Answer, answers};
-use super::look::CLUSTER_CHANGED;
+use super::barred::CLUSTER_CHANGED;
 use super::trouble::{Ran, Seen};
 use crate::Engine;
 use crate::objects::{ObjectHealth, judged};
@@ -126,8 +126,11 @@ impl Engine {
             worse: answers(self, now, &status.key, rendered),
             interval: self.metrics_of(&status.key.cluster).interval,
         };
-        let (mut health, mut message) = court.worst(memory);
-        let is_well = court.judge_workloads(memory, status);
+        let (mut health, mut message) = court.worst(memory, status);
+        let is_well = court.judge_workloads(memory, status) && status.unfinished.is_none();
+        if status.unfinished.is_some() && health < Health::Progressing {
+            (health, message) = (Health::Progressing, status.sync.message.clone());
+        }
         if suspended {
             // A person has what is suspended in hand: it shows how it is, and asks for no repair.
             status.findings.clear();
@@ -205,21 +208,12 @@ impl Court<'_> {
         let confirm_for = self.application.policy.confirm_for;
         let held = memory.dwell.observe_view(&view, self.now, confirm_for);
         let is_well = held.is_empty() && self.does_its_work(workload);
-        let wanted = AppliedInputs {
-            revision: self.rendered.revision.clone(),
-            tree: self.rendered.tree.clone(),
-            at: self.now,
-        };
-        let applied = status.applied.clone();
         let seen = Seen {
             now: self.now,
             key,
             view: &view,
-            wanted: Ran {
-                inputs: self.rendered.inputs[key].clone(),
-                applied: applied.clone().filter(|_| self.is_settled).or(Some(wanted)),
-            },
-            applied,
+            wanted: self.due(memory, status, key),
+            applied: status.applied.clone(),
             is_unsent: !self.is_settled && memory.in_flight.is_none(),
             fails_since: held.iter().map(|held| held.since).min(),
             is_well: is_well && !self.worse.contains_key(key),
@@ -229,6 +223,7 @@ impl Court<'_> {
             .workloads
             .look(&seen, trouble.filter(|_| !self.blames_newest));
         let speaks = self.is_settled
+            && !memory.unsent.contains(key)
             && memory
                 .workloads
                 .speaks_against_inputs(&seen, trouble.as_ref());
@@ -241,6 +236,27 @@ impl Court<'_> {
         }
         let trouble = self.judge_answers(status, &seen, trouble);
         (trouble, is_well)
+    }
+
+    /// The inputs that a workload is to run on now. A commit that was kept from it causes none of its failures.
+    fn due(&self, memory: &TargetMemory, status: &TargetStatus, key: &ObjectKey) -> Ran {
+        if memory.unsent.contains(key) {
+            let verified = status.verified_inputs.get(&key.to_string());
+            return Ran {
+                inputs: verified.cloned().unwrap_or_default(),
+                applied: status.verified.clone(),
+            };
+        }
+        let newest = AppliedInputs {
+            revision: self.rendered.revision.clone(),
+            tree: self.rendered.tree.clone(),
+            at: self.now,
+        };
+        let applied = status.applied.clone().filter(|_| self.is_settled);
+        Ran {
+            inputs: self.rendered.inputs[key].clone(),
+            applied: applied.or(Some(newest)),
+        }
     }
 
     /// A Service that selected pods when it was verified, and selects none since a commit: its trouble lasts as long as that.
@@ -259,6 +275,8 @@ impl Court<'_> {
             .flat_map(|workload| self.observed.view_of(workload).pods)
             .collect();
         let symptom = selects_nothing(service, &pods, self.now);
+        // Its pods may come with a later wave.
+        let symptom = symptom.filter(|_| memory.unsent.is_empty());
         let confirm_for = self.application.policy.confirm_for;
         let symptoms = symptom.into_iter().collect();
         let held = memory.dwell.observe(key, symptoms, self.now, confirm_for);
@@ -287,11 +305,16 @@ impl Court<'_> {
     }
 
     /// The worst health among the application's objects, and who has it.
-    fn worst(&self, memory: &mut TargetMemory) -> (Health, String) {
+    fn worst(&self, memory: &mut TargetMemory, status: &TargetStatus) -> (Health, String) {
+        let has_run = status.applied.is_some();
         let mut worst = (Health::Healthy, String::new());
         let mut bystanders = BTreeMap::new();
         let placed = self.observed.placed(&self.rendered.objects);
         for object in judged(self.now, self.rules, &placed, self.observed, self.made) {
+            if object.health == Health::Missing && memory.unsent.contains(&object.key) && has_run {
+                // It is not due yet.
+                continue;
+            }
             if object.health > worst.0 {
                 worst = (object.health, object.told());
             }

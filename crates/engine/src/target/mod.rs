@@ -7,38 +7,41 @@
 
 mod answers;
 mod apply;
+mod barred;
 mod health;
+mod hold;
 mod look;
 mod pause;
 mod replace;
 mod retire;
 mod rivals;
+mod rollout;
+mod tell;
 mod trouble;
+mod waves;
 
 pub(crate) use health::has_likely_cause;
 
 use crate::Engine;
-use crate::effect::{Effect, Level, prevented, say};
-use crate::intent::Intent;
+use crate::effect::{Effect, prevented};
 use crate::source::Rendered;
 use pause::Pause;
 use regraft_detect::Dwell;
 use regraft_diff::KnownEqual;
+use regraft_model::InvariantId;
 use regraft_model::apply::{Inventory, KindVersion};
-use regraft_model::config::{Application, Policy};
+use regraft_model::config::Application;
 use regraft_model::field::FieldPath;
-use regraft_model::finding::{
-    AppliedInputs, PendingDeletion, SyncState, SyncStatus, TargetStatus, Trouble,
-};
+use regraft_model::finding::{PendingDeletion, SyncState, SyncStatus, Trouble};
 use regraft_model::health::Health;
-use regraft_model::id::{ApplicationName, Fence, TargetKey};
+use regraft_model::id::{ApplicationName, TargetKey};
 use regraft_model::object::ObjectKey;
+use regraft_model::order::Occasion;
 use regraft_model::source::{Revision, TreeId};
-use regraft_model::time::{Seconds, Timestamp};
-use regraft_model::{InvariantId, SignalClass};
-use regraft_state::command::Command;
+use regraft_model::time::Timestamp;
 use rivals::Rivals;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// First pause before drift that comes again and again is put back, and the longest one; as Argo CD does (5 s x 2, at
 /// most 3 min), with a shorter first step.
@@ -51,12 +54,6 @@ const APPLY_FORGOTTEN_MS: i64 = 330_000;
 /// A target is looked at again after this even if nobody told anything; one in which all is well, more rarely.
 const LOOK_AGAIN_MS: i64 = 10_000;
 const LOOK_AGAIN_CALM_MS: i64 = 60_000;
-
-/// By how much the pods that a load needs have to grow before they are reported again.
-const NEEDS_MORE: f64 = 1.25;
-
-/// Words alone are reported again after this: counts of pods change all the time, and reports are replicated.
-const RETELL_MS: i64 = 5_000;
 
 /// What a member remembers of a target it works on. All of it can be lost.
 #[derive(Debug, Default)]
@@ -91,10 +88,16 @@ pub(crate) struct TargetMemory {
     unproven: bool,
     /// Workloads whose leak people were warned of.
     leaks: BTreeSet<ObjectKey>,
+    /// People were told that its hook failed.
+    is_paged: bool,
     /// When it was last reported.
     told_at: Timestamp,
     /// The tree for which deletions are held back because not all of it could be read.
     kept_for: Option<TreeId>,
+    /// Objects that still run on older inputs, because a hold or a wave keeps the newest from them.
+    unsent: BTreeSet<ObjectKey>,
+    /// It was in sync at the last look, and waited for nothing: commits to other applications do not concern it.
+    pub(crate) is_at_rest: bool,
     wake: Timestamp,
 }
 
@@ -102,7 +105,7 @@ pub(crate) struct TargetMemory {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Inputs {
     tree: TreeId,
-    application: Application,
+    application: Arc<Application>,
 }
 
 /// An apply that was sent to the edge.
@@ -135,6 +138,12 @@ impl TargetMemory {
         self.wake = now;
     }
 
+    /// Whether an apply of these files is under way.
+    fn is_applying(&self, tree: &TreeId) -> bool {
+        let sent = self.in_flight.as_ref().and_then(|it| it.inputs.as_ref());
+        sent.is_some_and(|it| it.tree == *tree)
+    }
+
     /// The fields that are left to whoever writes them again and again.
     pub(crate) fn ceded(&self) -> &BTreeMap<ObjectKey, BTreeSet<FieldPath>> {
         self.rivals.ceded()
@@ -159,49 +168,6 @@ impl TargetMemory {
         }
     }
 
-    /// Pods cannot be seen: what was known of them is no evidence (I7).
-    fn cannot_judge(&mut self, now: Timestamp, why: String, status: &mut TargetStatus) {
-        self.dwell.interrupt();
-        self.workloads.interrupt();
-        (self.health, self.well_since) = (None, None);
-        status.health = Health::Unknown;
-        status.health_since = now;
-        status.health_message = why;
-    }
-
-    /// Whether people would read something old, although nothing that is decided by has changed.
-    fn is_worth_telling(
-        &mut self,
-        now: Timestamp,
-        before: &TargetStatus,
-        status: &TargetStatus,
-    ) -> bool {
-        if before.health_message == status.health_message {
-            return false;
-        }
-        let due = Timestamp(self.told_at.0 + RETELL_MS);
-        if now < due {
-            self.wake = self.wake.min(due);
-        }
-        now >= due
-    }
-
-    /// Tells people once of memory that is full some time soon.
-    fn warn_of_leaks(&mut self, status: &TargetStatus, effects: &mut Vec<Effect>) {
-        let Some(signals) = &status.signals else {
-            return;
-        };
-        let leaks = signals.iter().filter(|it| it.class == SignalClass::Leak);
-        for leak in leaks
-            .clone()
-            .filter(|it| !self.leaks.contains(&it.workload))
-        {
-            let told = format!("{}: {}", leak.workload, leak.evidence);
-            say(effects, Level::Warning, &status.key.to_string(), told);
-        }
-        self.leaks = leaks.map(|it| it.workload.clone()).collect();
-    }
-
     /// An object of it went away.
     pub(crate) fn lose(&mut self, key: &ObjectKey) {
         self.known_equal.remove(key);
@@ -215,8 +181,10 @@ impl TargetMemory {
 struct Look {
     sync: SyncStatus,
     pending_deletion: Option<PendingDeletion>,
-    /// The tree that is applied in full right now.
+    /// The tree that is applied right now: in full, unless `unfinished` is set.
     in_sync_with: Option<(Revision, TreeId)>,
+    /// Later waves wait.
+    unfinished: Option<Occasion>,
 }
 
 impl Look {
@@ -230,6 +198,7 @@ impl Look {
             sync,
             pending_deletion: None,
             in_sync_with: None,
+            unfinished: None,
         }
     }
 }
@@ -258,11 +227,13 @@ impl Engine {
         }
         let mut memory = self.targets.remove(target).unwrap_or_default();
         memory.wake = Timestamp(now.0 + LOOK_AGAIN_MS);
+        memory.is_at_rest = false;
         if self.is_retiring(target) {
             self.step_retiring(now, target, &mut memory, effects);
         } else {
             let look = self.look(now, target, &mut memory, effects);
             let look = self.replace_left_behind(now, target, &mut memory, look, effects);
+            memory.is_at_rest = look.sync.reason == SyncState::Synced.as_str();
             self.tell(now, target, &mut memory, look, effects);
         }
         self.targets.insert(target.clone(), memory);
@@ -350,100 +321,6 @@ impl Engine {
         }
     }
 
-    fn tell(
-        &mut self,
-        now: Timestamp,
-        target: &TargetKey,
-        memory: &mut TargetMemory,
-        look: Look,
-        effects: &mut Vec<Effect>,
-    ) {
-        let Some(assignment) = self.view.assignments.get(target).cloned() else {
-            return;
-        };
-        let before = self.view.statuses.get(target).cloned().unwrap_or_default();
-        let mut status = TargetStatus {
-            key: target.clone(),
-            member: assignment.member,
-            fence: assignment.fence,
-            sync: look.sync,
-            pending_deletion: look.pending_deletion,
-            applied: before.applied.clone(),
-            verified: before.verified.clone(),
-            verified_inputs: before.verified_inputs.clone(),
-            earlier: before.earlier.clone(),
-            troubles: before.troubles.clone(),
-            workloads: before.workloads,
-            ..TargetStatus::default()
-        };
-        if let Some((revision, tree)) = look.in_sync_with
-            && !self.has_applied(target, &tree)
-        {
-            status.applied = Some(AppliedInputs {
-                revision,
-                tree,
-                at: now,
-            });
-            memory.health = None;
-            memory.well_since = None;
-        }
-        status.answered_sync = self.answered_sync(target, &status.sync, before.answered_sync);
-        let asks =
-            |status: &TargetStatus| status.pending_deletion.as_ref().map(|it| it.token.clone());
-        if status.pending_deletion.is_some() && asks(&before) != asks(&status) {
-            effects.push(prevented(InvariantId::I5));
-        }
-        match self.unjudged(target, status.sync.state) {
-            Some(why) => memory.cannot_judge(now, why, &mut status),
-            None => self.judge_health(now, memory, &mut status),
-        }
-        status.signals = self.told_signals(now, target, status.sync.state);
-        let is_calm = status.sync.state == SyncState::Synced && status.health == Health::Healthy;
-        if is_calm && memory.wake == Timestamp(now.0 + LOOK_AGAIN_MS) {
-            memory.wake = Timestamp(now.0 + LOOK_AGAIN_CALM_MS);
-        }
-        let quiet = self.confirm_for(&target.application);
-        if let Some(at) = memory.workloads.next_deadline(now, quiet) {
-            memory.wake = memory.wake.min(at);
-        }
-        if let Some(at) = health::verify_revision(self, now, &mut status) {
-            memory.wake = memory.wake.min(at);
-        }
-        // What was due already and was not looked at now cannot be: it does not hasten anything.
-        let deadline = memory.dwell.next_deadline();
-        if let Some(deadline) = deadline.filter(|deadline| *deadline > now) {
-            memory.wake = memory.wake.min(deadline);
-        }
-        let is_news = !says_the_same(&before, &status);
-        memory.warn_of_leaks(&status, effects);
-        if is_news || memory.is_worth_telling(now, &before, &status) {
-            memory.told_at = now;
-            let command = Command::Report {
-                status: Box::new(status.clone()),
-            };
-            self.propose(now, Intent::Report(target.clone()), command, effects);
-        }
-        self.open_incident(now, &status, effects);
-        self.open_for_signals(now, &status, effects);
-    }
-
-    fn confirm_for(&self, application: &ApplicationName) -> Seconds {
-        let application = self.application(application);
-        application.map_or(Policy::default().confirm_for, |it| it.policy.confirm_for)
-    }
-
-    /// Why nobody can say how a target's workloads are, though the cluster and what Git says are seen. What Git says is
-    /// applied all the same.
-    fn unjudged(&self, target: &TargetKey, state: SyncState) -> Option<String> {
-        let rendered = self.rendered.get(&target.application)?;
-        let is_unseen = matches!(state, SyncState::Unknown | SyncState::Unreachable);
-        if rendered.inputs.is_empty() || is_unseen {
-            return None;
-        }
-        let hidden = self.observed.get(&target.cluster)?.hidden_pods()?;
-        Some(format!("nothing is healed: {}", hidden.message))
-    }
-
     /// Why a person stopped work on an application, and what ends that.
     pub(crate) fn suspension_of(&self, application: &ApplicationName) -> Option<String> {
         let suspension = self.view.suspension_of(application)?;
@@ -478,15 +355,6 @@ impl Engine {
             .flat_map(|inventory| &inventory.entries)
             .map(|(key, api_version)| KindVersion::new(api_version, &key.kind))
     }
-
-    /// The newest requested sync that a target in this state has answered.
-    fn answered_sync(&self, target: &TargetKey, sync: &SyncStatus, before: Fence) -> Fence {
-        // Written and still failing, or not seen: whoever asked has to wait.
-        let settled = matches!(sync.state, SyncState::Synced | SyncState::Blocked);
-        let request = self.view.syncs.get(&target.application);
-        let answered = request.filter(|request| settled && request.asked);
-        answered.map_or(before, |request| before.max(request.fence))
-    }
 }
 
 pub(super) fn sync(state: SyncState, reason: &str, message: impl Into<String>) -> SyncStatus {
@@ -495,34 +363,4 @@ pub(super) fn sync(state: SyncState, reason: &str, message: impl Into<String>) -
         reason: reason.to_owned(),
         message: message.into(),
     }
-}
-
-/// Whether a report would tell nothing new. Evidence changes with every restart of a pod: it is told once.
-fn says_the_same(before: &TargetStatus, now: &TargetStatus) -> bool {
-    let bare = |status: &TargetStatus| {
-        let mut bare = status.clone();
-        for finding in &mut bare.findings {
-            finding.symptom.evidence.clear();
-            finding.since = Timestamp(0);
-            finding.trouble = None;
-        }
-        // How long it has been healthy matters to the trio; how long unknown or on its way does not.
-        if bare.health != Health::Healthy {
-            bare.health_since = Timestamp(0);
-        }
-        bare.health_message.clear();
-        // A leak says something new once an hour, and people wait for it.
-        let signals = bare.signals.iter_mut().flatten();
-        for signal in signals.filter(|it| it.class != SignalClass::Leak) {
-            signal.evidence.clear();
-            if signal.class != SignalClass::SurgeOver {
-                signal.replicas = 0;
-            }
-        }
-        bare
-    };
-    let signals = |status: &TargetStatus| status.signals.clone().unwrap_or_default();
-    let mut needs = signals(before).into_iter().zip(signals(now));
-    bare(before) == bare(now)
-        && needs.all(|(told, now)| f64::from(now.replicas) <= f64::from(told.replicas) * NEEDS_MORE)
 }

@@ -20,6 +20,8 @@ enum Elsewhere {
     Healthy,
     /// Neither healthy nor on its way.
     Sick,
+    /// A staged rollout, a dependency or a window keeps it from the cluster.
+    Held,
 }
 
 /// Clusters that still roll the suspect out are waited for. Where it turns out healthy, a revert would take a working
@@ -113,15 +115,19 @@ fn answers(case: &Case<'_>, status: &TargetStatus, applied_at: Timestamp) -> Opt
 }
 
 fn judge(case: &Case<'_>, line: &Line<'_>, draft: &Draft<'_>, status: &TargetStatus) -> Elsewhere {
+    let behind = match status.is_held() {
+        true => Elsewhere::Held,
+        false => Elsewhere::RollingOut,
+    };
     let Some(applied) = &status.applied else {
-        return Elsewhere::RollingOut;
+        return behind;
     };
     let runs_suspect = applied.tree == case.incident.suspect_tree
         || line
             .at(&applied.tree)
             .is_some_and(|point| point.inputs == draft.suspect_inputs);
     if !runs_suspect {
-        return Elsewhere::RollingOut;
+        return behind;
     }
     if let Some(how) = answers(case, status, applied.at) {
         return how;

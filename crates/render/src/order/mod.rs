@@ -1,10 +1,12 @@
-//! `dependsOn`, `rollout` and `syncWindows` of an Application.
+//! `dependsOn`, `rollout` and `syncWindows` of an Application, and the hooks among its manifests.
 
 mod dependencies;
+mod hooks;
 mod rollout;
 mod windows;
 
 pub(crate) use dependencies::check_dependencies;
+pub(crate) use hooks::{check_marks, name_hook};
 pub use windows::{Closed, closed};
 
 use crate::closest::did_you_mean;
