@@ -10,7 +10,7 @@
 //! `failures`, by object.
 
 use crate::attempt::{Tried, try_out};
-use crate::classify::failure;
+use crate::classify::{failure, failure_of};
 use crate::connection::Connection;
 use crate::digest::digest;
 use crate::error::Error;
@@ -278,7 +278,7 @@ async fn write(
         };
         let answer = answer
             .await
-            .map_err(|error| failure(Some(tried.key.clone()), &error))?;
+            .map_err(|error| failure_of(&object, Some(tried.key.clone()), &error))?;
         // The server keeps the version of an object that it found equal.
         if version(&answer) == version(&object) {
             written = Written::Unchanged;

@@ -6,10 +6,11 @@
 
 use crate::access;
 use crate::adopt::{self, Terms};
-use crate::classify::{self, Contenders, contenders, failure};
+use crate::classify::{self, Contenders, contenders, failure_of};
 use crate::connection::Connection;
 use crate::discovery::Resource;
 use crate::error::Error;
+use crate::generated;
 use crate::leftover::Leftover;
 use crate::request::{self, Effect, Ownership};
 use crate::traffic::Verb;
@@ -45,7 +46,7 @@ pub(crate) async fn try_out(
     then: Effect,
 ) -> Result<Tried, ApplyFailure> {
     let key = staged.object.key();
-    let told = |error: Error| failure(Some(staged.object.key()), &error);
+    let told = |error: Error| failure_of(&staged.object.0, Some(staged.object.key()), &error);
     let kind = KindVersion::of(&staged.object);
     let resource = connection
         .discovery
@@ -54,6 +55,7 @@ pub(crate) async fn try_out(
         .map_err(told)?;
     access::check(&key, resource.scope)?;
     let path = request::object_path(&resource, &key).map_err(told)?;
+    generated::check(connection, &path, &staged.object).await?;
     let asked = Asked {
         connection,
         path: &path,

@@ -8,8 +8,10 @@ use kube::core::Status;
 use kube::core::response::StatusCause;
 use regraft_model::ObjectKey;
 use regraft_model::apply::{ApplyFailure, Retry};
+use regraft_model::confidential::CONFIDENTIAL_ANNOTATION;
 use regraft_model::object::FIELD_MANAGER;
 use regraft_model::text::redact;
+use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// The server's words for a field that cannot change; only these make a refusal `Immutable`.
@@ -43,6 +45,12 @@ pub(crate) const NO_SUCH_KIND: &str = "NoSuchKind";
 
 /// The failure that an error is. With a key it is about that object.
 pub(crate) fn failure(key: Option<ObjectKey>, error: &Error) -> ApplyFailure {
+    failure_of(&Value::Null, key, error)
+}
+
+/// The same for an object that was sent. The server may quote its values.
+pub(crate) fn failure_of(sent: &Value, key: Option<ObjectKey>, error: &Error) -> ApplyFailure {
+    let is_confidential = sent["metadata"]["annotations"][CONFIDENTIAL_ANNOTATION].is_string();
     let secret = key
         .as_ref()
         .is_some_and(|key| key.kind == "Secret" && key.group.is_empty());
@@ -52,7 +60,8 @@ pub(crate) fn failure(key: Option<ObjectKey>, error: &Error) -> ApplyFailure {
             let message = match (reason, &key) {
                 ("Conflict", _) => redact(&conflict_message(status)),
                 ("Immutable", Some(key)) => advice::immutable(key, causes(status)),
-                _ if secret => fields_only(status),
+                _ if secret => fields_only(status, "is a Secret"),
+                _ if is_confidential => fields_only(status, "holds decrypted values"),
                 _ => redact(&status_message(status, error)),
             };
             match access::user().filter(|_| reason == "Forbidden" && key.is_some()) {
@@ -213,7 +222,7 @@ fn owner(message: &str) -> &str {
 }
 
 /// Which fields of a Secret are wrong, without the server's words: they quote values.
-fn fields_only(status: &Status) -> String {
+fn fields_only(status: &Status, why: &str) -> String {
     let fields: Vec<_> = causes(status)
         .iter()
         .map(|cause| cause.field.as_str())
@@ -225,7 +234,7 @@ fn fields_only(status: &Status) -> String {
     };
     match fields.as_slice() {
         [] => format!(
-            "{reason} (HTTP {}); the server's words are withheld, it is a Secret",
+            "{reason} (HTTP {}); the server's words are withheld, it {why}",
             status.code
         ),
         fields => format!("{reason}: {}", fields.join(", ")),

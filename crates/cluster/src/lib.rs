@@ -25,6 +25,7 @@ mod error;
 #[cfg(test)]
 mod fake;
 mod follow;
+mod generated;
 mod get;
 mod heard;
 mod inventory;
