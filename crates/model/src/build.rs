@@ -1,5 +1,6 @@
 //! What a build of a folder takes besides the files. Configurations are stored with it.
 
+use crate::sources::Sources;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -15,6 +16,9 @@ pub struct Options {
     /// For both, after the build.
     #[serde(rename = "substitute")]
     pub variables: Variables,
+    /// Charts and repositories that the build sees among its files.
+    #[serde(skip_serializing_if = "Sources::is_nothing")]
+    pub sources: Sources,
 }
 
 impl Options {

@@ -29,6 +29,7 @@ pub mod plan;
 pub mod problem;
 pub mod signal;
 pub mod source;
+pub mod sources;
 pub mod text;
 pub mod time;
 mod words;

@@ -13,6 +13,7 @@ use crate::order::{check_dependencies, order};
 use crate::policy::{MODES, policy};
 use crate::reference::{KINDS, names};
 use crate::schedule::schedules;
+use crate::sources::path_in;
 use crate::yaml::{Content, MAX_NODES, Node, Position, documents, problem};
 use regraft_model::config::{
     Application, CONFIG_API_VERSION, CONFIG_FOLDER, ClusterSpec, Conflicts, DeletionPolicy, Fleet,
@@ -20,6 +21,7 @@ use regraft_model::config::{
 };
 use regraft_model::source::is_manifest_name;
 use regraft_model::source::links::Lost;
+use regraft_model::sources::MAIN;
 use regraft_model::{
     ApplicationName, ClusterName, Location, Problem, RepositoryName, Severity, SourceTree,
 };
@@ -316,9 +318,13 @@ fn application(
     names: &Names<'_>,
     fleet: &Fleet,
 ) -> Option<Application> {
-    let path = reader
-        .required(fields, "path")
-        .and_then(|(path, at)| safe_path(reader, path, at));
+    let build = options(reader, fields);
+    let path = match build.sources.named.get(MAIN) {
+        Some(source) => Some(path_in(reader, fields, source)),
+        None => reader
+            .required(fields, "path")
+            .and_then(|(path, at)| safe_path(reader, path, at)),
+    };
     let clusters = clusters(reader, fields, names, fleet);
     let (mut policy, policy_mode) = named_policy(reader, fields, names);
     policy.scaling.schedules = schedules(reader, fields);
@@ -371,7 +377,7 @@ fn application(
         clusters: clusters?,
         policy,
         hands_off: hands_off(reader, fields),
-        build: options(reader, fields),
+        build,
     })
 }
 

@@ -35,6 +35,7 @@ mod policy;
 pub mod reference;
 mod schedule;
 mod scopes;
+mod sources;
 mod strip;
 mod texts;
 mod yaml;
@@ -47,6 +48,7 @@ pub use manifests::{MAX_OBJECTS, Rendered, RenderedObject, checked_manifests, ma
 pub use order::{Closed, closed};
 pub use schedule::{Hours, hours};
 pub use scopes::KindScopes;
+pub use sources::{Dependency, dependencies, source_location};
 pub use yaml::{
     Entry, Form, Hint, Layout, Style, Written, hint, is_json, spelled, text_of, values, written,
 };

@@ -1,6 +1,7 @@
 //! What an Application says of the kustomization or the chart in its folder.
 
 use crate::fields::{Fields, Reader};
+use crate::sources::sources;
 use crate::yaml::Content;
 use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Reference, Target, Variables};
 use std::collections::BTreeMap;
@@ -30,6 +31,7 @@ pub(crate) fn options(reader: &mut Reader<'_>, fields: Fields<'_>) -> Options {
         helm: helm(reader, fields).unwrap_or_default(),
         kustomize: kustomize(reader, fields).unwrap_or_default(),
         variables: variables(reader, fields).unwrap_or_default(),
+        sources: sources(reader, fields),
     }
 }
 

@@ -35,7 +35,7 @@ const NO_COMMON_KEY: &str = "Unable to exchange encryption keys";
 const NOT_OWNED: &str = "is not owned by current user";
 
 /// A refspec that matches nothing: connecting with it lists the branches and downloads nothing.
-const NOTHING: &str = "+refs/regraft/nothing:refs/regraft/nothing";
+pub(crate) const NOTHING: &str = "+refs/regraft/nothing:refs/regraft/nothing";
 
 /// Where branches are; an absent one is missing.
 pub(crate) type Heads = BTreeMap<String, Oid>;
@@ -300,7 +300,7 @@ impl Connection {
         }
     }
 
-    fn proxy(&self) -> ProxyOptions<'_> {
+    pub(crate) fn proxy(&self) -> ProxyOptions<'_> {
         let mut options = ProxyOptions::new();
         match &self.config.proxy {
             Proxy::Environment => {
@@ -311,7 +311,7 @@ impl Connection {
         options
     }
 
-    fn bearer(&self) -> Option<SecretString> {
+    pub(crate) fn bearer(&self) -> Option<SecretString> {
         match &self.config.credentials {
             Credentials::Bearer { token } => Some(SecretString::from(format!(
                 "Authorization: Bearer {}",

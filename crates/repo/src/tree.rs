@@ -105,6 +105,16 @@ impl<'a> Tree<'a> {
         Ok(names)
     }
 
+    /// The commit of the submodule at a path; none for anything else.
+    ///
+    /// # Errors
+    /// See the module.
+    pub fn submodule(&self, at: &str) -> Result<Option<String>, Error> {
+        let entry = self.view.tree(self.root)?.get_path(Path::new(at)).ok();
+        let entry = entry.filter(|it| it.kind() == Some(ObjectType::Commit));
+        Ok(entry.map(|it| it.id().to_string()))
+    }
+
     fn blob(&self, at: &str) -> Result<Oid, Error> {
         let (_, id) = Links::new(&self.view, self.root).look(at)?;
         id.ok_or_else(|| Error::Corrupt {

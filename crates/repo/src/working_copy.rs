@@ -259,8 +259,9 @@ impl Walk<'_> {
     fn object(&self, Found { path, metadata }: &Found) -> Result<(i32, Oid), Error> {
         let failed = |source| unreadable(path, source);
         if metadata.is_dir() {
-            // Nobody looks at the commit.
-            let commit = Oid::hash_object(ObjectType::Blob, b"");
+            // A repository without commits gets an id that no commit has.
+            let none = || Oid::hash_object(ObjectType::Blob, b"");
+            let commit = self.rules.commit_of(path).map_or_else(none, Ok);
             let commit = commit.map_err(|error| failed(io::Error::other(said(&error))))?;
             return Ok((MODE_SUBMODULE, commit));
         }
@@ -324,6 +325,17 @@ impl<'a> Rules<'a> {
             index.get_path(below, 0).is_some() || index.find_prefix(folder).is_ok()
         };
         git.is_path_ignored(below).unwrap_or(false) && !is_tracked()
+    }
+
+    /// The commit of a submodule that `git commit -a` would record.
+    fn commit_of(&self, folder: &Path) -> Option<Oid> {
+        let own = git2::Repository::open(folder);
+        own.and_then(|it| it.refname_to_id("HEAD"))
+            .ok()
+            .or_else(|| {
+                let (_, top, index) = self.git.as_ref()?;
+                Some(index.get_path(folder.strip_prefix(top).ok()?, 0)?.id)
+            })
     }
 
     /// Whether a folder is another repository.

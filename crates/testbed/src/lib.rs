@@ -18,6 +18,7 @@
 //! nothing here is part of the product.
 
 mod binaries;
+pub mod charts;
 mod clock;
 mod controlplane;
 mod dir;

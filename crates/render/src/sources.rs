@@ -1,0 +1,195 @@
+//! The charts and Git repositories that an Application, or a chart, names.
+
+use crate::fields::{Fields, Reader, excerpt};
+use crate::yaml::{Content, MAX_NODES, Node, Position, documents};
+use regraft_model::Location;
+use regraft_model::config::Application;
+use regraft_model::sources::{
+    GitRef, MAIN, Source, Sources, has_secret, is_commit_id, is_plain_name, mount_point,
+};
+
+const CHART_FIELDS: [&str; 3] = ["url", "chart", "version"];
+const GIT_FIELDS: [&str; 6] = ["url", "branch", "tag", "ref", "semver", "commit"];
+/// Most extra sources of one application: each is a download.
+const MAX_EXTRA_SOURCES: usize = 16;
+
+/// A dependency of a chart.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Dependency {
+    /// The chart.
+    pub name: String,
+    /// A version or a range; may be empty.
+    pub version: String,
+    /// A URL; may be empty.
+    pub repository: String,
+    /// Where the file names it.
+    pub location: Location,
+}
+
+/// The dependencies in a `Chart.yaml` or `Chart.lock`. A broken file has none: the build reports it.
+#[must_use]
+pub fn dependencies(file: &str, bytes: &[u8]) -> Vec<Dependency> {
+    let nodes = parsed(file, bytes);
+    let listed = nodes.iter().find_map(|it| it.get("dependencies"));
+    let Some(Content::List(items)) = listed.map(|it| &it.content) else {
+        return Vec::new();
+    };
+    let text = |item: &Node, field| match item.get(field).map(|it| &it.content) {
+        Some(Content::Text(text)) => text.clone(),
+        Some(Content::Number(number)) => number.to_string(),
+        _ => String::new(),
+    };
+    let dependency = |item: &Node| Dependency {
+        name: text(item, "name"),
+        version: text(item, "version"),
+        repository: text(item, "repository"),
+        location: item.at.of(file),
+    };
+    items.iter().map(dependency).collect()
+}
+
+/// Where an Application names a source. `bytes` are those of the Application's file.
+#[must_use]
+pub fn source_location(application: &Application, name: &str, bytes: &[u8]) -> Location {
+    let file = &application.location.file;
+    let nodes = parsed(file, bytes);
+    let own = nodes
+        .iter()
+        .find(|it| it.at.of(file) == application.location);
+    let source = own.and_then(|it| match name {
+        MAIN => it.get("spec")?.get("source"),
+        name => it.get("spec")?.get("extraSources")?.get(name),
+    });
+    source.map_or_else(|| application.location.clone(), |it| it.at.of(file))
+}
+
+fn parsed(file: &str, bytes: &[u8]) -> Vec<Node> {
+    let mut room = MAX_NODES;
+    documents(file, bytes, &mut room).0
+}
+
+/// Reads `source`, `extraSources` and `submodules`.
+pub(crate) fn sources(reader: &mut Reader<'_>, fields: Fields<'_>) -> Sources {
+    let mut sources = Sources {
+        submodules: reader.flag(fields, "submodules").unwrap_or_default(),
+        ..Sources::default()
+    };
+    let is_set = |node: &&Node| node.content != Content::Map(Vec::new());
+    if let Some(node) = fields.get("source").filter(is_set) {
+        let main = source(reader, node, "spec.source");
+        sources.named.extend(main.map(|it| (MAIN.to_owned(), it)));
+    }
+    let Some(extra) = fields.get("extraSources") else {
+        return sources;
+    };
+    let Content::Map(entries) = &extra.content else {
+        reader.wrong_type(extra, "spec.extraSources", "a map");
+        return sources;
+    };
+    if entries.len() > MAX_EXTRA_SOURCES {
+        let message = format!("`spec.extraSources` has more than {MAX_EXTRA_SOURCES} entries");
+        reader.fail(extra.at, "OutOfRange", message, "split the application");
+    }
+    for (key, node) in entries {
+        if key.text == MAIN || !is_plain_name(&key.text) {
+            let message = format!("`{}` cannot name an extra source", excerpt(&key.text));
+            let action = "use letters, digits and `-`, such as `values`";
+            reader.fail(key.at, "InvalidName", message, action);
+        }
+        let extra = source(reader, node, &format!("spec.extraSources.{}", key.text));
+        sources.named.extend(extra.map(|it| (key.text.clone(), it)));
+    }
+    sources
+}
+
+/// The folder of an application in its main source, as a build sees it.
+pub(crate) fn path_in(reader: &mut Reader<'_>, fields: Fields<'_>, main: &Source) -> String {
+    let root = mount_point(MAIN);
+    match (main, reader.text(fields, "path")) {
+        (Source::Chart { name, .. }, None) => format!("{root}/{name}"),
+        (Source::Git { .. }, None) => root,
+        (Source::Chart { .. }, Some((_, at))) => {
+            let message = "a chart from a repository takes no `spec.path`";
+            let action = "remove it, and name your values files in `helm.valuesFiles`";
+            reader.fail(at, "Ambiguous", message, action);
+            root
+        }
+        (Source::Git { .. }, Some((path, at))) => {
+            let parts = path.split('/').filter(|part| !matches!(*part, "" | "."));
+            let parts: Vec<&str> = [root.as_str()].into_iter().chain(parts).collect();
+            if parts.contains(&"..") || path.contains(['\\', '\0', '\n']) {
+                let message = format!("`spec.path` `{}` is not in the source", excerpt(path));
+                reader.fail(at, "UnsafePath", message, "name a folder such as `deploy`");
+            }
+            parts.join("/")
+        }
+    }
+}
+
+fn source(reader: &mut Reader<'_>, node: &Node, place: &str) -> Option<Source> {
+    let url = node.get("url").and_then(Node::text).unwrap_or_default();
+    let is_chart = node.get("chart").or(node.get("version")).is_some() || url.starts_with("oci://");
+    let (known, schemes): (&[&str], &[&str]) = match is_chart {
+        true => (&CHART_FIELDS, &["oci://", "https://", "http://"]),
+        false => (&GIT_FIELDS, &["https://", "http://", "ssh://", "file://"]),
+    };
+    let fields = reader.fields(node, place, known)?;
+    if let Some((url, at)) = reader.required(fields, "url") {
+        check_url(reader, url, at, schemes);
+    }
+    let url = url.trim_end_matches('/').to_owned();
+    if !is_chart {
+        let at = git_ref(reader, fields);
+        return Some(Source::Git { url, at });
+    }
+    let name = reader.required(fields, "chart");
+    if let Some((name, at)) = name.filter(|(name, _)| !is_plain_name(name)) {
+        let message = format!("`{place}.chart` is `{}`", excerpt(name));
+        let action = "write only the chart's name; the rest belongs in `url`";
+        reader.fail(at, "InvalidName", message, action);
+    }
+    let version = reader.text(fields, "version");
+    Some(Source::Chart {
+        url,
+        name: name.map_or("", |(name, _)| name).to_owned(),
+        version: version.map_or("*", |(version, _)| version).to_owned(),
+    })
+}
+
+fn check_url(reader: &mut Reader<'_>, url: &str, at: Position, schemes: &[&str]) {
+    let is_scp = schemes.contains(&"ssh://") && !url.contains("://") && url.contains('@');
+    if has_secret(url) || url.contains(['?', '#']) {
+        let message = "the URL holds a user, a password or a query";
+        let action = "remove it; credentials belong under `sources` in regraft.yaml";
+        reader.fail(at, "BadUrl", message, action);
+    } else if !is_scp && !schemes.iter().any(|it| url.starts_with(it)) {
+        let message = format!("`{}` is not the URL of a repository", excerpt(url));
+        let action = format!("begin it with one of {}", schemes.join(", "));
+        reader.fail(at, "BadUrl", message, action);
+    }
+}
+
+fn git_ref(reader: &mut Reader<'_>, fields: Fields<'_>) -> GitRef {
+    let mut found = GitRef::Head;
+    for field in &GIT_FIELDS[1..] {
+        let Some((text, at)) = reader.text(fields, field) else {
+            continue;
+        };
+        if found != GitRef::Head {
+            let message = format!("the source names `{field}` besides {found}");
+            reader.fail(at, "Ambiguous", message, "keep one of them");
+        }
+        if *field == "commit" && !is_commit_id(text) {
+            let message = format!("`{}` is not a full commit id", excerpt(text));
+            reader.fail(at, "InvalidName", message, "write all 40 characters");
+        }
+        found = match *field {
+            "branch" => GitRef::Branch(text.to_owned()),
+            "tag" => GitRef::Tag(text.to_owned()),
+            "ref" => GitRef::Name(text.to_owned()),
+            "semver" => GitRef::Semver(text.to_owned()),
+            _ => GitRef::Commit(text.to_ascii_lowercase()),
+        };
+    }
+    found
+}

@@ -1,0 +1,92 @@
+//! The `index.yaml` of a Helm repository. Only `regraft lock` reads it.
+
+use super::{Release, oci};
+use crate::access::Access;
+use crate::error::Error;
+use crate::http::{Get, joined, parsed, shown};
+use crate::range::{best, none_fits};
+use regraft_render::did_you_mean;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use url::Url;
+
+/// Bytes of an index, which lists every version of every chart.
+const MAX_INDEX_BYTES: usize = 128 * 1024 * 1024;
+
+pub(crate) struct Index {
+    url: Url,
+    charts: BTreeMap<String, Vec<Entry>>,
+}
+
+#[derive(Deserialize)]
+struct File {
+    entries: BTreeMap<String, Vec<Entry>>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Entry {
+    version: String,
+    urls: Vec<String>,
+}
+
+impl Index {
+    pub(crate) fn download(access: &[Access], repository: &str) -> Result<Self, Error> {
+        let url = parsed(&format!("{repository}/index.yaml"))?;
+        let get = Get {
+            access,
+            accept: "*/*",
+            limit_bytes: MAX_INDEX_BYTES as u64,
+            session: None,
+        };
+        let bytes = get.send(&url)?.body()?;
+        let options = serde_saphyr::options! {
+            budget: serde_saphyr::budget! {
+                max_events: MAX_INDEX_BYTES,
+                max_nodes: MAX_INDEX_BYTES,
+                max_total_scalar_bytes: MAX_INDEX_BYTES,
+            },
+        };
+        let text = String::from_utf8_lossy(&bytes);
+        match serde_saphyr::from_str_with_options::<File>(&text, options) {
+            Ok(file) => Ok(Self {
+                url,
+                charts: file.entries,
+            }),
+            Err(_) => Err(Error::Invalid(format!(
+                "{} is not an index of charts",
+                shown(&url)
+            ))),
+        }
+    }
+
+    pub(crate) fn release(
+        &self,
+        access: &[Access],
+        name: &str,
+        wanted: &str,
+    ) -> Result<Release, Error> {
+        let entries = self.charts.get(name).ok_or_else(|| {
+            let hint = did_you_mean(name, self.charts.keys().map(String::as_str));
+            Error::Missing(format!("the repository has no such chart{hint}"))
+        })?;
+        let entries = entries.iter().rev();
+        let urls = entries.filter_map(|it| Some((it.version.as_str(), it.urls.first()?)));
+        let urls: BTreeMap<&str, &String> = urls.collect();
+        let versions: Vec<&str> = urls.keys().copied().collect();
+        let version = best(wanted, &versions);
+        let version = version.ok_or_else(|| Error::Missing(none_fits(wanted, &versions)))?;
+        let url = urls[version];
+        // Some repositories have moved their charts into a registry.
+        if url.starts_with(oci::SCHEME) {
+            let tagged = url.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
+            let (url, tag) = tagged.unwrap_or((url, version));
+            return oci::Repository::new(access, url)?.release(tag);
+        }
+        Ok(Release {
+            version: version.to_owned(),
+            url: joined(&self.url, url)?.into(),
+            digest: None,
+        })
+    }
+}

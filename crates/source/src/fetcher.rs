@@ -1,0 +1,174 @@
+//! Gives pinned content from the store, and downloads what the store lacks.
+
+use crate::access::{Access, server_of};
+use crate::chart::{self, archive::unpack, is_digest};
+use crate::downloads::{Download, Downloads, Worker};
+use crate::error::Error;
+use crate::store::Store;
+use crate::{git, locked};
+use regraft_model::{RepositoryName, Timestamp};
+use regraft_repo::{Hanging, Remote, Tree, pinned_tree};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+
+/// Charts whose file names stay in memory, a few KiB each.
+const MAX_LISTED_CHARTS: usize = 2048;
+/// Git servers whose hanging connections are counted.
+const MAX_GIT_SERVERS: usize = 1024;
+
+/// What a process needs to fetch sources.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// Keeps the downloads, and nothing else.
+    pub folder: PathBuf,
+    /// Credentials by URL.
+    pub access: Vec<Access>,
+    /// URLs of the tracked repositories, for submodules with relative URLs.
+    pub tracked: BTreeMap<RepositoryName, String>,
+    /// Whether builds wait for servers.
+    pub waiting: Waiting,
+    /// Gives the time.
+    pub clock: fn() -> Timestamp,
+}
+
+/// What a build does about a source that is not here yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Waiting {
+    /// It fails at once, and a thread downloads the source. For members.
+    Never,
+    /// It downloads the source. For commands.
+    ForDownloads,
+}
+
+/// Fetches sources for all builds of a process.
+#[derive(Clone)]
+pub struct Fetcher(Arc<Shared>);
+
+struct Shared {
+    config: Config,
+    store: Store,
+    downloads: Mutex<Downloads>,
+    /// File names by digest: they suffice to see that a former build still holds.
+    listed: Mutex<BTreeMap<String, Arc<BTreeSet<String>>>>,
+    hanging: Mutex<BTreeMap<String, Hanging>>,
+}
+
+impl Fetcher {
+    /// Touches neither disk nor network.
+    #[must_use]
+    pub fn new(config: Config) -> Self {
+        Self(Arc::new(Shared {
+            store: Store::new(config.folder.clone(), config.clock),
+            config,
+            downloads: Mutex::default(),
+            listed: Mutex::default(),
+            hanging: Mutex::default(),
+        }))
+    }
+
+    /// Rises whenever a build that lacked a source is worth repeating.
+    #[must_use]
+    pub fn progress(&self) -> u64 {
+        locked(&self.0.downloads).progress(self.now())
+    }
+
+    pub(crate) fn config(&self) -> &Config {
+        &self.0.config
+    }
+
+    pub(crate) fn store(&self) -> &Store {
+        &self.0.store
+    }
+
+    /// The names of a chart's files.
+    pub(crate) fn names(&self, chart: &Download) -> Result<Arc<BTreeSet<String>>, Error> {
+        let known = locked(&self.0.listed).get(&chart.id).cloned();
+        if let (Some(names), Some(_)) = (known, self.store().find(&chart.id)) {
+            return Ok(names);
+        }
+        let names = Arc::new(unpack(&self.archive(chart)?)?.into_keys().collect());
+        let mut listed = locked(&self.0.listed);
+        if listed.len() >= MAX_LISTED_CHARTS {
+            listed.clear();
+        }
+        listed.insert(chart.id.clone(), Arc::clone(&names));
+        Ok(names)
+    }
+
+    pub(crate) fn archive(&self, chart: &Download) -> Result<Vec<u8>, Error> {
+        self.get(chart, || self.store().archive(&chart.id))
+    }
+
+    pub(crate) fn tree(&self, commit: &Download) -> Result<Tree<'static>, Error> {
+        self.get(commit, || {
+            let tree = pinned_tree(&self.store().find(&commit.id)?, &commit.id.as_str().into());
+            tree.inspect_err(|_| self.store().remove(&commit.id)).ok()
+        })
+    }
+
+    pub(crate) fn remote(&self, url: &str, folder: &Path) -> Result<Remote, Error> {
+        let mut all = locked(&self.0.hanging);
+        if all.len() >= MAX_GIT_SERVERS {
+            all.clear();
+        }
+        let hanging = all.entry(server_of(url).to_owned()).or_default().clone();
+        drop(all);
+        git::remote(&self.config().access, url, folder, &hanging)
+    }
+
+    fn get<T>(&self, download: &Download, stored: impl Fn() -> Option<T>) -> Result<T, Error> {
+        if let Some(found) = stored() {
+            return Ok(found);
+        }
+        let ask = || locked(&self.0.downloads).ask(download, self.now());
+        let server = server_of(&download.url);
+        match (ask(), self.config().waiting) {
+            ((error, Worker::NotNeeded), _) => Err(error),
+            ((error, Worker::Needed), Waiting::Never) => {
+                self.start_worker(server);
+                Err(error)
+            }
+            ((_, Worker::Needed), Waiting::ForDownloads) => {
+                self.work(server, |it| self.download(it));
+                stored().ok_or_else(|| ask().0)
+            }
+        }
+    }
+
+    fn start_worker(&self, server: &str) {
+        let (this, name) = (self.clone(), server.to_owned());
+        let thread = std::thread::Builder::new().name("download".to_owned());
+        if let Err(error) = thread.spawn(move || this.work(&name, |it| this.download(it))) {
+            self.work(server, |_| {
+                Err(Error::Unreachable(format!(
+                    "cannot start a thread: {error}"
+                )))
+            });
+        }
+    }
+
+    /// Empties the queue of a server.
+    fn work(&self, server: &str, perform: impl Fn(&Download) -> Result<(), Error>) {
+        let next = || locked(&self.0.downloads).next(server);
+        while let Some(download) = next() {
+            let outcome = perform(&download);
+            locked(&self.0.downloads).ended(&download, outcome, self.now());
+        }
+    }
+
+    fn download(&self, Download { url, id }: &Download) -> Result<(), Error> {
+        if !is_digest(id) {
+            let clone =
+                |folder: &Path| Ok(self.remote(url, folder)?.download(&id.as_str().into())?);
+            return self.store().add(id, clone);
+        }
+        let bytes = chart::download(&self.config().access, url, Some(id))?;
+        unpack(&bytes)?;
+        self.store().add_archive(id, &bytes)
+    }
+
+    fn now(&self) -> Timestamp {
+        (self.config().clock)()
+    }
+}

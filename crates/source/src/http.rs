@@ -1,0 +1,235 @@
+//! GET with bounds. Each step of a redirect gets only the credentials of its own URL.
+
+use crate::access::{Access, access_to, covers};
+use crate::error::Error;
+use data_encoding::BASE64;
+use regraft_repo::Credentials;
+use secrecy::{ExposeSecret as _, SecretString};
+use std::io::Read as _;
+use std::path::Path;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+use ureq::http::{HeaderMap, Response};
+use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig};
+use url::{Host, Url};
+
+/// Registries redirect once or twice, to their storage.
+const MAX_REDIRECTS: usize = 5;
+/// Time for a connection, and then for the head of the answer.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+/// Time for a whole request: the largest index on a slow line.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// One request.
+pub(crate) struct Get<'a> {
+    pub(crate) access: &'a [Access],
+    pub(crate) accept: &'a str,
+    pub(crate) limit_bytes: u64,
+    pub(crate) session: Option<&'a Session<'a>>,
+}
+
+/// Replaces the configured access for the URLs below `scope`.
+pub(crate) struct Session<'a> {
+    pub(crate) scope: String,
+    pub(crate) authorization: Option<SecretString>,
+    pub(crate) ca: Option<&'a Path>,
+}
+
+/// The last answer, after redirects.
+pub(crate) struct Answer {
+    pub(crate) url: Url,
+    pub(crate) status: u16,
+    headers: HeaderMap,
+    body: Vec<u8>,
+}
+
+impl Get<'_> {
+    pub(crate) fn send(&self, first: &Url) -> Result<Answer, Error> {
+        let mut url = first.clone();
+        for _ in 0..=MAX_REDIRECTS {
+            let (head, body) = self.once(&url)?.into_parts();
+            let mut answer = Answer {
+                url,
+                status: head.status.as_u16(),
+                headers: head.headers,
+                body: Vec::new(),
+            };
+            if answer.status == 200 {
+                answer.body = self.read(&answer.url, body)?;
+            }
+            if !head.status.is_redirection() {
+                return Ok(answer);
+            }
+            url = joined(&answer.url, answer.header("location"))?;
+        }
+        let message = format!("{} redirects more than {MAX_REDIRECTS} times", shown(first));
+        Err(Error::Unreachable(message))
+    }
+
+    fn once(&self, url: &Url) -> Result<Response<ureq::Body>, Error> {
+        let access = access_to(self.access, url.as_str());
+        let authorization = match self.session.filter(|it| covers(&it.scope, url.as_str())) {
+            Some(session) => session.authorization.clone(),
+            None => authorization(access)?,
+        };
+        let origin = url.origin().ascii_serialization();
+        let same_server = self.session.filter(|it| covers(&origin, &it.scope));
+        let ca = same_server
+            .and_then(|it| it.ca)
+            .or(access.and_then(|it| it.ca.as_deref()));
+        let mut request = agent(url, ca)?
+            .get(url.as_str())
+            .header("accept", self.accept);
+        if let Some(authorization) = &authorization {
+            request = request.header("authorization", authorization.expose_secret());
+        }
+        request.call().map_err(|error| unreachable(url, error))
+    }
+
+    fn read(&self, url: &Url, body: ureq::Body) -> Result<Vec<u8>, Error> {
+        let mut bytes = Vec::new();
+        let mut bounded = body.into_reader().take(self.limit_bytes + 1);
+        bounded
+            .read_to_end(&mut bytes)
+            .map_err(|error| unreachable(url, error))?;
+        match bounded.limit() {
+            0 => Err(Error::TooLarge {
+                what: shown(url),
+                limit_bytes: self.limit_bytes,
+            }),
+            _ => Ok(bytes),
+        }
+    }
+}
+
+impl Answer {
+    pub(crate) fn header(&self, name: &str) -> &str {
+        let value = self.headers.get(name);
+        value.and_then(|it| it.to_str().ok()).unwrap_or_default()
+    }
+
+    /// The body of a success. Other bodies are never read: they may repeat the credentials.
+    pub(crate) fn body(self) -> Result<Vec<u8>, Error> {
+        let message = format!("{} answers {}", shown(&self.url), self.status);
+        match self.status {
+            200 => Ok(self.body),
+            401 | 403 => Err(Error::Refused(message)),
+            404 | 410 => Err(Error::Missing(message)),
+            _ => Err(Error::Unreachable(message)),
+        }
+    }
+}
+
+/// The header for the credentials of an entry.
+pub(crate) fn authorization(access: Option<&Access>) -> Result<Option<SecretString>, Error> {
+    let credentials = access.map(|it| Credentials::load(&it.credentials));
+    Ok(match credentials.transpose()? {
+        Some(Credentials::Basic { user, password }) => {
+            let both = format!("{user}:{}", password.expose_secret());
+            Some(format!("Basic {}", BASE64.encode(both.as_bytes())).into())
+        }
+        Some(Credentials::Bearer { token }) => {
+            Some(format!("Bearer {}", token.expose_secret()).into())
+        }
+        _ => None,
+    })
+}
+
+pub(crate) fn parsed(url: &str) -> Result<Url, Error> {
+    checked(Url::parse(url))
+}
+
+/// A URL that a server names. It may not lead from HTTPS to HTTP.
+pub(crate) fn joined(base: &Url, reference: &str) -> Result<Url, Error> {
+    let url = checked(base.join(reference))?;
+    if (base.scheme(), url.scheme()) == ("https", "http") {
+        let message = format!("{} leads to {}, without TLS", shown(base), shown(&url));
+        return Err(Error::Invalid(message));
+    }
+    Ok(url)
+}
+
+fn checked(url: Result<Url, url::ParseError>) -> Result<Url, Error> {
+    let url = url.map_err(|error| Error::Invalid(format!("a URL is not valid: {error}")))?;
+    let has_user = !url.username().is_empty() || url.password().is_some();
+    match matches!(url.scheme(), "http" | "https") && !has_user {
+        true => Ok(url),
+        false => Err(Error::Invalid(
+            "a URL holds a user, or is neither http nor https".to_owned(),
+        )),
+    }
+}
+
+/// A URL without its query, which may be a signature.
+pub(crate) fn shown(url: &Url) -> String {
+    url[..url::Position::AfterPath].to_owned()
+}
+
+pub(crate) fn is_loopback(url: &Url) -> bool {
+    match url.host() {
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        host => host == Some(Host::Domain("localhost")),
+    }
+}
+
+fn unreachable(url: &Url, why: impl std::fmt::Display) -> Error {
+    Error::Unreachable(format!("cannot get {}: {why}", shown(url)))
+}
+
+fn agent(url: &Url, ca: Option<&Path>) -> Result<ureq::Agent, Error> {
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let tls = TlsConfig::builder()
+        .root_certs(authorities(ca)?)
+        .unversioned_rustls_crypto_provider(provider);
+    let config = ureq::Agent::config_builder()
+        .tls_config(tls.build())
+        .proxy(ureq::Proxy::try_from_env().filter(|_| !is_loopback(url)))
+        .user_agent(concat!("regraft/", env!("CARGO_PKG_VERSION")))
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .timeout_connect(Some(ANSWER_TIMEOUT))
+        .timeout_recv_response(Some(ANSWER_TIMEOUT))
+        .timeout_recv_body(Some(REQUEST_TIMEOUT))
+        .timeout_global(Some(REQUEST_TIMEOUT));
+    Ok(config.build().new_agent())
+}
+
+fn authorities(ca: Option<&Path>) -> Result<RootCerts, Error> {
+    static OF_MACHINE: LazyLock<RootCerts> = LazyLock::new(|| {
+        let found = rustls_native_certs::load_native_certs().certs;
+        RootCerts::from(found.iter().map(|it| Certificate::from_der(it).to_owned()))
+    });
+    let Some(file) = ca else {
+        return Ok(OF_MACHINE.clone());
+    };
+    let pem = std::fs::read(file);
+    let pem =
+        pem.map_err(|error| Error::Refused(format!("cannot read {}: {error}", file.display())))?;
+    let certificates = ureq::tls::parse_pem(&pem).filter_map(|item| match item {
+        Ok(PemItem::Certificate(certificate)) => Some(certificate),
+        _ => None,
+    });
+    Ok(RootCerts::from(certificates))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_cannot_lead_away_from_tls_or_to_a_file() {
+        let base = parsed("https://a.example/charts/index.yaml").unwrap();
+        assert_eq!(
+            shown(&joined(&base, "a.tgz?sig=1").unwrap()),
+            "https://a.example/charts/a.tgz"
+        );
+        for reference in [
+            "http://a.example/a.tgz",
+            "file:///a.tgz",
+            "https://me:pw@a.example/",
+        ] {
+            assert!(joined(&base, reference).is_err(), "{reference}");
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! The lock file of an application.
+
+use crate::chart::is_digest;
+use crate::error::problem;
+use regraft_model::sources::{Source, is_commit_id};
+use regraft_model::{Location, Problem};
+use regraft_render::text_of;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::BTreeMap;
+
+const HEADING: &str =
+    "# Written by `regraft lock`. Members apply only the content that this file pins.\n";
+
+/// Pins by the text of their [`Source`]: another URL, name or range needs another pin.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Lock(pub(crate) BTreeMap<String, Pin>);
+
+/// The content that a source had when somebody locked it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub(crate) struct Pin {
+    /// For people: the version, tag or branch.
+    pub(crate) version: String,
+    /// Of a chart: where its archive is. So members never read an index.
+    pub(crate) url: String,
+    /// Of a chart's archive.
+    pub(crate) digest: String,
+    /// Of a Git repository.
+    pub(crate) commit: String,
+}
+
+impl Lock {
+    pub(crate) fn parse(file: &str, bytes: &[u8]) -> Result<Self, Problem> {
+        let invalid = |line: u64| {
+            let location = Location {
+                file: file.to_owned(),
+                line: u32::try_from(line).unwrap_or_default(),
+                column: 1,
+            };
+            let action = "restore it, or write it again with `regraft lock --update`";
+            problem(location, "InvalidLock", "is not a lock file", action)
+        };
+        let text = text_of(bytes).map_err(|_| invalid(0))?;
+        let pins = serde_saphyr::from_str(&text).map(Self);
+        pins.map_err(|error| invalid(error.location().map_or(0, |it| it.line())))
+    }
+
+    /// The pin of a source, if it is whole. Its digest or commit becomes a file name.
+    pub(crate) fn pin(&self, source: &Source) -> Option<&Pin> {
+        self.0.get(&source.to_string()).filter(|pin| match source {
+            Source::Chart { .. } => is_digest(&pin.digest),
+            Source::Git { .. } => is_commit_id(&pin.commit),
+        })
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let mut text = HEADING.to_owned();
+        for (source, pin) in &self.0 {
+            text += &format!("{}:\n", json!(source));
+            let fields = [
+                ("version", &pin.version),
+                ("url", &pin.url),
+                ("digest", &pin.digest),
+                ("commit", &pin.commit),
+            ];
+            for (name, value) in fields.iter().filter(|(_, value)| !value.is_empty()) {
+                text += &format!("  {name}: {}\n", json!(value));
+            }
+        }
+        text
+    }
+}
+
+/// The version, and the first characters of the content's id.
+impl std::fmt::Display for Pin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let id = self.digest.strip_prefix("sha256:").unwrap_or(&self.commit);
+        write!(f, "{} ({id:.8})", self.version)
+    }
+}

@@ -1,0 +1,437 @@
+//! The files of one build: the tracked revision, with sources, submodules and dependencies mounted into it.
+//!
+//! ```text
+//! $source/podinfo/                  the Application's `source`
+//! $config/                          an extra source
+//! vendor/base/                      a submodule, fetched when a build first looks into it
+//! charts/shop/charts/redis-….tgz    a dependency
+//! ```
+//!
+//! Guarantees: a source that is not here is never an empty folder, and [`Mounted::problems`] names it. A link in a source
+//! never leads out of that source.
+
+use crate::chart::folder::Folder;
+use crate::downloads::Download;
+use crate::error::{Error, problem, unreadable};
+use crate::fetcher::Fetcher;
+use crate::lock::{Lock, Pin};
+use crate::revision::Revision;
+use crate::submodules::submodules;
+use crate::wanted::{join, read, refuse_secret, wanted};
+use regraft_build::{Entry, Failure, Files, Found, Input, Inputs, Options, Tool, tool_of};
+use regraft_model::config::Application;
+use regraft_model::source::links::is_within;
+use regraft_model::sources::{GitRef, MAIN, Source, Sources, lock_file, mount_point};
+use regraft_model::{Location, Problem};
+use regraft_render::{leaves_out, source_location, text_of};
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+/// Mounts of one build, which bounds submodules within submodules too.
+const MAX_MOUNTS: usize = 1024;
+
+/// The files of one application at one revision.
+pub struct Mounted<'a> {
+    fetcher: &'a Fetcher,
+    tracked: &'a Revision<'a>,
+    application: &'a Application,
+    mounts: RefCell<BTreeMap<String, Rc<Mount>>>,
+    problems: RefCell<BTreeSet<Problem>>,
+    /// The lock file, if the application needs one.
+    lock: Option<Input>,
+}
+
+struct Mount {
+    at: String,
+    source: Source,
+    download: Download,
+    asker: Asker,
+    /// Holds nothing if the source is not here.
+    files: OnceCell<Option<Box<dyn Files>>>,
+}
+
+/// The place that asks for a source.
+#[derive(Clone)]
+pub(crate) enum Asker {
+    /// The Application, under this name. Finding the line means parsing its file, so only a problem does that.
+    Application(String),
+    Dependency(Location),
+    Submodule(Location),
+}
+
+impl Fetcher {
+    /// Mounts what the revision's lock file pins for an application.
+    #[must_use]
+    pub fn mount<'a>(
+        &'a self,
+        tracked: &'a Revision<'a>,
+        application: &'a Application,
+    ) -> Mounted<'a> {
+        let mut mounted = Mounted::new(self, tracked, application);
+        let (file, lock) = (lock_file(&application.name), OnceCell::new());
+        mounted.mount_all(&mut |source, asker| {
+            let lock = lock.get_or_init(|| mounted.read_lock());
+            let pin = lock.as_ref().map_err(Problem::clone)?.pin(source);
+            pin.cloned().ok_or_else(|| {
+                let message = format!("{file} does not pin {source}");
+                let mut action = "run `regraft lock`, and commit the file".to_owned();
+                if let Asker::Dependency(_) = asker {
+                    action += "; or run `helm dependency build`, and commit `charts/`";
+                }
+                problem(mounted.location(asker), "NotLocked", &message, &action)
+            })
+        });
+        mounted.lock = lock.get().map(|_| match tracked.find(&file) {
+            Ok(Found::File { at, digest }) => Input::File { at, digest },
+            _ => Input::Absent,
+        });
+        mounted
+    }
+}
+
+/// Gives the pin of a source.
+type Pinning<'p> = dyn FnMut(&Source, &Asker) -> Result<Pin, Problem> + 'p;
+
+impl<'a> Mounted<'a> {
+    /// The sources that are not pinned or not here. Ask again after a build, whose result counts only without them.
+    #[must_use]
+    pub fn problems(&self) -> Vec<Problem> {
+        self.problems.borrow().iter().cloned().collect()
+    }
+
+    /// The options for the builder, which knows only files.
+    #[must_use]
+    pub fn options(&self) -> Options {
+        let mut options = self.application.build.clone();
+        let Sources { named, .. } = std::mem::take(&mut options.sources);
+        for file in &mut options.helm.values_files {
+            if named.keys().any(|name| is_within(file, &mount_point(name))) {
+                file.insert(0, '/');
+            }
+        }
+        options
+    }
+
+    /// The inputs of a build in terms of the tracked repository: the lock file and the pins replace the fetched files.
+    #[must_use]
+    pub fn inputs(&self, mut inputs: Inputs) -> Inputs {
+        let mounts = self.mounts.borrow();
+        for mount in mounts.values().filter(|it| it.files.get().is_some()) {
+            let mut inner = Inputs::default();
+            inner.0.extend(
+                inputs
+                    .0
+                    .extract_if(.., |path, _| is_within(path, &mount.at)),
+            );
+            let at = format!("{} {}", mount.download.id, inner.digest());
+            inputs.0.insert(mount.at.clone(), Input::Folder { at });
+        }
+        let lock = self.lock.clone();
+        inputs
+            .0
+            .extend(lock.map(|it| (lock_file(&self.application.name), it)));
+        inputs
+    }
+
+    pub(crate) fn new(
+        fetcher: &'a Fetcher,
+        tracked: &'a Revision<'a>,
+        application: &'a Application,
+    ) -> Self {
+        Self {
+            fetcher,
+            tracked,
+            application,
+            mounts: RefCell::default(),
+            problems: RefCell::default(),
+            lock: None,
+        }
+    }
+
+    pub(crate) fn read_lock(&self) -> Result<Lock, Problem> {
+        let file = lock_file(&self.application.name);
+        let bytes = read(self.tracked, &file)?;
+        bytes.map_or_else(|| Ok(Lock::default()), |it| Lock::parse(&file, &it))
+    }
+
+    pub(crate) fn location(&self, asker: &Asker) -> Location {
+        match asker {
+            Asker::Dependency(location) | Asker::Submodule(location) => location.clone(),
+            Asker::Application(name) => {
+                let bytes = self.tracked.read(&self.application.location.file);
+                source_location(self.application, name, &bytes.unwrap_or_default())
+            }
+        }
+    }
+
+    /// Mounts the named sources, and then the dependencies of the chart, which may be in one of them.
+    pub(crate) fn mount_all(&self, pin: &mut Pinning<'_>) {
+        let url = self
+            .fetcher
+            .config()
+            .tracked
+            .get(&self.application.repository);
+        self.note(self.add_submodules(self.tracked, "", url.map_or("", String::as_str)));
+        for (name, source) in &self.application.build.sources.named {
+            let at = match source {
+                Source::Chart { name: chart, .. } => join(&mount_point(name), chart),
+                Source::Git { .. } => mount_point(name),
+            };
+            let asker = Asker::Application(name.clone());
+            if let Some(download) = self.note(download(source, &asker, pin)) {
+                self.open(&self.add(at, source, download, asker));
+            }
+        }
+        if self.problems().is_empty() {
+            self.note(self.check_path().and_then(|()| self.add_dependencies(pin)));
+        }
+    }
+
+    fn check_path(&self) -> Result<(), Problem> {
+        let Some(source) = self.application.build.sources.named.get(MAIN) else {
+            return Ok(());
+        };
+        let path = &self.application.path;
+        let Ok(Found::Nothing | Found::File { .. }) = self.find(path) else {
+            return Ok(());
+        };
+        let folder = path.split_once('/').map_or("", |(_, folder)| folder);
+        let message = format!("{source} has no folder `{folder}`");
+        let location = self.location(&Asker::Application(MAIN.to_owned()));
+        Err(problem(
+            location,
+            "PathMissing",
+            &message,
+            "correct `spec.path`",
+        ))
+    }
+
+    fn add_dependencies(&self, pin: &mut Pinning<'_>) -> Result<(), Problem> {
+        let Application { path, build, .. } = self.application;
+        // A packaged chart brings its dependencies.
+        let is_packaged = matches!(build.sources.named.get(MAIN), Some(Source::Chart { .. }));
+        if is_packaged || matches!(self.find(&join(path, "Chart.yaml")), Ok(Found::Nothing)) {
+            return Ok(());
+        }
+        let tool = tool_of(self, path).map_err(|why| unreadable(path, why))?;
+        if !tool
+            .is_some_and(|(tool, file)| tool == Tool::Helm && !leaves_out(self.application, &file))
+        {
+            return Ok(());
+        }
+        for wanted in wanted(self, path)? {
+            let asker = Asker::Dependency(wanted.location);
+            let Some(download) = self.note(download(&wanted.source, &asker, pin)) else {
+                continue;
+            };
+            let digest = download.id.trim_start_matches("sha256:");
+            let file = format!("charts/{}-{digest:.12}.tgz", wanted.name);
+            for at in wanted.folders.map(|folder| join(&folder, &file)) {
+                self.open(&self.add(at, &wanted.source, download.clone(), asker.clone()));
+            }
+        }
+        Ok(())
+    }
+
+    /// Mounts the submodules of the repository that is mounted at `root`. Its commit pins them.
+    fn add_submodules(&self, of: &Revision<'_>, root: &str, url: &str) -> Result<(), Problem> {
+        if !self.application.build.sources.submodules {
+            return Ok(());
+        }
+        let (file, bytes) = (
+            join(root, ".gitmodules"),
+            read(of, ".gitmodules")?.unwrap_or_default(),
+        );
+        for it in submodules(&text_of(&bytes).unwrap_or_default(), url) {
+            let Some(id) =
+                of.0.submodule(&it.path)
+                    .map_err(|why| unreadable(&file, why))?
+            else {
+                continue;
+            };
+            let location = Location {
+                file: file.clone(),
+                line: it.line,
+                column: 1,
+            };
+            refuse_secret(&it.url, &location)?;
+            if self.mounts.borrow().len() >= MAX_MOUNTS {
+                let message = format!("the application has more than {MAX_MOUNTS} submodules");
+                return Err(problem(
+                    location,
+                    "OutOfRange",
+                    &message,
+                    "name the ones that it needs as sources",
+                ));
+            }
+            let source = Source::Git {
+                url: it.url.clone(),
+                at: GitRef::Commit(id.clone()),
+            };
+            let download = Download { url: it.url, id };
+            self.add(
+                join(root, &it.path),
+                &source,
+                download,
+                Asker::Submodule(location),
+            );
+        }
+        Ok(())
+    }
+
+    fn add(&self, at: String, source: &Source, download: Download, asker: Asker) -> Rc<Mount> {
+        let mut mounts = self.mounts.borrow_mut();
+        let (source, files) = (source.clone(), OnceCell::new());
+        let entry = mounts.entry(at.clone());
+        Rc::clone(entry.or_insert_with(|| {
+            Rc::new(Mount {
+                at,
+                source,
+                download,
+                asker,
+                files,
+            })
+        }))
+    }
+
+    fn open<'m>(&self, mount: &'m Mount) -> Option<&'m dyn Files> {
+        let open = || -> Result<Box<dyn Files>, Error> {
+            let chart = || Folder::open(self.fetcher, &mount.download);
+            Ok(match (&mount.source, &mount.asker) {
+                (Source::Chart { .. }, Asker::Dependency(_)) => Box::new(chart()?.packed()),
+                (Source::Chart { .. }, _) => Box::new(chart()?),
+                (Source::Git { url, .. }, _) => {
+                    let revision = Revision(self.fetcher.tree(&mount.download)?);
+                    self.note(self.add_submodules(&revision, &mount.at, url));
+                    Box::new(revision)
+                }
+            })
+        };
+        let files = mount
+            .files
+            .get_or_init(|| open().inspect_err(|it| self.fail(mount, it)).ok());
+        files.as_deref()
+    }
+
+    /// The innermost mount that holds a path. Opening one may add its submodules.
+    fn mount_of(&self, path: &str) -> Option<Rc<Mount>> {
+        let mut innermost = None;
+        for end in path
+            .match_indices('/')
+            .map(|(at, _)| at)
+            .chain([path.len()])
+        {
+            let mount = self.mounts.borrow().get(&path[..end]).cloned();
+            if let Some(mount) = mount {
+                self.open(&mount);
+                innermost = Some(mount);
+            }
+        }
+        innermost
+    }
+
+    /// Asks the files that hold a path, with the path from their root and with that root.
+    fn ask<T>(
+        &self,
+        path: &str,
+        ask: impl Fn(&dyn Files, &str, &str) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        let Some(mount) = self.mount_of(path) else {
+            return ask(self.tracked, path, "");
+        };
+        let files = self.open(&mount).ok_or("its source is not here")?;
+        let inner = path.get(mount.at.len() + 1..).unwrap_or(".");
+        ask(files, inner, &mount.at).inspect_err(|failure| {
+            if let Some(regraft_repo::Error::Corrupt { .. }) = failure.downcast_ref() {
+                self.fetcher.store().remove(&mount.download.id);
+            }
+            let known = failure.downcast_ref::<Error>().cloned();
+            self.fail(
+                &mount,
+                &known.unwrap_or_else(|| Error::Disk(failure.to_string())),
+            );
+        })
+    }
+
+    /// The entries that mounts add to a folder.
+    fn added(&self, folder: &str) -> Vec<Entry> {
+        let mounts = self.mounts.borrow();
+        let added = mounts.values().filter_map(|mount| {
+            let rest = match folder {
+                "." => mount.at.as_str(),
+                folder => mount.at.strip_prefix(folder)?.strip_prefix('/')?,
+            };
+            Some(Entry {
+                name: rest.split('/').next()?.to_owned(),
+                is_folder: rest.contains('/') || !matches!(mount.asker, Asker::Dependency(_)),
+            })
+        });
+        added.collect()
+    }
+
+    fn fail(&self, mount: &Mount, error: &Error) {
+        let problem = error.of(&mount.source, self.location(&mount.asker));
+        self.problems.borrow_mut().insert(problem);
+    }
+
+    fn note<T>(&self, outcome: Result<T, Problem>) -> Option<T> {
+        outcome
+            .map_err(|it| self.problems.borrow_mut().insert(it))
+            .ok()
+    }
+}
+
+impl Files for Mounted<'_> {
+    fn find(&self, path: &str) -> Result<Found, Failure> {
+        if self
+            .mount_of(path)
+            .is_some_and(|it| self.open(&it).is_none())
+        {
+            return Ok(Found::Lost("is in a source that is not here".to_owned()));
+        }
+        self.ask(path, |files, inner, root| {
+            let mut found = files.find(inner)?;
+            match &mut found {
+                Found::File { at, .. } | Found::Folder { at } if !root.is_empty() => {
+                    *at = join(root, at)
+                }
+                Found::Nothing if !self.added(path).is_empty() => {
+                    found = Found::Folder {
+                        at: path.to_owned(),
+                    }
+                }
+                _ => {}
+            }
+            Ok(found)
+        })
+    }
+
+    fn read(&self, at: &str) -> Result<Vec<u8>, Failure> {
+        self.ask(at, |files, inner, _| files.read(inner))
+    }
+
+    fn list(&self, at: &str) -> Result<Vec<Entry>, Failure> {
+        let mut entries = self.ask(at, |files, inner, _| files.list(inner))?;
+        for added in self.added(at) {
+            match entries.iter_mut().find(|it| it.name == added.name) {
+                Some(known) => *known = added,
+                None => entries.push(added),
+            }
+        }
+        Ok(entries)
+    }
+}
+
+/// A source at a commit pins itself.
+fn download(source: &Source, asker: &Asker, pin: &mut Pinning<'_>) -> Result<Download, Problem> {
+    let (url, id) = match source {
+        Source::Git {
+            url,
+            at: GitRef::Commit(id),
+        } => (url.clone(), id.clone()),
+        Source::Git { url, .. } => (url.clone(), pin(source, asker)?.commit),
+        Source::Chart { .. } => pin(source, asker).map(|it| (it.url, it.digest))?,
+    };
+    Ok(Download { url, id })
+}

@@ -1,0 +1,7 @@
+//! Sources from real servers on loopback, as a build sees them.
+#![cfg(test)]
+
+mod charts;
+mod credentials;
+mod git;
+mod world;
