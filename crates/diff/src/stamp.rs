@@ -1,6 +1,7 @@
 //! Marks desired objects as ours, with a digest that changes when what we want changes.
 
 use data_encoding::{BASE64, HEXLOWER};
+use regraft_model::confidential::CONFIDENTIAL_ANNOTATION;
 use regraft_model::id::ApplicationName;
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
 use regraft_model::{Object, ObjectKey};
@@ -64,6 +65,10 @@ pub(crate) fn hash_keys(subject: &str, keys: &[ObjectKey]) -> String {
 fn stamp_one(application: &ApplicationName, installation: &str, mut object: Object) -> Object {
     data_from_string_data(&mut object);
     refresh_digest(&mut object);
+    if object.kind() == "Secret" && object.is_confidential() {
+        // Tools show the annotations of Secrets. With the salt, a reader could test guesses against the digest.
+        mark(&mut object, "annotations", CONFIDENTIAL_ANNOTATION, "true");
+    }
     mark(
         &mut object,
         "labels",
