@@ -18,6 +18,7 @@ mod apply;
 mod check;
 mod content;
 mod faults;
+pub mod fleet;
 mod git;
 mod kube;
 mod link;

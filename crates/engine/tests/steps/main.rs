@@ -16,12 +16,14 @@ mod kept;
 mod leaks;
 mod load;
 mod month;
+mod order;
 mod proposals;
 mod repairs;
 mod replacing;
 mod shop;
 mod sight;
 mod sources;
+mod waves;
 
 use desk::{
     CONFIGURATION, Desk, FIRST, OTHER, REPOSITORY, TREE, config_map, configured_with, target,

@@ -7,5 +7,6 @@ mod documented;
 mod exported;
 mod good_input;
 mod health_checks;
+mod order;
 mod refused;
 mod shop;
