@@ -11,6 +11,7 @@ mod adopting;
 mod applying;
 mod connection;
 mod letting_go;
+mod moving_in;
 mod permissions;
 mod reading;
 mod refusals;

@@ -14,6 +14,7 @@ mod exchange;
 mod health_checks;
 mod kept;
 mod leaks;
+mod limits;
 mod load;
 mod month;
 mod order;
