@@ -25,6 +25,7 @@ mod error;
 mod files;
 mod process;
 mod program;
+pub mod signature;
 mod wire;
 
 pub use builder::{Builder, Limits};

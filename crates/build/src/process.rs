@@ -175,7 +175,11 @@ fn talk(
 }
 
 /// Does something that may wait for a helper, and kills the helper when that takes too long. Says whether it did.
-fn within<T>(child: &Mutex<Child>, patience: Duration, act: impl FnOnce() -> T) -> (T, bool) {
+pub(crate) fn within<T>(
+    child: &Mutex<Child>,
+    patience: Duration,
+    act: impl FnOnce() -> T,
+) -> (T, bool) {
     let is_late = AtomicBool::new(false);
     let result = std::thread::scope(|scope| {
         let (done, waits) = mpsc::channel::<()>();

@@ -46,6 +46,8 @@ pub enum Event {
         /// What came of it.
         outcome: ProposeOutcome,
     },
+    /// A forge reports a push. The next poll comes at once; nothing else follows from it.
+    Pushed(RepositoryName),
     /// The answer to [`crate::Effect::Fetch`].
     Fetched {
         /// Repository.

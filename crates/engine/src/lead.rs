@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const SILENT_MS: u64 = 5000;
 /// Most targets granted by one command, so that commands stay small.
 const MAX_GRANTS: usize = 500;
-/// Shortest pause between two questions to a remote, when people ask for syncs.
+/// Shortest pause between two questions to a remote, when people ask for syncs or forges report pushes.
 const REQUESTED_MS: i64 = 1000;
 /// How long the leader must have led before it evens the load out: members join one by one.
 const SETTLED_MS: i64 = 5000;
@@ -45,6 +45,12 @@ impl Engine {
         self.spread_targets(now, effects);
         self.replace_executors(now, effects);
         self.remove_branches(now, effects);
+    }
+
+    pub(crate) fn pushed(&mut self, repository: &RepositoryName) {
+        if let Some(tracked) = self.tracked.get_mut(repository) {
+            self.dirty.time |= !std::mem::replace(&mut tracked.is_pushed, true);
+        }
     }
 
     pub(crate) fn fetched(
@@ -149,7 +155,8 @@ impl Engine {
                 Some(_) => poll.as_millis().max(READ_AGAIN_MS),
                 None => poll.as_millis(),
             };
-            let poll = match requested.is_some_and(|index| index > tracked.asked_with) {
+            let is_requested = requested.is_some_and(|index| index > tracked.asked_with);
+            let poll = match is_requested || tracked.is_pushed {
                 true => poll.min(REQUESTED_MS),
                 false => poll,
             };
@@ -162,6 +169,7 @@ impl Engine {
             let known = self.tracked_head(&repository);
             if let Some(tracked) = self.tracked.get_mut(&repository) {
                 tracked.asked_at = Some(now);
+                tracked.is_pushed = false;
                 tracked.asked_with = applied;
                 tracked.asked_about.clone_from(&known);
             }

@@ -212,6 +212,7 @@ impl Engine {
             } => {
                 self.fetched(now, &repository, outcome, effects);
             }
+            Event::Pushed(repository) => self.pushed(&repository),
             Event::Branches { repository, tips } => self.branches_told(&repository, tips),
             Event::Removed {
                 repository,

@@ -29,6 +29,8 @@ pub(crate) struct Tracked {
     /// Why the remote or a revision cannot be read: what is known of Git may be old. One application's files that
     /// cannot be read are told of with the application, and stop only that.
     pub(crate) unreadable: Option<String>,
+    /// Whether a forge has reported a push since the remote was last asked.
+    pub(crate) is_pushed: bool,
     /// When the remote was last asked.
     pub(crate) asked_at: Option<Timestamp>,
     /// The recorded head it was asked about.

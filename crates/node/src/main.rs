@@ -16,6 +16,7 @@ mod client;
 mod clock;
 mod config;
 mod failure;
+mod keys;
 mod log;
 mod serve;
 

@@ -4,7 +4,7 @@
 //! commit; push by compare-and-swap.
 //! Guarantees: the commit's parent is the plan's parent, and the branch was there when the server took it (I3). A
 //! plan whose commit is on the branch is never committed again (I11), also when the answer to the push was lost. The
-//! same request with the same time gives the same commit.
+//! same request with the same time gives the same commit, apart from its signature.
 //! Assumptions: nobody else writes commits with our keys.
 //! Errors: what the server refuses for good is [`CommitOutcome::Refused`], what it may take another time
 //! [`CommitOutcome::Declined`]. All others end as [`CommitOutcome::Failed`], which may be asked again.
@@ -17,6 +17,7 @@ use crate::message;
 use crate::push::{Kind, Order, Permit, Pushed};
 use crate::refusal;
 use crate::repository::{Repository, revision};
+use crate::signature::Sealed;
 use crate::store;
 use crate::view::View;
 use git2::{ErrorCode, Oid};
@@ -59,6 +60,7 @@ impl Repository {
         self.check_request(request)?;
         let heads = self.sync(&[request.push_to.as_str()])?;
         let tip = self.tip(&heads)?;
+        self.verify(&revision(&tip))?;
         self.with_view(|view| {
             if let Some(found) = view.find_key(tip, Some(&request.search_from), request)? {
                 return Ok(settled(CommitOutcome::AlreadyThere(revision(&found))));
@@ -69,6 +71,14 @@ impl Repository {
                 }));
             }
             let commit = view.write_commit(&self.connection, request, committed_at)?;
+            let commit = match view.seal(self.config(), request, commit)? {
+                Sealed::Acceptable(sealed) => sealed,
+                Sealed::Unacceptable(reason) if request.push_to == request.branch => {
+                    return Ok(settled(CommitOutcome::Refused { reason }));
+                }
+                // A person signs the merge.
+                Sealed::Unacceptable(_) => commit,
+            };
             view.destination(request, &heads, tip, commit)
         })
     }

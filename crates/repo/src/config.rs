@@ -3,9 +3,11 @@
 use crate::address::{Address, Transport};
 use crate::credentials::Credentials;
 use crate::error::Error;
+use crate::signature::{Signer, Verifier};
 use regraft_model::{BranchName, RepositoryName};
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a remote may be silent before we give up: longer than a slow pre-receive hook, shorter than a person's
@@ -33,6 +35,10 @@ pub struct Config {
     pub certificate_authority: Option<PathBuf>,
     /// How long the remote may be silent.
     pub patience: Duration,
+    /// Checks signatures. Without it, every commit counts.
+    pub verifier: Option<Arc<dyn Verifier>>,
+    /// Signs our commits.
+    pub signer: Option<Arc<dyn Signer>>,
 }
 
 /// Author and committer.
@@ -81,6 +87,8 @@ impl Config {
             proxy: Proxy::Environment,
             certificate_authority: None,
             patience: DEFAULT_PATIENCE,
+            verifier: None,
+            signer: None,
         }
     }
 

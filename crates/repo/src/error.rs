@@ -66,6 +66,10 @@ pub enum Error {
     Request { problem: String },
     #[error("branch `{branch}` is there and holds none of this plan's commits")]
     BranchTaken { branch: String },
+    #[error("{subject} is not verified: {problem}")]
+    Unverified { subject: String, problem: String },
+    #[error("cannot sign the commit: {problem}")]
+    Signing { problem: String },
     #[error("the push of {revision} was sent, and no answer came back: outcome unknown")]
     OutcomeUnknown { revision: Revision, source: Failure },
 }
@@ -143,6 +147,8 @@ impl Error {
             Self::Edit { .. } => "EditConflict",
             Self::Request { .. } => "RequestInvalid",
             Self::BranchTaken { .. } => "BranchTaken",
+            Self::Unverified { .. } => "Unverified",
+            Self::Signing { .. } => "SigningFailed",
             Self::OutcomeUnknown { .. } => "OutcomeUnknown",
         }
     }
@@ -171,6 +177,10 @@ impl Error {
             Self::WorkingCopy { .. } => "Correct the path, or the permissions of the file.",
             Self::Edit { .. } | Self::Request { .. } => "Nothing: the repair is planned again.",
             Self::BranchTaken { .. } => "Delete or rename the branch on the remote.",
+            Self::Unverified { .. } => {
+                "Review it, then sign it or a successor with a key in `verify.keyFiles`."
+            }
+            Self::Signing { .. } => "Correct `sign` in the member's configuration.",
         }
     }
 

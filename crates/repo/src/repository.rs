@@ -83,10 +83,11 @@ impl Repository {
     /// Asks where the branch is, and downloads its commits unless they are here already.
     ///
     /// # Errors
-    /// [`Error::Remote`], [`Error::BranchMissing`], [`Error::Folder`].
+    /// [`Error::Remote`], [`Error::BranchMissing`], [`Error::Folder`], [`Error::Unverified`].
     pub fn fetch(&mut self, known: Option<&Revision>) -> Result<Fetched, Error> {
         let heads = self.sync(&[])?;
         let tip = self.tip(&heads)?;
+        self.verify(&revision(&tip))?;
         Ok(match known == Some(&revision(&tip)) {
             true => Fetched::Unchanged,
             false => Fetched::Head {

@@ -27,6 +27,9 @@ pub(super) const NEEDED: &[&str] = &[
     // A library of sshd.
     "libwrap0",
     "openssh-client",
+    // Tests compare signatures with those of gpg.
+    "gpg",
+    "gpg-agent",
 ];
 
 /// Installs those that are missing. Other systems than Debian are left as they are:

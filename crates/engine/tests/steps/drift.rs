@@ -1,8 +1,9 @@
 //! Changes in a cluster that nobody committed.
 
-use crate::desk::{Desk, configured_with, target};
-use regraft_engine::Effect;
+use crate::desk::{Desk, FIRST, REPOSITORY, configured_with, target};
+use regraft_engine::{Effect, Event};
 use regraft_model::finding::SyncStatus;
+use regraft_model::git::Relation;
 use regraft_state::command::Command;
 use serde_json::{Value, json};
 
@@ -104,4 +105,27 @@ fn who_asks_for_differences_is_not_told_of_a_field_that_the_application_ignores(
         desk.cluster_sees(edited(&live, 7));
         assert_eq!(desk.would_ask(&git)["data"]["a"], value, "{field}");
     }
+}
+
+#[test]
+fn webhooks_hasten_the_fetch_and_leave_reported_drift_alone() {
+    let (mut desk, live) = synced(&configured_with("drift: Warn"));
+    desk.cluster_sees(edited(&live, 7));
+    let fetches = |asked: Vec<Effect>| {
+        assert_eq!(writes(&asked), 0);
+        asked.iter().any(|it| matches!(it, Effect::Fetch { .. }))
+    };
+    let pushed = Event::Pushed(REPOSITORY.into());
+    let unchanged = Event::Fetched {
+        repository: REPOSITORY.into(),
+        outcome: Ok((FIRST.into(), Some(Relation::Same))),
+    };
+    assert!(fetches(desk.tell(pushed.clone())));
+    // The fetch under way may miss a second push. The next one follows after a second.
+    assert!(!fetches(desk.tell(pushed)));
+    assert!(!fetches(desk.tell(unchanged.clone())));
+    assert!(fetches(desk.wait(1000)));
+    assert!(!fetches(desk.tell(unchanged)));
+    assert!(!fetches(desk.wait(5000)));
+    assert_eq!(sync(&desk).reason, "Drifted");
 }

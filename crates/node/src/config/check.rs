@@ -73,6 +73,9 @@ impl Check<'_> {
         let admin = self.admin(&schema, &data_dir);
         let store = schema.listen.store.as_ref();
         let store = store.map(|text| self.listener(Some(text), ""));
+        let webhook = schema.listen.webhook.as_ref();
+        let webhook = webhook.and_then(|text| self.listener(Some(text), ""));
+        self.webhooks_arrive(&schema);
         let received = schema.receive.as_ref().map(|it| &it.listen);
         self.ports(&schema.listen, received);
         let tls = schema.tls.as_ref().map(|tls| self.tls(tls));
@@ -95,6 +98,7 @@ impl Check<'_> {
                 None => None,
             },
             http: http?,
+            webhook,
             members,
             tls,
             repositories,
@@ -228,6 +232,7 @@ impl Check<'_> {
             ("admin", listen.admin.as_ref()),
             ("store", listen.store.as_ref()),
             ("http", listen.http.as_ref()),
+            ("webhook", listen.webhook.as_ref()),
             ("receive", receive),
         ] {
             let Some(text) = text else { continue };

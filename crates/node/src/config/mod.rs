@@ -18,6 +18,7 @@ mod schema;
 mod sources;
 #[cfg(test)]
 mod tests;
+mod trust;
 
 use regraft_cluster::KubeconfigSource;
 use regraft_model::id::{BranchName, ClusterName, MemberId, RepositoryName};
@@ -54,6 +55,8 @@ pub(crate) struct MemberConfig {
     /// Where programs reach the replicated state; nowhere when absent.
     pub(crate) store: Option<SocketAddr>,
     pub(crate) http: SocketAddr,
+    /// Where forges report pushes; nowhere when absent.
+    pub(crate) webhook: Option<SocketAddr>,
     /// Every member, this one included, ordered by id.
     pub(crate) members: Vec<Peer>,
     pub(crate) tls: Option<Tls>,
@@ -105,6 +108,7 @@ pub(crate) struct Repository {
     pub(crate) ca: Option<PathBuf>,
     /// Name and mail of our commits' author.
     pub(crate) author: Option<(String, String)>,
+    pub(crate) trust: trust::Trust,
 }
 
 /// Credentials of a cluster, by the name that `Cluster` objects give.

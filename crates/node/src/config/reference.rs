@@ -1,5 +1,6 @@
 //! Every field of a member's configuration, for people.
 
+use super::trust;
 use regraft_render::reference::{Field, field};
 
 /// A part of the file.
@@ -141,6 +142,13 @@ pub(crate) const PARTS: &[Part] = &[
                 "0.0.0.0:7301",
                 "`/healthz`, `/readyz` and `/metrics`, without sign-in",
             ),
+            field(
+                "webhook",
+                "address",
+                "none",
+                "0.0.0.0:7501",
+                "`/webhook/REPOSITORY` for forges, in plain HTTP",
+            ),
         ],
     },
     Part {
@@ -218,6 +226,21 @@ pub(crate) const PARTS: &[Part] = &[
                 "regraft",
                 "{name: regraft, mail: regraft@example.com}",
                 "author of its commits",
+            ),
+            field(
+                "verify",
+                "map",
+                "none",
+                "{keyFiles: [team.asc]}",
+                "trusted keys",
+            ),
+            field("sign", "map", "none", "{keyFile: key}", "its signing key"),
+            field(
+                "webhook",
+                "map",
+                "none",
+                "{secretFile: secret}",
+                "the forge's secret",
             ),
         ],
     },
@@ -299,6 +322,9 @@ pub(crate) const PARTS: &[Part] = &[
             field("mail", "text", "", "regraft@example.com", "mail address"),
         ],
     },
+    trust::VERIFY,
+    trust::SIGN,
+    trust::WEBHOOK,
     Part {
         place: "clusters[]",
         does: "Credentials of one cluster.",
@@ -499,6 +525,9 @@ mod tests {
             known::<schema::Repository>(),
             known::<schema::Credentials>(),
             known::<schema::Author>(),
+            known::<schema::Verify>(),
+            known::<schema::Sign>(),
+            known::<schema::Webhook>(),
             known::<schema::Kubeconfig>(),
             known::<schema::Metrics>(),
             known::<schema::Receive>(),

@@ -41,6 +41,7 @@ pub(super) struct Listen {
     pub(super) admin: Option<Spanned<String>>,
     pub(super) store: Option<Spanned<String>>,
     pub(super) http: Option<Spanned<String>>,
+    pub(super) webhook: Option<Spanned<String>>,
 }
 
 #[derive(Deserialize)]
@@ -69,6 +70,38 @@ pub(super) struct Repository {
     #[serde(default)]
     pub(super) credentials: Credentials,
     pub(super) author: Option<Author>,
+    #[serde(default, deserialize_with = "not_null")]
+    pub(super) verify: Option<Verify>,
+    pub(super) sign: Option<Sign>,
+    pub(super) webhook: Option<Webhook>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Verify {
+    pub(super) key_files: Vec<Spanned<String>>,
+}
+
+/// An empty `verify:` must not turn verification off.
+pub(super) fn not_null<'de, D: serde::Deserializer<'de>>(
+    from: D,
+) -> Result<Option<Verify>, D::Error> {
+    Verify::deserialize(from).map(Some)
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Sign {
+    pub(super) key_file: Spanned<String>,
+    pub(super) passphrase_file: Option<Spanned<String>>,
+    pub(super) passphrase_env: Option<Spanned<String>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Webhook {
+    pub(super) secret_file: Option<Spanned<String>>,
+    pub(super) secret_env: Option<Spanned<String>>,
 }
 
 /// Who our commits are by.

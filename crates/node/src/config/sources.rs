@@ -60,6 +60,7 @@ impl Check<'_> {
                     url: repository.url.value.clone(),
                     branch: repository.branch.value.as_str().into(),
                     poll,
+                    trust: self.trust(&repository),
                 };
                 // What stands wrong already need not be told twice.
                 if self.problems() == before && self.looks_at_machine() {

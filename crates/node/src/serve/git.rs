@@ -229,6 +229,9 @@ impl Worker {
             Work::Load { revision, recorded } => Event::Loaded {
                 repository,
                 outcome: self.counted(GitOperation::Load, |worker| {
+                    // The leader may trust other keys, or have recorded this head before `verify` was set.
+                    worker.ensure(&revision)?;
+                    worker.repository.verify(&revision)?;
                     worker.load(&revision, recorded)
                 }),
                 revision,
@@ -454,6 +457,8 @@ fn open(config: &config::Repository, data_dir: &Path) -> Result<Repository, Erro
         folder,
     );
     opened.credentials = Credentials::load(&config.credentials)?;
+    opened.verifier = config.trust.verify.clone().map(|keys| keys as _);
+    opened.signer = config.trust.sign.clone().map(|key| key as _);
     opened.certificate_authority = config.ca.clone();
     if let Some((name, mail)) = &config.author {
         opened.author = Identity {

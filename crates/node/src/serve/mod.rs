@@ -32,6 +32,7 @@ mod runner;
 mod secret;
 mod start;
 mod state;
+mod webhook;
 
 pub(crate) use start::replica_config;
 

@@ -10,7 +10,7 @@ use super::propose::{People, Proposer};
 use super::recall::Recall;
 use super::receive::{self, Receiver};
 use super::runner::Runner;
-use super::{admin, announce, engine, follow, git, http, keep};
+use super::{admin, announce, engine, follow, git, http, keep, webhook};
 use crate::build::Builds;
 use crate::clock;
 use crate::config::MemberConfig;
@@ -51,10 +51,8 @@ pub(super) async fn serve(config: MemberConfig) -> Result<(), Failure> {
     let boot = random()?;
     let installation = random()?;
     let http_listener = bind(config.http, "listen.http").await?;
-    let store_listener = match config.store {
-        Some(address) => Some(bind(address, "listen.store").await?),
-        None => None,
-    };
+    let store_listener = bind_if_set(config.store, "listen.store").await?;
+    let webhook_listener = bind_if_set(config.webhook, "listen.webhook").await?;
     let receiver = Arc::new(Receiver::new(config.receive.as_ref())?);
     let receive_listener = match &config.receive {
         Some(receive) => Some(bind(receive.listen, "receive.listen").await?),
@@ -82,6 +80,7 @@ pub(super) async fn serve(config: MemberConfig) -> Result<(), Failure> {
         http: http_listener,
         admin: admin_listener,
         store: store_listener,
+        webhook: webhook_listener,
         receive: receive_listener.map(|it| (it, receiver)),
     };
     let tasks = begin(&member, listeners, &stop);
@@ -110,7 +109,18 @@ struct Listeners {
     http: TcpListener,
     admin: Listener,
     store: Option<TcpListener>,
+    webhook: Option<TcpListener>,
     receive: Option<(TcpListener, Arc<Receiver>)>,
+}
+
+async fn bind_if_set(
+    address: Option<SocketAddr>,
+    field: &str,
+) -> Result<Option<TcpListener>, Failure> {
+    match address {
+        Some(address) => bind(address, field).await.map(Some),
+        None => Ok(None),
+    }
 }
 
 async fn bind(address: SocketAddr, field: &str) -> Result<TcpListener, Failure> {
@@ -168,6 +178,9 @@ fn begin(member: &Arc<Member>, listeners: Listeners, stop: &CancellationToken) -
                 tracing::error!(%error, "store ended");
             }
         });
+    }
+    if let Some(listener) = listeners.webhook {
+        tasks.spawn(webhook::serve(Arc::clone(member), listener, stop.clone()));
     }
     if let Some((listener, receiver)) = listeners.receive {
         follow_until(&tasks, stop, receive::hangups(Arc::clone(&receiver)));

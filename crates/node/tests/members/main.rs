@@ -13,6 +13,7 @@ mod received;
 mod refusals;
 mod released;
 mod replace;
+mod signed;
 mod single;
 mod stopping;
 mod support;

@@ -118,25 +118,32 @@ pub(crate) struct Trio {
     pub(crate) members: Vec<Member>,
     http: Vec<Port>,
     pub(crate) admin: Vec<Port>,
+    pub(crate) webhook: Vec<Port>,
     raft: Vec<Port>,
 }
 
 impl Trio {
     pub(crate) fn start() -> Self {
+        Self::start_with("")
+    }
+
+    /// With more lines of configuration.
+    pub(crate) fn start_with(more: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         make_certificates(&folder.path().join("certs"));
         let reserve = || -> Vec<Port> { (0..3).map(|_| Port::reserve().unwrap()).collect() };
-        let (raft, admin, http) = (reserve(), reserve(), reserve());
+        let (raft, admin, http, webhook) = (reserve(), reserve(), reserve(), reserve());
         let peers = peers(&raft, &admin);
         let members = (0..3).map(|index| {
             let id = index + 1;
             let config = format!(
                 "member: {{id: {id}}}\ncluster: trio\ndataDir: data-{id}\n\
-                 listen: {{raft: '127.0.0.1:{}', admin: '127.0.0.1:{}', http: '127.0.0.1:{}'}}\n\
-                 peers:\n{peers}tls: {{ca: certs/ca.pem, cert: certs/member-{id}.pem, key: certs/member-{id}-key.pem}}\n",
+                 listen: {{raft: '127.0.0.1:{}', admin: '127.0.0.1:{}', http: '127.0.0.1:{}', webhook: '127.0.0.1:{}'}}\n\
+                 peers:\n{peers}tls: {{ca: certs/ca.pem, cert: certs/member-{id}.pem, key: certs/member-{id}-key.pem}}\n{more}",
                 raft[index].number(),
                 admin[index].number(),
                 http[index].number(),
+                webhook[index].number(),
             );
             let options = MemberOptions { name: format!("member-{id}"), config, environment: Vec::new() };
             Member::start(folder.path(), &options).unwrap()
@@ -146,6 +153,7 @@ impl Trio {
             members,
             http,
             admin,
+            webhook,
             raft,
             folder,
         };
@@ -249,14 +257,18 @@ pub(crate) fn make_certificates(folder: &Path) {
 
 /// The status and body of a page.
 pub(crate) fn page(port: u16, path: &str) -> Result<(u16, String), String> {
+    let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    exchange(port, &request)
+}
+
+/// The status and body of the answer to a request.
+pub(crate) fn exchange(port: u16, request: &str) -> Result<(u16, String), String> {
     use std::io::{Read as _, Write as _};
     let mut stream =
         std::net::TcpStream::connect(("127.0.0.1", port)).map_err(|error| error.to_string())?;
-    write!(
-        stream,
-        "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
-    )
-    .map_err(|error| error.to_string())?;
+    stream
+        .write_all(request.as_bytes())
+        .map_err(|error| error.to_string())?;
     let mut text = String::new();
     stream
         .read_to_string(&mut text)

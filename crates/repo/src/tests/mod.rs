@@ -9,6 +9,7 @@ mod read_links;
 mod refused;
 mod remote;
 mod removal;
+mod signature;
 mod ssh;
 mod store;
 mod working_copy;

@@ -12,6 +12,7 @@ mod baselines;
 mod caller;
 mod clusters;
 mod diff;
+pub(super) mod leader;
 mod listen;
 mod members;
 mod objects;
@@ -126,6 +127,13 @@ impl Admin for Service {
     async fn sync(&self, request: Request<wire::SyncRequest>) -> Answer<wire::Accepted> {
         answer(request, async |caller, request| {
             act::sync(&self.0, caller.operator()?, request).await
+        })
+        .await
+    }
+
+    async fn fetch(&self, request: Request<wire::FetchRequest>) -> Answer<wire::Accepted> {
+        answer(request, async |caller, request| {
+            leader::fetch(&self.0, caller, request).await
         })
         .await
     }

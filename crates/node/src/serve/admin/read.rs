@@ -1,7 +1,7 @@
 //! Questions that change nothing.
 
 use super::refusal::Refusal;
-use super::{baselines, clusters};
+use super::{baselines, clusters, leader};
 use crate::serve::documents::{self, Asked};
 use crate::serve::member::Member;
 use crate::serve::state;
@@ -22,7 +22,11 @@ pub(super) async fn status(
     let view = fresh(member, request.consistency).await?;
     let report = report(member).await;
     let asked = asked(request.consistency);
-    document(member, &documents::status(&view, member, asked, report))
+    let mut status = documents::status(&view, member, asked, report);
+    if request.consistency() == wire::Consistency::Linearizable {
+        leader::add_refusals(member, &mut status.repositories).await;
+    }
+    document(member, &status)
 }
 
 pub(super) async fn list(

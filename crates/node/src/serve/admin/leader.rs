@@ -1,0 +1,112 @@
+//! Only the leader polls remotes. Other members forward webhooks to it, and ask it why it refuses a head.
+
+use super::caller::Caller;
+use super::peers;
+use super::refusal::Refusal;
+use crate::client::Client;
+use crate::serve::member::Member;
+use regraft_api::{RepositoryDocument, StatusDocument};
+use regraft_engine::Event;
+use regraft_model::id::RepositoryName;
+use regraft_wire::admin::v1 as wire;
+use std::time::Duration;
+
+/// Time for the leader's answer. Gitea gives a webhook 5 s.
+const PATIENCE: Duration = Duration::from_secs(4);
+
+/// Makes the leader fetch a repository now.
+pub(in crate::serve) async fn hasten_fetch(
+    member: &Member,
+    repository: &str,
+) -> Result<(), String> {
+    in_time(async {
+        // Also on a follower: it may win an election that is under way.
+        member.engine.tell(Event::Pushed(repository.into())).await;
+        if let Some(mut leader) = connect(member).await? {
+            let repository = repository.to_owned();
+            let answer = leader.fetch(wire::FetchRequest { repository }).await;
+            answer.map_err(|status| format!("{}: {}", status.code(), status.message()))?;
+        }
+        Ok(())
+    })
+    .await
+}
+
+/// Takes a webhook that another member forwards.
+pub(super) async fn fetch(
+    member: &Member,
+    caller: Caller,
+    request: wire::FetchRequest,
+) -> Result<wire::Accepted, Refusal> {
+    if !matches!(caller, Caller::Member(_)) {
+        let message = "only members forward webhooks".to_owned();
+        return Err(Refusal::forbidden(message, "use `regraft sync`"));
+    }
+    let repository = RepositoryName::from(request.repository.as_str());
+    if !member.git.contains_key(&repository) {
+        return Err(Refusal::invalid(
+            "the leader does not know the repository",
+            "give all members the same `repositories`",
+        ));
+    }
+    member.engine.tell(Event::Pushed(repository)).await;
+    Ok(wire::Accepted::default())
+}
+
+/// Adds the leader's problems to the repositories that are verified.
+pub(super) async fn add_refusals(member: &Member, repositories: &mut [RepositoryDocument]) {
+    let is_verified = |name: &RepositoryName| {
+        let mut configured = member.config.repositories.iter();
+        configured.any(|it| it.name == *name && it.trust.verify.is_some())
+    };
+    let open = repositories
+        .iter_mut()
+        .filter(|it| it.problem.is_none() && is_verified(&it.name));
+    let open: Vec<_> = open.collect();
+    if open.is_empty() {
+        return;
+    }
+    let told = in_time(repositories_of_leader(member)).await;
+    for own in open {
+        match told
+            .as_ref()
+            .map(|all| all.iter().find(|it| it.name == own.name))
+        {
+            Ok(Some(theirs)) if theirs.problem.is_some() => {
+                own.problem.clone_from(&theirs.problem);
+                own.message.clone_from(&theirs.message);
+            }
+            Err(why) if own.message.is_empty() => {
+                own.message =
+                    format!("only the leader knows whether the newest commit is verified: {why}");
+            }
+            _ => {}
+        }
+    }
+}
+
+async fn repositories_of_leader(member: &Member) -> Result<Vec<RepositoryDocument>, String> {
+    let Some(mut leader) = connect(member).await? else {
+        return Ok(Vec::new());
+    };
+    // A member never passes a stale question on, so no circle can form.
+    let consistency = wire::Consistency::Stale.into();
+    let answer = leader.status(wire::StatusRequest { consistency }).await;
+    peers::told(answer).map(|status: StatusDocument| status.repositories)
+}
+
+/// None if this member leads.
+async fn connect(member: &Member) -> Result<Option<Client>, String> {
+    let leader = member.replica.status().leader.ok_or("there is no leader")?;
+    if leader == member.config.member.0 {
+        return Ok(None);
+    }
+    let peer = member.config.members.iter().find(|it| it.id.0 == leader);
+    let peer = peer.ok_or_else(|| format!("member {leader} is not in `peers`"))?;
+    peers::connect(member, peer).await.map(Some)
+}
+
+async fn in_time<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+    let done = tokio::time::timeout(PATIENCE, work).await;
+    done.map_err(|_| "the leader did not answer in time".to_owned())?
+}
