@@ -26,6 +26,12 @@ func main() {
 	if err := quiet(); err != nil {
 		log.Fatal(err)
 	}
+	if len(os.Args) == 2 && os.Args[1] == signatureCommand {
+		if err := serveSignature(os.Stdin, os.Stdout); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	line := newLine(os.Stdin, os.Stdout)
 	unconfined, err := confine()
 	if err != nil {
