@@ -138,6 +138,21 @@ enum Bench {
         /// New clusters that each is measured on; medians are told
         #[arg(long, default_value_t = 3)]
         rounds: u32,
+        /// Plain manifests instead of kustomizations
+        #[arg(long)]
+        plain: bool,
+        /// ConfigMaps that each application gets before the idle minute
+        #[arg(long, default_value_t = 0)]
+        config_maps: u32,
+    },
+    /// Three members and many simulated clusters: the time and the cost of commits that change few or all targets
+    Fleet {
+        /// How many clusters
+        #[arg(long, default_value_t = 500)]
+        clusters: u32,
+        /// Applications that run in each of them
+        #[arg(long, default_value_t = 40)]
+        apps: u32,
     },
     /// Three clusters, three members: how fast commits are applied, faults reverted and leaders replaced; idleness
     Heal {
@@ -271,11 +286,31 @@ fn bench_build(workspace: &Workspace) -> Result<()> {
 
 fn bench(workspace: &Workspace, what: &Bench, profile: Option<Profile>) -> Result<()> {
     let args = match what {
-        Bench::Reconcile { apps, rounds } => vec![
-            "reconcile".to_owned(),
-            format!("--apps={apps}"),
-            format!("--rounds={rounds}"),
-        ],
+        Bench::Reconcile {
+            apps,
+            rounds,
+            plain,
+            config_maps,
+        } => {
+            let mut args = vec![
+                "reconcile".to_owned(),
+                format!("--apps={apps}"),
+                format!("--rounds={rounds}"),
+                format!("--config-maps={config_maps}"),
+            ];
+            args.extend(plain.then(|| "--plain".to_owned()));
+            args
+        }
+        Bench::Fleet { clusters, apps } => {
+            let args = [clusters, apps].map(u32::to_string);
+            return drive::drive(
+                workspace,
+                "fleet",
+                profile.unwrap_or_default(),
+                Parts::Build,
+                &args,
+            );
+        }
         Bench::Heal { rounds } => vec!["heal".to_owned(), format!("--rounds={rounds}")],
         Bench::Build
         | Bench::Isotree { .. }

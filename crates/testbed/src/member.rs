@@ -133,6 +133,15 @@ impl Member {
         self.process.as_ref()?.usage()
     }
 
+    /// The same for each process that it started.
+    #[must_use]
+    pub fn usage_of_children(&self) -> Vec<Usage> {
+        self.process
+            .iter()
+            .flat_map(Process::usage_of_children)
+            .collect()
+    }
+
     /// The last lines of its log.
     #[must_use]
     pub fn log_tail(&self) -> String {

@@ -219,6 +219,13 @@ impl Process {
         usage(self.child.id())
     }
 
+    pub(crate) fn usage_of_children(&self) -> Vec<Usage> {
+        descendants(self.child.id())
+            .into_iter()
+            .filter_map(usage)
+            .collect()
+    }
+
     /// The last lines of its log.
     #[must_use]
     pub fn log_tail(&self) -> String {

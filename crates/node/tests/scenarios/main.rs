@@ -18,6 +18,7 @@ mod lost_disk;
 mod received;
 mod reconcile;
 mod review;
+mod rollout;
 mod sources;
 mod upgraded;
 

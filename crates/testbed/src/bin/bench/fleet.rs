@@ -8,6 +8,46 @@ pub(crate) const NAMESPACE: &str = "bench";
 /// The one cluster.
 pub(crate) const CLUSTER: &str = "bench";
 
+/// The applications of a run.
+#[derive(Clone, Copy, clap::Args)]
+pub(crate) struct Shape {
+    /// How many applications
+    #[arg(long, default_value_t = 100)]
+    pub(crate) apps: u32,
+    /// Plain manifests instead of kustomizations
+    #[arg(long)]
+    pub(crate) plain: bool,
+    /// ConfigMaps that each application gets before the idle minute
+    #[arg(long, default_value_t = 0)]
+    pub(crate) config_maps: u32,
+}
+
+/// Makes kustomizations of the measured applications.
+pub(crate) fn write_kustomizations(clone: &WorkClone, count: u32) -> Result<()> {
+    for number in 1..=count {
+        clone.write(
+            &format!("apps/{}/kustomization.yaml", name(number)),
+            "resources: [app.yaml]\n",
+        )?;
+    }
+    Ok(())
+}
+
+/// Adds the ConfigMaps to the measured applications.
+pub(crate) fn write_config_maps(clone: &WorkClone, shape: Shape) -> Result<()> {
+    for name in (1..=shape.apps).map(name) {
+        let file = format!("apps/{name}/app.yaml");
+        let mut text = clone.read(&file)?;
+        for number in 0..shape.config_maps {
+            text += &format!(
+                "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: {name}-{number}}}\ndata: {{colour: blue}}\n"
+            );
+        }
+        clone.write(&file, &text)?;
+    }
+    Ok(())
+}
+
 /// Name of the application with this number.
 pub(crate) fn name(number: u32) -> String {
     format!("app-{number:03}")

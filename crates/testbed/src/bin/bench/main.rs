@@ -4,6 +4,7 @@
     reason = "figures are printed on standard output"
 )]
 
+mod alone;
 mod figures;
 mod fleet;
 mod heal;
@@ -28,9 +29,8 @@ struct Options {
 enum What {
     /// One cluster, one member, many applications of one directory each
     Reconcile {
-        /// How many applications
-        #[arg(long, default_value_t = 100)]
-        apps: u32,
+        #[command(flatten)]
+        shape: fleet::Shape,
         /// How often all of it is measured, on a new cluster each time
         #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
         rounds: u32,
@@ -63,10 +63,10 @@ fn run(options: &Options) -> Result<()> {
             end_cleanly_on_signals(dir.path().to_path_buf())?;
             heal::heal(dir, repository, *rounds)
         }
-        What::Reconcile { apps, rounds } => {
+        What::Reconcile { shape, rounds } => {
             let mut dir = TestDir::new("bench")?;
             end_cleanly_on_signals(dir.path().to_path_buf())?;
-            let result = reconcile::reconcile(dir.path(), *apps, *rounds);
+            let result = reconcile::reconcile(dir.path(), *shape, *rounds);
             if result.is_err() {
                 dir.keep();
                 println!("logs and data are kept in {}", dir.path().display());

@@ -6,19 +6,18 @@
 //! first write to the last is told beside it.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, ensure};
 use regraft_testbed::{
-    ApiClient, ApiRequests, Author, ControlPlane, GitServer, HttpOptions, Installation,
-    InstallationOptions, StartOptions, Stopwatch, Usage, WorkClone, wait,
+    ApiRequests, Author, ControlPlane, GitServer, HttpOptions, Installation, InstallationOptions,
+    StartOptions, Stopwatch, Usage, WorkClone, wait,
 };
 use serde_json::{Value, json};
 
 use crate::figures::{median, peak_mib};
-use crate::fleet::{self, CLUSTER, NAMESPACE};
-use crate::idle;
+use crate::fleet::{self, CLUSTER, NAMESPACE, Shape};
+use crate::{alone, idle};
 
 /// Time for a step, and as much again for every so many applications.
 const STEP_BOUND: Duration = Duration::from_secs(120);
@@ -26,12 +25,9 @@ const STEP_BOUND_APPS: u32 = 200;
 const READY_BOUND: Duration = Duration::from_secs(60);
 /// The shortest that a member accepts.
 const POLL_INTERVAL_S: u64 = 1;
-/// Where the API server is measured alone.
-const ALONE: &str = "alone";
-/// Requests under way at a time when it is; regraft has as many in each stage.
-const ALONE_IN_FLIGHT: usize = 16;
 
-const SERVER_ALONE: &str = "the API server alone";
+const SERVER_ALONE: &str = "server alone: first apply";
+const IMAGES_ALONE: &str = "server alone: every image";
 const FIRST_APPLY: &str = "first apply";
 const EVERY_IMAGE: &str = "every image changed";
 const ONE_IMAGE: &str = "one image changed";
@@ -63,9 +59,15 @@ struct Meter {
 }
 
 /// Runs all steps as often as asked for, prints a line each, and then the medians.
-pub(crate) fn reconcile(dir: &Path, apps: u32, rounds: u32) -> Result<()> {
+pub(crate) fn reconcile(dir: &Path, shape: Shape, rounds: u32) -> Result<()> {
+    let apps = shape.apps;
+    let kind = if shape.plain {
+        "plain folders"
+    } else {
+        "kustomizations"
+    };
     println!(
-        "{apps} applications of a Deployment, ServiceAccount, Service and Ingress each; one member, poll interval {POLL_INTERVAL_S} s\n"
+        "{apps} {kind} of a Deployment, ServiceAccount, Service and Ingress each; one member, poll interval {POLL_INTERVAL_S} s\n"
     );
     println!(
         "{:<28} {:>8} {:>11} {:>11} {:>9} {:>9}  requests",
@@ -76,18 +78,22 @@ pub(crate) fn reconcile(dir: &Path, apps: u32, rounds: u32) -> Result<()> {
         let dir = dir.join(format!("round-{round}"));
         std::fs::create_dir(&dir)?;
         let mut bench = Bench::start(&dir, apps)?;
-        measured.extend(bench.round(apps)?);
+        measured.extend(bench.round(shape)?);
         if round == rounds {
             print_medians(&measured, rounds);
-            bench.idle()?;
+            bench.idle(shape)?;
         }
     }
     Ok(())
 }
 
 impl Bench {
-    fn round(&mut self, apps: u32) -> Result<[Figure; 5]> {
-        let alone = self.server_alone(apps)?;
+    fn round(&mut self, Shape { apps, plain, .. }: Shape) -> Result<[Figure; 6]> {
+        let alone = self.server_alone(SERVER_ALONE, apps, alone::first_apply)?;
+        let images_alone = self.server_alone(IMAGES_ALONE, apps, alone::new_image)?;
+        if !plain {
+            fleet::write_kustomizations(&self.person, apps)?;
+        }
         fleet::write_applications(&self.person, apps, 1)?;
         let first = self.step(
             FIRST_APPLY,
@@ -109,16 +115,18 @@ impl Bench {
         let by_hand = self.step(BY_HAND, Bench::edit_by_hand, |bench| {
             bench.wait_images(1, 3)
         })?;
-        Ok([alone, first, every, one, by_hand])
+        Ok([alone, images_alone, first, every, one, by_hand])
     }
 
     fn start(dir: &Path, apps: u32) -> Result<Self> {
         let cluster = ControlPlane::start(dir, &StartOptions::named(CLUSTER))
             .context("start the control plane")?;
-        cluster.api().create(
-            "/api/v1/namespaces",
-            &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}),
-        )?;
+        for name in [NAMESPACE, alone::NAMESPACE] {
+            cluster.api().create(
+                "/api/v1/namespaces",
+                &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),
+            )?;
+        }
         let git = GitServer::http(dir, HttpOptions::default())?;
         let person = git.work_clone(&Author::named("Bench Example"))?;
         fleet::write_start(&person)?;
@@ -164,52 +172,46 @@ impl Bench {
         done(self).with_context(|| title.to_owned())?;
         let seconds = meter.watch.seconds();
         self.settle()?;
-        self.print(title, seconds, &meter)
-    }
-
-    /// What the API server takes for the requests of a first apply when nobody has to decide on them.
-    fn server_alone(&mut self, apps: u32) -> Result<Figure> {
-        let api = self.cluster.api().clone();
-        let named = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": ALONE}});
-        api.create("/api/v1/namespaces", &named)?;
-        let meter = self.meter()?;
-        let next = AtomicU32::new(1);
-        let work = || -> Result<()> {
-            loop {
-                let number = next.fetch_add(1, Ordering::Relaxed);
-                if number > apps {
-                    return Ok(());
-                }
-                apply_alone(&api, number)?;
-            }
-        };
-        std::thread::scope(|scope| {
-            let workers: Vec<_> = (0..ALONE_IN_FLIGHT).map(|_| scope.spawn(work)).collect();
-            workers
-                .into_iter()
-                .try_for_each(|worker| worker.join().unwrap_or_else(|_| bail!("a worker ended")))
-        })?;
-        let seconds = meter.watch.seconds();
-        let figure = self.print(SERVER_ALONE, seconds, &meter)?;
-        self.wait_controllers()?;
+        let figure = self.print(title, seconds, &meter)?;
+        self.wait_controllers(NAMESPACE)?;
         Ok(figure)
     }
 
-    /// Waits until the cluster's own controllers have done all that the Deployments made there ask of them: they are
-    /// slow on purpose, and would work beside the next step.
-    fn wait_controllers(&mut self) -> Result<()> {
+    /// The time that the API server takes for the requests of a step when nobody has to decide on them.
+    fn server_alone(
+        &mut self,
+        title: &'static str,
+        apps: u32,
+        requests: alone::Requests,
+    ) -> Result<Figure> {
+        let meter = self.meter()?;
+        alone::send(self.cluster.api(), apps, requests)?;
+        let figure = self.print(title, meter.watch.seconds(), &meter)?;
+        self.wait_controllers(alone::NAMESPACE)?;
+        Ok(figure)
+    }
+
+    /// Waits until the cluster's own controllers have seen all Deployments of a namespace: they are slow on purpose, and
+    /// would work beside the next step.
+    fn wait_controllers(&mut self, namespace: &str) -> Result<()> {
         let api = self.cluster.api();
-        let list = format!("/apis/apps/v1/namespaces/{ALONE}/deployments");
-        wait::until("the controllers have seen everything", self.bound, || {
-            let found = api.get(&list).map_err(|error| format!("{error:?}"))?;
-            let deployments = found["items"].as_array().into_iter().flatten();
-            let waiting = deployments
-                .filter(|it| it["status"]["observedGeneration"] != it["metadata"]["generation"]);
-            match waiting.count() {
-                0 => Ok(()),
-                waiting => Err(format!("{waiting} Deployments are not")),
-            }
-        })?;
+        let list = format!("/apis/apps/v1/namespaces/{namespace}/deployments");
+        wait::until_every(
+            Duration::from_secs(2),
+            "the controllers have seen everything",
+            self.bound,
+            || {
+                let found = api.get(&list).map_err(|error| format!("{error:?}"))?;
+                let deployments = found["items"].as_array().into_iter().flatten();
+                let waiting = deployments.filter(|it| {
+                    it["status"]["observedGeneration"] != it["metadata"]["generation"]
+                });
+                match waiting.count() {
+                    0 => Ok(()),
+                    waiting => Err(format!("{waiting} Deployments are not")),
+                }
+            },
+        )?;
         Ok(())
     }
 
@@ -317,7 +319,16 @@ impl Bench {
         )?)
     }
 
-    fn idle(&mut self) -> Result<()> {
+    fn idle(&mut self, shape: Shape) -> Result<()> {
+        let helpers = self.regraft.member(1)?.usage_of_children();
+        let peak: f64 = helpers.iter().map(peak_mib).sum();
+        println!("regraft-builder: {peak:.0} MiB at its peak\n");
+        if shape.config_maps > 0 {
+            fleet::write_config_maps(&self.person, shape)?;
+            fleet::write_manifests(&self.person, 0, 2)?;
+            self.push("Add settings")?;
+            self.wait_for_all("revision", &self.person.head()?)?;
+        }
         // The cluster's own controllers are still busy with the steps before.
         self.wait_for_all("health", "Healthy")?;
         let meter = self.meter()?;
@@ -400,7 +411,14 @@ fn print_medians(figures: &[Figure], rounds: u32) {
         "member CPU",
         "API CPU"
     );
-    for title in [SERVER_ALONE, FIRST_APPLY, EVERY_IMAGE, ONE_IMAGE, BY_HAND] {
+    for title in [
+        SERVER_ALONE,
+        IMAGES_ALONE,
+        FIRST_APPLY,
+        EVERY_IMAGE,
+        ONE_IMAGE,
+        BY_HAND,
+    ] {
         let of_all = |read: fn(&Figure) -> f64| -> Vec<f64> {
             let figures = figures.iter().filter(|figure| figure.title == title);
             figures.map(read).collect()
@@ -418,42 +436,12 @@ fn print_medians(figures: &[Figure], rounds: u32) {
         let figures = figures.iter().filter(move |figure| figure.title == title);
         figures.map(|figure| figure.seconds)
     };
-    let ratios = seconds(FIRST_APPLY).zip(seconds(SERVER_ALONE));
-    println!(
-        "\nthe first apply took {:.2} times what the API server takes alone for its requests",
-        median(ratios.map(|(first, alone)| first / alone).collect())
-    );
-}
-
-/// Dry-runs and applies the objects of one application, and creates a ConfigMap beside them.
-fn apply_alone(api: &ApiClient, number: u32) -> Result<()> {
-    const PATHS: [&str; 4] = [
-        "/api/v1/namespaces/alone/serviceaccounts",
-        "/api/v1/namespaces/alone/services",
-        "/apis/apps/v1/namespaces/alone/deployments",
-        "/apis/networking.k8s.io/v1/namespaces/alone/ingresses",
-    ];
-    let name = fleet::name(number);
-    let manifests = fleet::manifests(&name, &fleet::image(1));
-    for effect in ["&dryRun=All", ""] {
-        for (path, manifest) in PATHS.iter().zip(manifests.split("---\n")) {
-            let path = format!("{path}/{name}?fieldManager=alone&fieldValidation=Strict{effect}");
-            let answer = api.request(
-                "PATCH",
-                &path,
-                Some(("application/apply-patch+yaml", manifest)),
-            )?;
-            ensure!(
-                answer.status < 300,
-                "{path}: {} {}",
-                answer.status,
-                answer.body
-            );
-        }
+    println!();
+    for (ours, alone) in [(FIRST_APPLY, SERVER_ALONE), (EVERY_IMAGE, IMAGES_ALONE)] {
+        let ratios = seconds(ours).zip(seconds(alone));
+        let ratio = median(ratios.map(|(ours, alone)| ours / alone).collect());
+        println!("{ours}: {ratio:.2} times the API server's own time for the same requests");
     }
-    let inventory = json!({"metadata": {"name": name}, "data": {"entries": manifests}});
-    api.create("/api/v1/namespaces/alone/configmaps", &inventory)?;
-    Ok(())
 }
 
 fn names(list: &Value) -> impl Iterator<Item = &str> {
