@@ -5,32 +5,87 @@ import (
 	"slices"
 )
 
-// build builds one folder. Whatever goes wrong is wrong with that folder: libraries panic on input that they did not
-// expect.
-func build(asked request, files *files, running func(file string)) (answer built) {
+// build builds one folder. If it decrypts anything, further passes find the objects and messages that depend on secrets.
+func build(asked request, files *files, running func(file string)) built {
+	newPass := func(with *decryption) *pass {
+		return &pass{asked: asked, files: files, running: running, decrypter: newDecrypter(with)}
+	}
+	first := newPass(asked.Decryption)
+	answer := first.run()
+	if len(first.decrypter.opened) == 0 {
+		return answer
+	}
+	if asked.Decryption == nil {
+		return first.notDecrypted(answer)
+	}
+	if len(answer.Objects) > 0 && first.seed != "" {
+		reseeded := newPass(asked.Decryption)
+		reseeded.seedSuffix = " again"
+		answer = first.markGenerated(answer, reseeded.run())
+	}
+	return first.markConfidential(answer, newPass(nil).run())
+}
+
+// pass is one run of the tools over a folder.
+type pass struct {
+	asked     request
+	files     *files
+	running   func(file string)
+	decrypter *decrypter
+	// seed is the secret behind the random values of a chart. A seedSuffix gives other values.
+	seed, seedSuffix string
+	// generated are the texts that the chart drew from the seed.
+	generated []string
+}
+
+// run reports a panic as a problem of the folder: libraries panic on input that they did not expect.
+func (p *pass) run() (answer built) {
 	defer func() {
 		if broken := recover(); broken != nil {
 			answer = built{Problems: []problem{{
-				Place:   place{File: asked.Path},
+				Place:   place{File: p.asked.Path},
 				Reason:  "BuildFailed",
-				Message: fmt.Sprintf("%s broke off: %s", asked.Tool, oneLine(fmt.Sprint(broken))),
+				Message: fmt.Sprintf("%s broke off: %s", p.asked.Tool, oneLine(fmt.Sprint(broken))),
 				Action:  "run it by hand on this folder, and correct what it finds",
 			}}}
 		}
 	}()
-	var objects []object
-	var problems []problem
-	switch asked.Tool {
-	case toolKustomize:
-		objects, problems = kustomize(files, asked.Path, asked.Kustomize, running)
-	case toolHelm:
-		objects, problems = helm(files, asked.Path, asked.Seed, asked.Helm, running)
-	default:
-		panic(fmt.Sprintf("there is no tool `%s`", asked.Tool))
+	objects, problems := p.objects()
+	if !hasError(problems) {
+		problems = append(problems, p.decrypter.openEmbedded(objects)...)
 	}
-	if slices.ContainsFunc(problems, func(it problem) bool { return !it.Warning }) {
+	if hasError(problems) {
 		return built{Problems: problems}
 	}
-	objects, wrong := substitute(objects, asked.Substitute, asked.Path)
+	variables, wrong := p.variables()
+	if len(wrong) > 0 {
+		return built{Problems: wrong}
+	}
+	objects, wrong = substitute(objects, variables, p.asked.Path)
+	if len(p.decrypter.opened) > 0 {
+		// Marks belong on the items.
+		objects = withoutLists(objects)
+	}
 	return built{Objects: objects, Problems: append(problems, wrong...)}
+}
+
+func (p *pass) objects() ([]object, []problem) {
+	switch p.asked.Tool {
+	case toolKustomize:
+		return p.folder(p.asked.Path, p.asked.Kustomize)
+	case toolSOPS:
+		return p.manifest(p.asked.Path)
+	case toolHelm:
+		objects, problems := p.helm()
+		if len(objects) == 0 || p.asked.Kustomize.isEmpty() {
+			return objects, problems
+		}
+		objects, wrong := p.postRender(objects)
+		return objects, append(problems, wrong...)
+	}
+	panic(fmt.Sprintf("there is no tool `%s`", p.asked.Tool))
+}
+
+func hasError(problems []problem) bool {
+	return slices.ContainsFunc(problems, func(it problem) bool { return !it.Warning })
 }

@@ -30,10 +30,19 @@ const maxNesting = 32
 
 // loadChart reads a chart from its folder, and from their folders the dependencies that it names by `file://`: Helm wants
 // a copy of those in `charts/`, and gives the same objects then. `from` are the folders of the charts that need it.
-func loadChart(files *files, folder string, from ...string) (*chart.Chart, error) {
-	read, err := chartFiles(files, folder)
+func (p *pass) loadChart(folder string, from ...string) (*chart.Chart, error) {
+	read, err := chartFiles(p.files, folder)
 	if err != nil {
 		return nil, err
+	}
+	for _, file := range read {
+		isOfChart := func(it *archive.BufferedFile) bool { return it.Name == below(path.Dir(file.Name), chartFile) }
+		if path.Base(file.Name) == valuesFile && slices.ContainsFunc(read, isOfChart) {
+			var wrong *problem
+			if file.Data, wrong = p.decrypter.open(below(folder, file.Name), valuesFile, file.Data); wrong != nil {
+				return nil, wrong
+			}
+		}
 	}
 	loaded, err := loader.LoadFiles(read)
 	if err != nil {
@@ -48,10 +57,10 @@ func loadChart(files *files, folder string, from ...string) (*chart.Chart, error
 		if at == folder || slices.Contains(from, at) {
 			return nil, fmt.Errorf("the dependency %s leads back to `%s`, which needs it", dependency.Name, at)
 		}
-		if !files.look(below(at, chartFile)).isFile() {
+		if !p.files.look(below(at, chartFile)).isFile() {
 			continue
 		}
-		other, err := loadChart(files, at, append(slices.Clip(from), folder)...)
+		other, err := p.loadChart(at, append(slices.Clip(from), folder)...)
 		if err != nil {
 			return nil, fmt.Errorf("dependency %s: %w", dependency.Name, err)
 		}

@@ -62,7 +62,7 @@ func (o *overlay) check(k *kustomization, name reference) []problem {
 		return wrong("MissingFile", "is not there", "correct the name, or commit the file")
 	case found.isFolder() && strings.HasPrefix(k.folder()+"/", found.At+"/"):
 		return wrong("Cycle", "is the kustomization itself, or a folder around it", "name another one")
-	case found.isFolder() && !o.hasKustomization(found.At):
+	case found.isFolder() && !o.files.hasKustomization(found.At):
 		return wrong("MissingFile", "has no `kustomization.yaml`", "add one, or name its files")
 	case found.isFile() && !slices.Contains(generators, name.field):
 		if err := readable(found.bytes()); err != nil {
@@ -70,12 +70,6 @@ func (o *overlay) check(k *kustomization, name reference) []problem {
 		}
 	}
 	return nil
-}
-
-func (o *overlay) hasKustomization(folder string) bool {
-	return slices.ContainsFunc(kustomizationNames, func(name string) bool {
-		return o.files.look(below(folder, name)).isFile()
-	})
 }
 
 func readable(content []byte) error {

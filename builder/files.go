@@ -2,6 +2,7 @@ package main
 
 import (
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -52,6 +53,29 @@ func (f *files) prepare(folder string, names []string) {
 	f.all(asked)
 }
 
+// with returns these files and some more, which exist only in this build.
+func (f *files) with(added map[string]string) *files {
+	more := newFiles(func(asked []ask) []node {
+		nodes := make([]node, len(asked))
+		for i, found := range f.all(asked) {
+			nodes[i] = *found
+		}
+		return nodes
+	})
+	for at, content := range added {
+		more.known[ask{Path: at}] = &node{At: at, Text: &content}
+	}
+	return more
+}
+
+func (f *files) hasKustomization(folder string) bool {
+	f.prepare(folder, kustomizationNames)
+	return slices.ContainsFunc(kustomizationNames, func(name string) bool {
+		found := f.look(below(folder, name))
+		return found.isFile() || found.Lost != ""
+	})
+}
+
 func (n *node) isFile() bool   { return n.Text != nil || n.Data != nil }
 func (n *node) isFolder() bool { return n.At != "" && n.Lost == "" && !n.isFile() }
 
@@ -65,6 +89,9 @@ func (n *node) bytes() []byte {
 // below joins a folder and a path that one of its files names. A path that leads out of the repository begins with two
 // dots; the other side refuses it.
 func below(folder, written string) string { return path.Join(folder, written) }
+
+// fromRoot cleans a path that starts from the repository's root, with or without a slash.
+func fromRoot(written string) string { return path.Clean(strings.TrimLeft(written, "/")) }
 
 // isOutside tells a path that leads out of the repository.
 func isOutside(at string) bool { return at == ".." || strings.HasPrefix(at, "../") }

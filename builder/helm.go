@@ -27,13 +27,16 @@ type helmOptions struct {
 	Release   string `json:"release,omitempty"`
 	Namespace string `json:"namespace,omitempty"`
 	// ValuesFiles start from the chart's folder; with a slash before them, from the repository's root. Later ones win.
-	ValuesFiles []string `json:"valuesFiles,omitempty"`
+	ValuesFiles []string        `json:"valuesFiles,omitempty"`
+	ValuesFrom  []dataReference `json:"valuesFrom,omitempty"`
 	// Values win over all files.
 	Values map[string]any `json:"values,omitempty"`
 	// KubeVersion and APIVersions are those of the cluster; without them, those that Helm knows.
 	KubeVersion string   `json:"kubeVersion,omitempty"`
 	APIVersions []string `json:"apiVersions,omitempty"`
 	SkipCRDs    bool     `json:"skipCrds,omitempty"`
+	// SeedFile holds the secret behind random values, from the repository's root.
+	SeedFile string `json:"seedFile,omitempty"`
 }
 
 // release names as `helm template` has them.
@@ -44,6 +47,7 @@ const (
 
 // helmBuild is the build of one chart.
 type helmBuild struct {
+	pass    *pass
 	files   *files
 	folder  string
 	options helmOptions
@@ -51,18 +55,22 @@ type helmBuild struct {
 }
 
 // helm builds a chart as `helm template` does, without its tests.
-func helm(files *files, folder, seed string, options helmOptions, running func(string)) ([]object, []problem) {
+func (p *pass) helm() ([]object, []problem) {
+	if wrong := p.readSeed(); wrong != nil {
+		return nil, []problem{*wrong}
+	}
+	options := p.asked.Helm
 	options.Release = cmp.Or(options.Release, defaultRelease)
 	options.Namespace = cmp.Or(options.Namespace, defaultNamespace)
-	h := &helmBuild{files: files, folder: folder, options: options}
+	h := &helmBuild{pass: p, files: p.files, folder: p.asked.Path, options: options}
 	values, problems := h.prepare()
 	if len(problems) > 0 {
 		return nil, problems
 	}
-	random := newRandom(seed, h.chart.Name(), options.Release, options.Namespace)
+	random := newRandom(p.seed, h.chart.Name(), options.Release, options.Namespace)
 	functions := random.functions()
 	functions[reached] = func(template string) string {
-		running(h.place(template).File)
+		p.running(h.place(template).File)
 		random.begin(template)
 		return ""
 	}
@@ -76,7 +84,8 @@ func helm(files *files, folder, seed string, options helmOptions, running func(s
 		return nil, []problem{h.explain(err)}
 	}
 	objects, problems := h.objects(rendered)
-	if seed == "" && len(problems) == 0 {
+	p.generated = random.texts
+	if p.seed == "" && len(problems) == 0 {
 		problems = h.predictable(random)
 	}
 	return objects, problems
@@ -91,7 +100,7 @@ func (h *helmBuild) predictable(random *random) []problem {
 			Warning: true,
 			Reason:  "PredictableSecret",
 			Message: fmt.Sprintf("`%s` gives a value that anybody with this chart can compute", random.drawn[template]),
-			Action:  "set it in the values, or name a Secret of your own there",
+			Action:  "set `helm.seedFile` in the Application, or set the value yourself",
 		})
 	}
 	return problems
@@ -99,7 +108,7 @@ func (h *helmBuild) predictable(random *random) []problem {
 
 // prepare reads the chart and its values.
 func (h *helmBuild) prepare() (common.Values, []problem) {
-	loaded, err := loadChart(h.files, h.folder)
+	loaded, err := h.pass.loadChart(h.folder)
 	if err != nil {
 		return nil, []problem{h.invalid(err)}
 	}
@@ -174,13 +183,13 @@ func (h *helmBuild) missingDependencies() []problem {
 	return problems
 }
 
-// values merges the values files and the inline values.
+// values merges the values files, `valuesFrom` and the inline values.
 func (h *helmBuild) values() (map[string]any, []problem) {
 	merged := map[string]any{}
 	for _, written := range h.options.ValuesFiles {
 		at := below(h.folder, written)
 		if strings.HasPrefix(written, "/") {
-			at = path.Clean(strings.TrimLeft(written, "/"))
+			at = fromRoot(written)
 		}
 		found := h.files.look(at)
 		if !found.isFile() {
@@ -191,7 +200,10 @@ func (h *helmBuild) values() (map[string]any, []problem) {
 				Action:  "add it, or correct its name in the options of the build",
 			}}
 		}
-		content := plainText(at, found.bytes())
+		content, wrong := h.pass.decrypter.open(at, at, plainText(at, found.bytes()))
+		if wrong != nil {
+			return nil, []problem{*wrong}
+		}
 		if wrong := notAMap(at, content); wrong != nil {
 			return nil, []problem{*wrong}
 		}
@@ -201,7 +213,8 @@ func (h *helmBuild) values() (map[string]any, []problem) {
 		}
 		merged = loader.MergeMaps(merged, values)
 	}
-	return loader.MergeMaps(merged, h.options.Values), nil
+	values, problems := h.pass.referencedValues()
+	return loader.MergeMaps(merged, values), problems
 }
 
 // addPlaces tells the random functions of all templates where they are.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -93,6 +94,7 @@ func (h *helmBuild) explain(err error) problem {
 	} else if lines := strings.Split(strings.TrimSpace(told), "\n"); len(lines) > 1 {
 		found.Message = oneLine(lines[len(lines)-1])
 	}
+	found.isCertain = strings.HasPrefix(told, "parse error")
 	found.Message = strings.ReplaceAll(found.Message, placed, "")
 	return found
 }
@@ -100,6 +102,9 @@ func (h *helmBuild) explain(err error) problem {
 // invalid is a chart that cannot be read. Helm names neither file nor line, so this looks for a file that is not what it has
 // to be.
 func (h *helmBuild) invalid(err error) problem {
+	if wrong, ok := errors.AsType[*problem](err); ok {
+		return *wrong
+	}
 	for asked, found := range h.files.known {
 		if name := path.Base(asked.Path); found.isFile() && (name == chartFile || name == valuesFile) {
 			if wrong := notAMap(asked.Path, plainText(name, found.bytes())); wrong != nil {
@@ -126,10 +131,11 @@ func notAMap(file string, content []byte) *problem {
 		return nil
 	}
 	return &problem{
-		Place:   place{File: file, Line: document.Content[0].Line, Column: document.Content[0].Column},
-		Reason:  "InvalidValues",
-		Message: "is no map",
-		Action:  "write `name: value` on each line",
+		Place:     place{File: file, Line: document.Content[0].Line, Column: document.Content[0].Column},
+		Reason:    "InvalidValues",
+		Message:   "is no map",
+		Action:    "write `name: value` on each line",
+		isCertain: true,
 	}
 }
 

@@ -29,6 +29,8 @@ type reference struct {
 	place place
 	field string
 	value string
+	// key is the name that a generator gives the file, if not its own.
+	key string
 }
 
 // How the fields of a kustomization name files.
@@ -112,12 +114,11 @@ func (k *kustomization) generator(field string, item *yaml.Node) {
 	k.list(field, get(item, "envs"))
 	if files := get(item, "files"); files != nil {
 		for _, file := range files.Content {
-			named := *file
-			// `key=path`
-			if _, after, ok := strings.Cut(file.Value, "="); ok {
-				named.Value = after
+			if key, value, hasKey := strings.Cut(file.Value, "="); hasKey {
+				k.names = append(k.names, reference{place: k.at(file), field: field, value: value, key: key})
+			} else {
+				k.name(field, file)
 			}
-			k.name(field, &named)
 		}
 	}
 }
@@ -198,7 +199,7 @@ func withoutPassword(address string) string { return password.ReplaceAllString(a
 // fields goes through the entries of a map.
 func fields(node *yaml.Node) func(func(key, value *yaml.Node) bool) {
 	return func(yield func(key, value *yaml.Node) bool) {
-		if node.Kind != yaml.MappingNode {
+		if node == nil || node.Kind != yaml.MappingNode {
 			return
 		}
 		for i := 0; i+1 < len(node.Content); i += 2 {

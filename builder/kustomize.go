@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -32,9 +34,10 @@ func (o kustomizeOptions) isEmpty() bool {
 
 // overlay is the build of one folder with a kustomization.
 type overlay struct {
-	files   *files
-	folder  string
-	options kustomizeOptions
+	files     *files
+	decrypter *decrypter
+	folder    string
+	options   kustomizeOptions
 	// running hears of each file that is read.
 	running func(string)
 	// top is the file that the build begins with.
@@ -48,8 +51,8 @@ type overlay struct {
 
 // kustomize builds a folder as `kustomize build` does. That a base lies beside the folder is fine: everything is in one
 // repository.
-func kustomize(files *files, folder string, options kustomizeOptions, running func(string)) ([]object, []problem) {
-	o := &overlay{files: files, folder: folder, options: options, running: running}
+func (p *pass) kustomize(files *files, folder string, options kustomizeOptions) ([]object, []problem) {
+	o := &overlay{files: files, folder: folder, options: options, running: p.running, decrypter: p.decrypter}
 	defer func() {
 		if slices.ContainsFunc(o.seen, func(k *kustomization) bool { return k.hasSchema }) {
 			openapi.ResetOpenAPI()
@@ -87,7 +90,12 @@ func (o *overlay) run() (resmap.ResMap, error) {
 func (o *overlay) read(at string, content []byte) ([]byte, error) {
 	o.running(at)
 	if !isKustomization(at) {
-		return content, nil
+		plain, wrong := o.decrypted(at, content)
+		if wrong != nil {
+			o.refused = append(o.refused, *wrong)
+			return nil, wrong
+		}
+		return plain, nil
 	}
 	if o.top == "" {
 		o.top = at
@@ -109,6 +117,36 @@ func (o *overlay) read(at string, content []byte) ([]byte, error) {
 		return o.changed(content)
 	}
 	return content, nil
+}
+
+// decrypted opens a file according to the fields that name it.
+func (o *overlay) decrypted(at string, content []byte) ([]byte, *problem) {
+	if !bytes.Contains(plainText(at, content), []byte(cipherMark)) {
+		return content, nil
+	}
+	uses := map[string]reference{}
+	for _, k := range o.seen {
+		for _, name := range k.names {
+			if below(k.folder(), name.value) == at {
+				uses[name.field] = name
+			}
+		}
+	}
+	if name, isUsed := uses["configMapGenerator"]; isUsed {
+		if plain, wrong := newDecrypter(nil).open(at, at, content); wrong != nil || bytes.Equal(plain, content) {
+			// It only mentions the mark, as a script may.
+			return content, nil
+		}
+		return nil, &problem{
+			Place: name.place, Reason: undecryptable,
+			Message: fmt.Sprintf("`%s` is encrypted, and a ConfigMap would expose it", name.value),
+			Action:  "move it to `secretGenerator`",
+		}
+	}
+	if name, isUsed := uses["secretGenerator"]; isUsed {
+		return o.decrypter.open(at, cmp.Or(name.key, at), content)
+	}
+	return o.decrypter.openManifest(at, content)
 }
 
 // changed puts the options into the kustomization that the build begins with.

@@ -30,6 +30,8 @@ type random struct {
 	runs []run
 	// drawn are the files that got a secret from the seed, each with the function that gave it.
 	drawn map[string]string
+	// texts are all random texts that templates got.
+	texts []string
 }
 
 // run is one run of a file's template.
@@ -137,7 +139,11 @@ func (r *random) seeded(name string, function any) (plain, withPlace any) {
 		if kind.IsVariadic() {
 			return what.CallSlice(arguments)
 		}
-		return what.Call(arguments)
+		results := what.Call(arguments)
+		if results[0].Kind() == reflect.String {
+			r.texts = append(r.texts, results[0].String())
+		}
+		return results
 	}
 	in := []reflect.Type{reflect.TypeFor[string]()}
 	for i := range kind.NumIn() {

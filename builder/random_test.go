@@ -32,7 +32,12 @@ stringData:
 func TestTheSameChartGivesTheSameRandomValues(t *testing.T) {
 	root := folderOf(t, secrets)
 	build := func(seed, release string) string {
-		return told(t, root, request{Tool: toolHelm, Seed: seed, Helm: helmOptions{Release: release}})
+		asked := request{Tool: toolHelm}
+		if seed != "" {
+			asked = seeded(t, root, seed)
+		}
+		asked.Helm.Release = release
+		return told(t, root, asked)
 	}
 	first := build("", "a")
 	if !strings.HasPrefix(first, "app/templates/a.yaml:1:1 {") {
@@ -125,8 +130,8 @@ func TestATemplateThatIsIncludedForItsChecksumKeepsItsValues(t *testing.T) {
 	const user = `-- app/templates/web.yaml --
 {apiVersion: v1, kind: ConfigMap, metadata: {name: web}, data: {sum: {{ include (print $.Template.BasePath "/secret.yaml") . | sha256sum }}}}
 `
-	alone := told(t, folderOf(t, chart), request{Tool: toolHelm, Seed: "s"})
-	if together := told(t, folderOf(t, chart+user), request{Tool: toolHelm, Seed: "s"}); !strings.HasPrefix(together, alone) {
+	alone := strings.Split(told(t, folderOf(t, chart), request{Tool: toolHelm}), "\n")[0]
+	if together := told(t, folderOf(t, chart+user), request{Tool: toolHelm}); !strings.HasPrefix(together, alone) {
 		t.Errorf("%s\nis not in\n%s", alone, together)
 	}
 	if _, warning, _ := strings.Cut(told(t, folderOf(t, chart), request{Tool: toolHelm}), "\n"); !strings.Contains(warning, "PredictableSecret: `randAlphaNum`") {

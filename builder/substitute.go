@@ -13,6 +13,7 @@ import (
 // substituteOptions fill in `${NAME}` in the objects, as Flux does after a build.
 type substituteOptions struct {
 	Variables map[string]string `json:"variables,omitempty"`
+	From      []dataReference   `json:"from,omitempty"`
 	// Strict refuses a name that has neither a value nor a default.
 	Strict bool `json:"strict,omitempty"`
 }

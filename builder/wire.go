@@ -61,9 +61,8 @@ type request struct {
 	Path string `json:"path"`
 	Tool tool   `json:"tool"`
 	// PatienceMs is how long the build may take; who asked ends this process a little later.
-	PatienceMs int64 `json:"patienceMs"`
-	// Seed is what random values of templates come from, besides their place.
-	Seed       string            `json:"seed,omitempty"`
+	PatienceMs int64             `json:"patienceMs"`
+	Decryption *decryption       `json:"decryption,omitempty"`
 	Helm       helmOptions       `json:"helm"`
 	Kustomize  kustomizeOptions  `json:"kustomize"`
 	Substitute substituteOptions `json:"substitute"`
@@ -74,6 +73,8 @@ type tool string
 const (
 	toolKustomize tool = "kustomize"
 	toolHelm      tool = "helm"
+	// toolSOPS reads one manifest: the path is a file.
+	toolSOPS tool = "sops"
 )
 
 type built struct {
@@ -103,7 +104,11 @@ type problem struct {
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
 	Action  string `json:"action"`
+	// isCertain says that no other values could avoid it.
+	isCertain bool
 }
+
+func (p *problem) Error() string { return p.Message }
 
 // receive reads one message: four bytes with its length, big endian, and that many bytes of JSON.
 func receive(from *bufio.Reader) ([]byte, error) {

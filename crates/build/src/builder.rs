@@ -3,6 +3,7 @@
 use crate::cache::Cache;
 use crate::error::Error;
 use crate::files::{Files, Inputs, Tool};
+use crate::keys::Decryption;
 use crate::process::{Process, Unanswered, Unconfined};
 use crate::program::Program;
 use crate::wire::{Answer, Request};
@@ -58,7 +59,8 @@ impl Builder {
         }
     }
 
-    /// Builds a folder, or gives what a former build gave when everything that it read is the same.
+    /// Builds a folder, or gives what a former build gave when everything that it read is the same. Placeholders stand for
+    /// encrypted values.
     ///
     /// # Errors
     /// All but mistakes in the input: those are among the problems of the result.
@@ -69,6 +71,21 @@ impl Builder {
         tool: Tool,
         options: &Options,
     ) -> Result<Arc<Built>, Error> {
+        self.build_with(files, folder, tool, options, &Decryption::Placeholders)
+    }
+
+    /// Builds a folder, and treats encrypted values as `decryption` says.
+    ///
+    /// # Errors
+    /// As those of [`Builder::build`].
+    pub fn build_with(
+        &self,
+        files: &dyn Files,
+        folder: &str,
+        tool: Tool,
+        options: &Options,
+        decryption: &Decryption,
+    ) -> Result<Arc<Built>, Error> {
         let path = match folder {
             "" => ".",
             folder => folder,
@@ -77,10 +94,12 @@ impl Builder {
             path,
             tool,
             patience_ms: u64::try_from(self.limits.patience.as_millis()).unwrap_or(u64::MAX),
+            decryption,
             options,
         };
         // What is no JSON cannot be asked for either.
-        let key = serde_json::to_string(&request).unwrap_or_default();
+        let key =
+            serde_json::to_string(&(path, tool, options, decryption.id())).unwrap_or_default();
         let known = locked(&self.cache).of(&key);
         for built in known {
             if built.inputs.are_in(files)? {

@@ -143,6 +143,8 @@ pub enum Tool {
     Kustomize,
     /// It is a chart.
     Helm,
+    /// The path is one encrypted manifest, not a folder.
+    Sops,
 }
 
 /// The files by which a folder asks for a tool, in the order in which they count.
@@ -160,6 +162,7 @@ impl Tool {
         match self {
             Self::Kustomize => "kustomize",
             Self::Helm => "Helm",
+            Self::Sops => "SOPS",
         }
     }
 }

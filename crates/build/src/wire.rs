@@ -1,6 +1,7 @@
 //! Messages between this process and the helper: four bytes with the length, big endian, then JSON.
 
 use crate::files::Tool;
+use crate::keys::Decryption;
 use data_encoding::BASE64;
 use regraft_model::build::Options;
 use regraft_model::problem::Severity;
@@ -82,6 +83,7 @@ pub(crate) struct Request<'a> {
     pub(crate) path: &'a str,
     pub(crate) tool: Tool,
     pub(crate) patience_ms: u64,
+    pub(crate) decryption: &'a Decryption,
     #[serde(flatten)]
     pub(crate) options: &'a Options,
 }

@@ -1,9 +1,13 @@
 //! What kustomize and Helm give of an application's folder at one revision: for members, and for people's working copies.
 
+mod decrypt;
+mod plain;
+
 use crate::clock;
+use crate::config::DecryptionKey;
 use crate::failure::chain;
 use regraft_build::{
-    Builder, Entry, Failure, Files, Found, Input, Inputs, Limits, Options, Program, tool_of,
+    Builder, Entry, Failure, Files, Found, Input, Inputs, Limits, Options, Program, Tool, tool_of,
 };
 use regraft_model::config::Application;
 use regraft_model::id::ApplicationName;
@@ -23,6 +27,8 @@ const AGAIN: Seconds = Seconds(300);
 #[derive(Default)]
 pub(crate) struct Builds {
     builder: OnceLock<Builder>,
+    /// Absent for a working copy: its builds get placeholders.
+    keys: Option<Vec<DecryptionKey>>,
     /// Builds that this machine did not finish: they are not tried again at once.
     late: Mutex<BTreeMap<ApplicationName, Late>>,
 }
@@ -58,8 +64,17 @@ impl Builds {
         let files = Revision(tree);
         let found = tool_of(&files, &application.path)?;
         // Whoever commits the output leaves the input out.
-        let Some((tool, mark)) = found.filter(|(_, file)| !leaves_out(application, file)) else {
-            return Ok(None);
+        let found = found.filter(|(_, file)| !leaves_out(application, file));
+        let included = plain::Included {
+            files: &files,
+            application,
+        };
+        let (tool, mark, shown): (_, _, &dyn Files) = match found {
+            Some((tool, mark)) => (tool, mark, &files),
+            None if included.needs_kustomize() => {
+                (Tool::Kustomize, application.path.clone(), &included)
+            }
+            None => return Ok(None),
         };
         if let Some(made) = self.known_as_late(&root, application) {
             return Ok(Some(made));
@@ -69,9 +84,10 @@ impl Builds {
         if options.helm.release.is_empty() {
             release.clone_into(&mut options.helm.release);
         }
-        let built = self
-            .builder()
-            .and_then(|builder| builder.build(&files, &application.path, tool, &options));
+        let decryption = self.decryption(application);
+        let built = self.builder().and_then(|builder| {
+            builder.build_with(shown, &application.path, tool, &options, &decryption)
+        });
         let (built, inputs) = match built {
             Ok(built) => {
                 let objects = built.objects.iter();

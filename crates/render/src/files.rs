@@ -1,7 +1,7 @@
 //! The files of a folder as somebody sees them who goes through its links.
 
 use regraft_model::source::links::{Lead, Lost, Node, follow, is_within};
-use regraft_model::source::{FileMode, Unread};
+use regraft_model::source::{Built, FileMode, Unread};
 use regraft_model::{SourceFile, SourceTree};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -23,6 +23,8 @@ pub(crate) struct Found<'a> {
     pub(crate) file: &'a SourceFile,
     /// Its size, when only its beginning was read.
     pub(crate) cut: Option<usize>,
+    /// Its objects, if SOPS encrypted it.
+    pub(crate) decrypted: Option<&'a Built>,
 }
 
 /// Why something gives nothing.
@@ -98,12 +100,18 @@ pub(crate) fn is_hidden(path: &str) -> bool {
     path.split('/').any(|name| name.starts_with('.'))
 }
 
-fn found<'a>(tree: &SourceTree, at: &'a str, file: &'a SourceFile) -> Found<'a> {
+fn found<'a>(tree: &'a SourceTree, at: &'a str, file: &'a SourceFile) -> Found<'a> {
     let cut = match tree.unread.get(at) {
         Some(Unread::TooLarge { blob, bytes }) if *blob == file.blob => Some(*bytes),
         _ => None,
     };
-    Found { at, file, cut }
+    let decrypted = tree.decrypted.get(&file.blob).map(|it| &**it);
+    Found {
+        at,
+        file,
+        cut,
+        decrypted,
+    }
 }
 
 /// Where a link leads, among what was read. A folder of which only some files are known is none: its others would seem

@@ -17,6 +17,7 @@ mod aside;
 mod closest;
 mod config;
 mod cron;
+mod encrypted;
 mod fields;
 mod files;
 mod foreign;
@@ -42,6 +43,7 @@ mod yaml;
 
 pub use closest::{closest, did_you_mean};
 pub use config::configuration;
+pub use encrypted::is_encrypted;
 pub use inputs::inputs_of;
 pub use left_out::leaves_out;
 pub use manifests::{MAX_OBJECTS, Rendered, RenderedObject, checked_manifests, manifests};

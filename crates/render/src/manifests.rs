@@ -1,6 +1,7 @@
 //! The manifests of one application to objects.
 
 use crate::aside::{Aside, Foreign, Place};
+use crate::encrypted::withhold;
 use crate::fields::{Reader, excerpt, one};
 use crate::files::{Files, Found, files, is_hidden};
 use crate::foreign::{is_foreign, is_lfs_pointer, may_be_manifest};
@@ -31,6 +32,9 @@ const MAX_NODES_LEFT_ALONE: usize = 200_000;
 const MAX_UNCLEAR_WORDS: usize = 50_000;
 /// Longest name that an object may have, in bytes.
 const MAX_NAME_BYTES: usize = 253;
+
+/// Reason of a build that gives no objects without keys. Members never see it.
+const NOT_CHECKED: &str = "NotChecked";
 
 /// Tells in inventories that a tool builds the folder. No file has this name.
 const BUILT_MARK: &str = "/built";
@@ -84,8 +88,7 @@ fn rendered(application: &Application, built: &Built, judge: Judge) -> Rendered 
             below: &location.file,
             at: &location.file,
         };
-        let node = Node::of(object.0.clone(), position(location));
-        render.document(place, node, 0);
+        render.built_object(place, object, location);
     }
     // Until a tool built the folder, its files gave objects themselves.
     render.doubts.push(Doubt {
@@ -109,10 +112,10 @@ fn nothing_to_build(application: &Application, files: &Files<'_>) -> Rendered {
             application.location.clone(),
             "NothingToBuild",
             format!(
-                "`{}` has neither a kustomization.yaml nor a Chart.yaml, and `helm`, `kustomize` and `postBuild` are for those",
+                "`{}` has no Chart.yaml, and `helm` is for charts",
                 application.path
             ),
-            "add one, or remove these fields",
+            "add the chart, correct `spec.path`, or remove `helm`",
         )],
         unclear: unclear.take(MAX_UNCLEAR_WORDS).collect(),
         ..Rendered::default()
@@ -219,6 +222,11 @@ impl Render {
                 .push(not_plain(Position::default().of(found.at), tool));
         } else if let Some(size) = found.cut {
             self.lay_aside(place.too_large(size, bytes));
+        } else if let Some(built) = found.decrypted {
+            self.problems.extend_from_slice(&built.problems);
+            for (object, location) in &built.objects {
+                self.built_object(place, object, location);
+            }
         } else if is_lfs_pointer(bytes) {
             self.lay_aside(place.lfs_pointer());
         } else if bytes.trim_ascii().is_empty() {
@@ -233,6 +241,14 @@ impl Render {
         if new.any(|problem| problem.severity == Severity::Error) {
             let room = MAX_UNCLEAR_WORDS.saturating_sub(self.unclear.len());
             self.unclear.extend(words(bytes).take(room));
+        }
+    }
+
+    fn built_object(&mut self, place: Place<'_>, object: &Object, location: &Location) {
+        let known = self.problems.len();
+        self.document(place, Node::of(object.0.clone(), position(location)), 0);
+        if object.is_confidential() {
+            self.problems[known..].iter_mut().for_each(withhold);
         }
     }
 
@@ -386,7 +402,7 @@ impl Render {
             && self
                 .problems
                 .iter()
-                .all(|problem| problem.severity < Severity::Error)
+                .all(|problem| problem.severity < Severity::Error && problem.reason != NOT_CHECKED)
         {
             let what = match self.files {
                 0 => "has no YAML or JSON files",

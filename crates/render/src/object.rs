@@ -1,5 +1,6 @@
 //! One object as it is written: what it must have.
 
+use crate::encrypted::holds_ciphertext;
 use crate::fields::{Reader, excerpt, one};
 use crate::texts;
 use crate::yaml::{Content, Key, Node, OUTPUT_OF_HELM, Position, is_template, problem};
@@ -16,12 +17,12 @@ pub(crate) fn check(reader: &mut Reader<'_>, node: &Node) {
         );
         return;
     };
-    if entries.iter().any(|(key, _)| key.text == "sops") {
+    if holds_ciphertext(node) {
         reader.fail(
             node.at,
             "Encrypted",
-            "is encrypted with SOPS, which is not decrypted here",
-            "commit what the cluster should get, or let an operator in the cluster make the Secret",
+            "holds ciphertext of SOPS that regraft cannot decrypt",
+            "encrypt the whole manifest with `sops encrypt`, and keep its field `sops`",
         );
         return;
     }

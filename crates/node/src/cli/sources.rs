@@ -159,13 +159,16 @@ impl Sources {
 
     /// The same for whoever wants to know of every mistake.
     fn check_one(&self, application: &Application) -> Result<Rendered, Failure> {
-        match self.build(application, None)? {
+        let mut checked = match self.build(application, None)? {
             Some(made) => {
                 let files = made.for_clusters().of(SourceTree::default(), "");
-                Ok(checked_manifests(application, &files))
+                checked_manifests(application, &files)
             }
-            None => self.rendered(application, checked_manifests),
-        }
+            None => self.rendered(application, checked_manifests)?,
+        };
+        // Only a reader of the objects needs that warning.
+        checked.problems.retain(|it| it.reason != "NotDecrypted");
+        Ok(checked)
     }
 
     fn build(
@@ -189,7 +192,10 @@ impl Sources {
     ) -> Result<Rendered, Failure> {
         let is_there = self.snapshot.trees.contains_key(&application.path);
         match self.copy.read(&application.path) {
-            Ok(files) => Ok(render(application, &files)),
+            Ok(files) => Ok(render(
+                application,
+                &self.builds.decrypted(files, application),
+            )),
             Err(error) if is_there => Err(unreadable(error)),
             Err(_) => Ok(Rendered {
                 problems: vec![Problem {

@@ -82,6 +82,7 @@ impl Check<'_> {
         self.needs_tls(&schema, raft, admin.as_ref());
         let members = self.members(MemberId(id), &schema.peers, raft, admin.as_ref());
         let repositories = self.repositories(schema.repositories);
+        let decryption = self.decryption(&schema.decryption, &repositories);
         let clusters = self.clusters(schema.clusters);
         let metrics = self.metrics(schema.metrics);
         let receive = schema.receive.map(|receive| self.receive(receive));
@@ -102,6 +103,7 @@ impl Check<'_> {
             members,
             tls,
             repositories,
+            decryption,
             clusters,
             metrics,
             receive: match receive {

@@ -8,6 +8,7 @@
 //! Secrets are never in it: it names files and environment variables that hold them.
 
 mod check;
+mod decryption;
 mod files;
 mod mend;
 mod metrics;
@@ -28,6 +29,7 @@ use regraft_repo::CredentialsSource;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+pub(crate) use decryption::DecryptionKey;
 pub(crate) use metrics::MetricsService;
 pub(crate) use receive::{Receive, Sender};
 pub(crate) use schema::LogFormat;
@@ -61,6 +63,7 @@ pub(crate) struct MemberConfig {
     pub(crate) members: Vec<Peer>,
     pub(crate) tls: Option<Tls>,
     pub(crate) repositories: Vec<Repository>,
+    pub(crate) decryption: Vec<DecryptionKey>,
     pub(crate) clusters: Vec<Kubeconfig>,
     pub(crate) metrics: Vec<MetricsService>,
     /// Where metrics are received; nowhere when absent.

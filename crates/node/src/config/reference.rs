@@ -82,6 +82,13 @@ pub(crate) const PARTS: &[Part] = &[
                 "where collectors and Prometheus send metrics, if no service can be asked for them",
             ),
             field(
+                "decryption",
+                "list",
+                "none",
+                "[]",
+                "private keys for files that SOPS encrypted",
+            ),
+            field(
                 "log",
                 "map",
                 "for people",
@@ -475,6 +482,26 @@ pub(crate) const PARTS: &[Part] = &[
         ],
     },
     Part {
+        place: "decryption[]",
+        does: "One file of private keys for [SOPS](secrets.md). The member reads it when it starts.",
+        fields: &[
+            field(
+                "keyFile",
+                "file",
+                "",
+                "age.key",
+                "age identities, or an armored PGP key without a passphrase",
+            ),
+            field(
+                "repositories",
+                "list",
+                "all",
+                "[fleet]",
+                "the repositories that may use it",
+            ),
+        ],
+    },
+    Part {
         place: "log",
         does: "The log, on standard error.",
         fields: &[
@@ -533,6 +560,7 @@ mod tests {
             known::<schema::Receive>(),
             known::<schema::ReceiveTls>(),
             known::<schema::Sender>(),
+            known::<schema::Decryption>(),
             known::<schema::Log>(),
         ];
         assert_eq!(types.len(), PARTS.len());

@@ -24,7 +24,16 @@ pub(super) struct File {
     pub(super) metrics: Vec<Metrics>,
     pub(super) receive: Option<Receive>,
     #[serde(default)]
+    pub(super) decryption: Vec<Decryption>,
+    #[serde(default)]
     pub(super) log: Log,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Decryption {
+    pub(super) key_file: Spanned<String>,
+    pub(super) repositories: Option<Vec<Spanned<String>>>,
 }
 
 #[derive(Deserialize)]

@@ -8,6 +8,7 @@ use crate::serve::member::Member;
 use regraft_api::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
 use regraft_cluster::Preview;
 use regraft_model::apply::StagedObject;
+use regraft_model::confidential::hidden;
 use regraft_model::config::Application;
 use regraft_model::id::ClusterName;
 use regraft_model::object::{Object, ObjectKey};
@@ -262,8 +263,13 @@ fn changed(preview: &Preview) -> Option<ObjectDiffDocument> {
             if before.as_ref() == Some(&after) {
                 return None;
             }
-            let after = plain(after, before.as_ref());
-            let before = before.map(|before| plain(before, None)).unwrap_or_default();
+            let is_confidential = live.iter().chain([would_be]).any(Object::is_confidential);
+            let shown = |value: Value, before: Option<&Value>| match is_confidential {
+                true => yaml(&hidden(&value, before)),
+                false => plain(value, before),
+            };
+            let after = shown(after, before.as_ref());
+            let before = before.map(|before| shown(before, None)).unwrap_or_default();
             let text = TextDiff::from_lines(&before, &after)
                 .unified_diff()
                 .context_radius(CONTEXT_LINES)
@@ -312,5 +318,9 @@ fn plain(mut value: Value, before: Option<&Value>) -> String {
             }
         }
     }
-    serde_saphyr::to_string(&value).unwrap_or_else(|_| value.to_string())
+    yaml(&value)
+}
+
+fn yaml(value: &Value) -> String {
+    serde_saphyr::to_string(value).unwrap_or_else(|_| value.to_string())
 }

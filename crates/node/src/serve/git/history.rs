@@ -44,7 +44,10 @@ impl Worker {
         });
         if !was_built.map_err(unreadable)? && !is_built(to).map_err(unreadable)? {
             let path = &application.path;
-            return self.repository.history(from, to, path, HISTORY_COMMITS_MAX);
+            let history = self
+                .repository
+                .history(from, to, path, HISTORY_COMMITS_MAX)?;
+            return Ok(self.builds.decrypted_history(history, application));
         }
         self.built_history(from, to, application)
     }

@@ -60,7 +60,7 @@ impl Worker {
     ) -> Result<(TreeId, SourceTree), Error> {
         let (id, tree) = self.repository.read(revision, &application.path)?;
         Ok(match self.build(revision, application)? {
-            None => (id, tree),
+            None => (id, self.builds.decrypted(tree, application)),
             Some(made) => (made.id.clone(), made.of(tree, &application.path)),
         })
     }

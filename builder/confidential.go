@@ -1,0 +1,104 @@
+package main
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// confidentialAnnotation tells regraft to show no value of an object. Its value salts regraft's digests of the object.
+const confidentialAnnotation = "regraft.dev/confidential"
+
+// markConfidential compares an answer with that of a pass without keys. Any difference depends on a secret, however a
+// template encoded or hashed it. Such objects get a mark, and such messages are withheld.
+func (p *pass) markConfidential(answer, public built) built {
+	for i, it := range answer.Problems {
+		if !slices.Contains(neverQuoteValues, it.Reason) && !slices.Contains(public.Problems, it) {
+			answer.Problems[i] = p.withheld(it)
+		}
+	}
+	known := map[string]bool{}
+	names := generatedNames(public.Objects, answer.Objects)
+	for _, it := range public.Objects {
+		known[names.Replace(string(it.Object))] = true
+	}
+	first := p.decrypter.opened[p.decrypter.files()[0]]
+	for i, it := range answer.Objects {
+		if known[string(it.Object)] {
+			continue
+		}
+		// The key of the object's own file keeps the salt stable while other files come and go.
+		source, isOwn := p.decrypter.opened[it.Origin.File]
+		if !isOwn {
+			source = first
+		}
+		answer.Objects[i].annotate(confidentialAnnotation, fingerprint(source.dataKey, "salt", it.decoded().identity()))
+	}
+	return answer
+}
+
+// neverQuoteValues are the reasons whose messages hold no text of a library.
+var neverQuoteValues = []string{undecryptable, invalidSeed, invalidReference, "PredictableSecret"}
+
+func (p *pass) withheld(it problem) problem {
+	// The place comes from the same text as the message.
+	if found := p.files.known[ask{Path: it.Place.File}]; found == nil || !found.isFile() {
+		it.Place = place{File: p.asked.Path}
+	}
+	it.Message = "the build fails with the decrypted values; the message is hidden, because it may quote them"
+	it.Action = "decrypt a copy of the files, and run `regraft render` on it"
+	return it
+}
+
+// generatedNames maps the names of generated Secrets between two passes. An object that only refers to one holds no secret.
+func generatedNames(from, to []object) *strings.Replacer {
+	names := map[place]string{}
+	for _, it := range to {
+		if isKustomization(it.Origin.File) {
+			names[it.Origin] = it.decoded().name()
+		}
+	}
+	var pairs []string
+	for _, it := range from {
+		if name, isGenerated := names[it.Origin]; isGenerated {
+			pairs = append(pairs, strconv.Quote(it.decoded().name()), strconv.Quote(name))
+		}
+	}
+	return strings.NewReplacer(pairs...)
+}
+
+// fingerprint identifies texts, and reveals nothing about them without the key.
+func fingerprint(key []byte, texts ...string) string {
+	mac := hmac.New(sha256.New, key)
+	fmt.Fprintf(mac, "regraft %q", texts)
+	return hex.EncodeToString(mac.Sum(nil)[:16])
+}
+
+// notDecrypted completes the answer of a build without keys. An error that a placeholder may have caused is a warning.
+func (p *pass) notDecrypted(answer built) built {
+	files := p.decrypter.files()
+	hasValues := slices.ContainsFunc(files, func(it string) bool { return it != fromRoot(p.asked.Helm.SeedFile) })
+	for i, it := range answer.Problems {
+		isOfChart := it.Reason == "TemplateFailed" || it.Reason == "InvalidValues"
+		isOfVariable := it.Reason == "InvalidVariable" && len(p.asked.Substitute.From) > 0
+		if hasValues && (isOfChart || isOfVariable) && !it.isCertain {
+			answer.Problems[i] = problem{
+				Place: it.Place, Warning: true, Reason: "NotChecked",
+				Message: "the build fails with placeholders for the encrypted values: " + it.Message,
+				Action:  "ignore this if the real values fit; a member checks them",
+			}
+		}
+	}
+	for _, file := range files {
+		answer.Problems = append(answer.Problems, problem{
+			Place: place{File: file}, Warning: true, Reason: "NotDecrypted",
+			Message: "is encrypted: placeholders stand for its values",
+			Action:  "do not apply this output; only members decrypt",
+		})
+	}
+	return answer
+}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// decryption is present in the requests of members. Without it, placeholders stand for encrypted values.
+type decryption struct {
+	Keys []keyFile `json:"keys,omitempty"`
+}
+
+// decrypter opens the encrypted files of one pass of a build.
+type decrypter struct {
+	// keys is nil in a pass with placeholders.
+	keys   func() *keyring
+	opened map[string]openedFile
+}
+
+type openedFile struct {
+	dataKey []byte
+	values  []string
+}
+
+func newDecrypter(with *decryption) *decrypter {
+	d := &decrypter{opened: map[string]openedFile{}}
+	if with != nil {
+		d.keys = sync.OnceValue(func() *keyring { return newKeyring(with.Keys) })
+	}
+	return d
+}
+
+func (d *decrypter) files() []string { return slices.Sorted(maps.Keys(d.opened)) }
+
+// open returns the plaintext of a file. A file that SOPS did not encrypt stays as it is. `name` tells its format.
+func (d *decrypter) open(file, name string, content []byte) (plain []byte, wrong *problem) {
+	encrypted := plainText(file, content)
+	if !bytes.Contains(encrypted, []byte(cipherMark)) {
+		return content, nil
+	}
+	defer func() {
+		if wrong != nil {
+			wrong.Place.File = file
+		}
+	}()
+	encrypted = bytes.ReplaceAll(encrypted, []byte("\r\n"), []byte("\n"))
+	format := formatOf(name, encrypted)
+	documents, err := format.read(encrypted)
+	if err != nil {
+		invalid := invalidYAML(file, err)
+		return nil, damaged(invalid.Place.Line, invalid.Message)
+	}
+	parts, wrong := sealedParts(documents)
+	if len(parts) == 0 {
+		return content, wrong
+	}
+	var opened openedFile
+	for _, part := range parts {
+		if d.keys != nil {
+			if opened.dataKey, wrong = d.keys().dataKey(part); wrong != nil {
+				return nil, wrong
+			}
+		}
+		values, wrong := part.unseal(opened.dataKey)
+		if wrong != nil {
+			return nil, wrong
+		}
+		opened.values = append(opened.values, values...)
+	}
+	d.opened[file] = opened
+	if plain, err = format.write(documents); err != nil {
+		return nil, damaged(parts[0].line(), "the decrypted values do not fit the format of the file")
+	}
+	return plain, nil
+}
+
+// keepEncrypted is Flux's annotation, with the value `disabled`, for objects that something in the cluster decrypts.
+const keepEncrypted = "kustomize.toolkit.fluxcd.io/decrypt"
+
+// openManifest opens a file of objects. Statuses name objects, so kinds and names must be plain.
+func (d *decrypter) openManifest(file string, content []byte) ([]byte, *problem) {
+	if encrypted := plainText(file, content); bytes.Contains(encrypted, []byte(cipherMark)) {
+		// `open` reports invalid YAML.
+		documents, _ := readYAML(encrypted)
+		for _, document := range documents {
+			root := document.Content[0]
+			metadata := get(root, "metadata")
+			wrong := &problem{Place: place{File: file, Line: root.Line, Column: root.Column}, Reason: undecryptable}
+			if strings.Contains(text(get(root, "kind"))+text(get(metadata, "name"))+text(get(metadata, "namespace")), cipherMark) {
+				wrong.Message = "the kind or the name of the object is encrypted"
+				wrong.Action = "encrypt only its values: `sops encrypt --encrypted-regex '^(data|stringData)$'`"
+				return nil, wrong
+			}
+			if get(root, "sops") != nil && strings.EqualFold(text(get(get(metadata, "annotations"), keepEncrypted)), "disabled") {
+				wrong.Message = fmt.Sprintf("`%s` forbids decryption, and regraft applies no encrypted object", keepEncrypted)
+				wrong.Action = "remove the annotation, or let another tool apply the object"
+				return nil, wrong
+			}
+		}
+	}
+	return d.open(file, file, content)
+}
+
+// openEmbedded decrypts whole files in the `data` of Secrets, as Flux does.
+func (d *decrypter) openEmbedded(objects []object) []problem {
+	for i, it := range objects {
+		if !bytes.Contains(it.Object, []byte(`"kind":"Secret"`)) {
+			continue
+		}
+		secret := it.decoded()
+		if secret.text("kind") != "Secret" || strings.EqualFold(secret.at("metadata").at("annotations").text(keepEncrypted), "disabled") {
+			continue
+		}
+		data := secret.at("data")
+		for _, key := range slices.Sorted(maps.Keys(data)) {
+			// The cluster refuses invalid base64.
+			content, _ := base64.StdEncoding.DecodeString(data.text(key))
+			plain, wrong := d.open(it.Origin.File, key, content)
+			if wrong != nil {
+				wrong.Place, wrong.Message = it.Origin, fmt.Sprintf("`data.%s`: %s", oneLine(key), wrong.Message)
+				return []problem{*wrong}
+			}
+			if !bytes.Equal(plain, content) {
+				data[key] = base64.StdEncoding.EncodeToString(plain)
+				objects[i].Object = secret.encoded()
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+)
+
+// record is a decoded object, or a map in one.
+type record map[string]any
+
+// decoded is nil for anything but a map. regraft reports that later.
+func (o object) decoded() record {
+	var it record
+	decoder := json.NewDecoder(bytes.NewReader(o.Object))
+	decoder.UseNumber()
+	_ = decoder.Decode(&it)
+	return it
+}
+
+func (r record) encoded() json.RawMessage {
+	// It was JSON before.
+	content, _ := json.Marshal(r)
+	return content
+}
+
+func (r record) at(name string) record {
+	inner, _ := r[name].(map[string]any)
+	return inner
+}
+
+func (r record) text(name string) string {
+	value, _ := r[name].(string)
+	return value
+}
+
+func (r record) name() string { return r.at("metadata").text("name") }
+
+func (r record) identity() string {
+	return r.text("kind") + " " + r.at("metadata").text("namespace") + "/" + r.name()
+}
+
+func (o *object) annotate(name, value string) {
+	it := o.decoded()
+	if it == nil {
+		return
+	}
+	inner := it
+	for _, field := range []string{"metadata", "annotations"} {
+		if inner.at(field) == nil {
+			inner[field] = map[string]any{}
+		}
+		inner = inner.at(field)
+	}
+	inner[name] = value
+	o.Object = it.encoded()
+}
+
+// withoutLists replaces each `List` with its items.
+func withoutLists(objects []object) []object {
+	var flat []object
+	for _, it := range objects {
+		var list struct {
+			Kind  string
+			Items []json.RawMessage
+		}
+		if json.Unmarshal(it.Object, &list) != nil || !strings.HasSuffix(list.Kind, "List") || list.Items == nil {
+			flat = append(flat, it)
+			continue
+		}
+		for _, item := range list.Items {
+			flat = append(flat, withoutLists([]object{{Object: item, Origin: it.Origin}})...)
+		}
+	}
+	return flat
+}

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	invalidSeed = "InvalidSeed"
+	// minSeedBytes are 128 bits in hex.
+	minSeedBytes = 32
+	// generatedAnnotation lists the fields with generated values. regraft does not overwrite another value there.
+	generatedAnnotation = "regraft.dev/generated"
+	// minGeneratedBytes keeps short random texts from matching by chance.
+	minGeneratedBytes = 6
+)
+
+// readSeed decrypts the seed of a chart. Only the encrypted values count, so new recipients and data keys change nothing.
+func (p *pass) readSeed() *problem {
+	if p.asked.Helm.SeedFile == "" {
+		return nil
+	}
+	file := fromRoot(p.asked.Helm.SeedFile)
+	invalid := func(message string) *problem {
+		return &problem{
+			Place: place{File: file}, Reason: invalidSeed, Message: "the `seedFile` " + message,
+			Action: "write `openssl rand -hex 32` into it, run `sops encrypt --in-place` on it, and commit it",
+		}
+	}
+	found := p.files.look(file)
+	if !found.isFile() {
+		return invalid("is not in the repository")
+	}
+	if _, wrong := p.decrypter.open(file, file, found.bytes()); wrong != nil {
+		return wrong
+	}
+	opened, isEncrypted := p.decrypter.opened[file]
+	seed := strings.TrimSpace(strings.Join(opened.values, ""))
+	switch {
+	case !isEncrypted:
+		return invalid("is not encrypted with SOPS")
+	case p.decrypter.keys == nil:
+		seed = placeholder
+	case len(seed) < minSeedBytes:
+		return invalid(fmt.Sprintf("has fewer than %d encrypted characters", minSeedBytes))
+	}
+	p.seed = seed + p.seedSuffix
+	return nil
+}
+
+// markGenerated lists in each object the fields that differ with another seed.
+func (p *pass) markGenerated(answer, reseeded built) built {
+	if hasError(reseeded.Problems) {
+		return reseeded
+	}
+	others := map[string]record{}
+	for _, it := range reseeded.Objects {
+		other := it.decoded()
+		others[other.identity()] = other
+	}
+	for i, it := range answer.Objects {
+		own := it.decoded()
+		other, isPaired := others[own.identity()]
+		if !isPaired {
+			// Its name is random, so it replaces nothing.
+			continue
+		}
+		otherTexts, marks := textsOf(other), record{}
+		for field, value := range textsOf(own) {
+			if otherTexts[field] != value {
+				marks[field] = fingerprint([]byte(p.seed), p.generatedIn(value)...)
+			}
+		}
+		if len(marks) > 0 {
+			answer.Objects[i].annotate(generatedAnnotation, string(marks.encoded()))
+		}
+	}
+	return answer
+}
+
+// generatedIn returns the generated parts of a value, so that the text around a password may change.
+func (p *pass) generatedIn(value string) []string {
+	var parts []string
+	for _, it := range p.generated {
+		encoded := base64.StdEncoding.EncodeToString([]byte(it))
+		if len(it) >= minGeneratedBytes && (strings.Contains(value, it) || strings.Contains(value, encoded)) {
+			parts = append(parts, it)
+		}
+	}
+	if len(parts) == 0 {
+		return []string{value}
+	}
+	slices.Sort(parts)
+	return slices.Compact(parts)
+}
+
+var pointerStep = strings.NewReplacer("~", "~0", "/", "~1")
+
+// textsOf returns the texts of an object by JSON pointer. An item of a list goes by its `name`, if it has one.
+func textsOf(it record) map[string]string {
+	texts := map[string]string{}
+	if it.text("kind") == "Secret" {
+		data, _ := dataOf(it)
+		for key, value := range data {
+			texts["/data/"+pointerStep.Replace(key)] = value
+		}
+		return texts
+	}
+	var walk func(pointer string, value any)
+	walk = func(pointer string, value any) {
+		switch value := value.(type) {
+		case string:
+			texts[pointer] = value
+		case map[string]any:
+			for name, inner := range value {
+				// Checksums and public certificates only follow a Secret.
+				if name != "metadata" && name != "caBundle" {
+					walk(pointer+"/"+pointerStep.Replace(name), inner)
+				}
+			}
+		case []any:
+			for i, item := range value {
+				step := strconv.Itoa(i)
+				if named, _ := item.(map[string]any); record(named).text("name") != "" {
+					step = record(named).text("name")
+				}
+				walk(pointer+"/"+pointerStep.Replace(step), item)
+			}
+		}
+	}
+	walk("", map[string]any(it))
+	return texts
+}

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// seeded writes a seed file, and returns a member's request that uses it.
+func seeded(t *testing.T, root, seed string) request {
+	write(t, root+"/seed", []byte(encryptedBinary(strings.Repeat(seed, minSeedBytes), toMember)))
+	return request{Path: "app", Tool: toolHelm, Decryption: member, Helm: helmOptions{SeedFile: "/seed"}}
+}
+
+const generating = bareChart + `-- app/templates/a.yaml --
+{{ $password := randAlphaNum 16 }}
+kind: Secret
+metadata: {name: db}
+stringData: {user: me, url: "db://me:{{ $password }}@{{ .Values.host }}"}
+---
+kind: Pod
+metadata: {name: db, annotations: {sum: {{ sha256sum $password }} }}
+env: [{name: PASSWORD, value: {{ $password }} }]
+`
+
+func TestGeneratedFieldsKeepTheirFingerprintUntilTheSeedChanges(t *testing.T) {
+	root := folderOf(t, generating)
+	marks := func(seed, host string) map[string]string {
+		asked := seeded(t, root, seed)
+		asked.Helm.Values = map[string]any{"host": host}
+		all := map[string]string{}
+		for _, it := range build(asked, onDisk(root), func(string) {}).Objects {
+			annotations := it.decoded().at("metadata").at("annotations")
+			if json.Unmarshal([]byte(annotations.text(generatedAnnotation)), &all) != nil || annotations.text(confidentialAnnotation) == "" {
+				t.Fatalf("%s lacks a mark", it.Object)
+			}
+		}
+		return all
+	}
+	first := marks("a", "east")
+	check(t, strings.Join(slices.Sorted(maps.Keys(first)), " "), "/data/url /env/PASSWORD/value")
+	if !maps.Equal(first, marks("a", "west")) {
+		t.Error("a new data key or another host counts as a new password")
+	}
+	if first["/data/url"] == marks("b", "east")["/data/url"] {
+		t.Error("another seed gives the same fingerprint")
+	}
+}
+
+func TestAChartIsNotBuiltWithoutItsSecretSeed(t *testing.T) {
+	root := folderOf(t, generating)
+	asked := seeded(t, root, "a")
+	refused := func(expected string) {
+		if found := told(t, root, asked); !strings.HasPrefix(found, "seed:") || !strings.Contains(found, expected) {
+			t.Error(found)
+		}
+	}
+	asked.Decryption = &decryption{}
+	refused("has no key")
+	asked.Decryption = member
+	write(t, root+"/seed", []byte(encryptedBinary("short", toMember)))
+	refused("fewer than 32")
+	write(t, root+"/seed", []byte(strings.Repeat("a", 64)))
+	refused("is not encrypted")
+}

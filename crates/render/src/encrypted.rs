@@ -1,0 +1,85 @@
+//! Recognises the ciphertext of SOPS, and keeps decrypted values out of problems.
+
+use crate::foreign::is_foreign;
+use crate::yaml::{Content, MAX_NODES, Node, documents, text_of};
+use data_encoding::BASE64;
+use regraft_model::Problem;
+
+/// How each encrypted value begins.
+const CIPHER_MARK: &str = "ENC[AES256_GCM,data:";
+/// Flux's annotation, with the value `disabled`, for a Secret whose reader decrypts it.
+const KEEP_ENCRYPTED: &str = "kustomize.toolkit.fluxcd.io/decrypt";
+
+/// Whether a manifest needs decryption.
+#[must_use]
+pub fn is_encrypted(file: &str, bytes: &[u8]) -> bool {
+    if !text_of(bytes).is_ok_and(|text| text.contains("sops") || text.contains("Secret")) {
+        return false;
+    }
+    let mut room = MAX_NODES;
+    let (nodes, _) = documents(file, bytes, &mut room);
+    nodes
+        .iter()
+        .any(|node| !is_foreign(node) && holds_ciphertext(node))
+}
+
+/// Whether SOPS encrypted an object, or a value of a Secret.
+pub(crate) fn holds_ciphertext(object: &Node) -> bool {
+    let switch = || {
+        object
+            .get("metadata")?
+            .get("annotations")?
+            .get(KEEP_ENCRYPTED)?
+            .text()
+    };
+    let is_kept = switch().is_some_and(|it| it.eq_ignore_ascii_case("disabled"));
+    let is_secret = object.get("kind").and_then(Node::text) == Some("Secret");
+    let mut values = texts(object, "data").chain(texts(object, "stringData"));
+    object.get("sops").is_some() || is_secret && !is_kept && values.any(is_ciphertext)
+}
+
+fn texts<'a>(object: &'a Node, field: &str) -> impl Iterator<Item = &'a str> {
+    let entries = match object.get(field).map(|it| &it.content) {
+        Some(Content::Map(entries)) => entries.as_slice(),
+        _ => &[],
+    };
+    entries.iter().filter_map(|(_, value)| value.text())
+}
+
+fn is_ciphertext(value: &str) -> bool {
+    let decoded = BASE64.decode(value.replace(['\r', '\n'], "").as_bytes());
+    value.starts_with(CIPHER_MARK)
+        || decoded.is_ok_and(|it| String::from_utf8_lossy(&it).contains(CIPHER_MARK))
+}
+
+/// Takes the text out of a problem of a confidential object. Its place and its reason stay.
+pub(crate) fn withhold(problem: &mut Problem) {
+    "the message is hidden, because it may quote a decrypted value"
+        .clone_into(&mut problem.message);
+    "run `regraft validate`; if it finds nothing, run it on a decrypted copy"
+        .clone_into(&mut problem.action);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ciphertext_is_found_in_objects_and_in_the_values_of_secrets() {
+        let file = BASE64.encode(format!("password: {CIPHER_MARK}x]").as_bytes());
+        let kept = format!("metadata: {{annotations: {{{KEEP_ENCRYPTED}: disabled}}}}");
+        for (text, expected) in [
+            ("kind: ConfigMap\nsops: {}".to_owned(), true),
+            ("values: {}\nsops: {}".to_owned(), false),
+            ("kind: Secret\ndata: {sops: YQ==}".to_owned(), false),
+            (
+                format!("kind: Secret\nstringData: {{a: '{CIPHER_MARK}x]'}}"),
+                true,
+            ),
+            (format!("kind: Secret\ndata: {{a: {file}}}"), true),
+            (format!("kind: Secret\n{kept}\ndata: {{a: {file}}}"), false),
+        ] {
+            assert_eq!(is_encrypted("a.yaml", text.as_bytes()), expected, "{text}");
+        }
+    }
+}
