@@ -9,7 +9,7 @@ import (
 	"filippo.io/age"
 	ageArmor "filippo.io/age/armor"
 	"github.com/ProtonMail/go-crypto/openpgp"
-	pgpArmor "github.com/ProtonMail/go-crypto/openpgp/armor"
+	"github.com/ProtonMail/go-crypto/openpgp/armor"
 )
 
 // dataKeyBytes is the size of an AES-256 key. A share of it has one more byte.
@@ -103,7 +103,7 @@ func (k *keyring) open(group recipients) []byte {
 		}
 	}
 	for _, it := range group.PGP {
-		if block, err := pgpArmor.Decode(strings.NewReader(it.Enc)); err == nil {
+		if block, err := armor.Decode(strings.NewReader(it.Enc)); err == nil {
 			if message, err := openpgp.ReadMessage(block.Body, k.pgp, nil, nil); err == nil {
 				opened = append(opened, message.UnverifiedBody)
 			}
