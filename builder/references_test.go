@@ -19,13 +19,13 @@ func TestValuesFromMergesInTheOrderOfFlux(t *testing.T) {
 		Values:      map[string]any{"c": "inline", "db": map[string]any{"password": "inline"}},
 		ValuesFrom: []dataReference{
 			{Kind: "ConfigMap", Name: "values", Path: "config"},
-			{Kind: "ConfigMap", Name: "values", Path: "config", ValuesKey: "count", TargetPath: "db.count"},
 			{Kind: "Secret", Name: "login", Path: "/config/login.enc.yaml", ValuesKey: "password", TargetPath: "db.password"},
+			{Kind: "ConfigMap", Name: "values", Path: "config", ValuesKey: "count", TargetPath: "count"},
 			{Kind: "Secret", Name: "absent", Path: "nowhere", Optional: true},
 		},
 	}
 	check(t, marked(told(t, encryptedFolderOf(t, referenced), request{Tool: toolHelm, Helm: options, Decryption: member})), `
-app/templates/a.yaml:1:1 {"kind":"A","metadata":{*"name":"a"},"values":{"a":"file","b":"map","c":"inline","db":{"count":3,"password":"hunter2"}}}`)
+app/templates/a.yaml:1:1 {"kind":"A","metadata":{*"name":"a"},"values":{"a":"file","b":"map","c":"inline","count":3,"db":{"password":"hunter2"}}}`)
 }
 
 func TestAWrongReferenceIsNamed(t *testing.T) {

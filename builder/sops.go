@@ -146,6 +146,10 @@ func (u *unsealing) walk(node *yaml.Node, path []string, isBase64 bool) *problem
 	case yaml.MappingNode:
 		isSecret := text(get(node, "kind")) == "Secret"
 		for name, value := range fields(node) {
+			if strings.Contains(value.LineComment, cipherMark) {
+				// SOPS prints a decrypted comment on a line of its own.
+				name.HeadComment, value.LineComment = strings.TrimSpace(name.HeadComment+"\n"+value.LineComment), ""
+			}
 			u.comments(name, path)
 			isData := isBase64 || isSecret && name.Value == "data" || name.Value == "binaryData"
 			if wrong := u.walk(value, append(path, name.Value), isData); wrong != nil {

@@ -1,7 +1,7 @@
 // Compares what `regraft render` gives for folders of kustomize and Helm with what it gives when somebody commits the output
 // of the real tools instead, object by object.
 //
-//	go run ./compare [-regraft PROGRAM] [-kustomize PROGRAM] [-helm PROGRAM] FOLDER...
+//	go run ./compare [-regraft PROGRAM] [-kustomize PROGRAM] [-helm PROGRAM] [-flux PROGRAM] [-most N] FOLDER...
 //
 // It looks at every such folder below those that are named, prints a line for each, and fails when one differs.
 package main
@@ -9,6 +9,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io/fs"
@@ -20,14 +21,18 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"sigs.k8s.io/yaml"
 )
 
 var (
-	regraft   = flag.String("regraft", "regraft", "the program to compare")
-	kustomize = flag.String("kustomize", "kustomize", "kustomize, of the version in go.mod")
-	helm      = flag.String("helm", "helm", "Helm, of the version in go.mod")
+	regraft     = flag.String("regraft", "regraft", "the program to compare")
+	kustomize   = flag.String("kustomize", "kustomize", "kustomize, of the version in go.mod")
+	helm        = flag.String("helm", "helm", "Helm, of the version in go.mod")
+	flux        = flag.String("flux", "flux", "Flux's command line")
+	kubeVersion = flag.String("kube-version", "1.37.0", "the Kubernetes that the Helm in go.mod assumes")
+	most        = flag.Int("most", 0, "folders to take from each FOLDER, evenly spaced; all if 0")
 )
 
 // marks are the files by which a folder asks for a tool.
@@ -36,25 +41,59 @@ var marks = []string{"kustomization.yaml", "kustomization.yml", "Kustomization",
 func main() {
 	flag.Parse()
 	counts := map[string]int{}
+	isEqual := true
+	report := func(tool, folder, verdict string, details []string) {
+		counts[tool+" "+verdict]++
+		isEqual = isEqual && verdict != differs && verdict != refused
+		fmt.Printf("%-10s %-9s %s\n", verdict, tool, folder)
+		for _, line := range details {
+			fmt.Printf("           %s\n", line)
+		}
+	}
 	for _, root := range flag.Args() {
-		for _, folder := range folders(root) {
-			verdict, details := compare(folder)
-			counts[verdict]++
-			fmt.Printf("%-10s %s\n", verdict, folder)
-			for _, line := range details {
-				fmt.Printf("           %s\n", line)
+		for _, folder := range spaced(folders(root), *most) {
+			tool, real := "helm", func() ([]byte, error) { return helmOutput(folder) }
+			if slices.ContainsFunc(marks[:3], func(mark string) bool { return isThere(filepath.Join(folder, mark)) }) {
+				tool, real = "kustomize", sync.OnceValues(func() ([]byte, error) {
+					return output(*kustomize, "build", "--load-restrictor=LoadRestrictionsNone", folder)
+				})
+			}
+			ours, err := rendered(folder)
+			verdict, details := judge(ours, err, real)
+			report(tool, folder, verdict, details)
+			if tool != "kustomize" || verdict != equal {
+				continue
+			}
+			if printed, _ := real(); variable.Match(printed) {
+				verdict, details = compareVariables(printed)
+				report("envsubst", folder, verdict, details)
 			}
 		}
 	}
 	fmt.Println(counts)
-	if counts[differs]+counts[refused] > 0 {
+	if !isEqual {
 		os.Exit(1)
 	}
+}
+
+func spaced(all []string, most int) []string {
+	if most <= 0 || len(all) <= most {
+		return all
+	}
+	taken := make([]string, most)
+	for i := range taken {
+		taken[i] = all[i*len(all)/most]
+	}
+	return taken
 }
 
 // Verdicts on a folder.
 const (
 	equal = "equal"
+	// random is equal, except for fields that differ between two runs of the real tool.
+	random = "random"
+	// remote names a base on another server. The real tool does not run, because it would fetch that.
+	remote = "remote"
 	// differs has an object that is not the same.
 	differs = "DIFFERS"
 	// refused is built only by the real tool.
@@ -90,58 +129,105 @@ func isThere(file string) bool {
 	return err == nil
 }
 
-func compare(folder string) (verdict string, details []string) {
-	printed, realErr := realOutput(folder)
-	ours, ourErr := rendered(folder)
+// judge compares regraft's objects with the output of a real tool.
+func judge(ours map[string]any, ourErr error, tool func() ([]byte, error)) (verdict string, details []string) {
+	if ourErr != nil && strings.Contains(ourErr.Error(), "RemoteBase") {
+		return remote, nil
+	}
+	printed, realErr := tool()
 	switch {
 	case realErr != nil && ourErr != nil:
 		return invalid, []string{short(ourErr)}
 	case realErr != nil:
 		return accepted, []string{short(realErr)}
 	}
-	committed, err := os.MkdirTemp("", "regraft-compare")
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer os.RemoveAll(committed)
-	isEmpty := true
-	for i, part := range separator.Split(string(printed), -1) {
-		// As `kubectl` reads it: of a field that is there twice, the last one counts.
-		object, err := yaml.YAMLToJSON([]byte(part + "\n"))
-		if err != nil {
-			return differs, []string{"the output of the tool is no YAML: " + short(err)}
-		}
-		if string(object) == "null" {
-			continue
-		}
-		isEmpty = false
-		if err := os.WriteFile(fmt.Sprintf("%s/%06d.json", committed, i), object, 0o600); err != nil {
-			log.Fatal(err)
-		}
-	}
-	if isEmpty && ourErr != nil {
+	real, err := committed(printed)
+	switch {
+	case err == nil && len(real) == 0 && ourErr != nil:
 		return empty, nil
-	}
-	if ourErr != nil {
+	case ourErr != nil:
 		return refused, []string{short(ourErr)}
-	}
-	real, err := rendered(committed)
-	if err != nil {
+	case err != nil:
 		return differs, []string{"the output of the tool is refused: " + short(err)}
+	case reflect.DeepEqual(real, ours):
+		return equal, nil
+	}
+	if printed, err = tool(); err == nil {
+		if again, err := committed(printed); err == nil {
+			withoutRandom(real, again, ours)
+		}
 	}
 	if details = differences(real, ours); len(details) > 0 {
 		return differs, details
 	}
-	return equal, nil
+	return random, nil
 }
 
-var separator = regexp.MustCompile(`(?m)^---[ \t]*`)
-
-func realOutput(folder string) ([]byte, error) {
-	if slices.ContainsFunc(marks[:3], func(mark string) bool { return isThere(filepath.Join(folder, mark)) }) {
-		return output(*kustomize, "build", "--load-restrictor=LoadRestrictionsNone", folder)
+// withoutRandom copies our text into `real` wherever two runs of the real tool disagree.
+func withoutRandom(real, again, ours any) any {
+	if reflect.TypeOf(real) != reflect.TypeOf(again) || reflect.TypeOf(real) != reflect.TypeOf(ours) {
+		return real
 	}
-	return output(*helm, "template", "--include-crds", "--skip-tests", folder)
+	switch real := real.(type) {
+	case map[string]any:
+		for key, value := range real {
+			real[key] = withoutRandom(value, again.(map[string]any)[key], ours.(map[string]any)[key])
+		}
+	case []any:
+		for i := range min(len(real), len(again.([]any)), len(ours.([]any))) {
+			real[i] = withoutRandom(real[i], again.([]any)[i], ours.([]any)[i])
+		}
+	case string:
+		if real != again {
+			return ours
+		}
+	}
+	return real
+}
+
+var (
+	separator = regexp.MustCompile(`(?m)^---[ \t]*`)
+	// removalHook runs only when Helm deletes or rolls back a release. regraft leaves it out.
+	removalHook = regexp.MustCompile(`"helm.sh/hook":"((pre|post)-(delete|rollback)[, ]*)+"`)
+)
+
+// committed returns what regraft would apply if somebody committed the output of a tool.
+func committed(printed []byte) (map[string]any, error) {
+	files := map[string][]byte{}
+	for i, part := range separator.Split(string(printed), -1) {
+		// As `kubectl` reads it: of a field that is there twice, the last one counts.
+		object, err := yaml.YAMLToJSON([]byte(part + "\n"))
+		if err != nil {
+			return nil, err
+		}
+		if string(object) != "null" && !removalHook.Match(object) {
+			files[fmt.Sprintf("%06d.json", i)] = object
+		}
+	}
+	if len(files) == 0 {
+		return nil, nil
+	}
+	root := temporary(files)
+	defer os.RemoveAll(root)
+	return rendered(root)
+}
+
+func temporary(files map[string][]byte) string {
+	root, err := os.MkdirTemp("", "regraft-compare")
+	if err != nil {
+		log.Fatal(err)
+	}
+	for name, content := range files {
+		at := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(at), 0o700), os.WriteFile(at, content, 0o600)); err != nil {
+			log.Fatal(err)
+		}
+	}
+	return root
+}
+
+func helmOutput(folder string) ([]byte, error) {
+	return output(*helm, "template", "--include-crds", "--skip-tests", "--kube-version", *kubeVersion, folder)
 }
 
 // rendered gives what regraft would apply, by name.
