@@ -20,6 +20,10 @@ use std::collections::BTreeMap;
 
 /// Everything an engine reacts to. Late, doubled and lost events are part of life: no event is a promise.
 #[derive(Clone, Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "the released `HistoryRead` holds its history without a box"
+)]
 pub enum Event {
     /// The state as a whole: at start, and after falling behind.
     Restored {
