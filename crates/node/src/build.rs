@@ -1,22 +1,24 @@
 //! What kustomize and Helm give of an application's folder at one revision: for members, and for people's working copies.
 
 mod decrypt;
+mod fetch;
 mod plain;
+
+pub(crate) use fetch::for_commands;
 
 use crate::clock;
 use crate::config::DecryptionKey;
 use crate::failure::chain;
-use regraft_build::{
-    Builder, Entry, Failure, Files, Found, Input, Inputs, Limits, Options, Program, Tool, tool_of,
-};
+use regraft_build::{Builder, Files, Input, Inputs, Limits, Options, Program, Tool, tool_of};
 use regraft_model::config::Application;
 use regraft_model::id::ApplicationName;
 use regraft_model::problem::{Location, Problem, Severity};
-use regraft_model::source::links::{Lead, Lost, is_within};
+use regraft_model::source::links::is_within;
 use regraft_model::source::{BlobId, Built, FileMode, SourceFile, SourceTree, TreeId};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_render::leaves_out;
 use regraft_repo::Tree;
+use regraft_source::{Fetcher, Mounted, Revision};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
@@ -24,8 +26,8 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 const AGAIN: Seconds = Seconds(300);
 
 /// Runs the helper for as many folders as this process looks at.
-#[derive(Default)]
 pub(crate) struct Builds {
+    pub(crate) fetcher: Fetcher,
     builder: OnceLock<Builder>,
     /// Absent for a working copy: its builds get placeholders.
     keys: Option<Vec<DecryptionKey>>,
@@ -61,25 +63,48 @@ impl Builds {
         release: &str,
     ) -> Result<Option<Made>, regraft_build::Error> {
         let root = tree.root();
-        let files = Revision(tree);
-        let found = tool_of(&files, &application.path)?;
+        let revision = Revision(tree);
+        let files = self.fetcher.mount(&revision, application);
+        let made = match files.problems().is_empty() {
+            true => self.run(&files, root, application, release),
+            false => Ok(None),
+        };
+        // The build may have looked into a submodule that is not here.
+        let problems = files.problems();
+        if problems.is_empty() {
+            return made;
+        }
+        let (objects, inputs) = (Vec::new(), files.inputs(Inputs::default()));
+        Ok(Some(Made {
+            built: Arc::new(Built { objects, problems }),
+            id: made_from(&inputs, &application.build),
+            inputs,
+        }))
+    }
+
+    fn run(
+        &self,
+        files: &Mounted<'_>,
+        root: String,
+        application: &Application,
+        release: &str,
+    ) -> Result<Option<Made>, regraft_build::Error> {
+        let found = tool_of(files, &application.path)?;
         // Whoever commits the output leaves the input out.
         let found = found.filter(|(_, file)| !leaves_out(application, file));
-        let included = plain::Included {
-            files: &files,
-            application,
-        };
+        let included = plain::Included { files, application };
         let (tool, mark, shown): (_, _, &dyn Files) = match found {
-            Some((tool, mark)) => (tool, mark, &files),
+            Some((tool, mark)) => (tool, mark, files),
             None if included.needs_kustomize() => {
                 (Tool::Kustomize, application.path.clone(), &included)
             }
+            None if included.is_fetched() => (Tool::Helm, application.path.clone(), files),
             None => return Ok(None),
         };
         if let Some(made) = self.known_as_late(&root, application) {
             return Ok(Some(made));
         }
-        let mut options = application.build.clone();
+        let mut options = files.options();
         options.helm.namespace.clone_from(&application.namespace);
         if options.helm.release.is_empty() {
             release.clone_into(&mut options.helm.release);
@@ -93,7 +118,10 @@ impl Builds {
                 let objects = built.objects.iter();
                 let objects = objects.map(|it| (it.object.clone(), it.location.clone()));
                 let (objects, problems) = (objects.collect(), built.problems.clone());
-                (Built { objects, problems }, built.inputs.clone())
+                (
+                    Built { objects, problems },
+                    files.inputs(built.inputs.clone()),
+                )
             }
             Err(error @ regraft_build::Error::Files { .. }) => return Err(error),
             // The other applications can be looked at all the same.
@@ -221,34 +249,5 @@ fn without_helper(file: String, error: &regraft_build::Error) -> Problem {
         reason: error.reason().to_owned(),
         message: chain(error),
         action: error.next_action().to_owned(),
-    }
-}
-
-/// One revision as a build sees it.
-struct Revision<'a>(Tree<'a>);
-
-impl Files for Revision<'_> {
-    fn find(&self, path: &str) -> Result<Found, Failure> {
-        let path = if path == "." { "" } else { path };
-        Ok(match self.0.lead(path)? {
-            Lead::File(at) => Found::File {
-                digest: self.0.id(&at)?,
-                at,
-            },
-            Lead::Folder(at) if at.is_empty() => Found::Folder { at: ".".to_owned() },
-            Lead::Folder(at) => Found::Folder { at },
-            Lead::Nowhere(Lost::Nothing(_)) => Found::Nothing,
-            Lead::Nowhere(lost) => Found::Lost(lost.to_string()),
-        })
-    }
-
-    fn read(&self, at: &str) -> Result<Vec<u8>, Failure> {
-        Ok(self.0.bytes(at)?)
-    }
-
-    fn list(&self, at: &str) -> Result<Vec<Entry>, Failure> {
-        let names = self.0.names(if at == "." { "" } else { at })?.into_iter();
-        let entries = names.map(|(name, is_folder)| Entry { name, is_folder });
-        Ok(entries.collect())
     }
 }

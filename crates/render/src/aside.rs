@@ -74,7 +74,7 @@ impl Place<'_> {
             Missed::Submodule => self.warning(
                 "Submodule",
                 "is a submodule, which is not read".to_owned(),
-                "commit its files themselves, or move it out of the application's path",
+                "commit its files, or move it; for manifests, `submodules: true` reads it",
                 Holds::Anything,
             ),
             Missed::NameNotText => {

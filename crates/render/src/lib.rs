@@ -52,5 +52,6 @@ pub use schedule::{Hours, hours};
 pub use scopes::KindScopes;
 pub use sources::{Dependency, dependencies, source_location};
 pub use yaml::{
-    Entry, Form, Hint, Layout, Style, Written, hint, is_json, spelled, text_of, values, written,
+    Entry, Form, Hint, Layout, Style, Written, hint, is_json, spelled, text_of, values, values_of,
+    written,
 };

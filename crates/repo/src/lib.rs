@@ -58,4 +58,4 @@ pub use push::Permit;
 pub use repository::{Fetched, Repository};
 pub use signature::{Signer, Verifier};
 pub use tree::Tree;
-pub use working_copy::WorkingCopy;
+pub use working_copy::{Origin, WorkingCopy};

@@ -20,6 +20,7 @@ use crate::view::{CONFIG_FOLDER, View};
 use git2::{Index, IndexEntry, IndexTime, ObjectType, Oid, Signature, Time};
 use regraft_model::git::Snapshot;
 use regraft_model::source::is_manifest_name;
+use regraft_model::sources::has_secret;
 use regraft_model::{RepositoryName, Revision, SourceTree};
 use std::collections::BTreeSet;
 use std::fs::Metadata;
@@ -44,6 +45,42 @@ pub struct WorkingCopy {
     root: PathBuf,
     objects: git2::Repository,
     revision: Revision,
+    origin: Origin,
+}
+
+/// Where a working copy comes from; empty outside of Git.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Origin {
+    /// The URLs of its remotes without passwords, `origin` first.
+    pub remotes: Vec<String>,
+    /// The branch that is checked out.
+    pub branch: Option<String>,
+}
+
+impl Origin {
+    fn of(git: &git2::Repository) -> Self {
+        let names = git.remotes().ok();
+        let names = names.iter().flat_map(|it| it.iter_bytes());
+        let mut names: Vec<_> = names.map(String::from_utf8_lossy).collect();
+        names.sort_by_key(|name| name != "origin");
+        let url = |name: &str| {
+            let url = git
+                .config()
+                .ok()?
+                .get_string(&format!("remote.{name}.url"))
+                .ok()?;
+            // Pipelines clone with a token in the URL.
+            Some(match has_secret(&url) {
+                true => format!("{}://{}", url.split_once("://")?.0, url.rsplit_once('@')?.1),
+                false => url,
+            })
+        };
+        let head = git.head().ok();
+        Self {
+            remotes: names.iter().filter_map(|name| url(name)).collect(),
+            branch: head.map(|it| String::from_utf8_lossy(it.shorthand_bytes()).into_owned()),
+        }
+    }
 }
 
 impl WorkingCopy {
@@ -94,6 +131,7 @@ impl WorkingCopy {
         let tree = walk.tree(&found)?;
         let revision = commit(&objects, tree).map_err(failed)?;
         Ok(Self {
+            origin: git.as_ref().map(Origin::of).unwrap_or_default(),
             name,
             revision,
             objects,
@@ -105,6 +143,12 @@ impl WorkingCopy {
     #[must_use]
     pub fn root(&self) -> &Path {
         &self.root
+    }
+
+    /// Its remotes and its branch.
+    #[must_use]
+    pub fn origin(&self) -> &Origin {
+        &self.origin
     }
 
     /// Its configuration and its folders.

@@ -7,6 +7,7 @@ use crate::intent::Intent;
 use crate::observed::Sight;
 use crate::source::Tracked;
 use regraft_model::finding::SyncState;
+use regraft_model::sources::FETCHING;
 use regraft_model::{Application, ClusterName, Revision, TargetKey, Timestamp};
 use regraft_state::command::Command;
 use regraft_state::record::ClusterIdentity;
@@ -247,6 +248,10 @@ impl Engine {
         };
         if let Some((revision, reason)) = self.unreadable_files.get(&target.application) {
             let message = format!("{} at {}: {reason}", application.path, revision.short());
+            // The reason is the text of the build's problems. A running download needs no person.
+            if reason.contains(&format!(": {FETCHING}: ")) {
+                return unknown("NotReadYet", message);
+            }
             return Some(Look::of(SyncState::Blocked, "SourceUnreadable", message));
         }
         let (Some(rendered), Some(observed)) = (

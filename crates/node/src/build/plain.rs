@@ -1,4 +1,4 @@
-//! Plain manifests with `kustomize` or `postBuild` options. The helper generates a kustomization for them.
+//! Plain manifests with `kustomize` or `postBuild` options, or with sources. The helper generates a kustomization for them.
 
 use regraft_build::{Entry, Failure, Files, Found, Helm, Kustomize, Variables};
 use regraft_model::config::Application;
@@ -15,9 +15,24 @@ impl Included<'_> {
     /// Whether a folder without a kustomization or a chart needs kustomize. With `helm` options, its chart is missing.
     pub(super) fn needs_kustomize(&self) -> bool {
         let options = &self.application.build;
+        if self.is_fetched() {
+            // `regraft import` names a release for each folder of another repository, which may be a chart.
+            let release = options.helm.release.clone();
+            return options.helm
+                == Helm {
+                    release,
+                    ..Helm::default()
+                };
+        }
         options.helm == Helm::default()
             && (options.kustomize != Kustomize::default()
                 || options.variables != Variables::default())
+            && !matches!(self.files.find(&self.application.path), Ok(Found::Nothing))
+    }
+
+    /// Whether the folder exists, and may hold files that only a build sees.
+    pub(super) fn is_fetched(&self) -> bool {
+        !self.application.build.sources.is_nothing()
             && !matches!(self.files.find(&self.application.path), Ok(Found::Nothing))
     }
 

@@ -9,19 +9,17 @@ const CONNECTION: &str = "connection";
 const SEE_CONNECTION: &str = "`regraft help connection` says how a member is reached.";
 
 /// Commands that ask nobody.
-const ALONE: [&str; 9] = [
+const ALONE: [&str; 7] = [
     "certs",
     "import",
     "reference",
     "health",
-    "validate",
-    "render",
     "completion",
     "version",
     "help",
 ];
 /// Commands that read the member's configuration, and ask nobody.
-const CONFIGURED: [&str; 2] = ["serve", "restore"];
+const CONFIGURED: [&str; 5] = ["serve", "restore", "lock", "validate", "render"];
 
 const ASKED: &str = "A command asks one member: the one that --address names, or else the one that --config is of, or
 else the one that listens on /var/lib/regraft/admin.sock. Any member answers for all.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! arguments ─┬─ serve ──────────────────> crate::serve
-//!            ├─ certs, health, validate, render, import, restore, completion  on this machine alone
+//!            ├─ certs, health, validate, render, lock, import, restore, completion  on this machine alone
 //!            └─ everything else ─ gRPC ──> any member ─> Document (JSON) ─> table, json, yaml
 //! ```
 
@@ -22,6 +22,7 @@ mod help;
 mod import;
 mod kind;
 mod listing;
+mod lock;
 mod members;
 mod output;
 mod overview;
@@ -149,6 +150,8 @@ enum Command {
     Validate(validate::ValidateArgs),
     /// Print what an application would apply, from the files on this machine
     Render(render::RenderArgs),
+    /// Pin the charts and Git repositories that applications name
+    Lock(lock::LockArgs),
     /// Write Applications for what Flux or Argo CD applies from a working copy
     Import(import::ImportArgs),
     /// Judge the health of objects without a cluster
@@ -224,8 +227,9 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
             crate::serve::run(&path)
         }
         Command::Certs(command) => certs::run(command),
-        Command::Validate(args) => validate::run(&args),
-        Command::Render(args) => render::run(&args),
+        Command::Validate(args) => validate::run(&args, connection.config.as_deref()),
+        Command::Render(args) => render::run(&args, connection.config.as_deref()),
+        Command::Lock(args) => lock::run(&args, connection.config.as_deref()),
         Command::Import(args) => import::run(&args),
         Command::Health(args) => health::run(&args),
         Command::Completion { shell } => print(&complete::script(&shell.to_string())),

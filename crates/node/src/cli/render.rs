@@ -38,7 +38,7 @@ enum Shape {
     Json,
 }
 
-pub(super) fn run(args: &RenderArgs) -> Result<(), Failure> {
+pub(super) fn run(args: &RenderArgs, config: Option<&Path>) -> Result<(), Failure> {
     let folder = Path::new(&args.what);
     let (sources, application) = match folder.is_dir() {
         true => {
@@ -52,6 +52,7 @@ pub(super) fn run(args: &RenderArgs) -> Result<(), Failure> {
             (sources, application)
         }
     };
+    let sources = sources.with_access(config);
     let rendered = sources.render(&application, args.release.as_deref())?;
     print(&match args.output {
         Shape::Yaml => yaml(&rendered)?,

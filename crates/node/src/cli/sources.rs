@@ -1,7 +1,7 @@
 //! A working copy as members will read its commit: the same reading, the same rendering, the same words.
 
-use super::{Exit, Failure};
-use crate::build::{Builds, Made};
+use super::{Exit, Failure, complain};
+use crate::build::{Builds, Made, for_commands};
 use regraft_model::config::{Application, CONFIG_API_VERSION, CONFIG_FOLDER, Fleet};
 use regraft_model::git::Snapshot;
 use regraft_model::id::{ApplicationName, RepositoryName};
@@ -13,6 +13,8 @@ use regraft_render::{
     Rendered, checked_manifests, configuration, did_you_mean, manifests, text_of, written,
 };
 use regraft_repo::WorkingCopy;
+use regraft_source::{Fetcher, Revision};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -45,6 +47,40 @@ impl Sources {
             problems,
             builds: Builds::default(),
         })
+    }
+
+    /// Lets builds use the credentials of a configuration. Most builds need none, so a broken one only gives warnings.
+    pub(super) fn with_access(mut self, config: Option<&Path>) -> Self {
+        let mut sources = for_commands();
+        match config.map(crate::config::read_access).transpose() {
+            Ok(access) => sources.access = access.unwrap_or_default(),
+            Err(problems) => problems
+                .iter()
+                .for_each(|it| complain(&format!("warning: {it}\n"))),
+        }
+        let origin = self.remotes().first().cloned();
+        sources
+            .tracked
+            .extend(origin.map(|url| (REPOSITORY.into(), url)));
+        self.builds = Builds::new(sources);
+        self
+    }
+
+    pub(super) fn fetcher(&self) -> &Fetcher {
+        &self.builds.fetcher
+    }
+
+    pub(super) fn files(&self) -> Result<Revision<'_>, Failure> {
+        self.copy.tree().map(Revision).map_err(unreadable)
+    }
+
+    /// The URLs of its remotes, `origin` first.
+    pub(super) fn remotes(&self) -> &[String] {
+        &self.copy.origin().remotes
+    }
+
+    pub(super) fn branch(&self) -> Option<&str> {
+        self.copy.origin().branch.as_deref()
     }
 
     /// The folder of the working copy.
@@ -277,11 +313,29 @@ pub(super) fn configured(folder: &Path) -> Result<(Fleet, Vec<Problem>), Failure
 
 /// An application of which only the folder is known. Who reads real ones makes it: it has every default.
 pub(super) fn alone(path: String, namespace: &str) -> Result<Application, Failure> {
+    let application =
+        of_spec(&json!({"path": ALONE, "namespace": namespace})).map_err(|problem| {
+            let message = format!("`{namespace}` is no namespace");
+            Failure::new(Exit::Usage, "InvalidName", message, problem.action)
+        })?;
+    let location = Location {
+        file: path.clone(),
+        ..Location::default()
+    };
+    Ok(Application {
+        location,
+        path,
+        ..application
+    })
+}
+
+/// The application that the `spec` of an Application gives, or its first mistake.
+pub(super) fn of_spec(spec: &Value) -> Result<Application, Problem> {
+    let mut spec = spec.clone();
+    spec["clusters"] = json!([ALONE]);
     let text = format!(
         "apiVersion: {CONFIG_API_VERSION}\nkind: Cluster\nmetadata: {{name: {ALONE}}}\n---\n\
-         apiVersion: {CONFIG_API_VERSION}\nkind: Application\nmetadata: {{name: {ALONE}}}\n\
-         spec: {{path: {ALONE}, clusters: [{ALONE}], namespace: '{}'}}\n",
-        namespace.replace('\'', "''")
+         apiVersion: {CONFIG_API_VERSION}\nkind: Application\nmetadata: {{name: {ALONE}}}\nspec: {spec}\n"
     );
     let file = SourceFile {
         blob: Default::default(),
@@ -294,25 +348,12 @@ pub(super) fn alone(path: String, namespace: &str) -> Result<Application, Failur
     };
     let (fleet, problems) = configuration(&REPOSITORY.into(), &tree);
     let found = fleet.applications.into_values().next();
-    let location = Location {
-        file: path.clone(),
-        ..Location::default()
-    };
-    match found {
-        Some(application) => Ok(Application {
-            location,
-            path,
-            ..application
-        }),
-        None => Err(Failure::new(
-            Exit::Usage,
-            "InvalidName",
-            format!("`{namespace}` is no namespace"),
-            problems
-                .first()
-                .map_or("", |problem| problem.action.as_str()),
-        )),
-    }
+    found.ok_or_else(|| {
+        problems
+            .into_iter()
+            .next()
+            .expect("only a problem leaves an application out")
+    })
 }
 
 /// Who asks for which object, and where.
@@ -354,7 +395,10 @@ fn overlap(
     at: impl FnOnce() -> Location,
 ) -> Option<Problem> {
     let (path, others) = (&application.path, &other.path);
-    let message = if path == others {
+    // Each application has its own sources.
+    let message = if !application.build.sources.named.is_empty() {
+        return None;
+    } else if path == others {
         format!(
             "`{path}` is the path of the application `{}` as well",
             other.name

@@ -19,8 +19,8 @@ pub(crate) struct ValidateArgs {
     output: Format,
 }
 
-pub(super) fn run(args: &ValidateArgs) -> Result<(), Failure> {
-    let sources = Sources::read(&args.folder)?;
+pub(super) fn run(args: &ValidateArgs, config: Option<&Path>) -> Result<(), Failure> {
+    let sources = Sources::read(&args.folder)?.with_access(config);
     let document = validation(&sources, &args.folder)?;
     let beside = match sources.is_bare() {
         true => "there is no `.regraft/` here: checked as a folder of manifests\n",

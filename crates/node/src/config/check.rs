@@ -55,6 +55,26 @@ pub(super) fn check(
     }
 }
 
+pub(super) fn check_access(
+    file: &str,
+    folder: &Path,
+    sources: &[schema::Source],
+) -> Result<Vec<regraft_source::Access>, Vec<Problem>> {
+    let mut check = Check {
+        file,
+        folder,
+        purpose: Purpose::Ask,
+        problems: Vec::new(),
+        warnings: Vec::new(),
+    };
+    let access = check.access(sources);
+    check
+        .problems
+        .is_empty()
+        .then_some(access)
+        .ok_or(check.problems)
+}
+
 impl Check<'_> {
     fn config(&mut self, schema: schema::File) -> Option<MemberConfig> {
         let id = schema.member.id.value;
@@ -82,6 +102,7 @@ impl Check<'_> {
         self.needs_tls(&schema, raft, admin.as_ref());
         let members = self.members(MemberId(id), &schema.peers, raft, admin.as_ref());
         let repositories = self.repositories(schema.repositories);
+        let sources = self.access(&schema.sources);
         let decryption = self.decryption(&schema.decryption, &repositories);
         let clusters = self.clusters(schema.clusters);
         let metrics = self.metrics(schema.metrics);
@@ -103,6 +124,7 @@ impl Check<'_> {
             members,
             tls,
             repositories,
+            sources,
             decryption,
             clusters,
             metrics,

@@ -7,6 +7,7 @@
 //!
 //! Secrets are never in it: it names files and environment variables that hold them.
 
+mod access;
 mod check;
 mod decryption;
 mod files;
@@ -63,6 +64,7 @@ pub(crate) struct MemberConfig {
     pub(crate) members: Vec<Peer>,
     pub(crate) tls: Option<Tls>,
     pub(crate) repositories: Vec<Repository>,
+    pub(crate) sources: Vec<regraft_source::Access>,
     pub(crate) decryption: Vec<DecryptionKey>,
     pub(crate) clusters: Vec<Kubeconfig>,
     pub(crate) metrics: Vec<MetricsService>,
@@ -151,8 +153,15 @@ pub(crate) fn data_dir(path: &Path) -> Option<PathBuf> {
     Some(path.parent()?.join(schema.data_dir.value))
 }
 
-/// Reads and checks the file; every problem that can be found at once is told at once.
-pub(crate) fn read(path: &Path, purpose: Purpose) -> Result<MemberConfig, Vec<Problem>> {
+/// Reads only `sources`, so that a person's or a pipeline's file needs no other field.
+pub(crate) fn read_access(path: &Path) -> Result<Vec<regraft_source::Access>, Vec<Problem>> {
+    let file = path.display().to_string();
+    let read = parse::parse_as::<schema::OnlySources>(&file, &text(path)?);
+    let sources = read.map_err(|mistake| vec![mistake.problem])?.sources;
+    check::check_access(&file, path.parent().unwrap_or(Path::new("")), &sources)
+}
+
+fn text(path: &Path) -> Result<String, Vec<Problem>> {
     let file = path.display().to_string();
     let unreadable = |message: String, action: &str| {
         vec![Problem {
@@ -199,6 +208,12 @@ pub(crate) fn read(path: &Path, purpose: Purpose) -> Result<MemberConfig, Vec<Pr
             "name the member's configuration with --config; it names the kubeconfig under `clusters`",
         ));
     }
+    Ok(text.into_owned())
+}
+
+/// Reads and checks the file; every problem that can be found at once is told at once.
+pub(crate) fn read(path: &Path, purpose: Purpose) -> Result<MemberConfig, Vec<Problem>> {
+    let (file, text) = (path.display().to_string(), text(path)?);
     let folder = path.parent().unwrap_or(Path::new("")).to_owned();
     let read = mend::read(&file, &text);
     let mut problems = read.problems.clone();

@@ -25,6 +25,13 @@ pub(super) struct Mistake {
 }
 
 pub(super) fn parse(file: &str, text: &str) -> Result<File, Box<Mistake>> {
+    parse_as(file, text)
+}
+
+pub(super) fn parse_as<T: serde::de::DeserializeOwned>(
+    file: &str,
+    text: &str,
+) -> Result<T, Box<Mistake>> {
     let options = serde_saphyr::options! { with_snippet: false };
     serde_saphyr::from_str_with_options(text, options).map_err(|error| {
         let error: Error = error;

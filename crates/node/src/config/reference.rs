@@ -82,6 +82,13 @@ pub(crate) const PARTS: &[Part] = &[
                 "where collectors and Prometheus send metrics, if no service can be asked for them",
             ),
             field(
+                "sources",
+                "list",
+                "none",
+                "[]",
+                "credentials for charts and for other Git repositories",
+            ),
+            field(
                 "decryption",
                 "list",
                 "none",
@@ -482,6 +489,40 @@ pub(crate) const PARTS: &[Part] = &[
         ],
     },
     Part {
+        place: "sources[]",
+        does: "How to reach the [sources](sources.md#credentials) at or below one URL. Public ones need no entry.",
+        fields: &[
+            field(
+                "url",
+                "URL",
+                "",
+                "oci://registry.example.com/team",
+                "the longest matching entry counts",
+            ),
+            field(
+                "credentials",
+                "map",
+                "none",
+                "{username: bot, passwordEnv: TOKEN}",
+                "as for a repository",
+            ),
+            field(
+                "plainHttp",
+                "true or false",
+                "false",
+                "true",
+                "reaches a registry without TLS",
+            ),
+            field(
+                "tokenService",
+                "URL",
+                "the registry",
+                "https://auth.example.com",
+                "may exchange the password for a token",
+            ),
+        ],
+    },
+    Part {
         place: "decryption[]",
         does: "One file of private keys for [SOPS](secrets.md). The member reads it when it starts.",
         fields: &[
@@ -560,6 +601,7 @@ mod tests {
             known::<schema::Receive>(),
             known::<schema::ReceiveTls>(),
             known::<schema::Sender>(),
+            known::<schema::Source>(),
             known::<schema::Decryption>(),
             known::<schema::Log>(),
         ];

@@ -24,6 +24,8 @@ pub(super) struct File {
     pub(super) metrics: Vec<Metrics>,
     pub(super) receive: Option<Receive>,
     #[serde(default)]
+    pub(super) sources: Vec<Source>,
+    #[serde(default)]
     pub(super) decryption: Vec<Decryption>,
     #[serde(default)]
     pub(super) log: Log,
@@ -111,6 +113,24 @@ pub(super) struct Sign {
 pub(super) struct Webhook {
     pub(super) secret_file: Option<Spanned<String>>,
     pub(super) secret_env: Option<Spanned<String>>,
+}
+
+/// The part of the file that commands on a working copy read.
+#[derive(Deserialize)]
+pub(super) struct OnlySources {
+    #[serde(default)]
+    pub(super) sources: Vec<Source>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Source {
+    pub(super) url: Spanned<String>,
+    #[serde(default)]
+    pub(super) credentials: Credentials,
+    #[serde(default)]
+    pub(super) plain_http: bool,
+    pub(super) token_service: Option<Spanned<String>>,
 }
 
 /// Who our commits are by.

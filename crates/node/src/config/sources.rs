@@ -136,7 +136,7 @@ impl Check<'_> {
         }
     }
 
-    fn credentials(
+    pub(super) fn credentials(
         &mut self,
         url: &Spanned<String>,
         given: &schema::Credentials,

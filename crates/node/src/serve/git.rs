@@ -3,6 +3,7 @@
 
 mod history;
 mod read;
+mod reload;
 mod work;
 
 pub(super) use work::{BUSY, Work};
@@ -70,6 +71,7 @@ pub(super) fn start(
         source: config.credentials.clone(),
         repository,
         has_proposals: false,
+        incomplete: None,
         gate,
         engine,
         metrics,
@@ -81,7 +83,7 @@ pub(super) fn start(
     };
     let (reads, reading) = mpsc::sync_channel(QUEUE_WORK);
     thread(format!("read-{}", config.name), move || {
-        while let Ok(work) = reading.recv() {
+        while let Some(work) = reader.next_read(&reading) {
             reader.perform(work);
         }
     })?;
@@ -194,6 +196,8 @@ struct Worker {
     repository: Repository,
     /// Whether the engine was told of branches for proposals.
     has_proposals: bool,
+    /// The newest load, if it lacked a source.
+    incomplete: Option<reload::Incomplete>,
     gate: Arc<Gate>,
     engine: Engine,
     metrics: Metrics,
@@ -229,6 +233,7 @@ impl Worker {
             Work::Load { revision, recorded } => Event::Loaded {
                 repository,
                 outcome: self.counted(GitOperation::Load, |worker| {
+                    worker.incomplete = None;
                     // The leader may trust other keys, or have recorded this head before `verify` was set.
                     worker.ensure(&revision)?;
                     worker.repository.verify(&revision)?;

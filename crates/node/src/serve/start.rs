@@ -205,7 +205,7 @@ fn build(
     let (engine, inputs) = engine::channel();
     let metrics = Metrics::new();
     let mut repositories = std::collections::BTreeMap::new();
-    let builds = Arc::new(Builds::default().with_keys(&config.decryption));
+    let builds = Arc::new(Builds::of_member(&config));
     for repository in &config.repositories {
         let git = git::start(
             repository,

@@ -200,6 +200,21 @@ pub fn is_json(file: &str) -> bool {
     file.to_ascii_lowercase().ends_with(".json")
 }
 
+/// The readable documents of a file as plain values, and the problems of the others.
+#[must_use]
+pub fn values_of(file: &str, bytes: &[u8]) -> (Vec<Value>, Vec<Problem>) {
+    let mut room = MAX_NODES;
+    let (nodes, broken) = documents(file, bytes, &mut room);
+    let values = nodes
+        .into_iter()
+        .map(Node::into_value)
+        .filter(|it| !it.is_null());
+    (
+        values.collect(),
+        broken.into_iter().map(|it| it.problem).collect(),
+    )
+}
+
 /// The first line that is a comment: YAML would take it for the start of a key. No text of JSON goes over a line's end.
 fn comment_in_json(text: &str) -> Option<usize> {
     let is_comment = |line: &str| {

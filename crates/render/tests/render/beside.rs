@@ -106,7 +106,7 @@ fn a_link_that_leads_nowhere_is_named_and_leaves_open_what_was_there() {
     Warning apps/shop/into: Link: is a symbolic link that leads into the submodule `vendor/sub` (correct the link, or commit the file itself)
     Warning apps/shop/out: Link: is a symbolic link that leads out of the repository (correct the link, or commit the file itself)
     Warning apps/shop/round: Link: is a symbolic link that leads back to itself (correct the link, or commit the file itself)
-    Warning apps/shop/sub: Submodule: is a submodule, which is not read (commit its files themselves, or move it out of the application's path)
+    Warning apps/shop/sub: Submodule: is a submodule, which is not read (commit its files, or move it; for manifests, `submodules: true` reads it)
     ");
     let open: Vec<_> = rendered.doubts.iter().map(|it| &*it.path).collect();
     assert_eq!(open, ["above", "boards", "into", "out", "round", "sub"]);
@@ -287,7 +287,7 @@ fn a_configuration_that_cannot_be_read_whole_is_an_error() {
     let submodule = read(".regraft/teams", Unread::Submodule);
     let file = read(".regraft", Unread::NotAFolder);
     insta::assert_snapshot!(submodule + &file, @r"
-    Error .regraft/teams: Submodule: is a submodule, which is not read (commit its files themselves, or move it out of the application's path)
+    Error .regraft/teams: Submodule: is a submodule, which is not read (commit its files, or move it; for manifests, `submodules: true` reads it)
     Error .regraft: NotAFolder: stands where a folder has to be (put the folder back)
     ");
 }

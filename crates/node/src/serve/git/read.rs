@@ -1,12 +1,14 @@
 //! What is read of revisions that are here: configurations and applications. Folders of kustomize and Helm are built.
 
 use super::Worker;
+use super::reload::Incomplete;
 use crate::build::Made;
 use crate::failure;
 use regraft_model::config::Application;
 use regraft_model::git::Snapshot;
 use regraft_model::problem::Severity;
 use regraft_model::source::{Revision, SourceTree, TreeId};
+use regraft_model::sources::is_unavailable;
 use regraft_render::configuration;
 use regraft_repo::Error;
 
@@ -25,22 +27,30 @@ impl Worker {
     pub(super) fn load(
         &mut self,
         revision: &Revision,
-        recorded: Vec<Application>,
+        mut recorded: Vec<Application>,
     ) -> Result<Snapshot, Error> {
         self.ensure(revision)?;
         let mut snapshot = self.repository.snapshot(revision)?;
         let (fleet, _) = configuration(&self.name, &snapshot.config);
-        let recorded = recorded.into_iter();
-        let recorded = recorded.filter(|it| !fleet.applications.contains_key(&it.name));
-        for application in fleet.applications.values().cloned().chain(recorded) {
-            let id = match self.build(revision, &application) {
-                Ok(made) => made.map(|made| made.id),
+        recorded.retain(|it| !fleet.applications.contains_key(&it.name));
+        let (progress, mut lacks_source) = (self.builds.fetcher.progress(), false);
+        for application in fleet.applications.values().chain(&recorded) {
+            let id = match self.build(revision, application) {
+                Ok(made) => made.map(|made| {
+                    lacks_source |= made.built.problems.iter().any(is_unavailable);
+                    made.id
+                }),
                 // Whoever reads it is told why; the others go on.
                 Err(_) => Some(TreeId(revision.0.clone())),
             };
-            let name = application.name;
+            let name = application.name.clone();
             snapshot.built.extend(id.map(|id| (name, id)));
         }
+        self.incomplete = lacks_source.then(|| Incomplete {
+            revision: revision.clone(),
+            recorded,
+            progress,
+        });
         Ok(snapshot)
     }
 
@@ -58,11 +68,23 @@ impl Worker {
         revision: &Revision,
         application: &Application,
     ) -> Result<(TreeId, SourceTree), Error> {
-        let (id, tree) = self.repository.read(revision, &application.path)?;
-        Ok(match self.build(revision, application)? {
-            None => (id, self.builds.decrypted(tree, application)),
-            Some(made) => (made.id.clone(), made.of(tree, &application.path)),
-        })
+        let read = self.repository.read(revision, &application.path);
+        let Some(made) = self.build(revision, application)? else {
+            return read.map(|(id, tree)| (id, self.builds.decrypted(tree, application)));
+        };
+        let tree = match read {
+            // The folder is in a source or a submodule.
+            Err(Error::PathMissing { .. } | Error::NotAFolder { .. })
+                if !application.build.sources.is_nothing() =>
+            {
+                SourceTree {
+                    revision: revision.clone(),
+                    ..SourceTree::default()
+                }
+            }
+            read => read?.1,
+        };
+        Ok((made.id.clone(), made.of(tree, &application.path)))
     }
 
     /// What a tool makes of an application; nothing where its manifests are plain.
