@@ -1,23 +1,33 @@
-//! `regraft import`: Applications for what Flux or Argo CD applies out of a working copy.
+//! `regraft import`: Applications for what Flux or Argo CD applies out of a working copy. It contacts no server.
 //!
 //! ```text
-//! files ─> objects of the other tool ─┬─ flux, argocd ─> Draft ─> `.regraft/flux.yaml`
-//!                                     └─ what cannot be taken over, and why
+//! files ─> builds ─> objects of the other tool ─┬─ flux, argocd ─> Draft ─ names ─> `.regraft/flux.yaml`
+//!                                               └─ objects that stay, and notes
 //! ```
 
 mod argocd;
+mod checkout;
+mod fields;
 mod flux;
+mod names;
 
+use self::checkout::{Checkout, Found};
+use self::names::{Named, named};
 use super::output::plain_yaml;
-use super::sources::{Sources, manifest_files};
+use super::sources::Sources;
 use super::{Exit, Failure, complain, print};
 use clap::{Args, ValueEnum};
 use regraft_model::config::{CONFIG_API_VERSION, CONFIG_FOLDER};
 use regraft_model::text::counted;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
+
+/// Objects of the other tool that one import follows; they can apply each other without end.
+const MAX_FOLLOWED: usize = 10_000;
+const NO_NAMESPACE: &str =
+    "regraft does not create the namespace; commit a Namespace for new clusters";
 
 #[derive(Args)]
 pub(crate) struct ImportArgs {
@@ -41,69 +51,76 @@ enum Tool {
     Argocd,
 }
 
-/// What an object becomes: fields of an Application, or why it stays as it is.
-type Taken = Result<Map<String, Value>, String>;
-
-/// An object of another tool.
-struct Found {
-    file: String,
-    object: Value,
-}
-
-/// An Application to write.
+/// An Application for one cluster, before it has its final name.
+#[derive(Clone)]
 struct Draft {
     name: String,
-    files: BTreeSet<String>,
-    clusters: BTreeSet<String>,
-    spec: Map<String, Value>,
+    file: String,
+    cluster: String,
+    spec: Value,
+    /// Places in [`Import::drafts`].
+    depends_on: BTreeSet<usize>,
+    notes: Notes,
 }
 
-/// The working copy that is looked at.
-struct Checkout<'a> {
-    sources: &'a Sources,
-    /// Its manifests, by path.
-    files: Vec<(String, String)>,
-    /// URLs of its remotes.
-    remotes: Vec<String>,
-}
+/// Differences from the other tool that a person should know.
+type Notes = BTreeSet<String>;
 
 /// What was found in a working copy.
 #[derive(Default)]
 struct Import {
     drafts: Vec<Draft>,
-    /// Object, its file, and why it stays.
-    left: Vec<(String, String, String)>,
+    /// A line for each object that stays with its tool.
+    left: BTreeSet<String>,
+}
+
+impl Draft {
+    fn new(found: &Found, cluster: &str, spec: Value, notes: Notes) -> Self {
+        Self {
+            name: found.name().to_owned(),
+            file: found.file.clone(),
+            cluster: names::label(cluster),
+            spec,
+            depends_on: BTreeSet::new(),
+            notes,
+        }
+    }
+}
+
+impl Import {
+    fn leave(&mut self, found: &Found, why: &str) {
+        let (file, kind, name) = (&found.file, found.kind(), found.name());
+        self.left
+            .insert(format!("{file}: {kind} {name} stays: {why}"));
+    }
 }
 
 pub(super) fn run(args: &ImportArgs) -> Result<(), Failure> {
     let sources = Sources::read(&args.folder)?;
-    let import = import(args, &sources)?;
+    let (applications, told) = import(args, &sources)?;
     let name = match args.from {
         Tool::Flux => "flux.yaml",
         Tool::Argocd => "argocd.yaml",
     };
-    if import.drafts.is_empty() {
-        let told = told(&import);
+    if applications.is_empty() {
+        complain(&told);
         return Err(Failure::new(
             Exit::NotFound,
             "NothingToImport",
-            format!("nothing here can be taken over\n{told}")
-                .trim_end()
-                .to_owned(),
+            "nothing here can be taken over",
             "name the working copy that has the objects of the other tool",
         ));
     }
-    let text = written(&import, &sources)?;
+    let text = written(&applications, &sources)?;
     if args.dry_run {
-        complain(&told(&import));
+        complain(&told);
         return print(&text);
     }
     let file = sources.root().join(CONFIG_FOLDER).join(name);
     write(&file, &text)?;
     print(&format!(
-        "{}wrote {CONFIG_FOLDER}/{name}: {}; next: `regraft validate`, and docs/repository.md, \"From Flux or Argo CD\"\n",
-        told(&import),
-        counted(import.drafts.len(), "Application")
+        "{told}wrote {CONFIG_FOLDER}/{name}: {}; next: `regraft lock`, `regraft validate`, and docs/migrating.md\n",
+        counted(applications.len(), "Application")
     ))
 }
 
@@ -125,227 +142,66 @@ fn write(file: &Path, text: &str) -> Result<(), Failure> {
     })
 }
 
-fn import(args: &ImportArgs, sources: &Sources) -> Result<Import, Failure> {
+/// The Applications, and the report for a person.
+fn import(args: &ImportArgs, sources: &Sources) -> Result<(Vec<Named>, String), Failure> {
+    let mut import = Import::default();
     let group = match args.from {
         Tool::Flux => flux::GROUP,
         Tool::Argocd => argocd::GROUP,
     };
-    let copy = Checkout {
-        sources,
-        files: manifest_files(sources)?,
-        remotes: remotes(sources.root()),
-    };
-    let (mut all, mut import) = (Vec::new(), Import::default());
-    for (file, text) in &copy.files {
-        if !text.contains(group) || file.starts_with(CONFIG_FOLDER) {
-            continue;
-        }
-        match serde_saphyr::from_multiple::<Value>(text) {
-            Ok(objects) => all.extend(objects.into_iter().map(|object| Found {
-                file: file.clone(),
-                object,
-            })),
-            // A template is no manifest.
-            Err(_) if text.contains("{{") => {}
-            Err(_) => {
-                let why = "the file is no YAML".to_owned();
-                import
-                    .left
-                    .push(("all in it".to_owned(), file.clone(), why));
-            }
+    let copy = Checkout::read(sources, group, &mut import.left)?;
+    match args.from {
+        Tool::Flux => flux::take(&copy, &args.cluster, &mut import),
+        Tool::Argocd => argocd::take(&copy, &args.cluster, &mut import),
+    }
+    let mut applications = named(&import.drafts);
+    for known in applications.extract_if(.., |it| sources.application(&it.name).is_ok()) {
+        let line = format!(
+            "{}: there already is an Application `{}`",
+            known.files, known.name
+        );
+        import.left.insert(line);
+    }
+    let mut notes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for application in &applications {
+        for note in &application.notes {
+            notes.entry(note).or_default().push(&application.name);
         }
     }
-    for found in &all {
-        let taken = match args.from {
-            Tool::Flux => flux::taken(found, &all, &copy),
-            Tool::Argocd => argocd::taken(found, &copy),
-        };
-        let Some((cluster, taken)) = taken else {
-            continue;
-        };
-        let name = text_at(&found.object, "/metadata/name");
-        match taken {
-            Ok(spec) => {
-                let cluster = cluster.or_else(|| cluster_of(&found.file));
-                let cluster = cluster.unwrap_or_else(|| args.cluster.clone());
-                import.add(name, cluster, &found.file, spec);
-            }
-            Err(why) => {
-                let kind = text_at(&found.object, "/kind");
-                let what = format!("{kind} {name}");
-                import.left.push((what, found.file.clone(), why));
-            }
-        }
-    }
-    import.name_apart(sources);
-    Ok(import)
-}
-
-impl Import {
-    /// One Application for all clusters that want the same under the same name.
-    fn add(&mut self, name: &str, cluster: String, file: &str, spec: Map<String, Value>) {
-        let mut drafts = self.drafts.iter_mut();
-        let same = drafts.find(|it| it.name == name && it.spec == spec);
-        if let Some(same) = same {
-            same.clusters.insert(cluster);
-            same.files.insert(file.to_owned());
-            return;
-        }
-        self.drafts.push(Draft {
-            name: name.to_owned(),
-            files: [file.to_owned()].into(),
-            clusters: [cluster].into(),
-            spec,
-        });
-    }
-
-    /// Names are unique over all clusters: those that want something else get the cluster's name, too.
-    fn name_apart(&mut self, sources: &Sources) {
-        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-        for draft in &self.drafts {
-            *counts.entry(draft.name.clone()).or_default() += 1;
-        }
-        for draft in &mut self.drafts {
-            if counts[&draft.name] > 1 {
-                let clusters: Vec<&str> = draft.clusters.iter().map(String::as_str).collect();
-                draft.name = format!("{}-{}", draft.name, clusters.join("-"));
-            }
-        }
-        let mut taken = BTreeSet::new();
-        let drafts = std::mem::take(&mut self.drafts);
-        for draft in drafts {
-            let is_known = sources.application(&draft.name).is_ok();
-            if !is_known && taken.insert(draft.name.clone()) {
-                self.drafts.push(draft);
-                continue;
-            }
-            let file = draft.files.into_iter().next().unwrap_or_default();
-            let why = format!("there already is an Application `{}`", draft.name);
-            self.left.push((draft.name, file, why));
-        }
-    }
+    let notes = notes
+        .iter()
+        .map(|(note, names)| format!("note: {note} ({})", names.join(", ")));
+    let told = import
+        .left
+        .into_iter()
+        .chain(notes)
+        .map(|line| line + "\n")
+        .collect();
+    Ok((applications, told))
 }
 
 /// The file for `.regraft/`.
-fn written(import: &Import, sources: &Sources) -> Result<String, Failure> {
+fn written(applications: &[Named], sources: &Sources) -> Result<String, Failure> {
+    let object = |kind, name: &str| json!({"apiVersion": CONFIG_API_VERSION, "kind": kind, "metadata": {"name": name}});
     let mut text = String::new();
-    let clusters = import.drafts.iter().flat_map(|it| &it.clusters);
-    let clusters: BTreeSet<&String> = clusters.collect();
-    let is_new = |name: &&&String| {
-        let mut known = sources.fleet.clusters.keys();
-        !known.any(|it| it.as_str() == name.as_str())
-    };
-    for name in clusters.iter().filter(is_new) {
-        let cluster = json!({"apiVersion": CONFIG_API_VERSION, "kind": "Cluster", "metadata": {"name": name}});
+    let mut clusters: BTreeSet<&String> = applications.iter().flat_map(|it| &it.clusters).collect();
+    clusters.retain(|name| !sources.fleet.clusters.contains_key(&name.as_str().into()));
+    for name in clusters {
         // Writing to a String cannot fail.
-        let _ = write!(text, "---\n{}", plain_yaml(&cluster)?);
+        let _ = write!(text, "---\n{}", plain_yaml(&object("Cluster", name))?);
     }
-    for draft in &import.drafts {
-        let mut spec = draft.spec.clone();
-        spec.insert("clusters".to_owned(), json!(draft.clusters));
-        let application = json!({
-            "apiVersion": CONFIG_API_VERSION,
-            "kind": "Application",
-            "metadata": {"name": draft.name},
-            "spec": spec,
-        });
-        let files: Vec<&str> = draft.files.iter().map(String::as_str).collect();
+    for named in applications {
+        let mut application = object("Application", &named.name);
+        application["spec"] = named.spec.clone();
+        application["spec"]["clusters"] = json!(named.clusters);
         let _ = write!(
             text,
             "---\n# {}\n{}",
-            files.join(", "),
+            named.files,
             plain_yaml(&application)?
         );
     }
     Ok(text)
-}
-
-fn told(import: &Import) -> String {
-    let left = import.left.iter();
-    let lines = left.map(|(what, file, why)| format!("{file}: {what} stays: {why}\n"));
-    lines.collect()
-}
-
-/// Flux repositories have a folder for each cluster.
-fn cluster_of(file: &str) -> Option<String> {
-    let mut parts = file.split('/');
-    parts.find(|part| *part == "clusters")?;
-    let name = parts.next()?;
-    // The last part is the file itself.
-    parts.next().map(|_| name.to_owned())
-}
-
-fn text_at<'a>(object: &'a Value, pointer: &str) -> &'a str {
-    let value = object.pointer(pointer);
-    value.and_then(Value::as_str).unwrap_or_default()
-}
-
-impl Checkout<'_> {
-    /// The path of a folder in this working copy, as an Application names it.
-    fn folder(&self, path: &str) -> Result<String, String> {
-        let parts = path.split('/').filter(|part| !matches!(*part, "" | "."));
-        let path = parts.collect::<Vec<_>>().join("/");
-        if path.is_empty() {
-            return Err(
-                "it applies the whole repository; an Application needs a folder".to_owned(),
-            );
-        }
-        match self.sources.root().join(&path).is_dir() {
-            true => Ok(path),
-            false => Err(format!("`{path}` is not in this working copy")),
-        }
-    }
-
-    /// Whether a folder has one of these files.
-    fn has(&self, folder: &str, names: &[&str]) -> bool {
-        let is_there = |name: &&str| self.sources.root().join(folder).join(name).is_file();
-        names.iter().any(is_there)
-    }
-
-    /// Whether another tool reads this repository, and the branch that it is at. Else says what it reads.
-    fn is_read(&self, url: &str, revision: &str) -> Result<(), String> {
-        if !self.remotes.is_empty()
-            && !self
-                .remotes
-                .iter()
-                .any(|it| repository(it) == repository(url))
-        {
-            return Err(format!("it comes from {url}"));
-        }
-        match revision {
-            "" | "HEAD" | "main" | "master" => Ok(()),
-            _ => Err(format!(
-                "it stays at `{revision}`, and regraft follows the tracked branch"
-            )),
-        }
-    }
-}
-
-/// What tells a repository from others, however it is reached: `team/fleet`.
-fn repository(url: &str) -> String {
-    let url = url.trim_end_matches('/').trim_end_matches(".git");
-    let parts: Vec<&str> = url.rsplit(['/', ':']).take(2).collect();
-    parts.join("/").to_lowercase()
-}
-
-/// None where Git does not know this folder, or no other one.
-fn remotes(root: &Path) -> Vec<String> {
-    let text = std::fs::read_to_string(root.join(".git/config")).unwrap_or_default();
-    let urls = text.lines().filter_map(|line| {
-        let (name, url) = line.split_once('=')?;
-        (name.trim() == "url").then(|| url.trim().to_owned())
-    });
-    urls.collect()
-}
-
-/// Whether an object has only fields that are taken over or change nothing. Else says which one stands in the way.
-fn only(object: Option<&Value>, place: &str, known: &[&str]) -> Result<(), String> {
-    let fields = object.and_then(Value::as_object).into_iter().flatten();
-    let mut others = fields.filter(|(name, value)| !value.is_null() && !known.contains(&&***name));
-    match others.next() {
-        Some((name, _)) => Err(format!("regraft has nothing like `{place}.{name}`")),
-        None => Ok(()),
-    }
 }
 
 #[cfg(test)]

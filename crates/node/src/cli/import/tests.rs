@@ -1,13 +1,12 @@
 use super::*;
 use crate::cli::tests::folder_of;
 
-const APP: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
-const ARTIFACTS: &str = "apiVersion: source.extensions.fluxcd.io/v1beta1\nkind: ArtifactGenerator\nmetadata: {name: all}\n\
-    spec:\n  artifacts:\n    - name: made\n      copy: [{from: '@fleet/more/**', to: '@artifact/'}]\n";
-const KUSTOMIZATION: &str = "resources: [a.yaml]\n";
-
-fn imported(from: Tool, files: &[(&str, &str)]) -> (String, String) {
-    let folder = folder_of(files);
+/// Imports the files of a text in which `=== PATH` begins each. The result has to be a valid configuration.
+fn imported(from: Tool, repository: &str) -> String {
+    let files = repository
+        .split("=== ")
+        .filter_map(|it| it.split_once('\n'));
+    let folder = folder_of(&files.collect::<Vec<_>>());
     let args = ImportArgs {
         from,
         folder: folder.path().to_owned(),
@@ -15,100 +14,60 @@ fn imported(from: Tool, files: &[(&str, &str)]) -> (String, String) {
         dry_run: false,
     };
     let sources = Sources::read(folder.path()).unwrap();
-    let import = import(&args, &sources).unwrap();
-    (written(&import, &sources).unwrap(), told(&import))
+    let (applications, told) = import(&args, &sources).unwrap();
+    let text = written(&applications, &sources).unwrap();
+    write(&folder.path().join(".regraft/new.yaml"), &text).unwrap();
+    let after = Sources::read(folder.path()).unwrap();
+    assert_eq!(after.problems, []);
+    let mut lines = String::new();
+    for Named {
+        name,
+        clusters,
+        spec,
+        ..
+    } in applications
+    {
+        // The file says what the import meant, also for texts such as `on`.
+        let meant = json!({"path": "a", "helm": spec["helm"]});
+        let meant = crate::cli::sources::of_spec(&meant).unwrap();
+        assert_eq!(
+            after.application(&name).unwrap().build.helm,
+            meant.build.helm
+        );
+        lines += &format!("{name} in {}\n", clusters.join(", "));
+        lines.extend(fields::entries(&spec).map(|(field, value)| format!("  {field}: {value}\n")));
+    }
+    lines + "\n" + &told
 }
 
 #[test]
-fn kustomizations_of_flux_become_applications() {
-    let of = |path: &str, more: &str| {
-        format!(
-            "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: apps, namespace: flux-system}}\n\
-             spec:\n  interval: 10m\n  path: {path}\n  prune: true\n  sourceRef: {{kind: GitRepository, name: flux-system}}\n{more}"
-        )
-    };
-    let flux = of("./clusters/east", "").replace("name: apps", "name: flux-system");
-    let release = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: cache}\nspec: {}\n";
-    let (text, left) = imported(
-        Tool::Flux,
-        &[
-            ("clusters/east/flux-system/gotk-sync.yaml", &flux),
-            (
-                "clusters/east/apps.yaml",
-                &of(
-                    "./apps/east",
-                    "  targetNamespace: shop\n  postBuild: {substitute: {domain: example.com}}\n",
-                ),
-            ),
-            ("clusters/west/apps.yaml", &of("./apps/west", "")),
-            (
-                "clusters/west/secrets.yaml",
-                &of("./apps/west", "  decryption: {provider: sops}\n")
-                    .replace("name: apps", "name: secrets"),
-            ),
-            (
-                "clusters/east/more.yaml",
-                &of("./east", "")
-                    .replace("name: apps", "name: more")
-                    .replace(
-                        "GitRepository, name: flux-system",
-                        "ExternalArtifact, name: made",
-                    ),
-            ),
-            ("clusters/east/artifacts.yaml", ARTIFACTS),
-            ("more/east/a.yaml", APP),
-            ("apps/east/kustomization.yaml", KUSTOMIZATION),
-            ("apps/east/a.yaml", APP),
-            ("apps/west/a.yaml", APP),
-            ("apps/west/cache.yaml", release),
-        ],
-    );
-    insta::assert_snapshot!(text + "\n" + &left);
+fn kustomizations_and_releases_of_flux_become_applications() {
+    insta::assert_snapshot!(imported(Tool::Flux, include_str!("repositories/flux.txt")));
 }
 
 #[test]
-fn applications_of_argo_cd_become_ours() {
-    let of = |name: &str, source: &str, server: &str| {
-        format!(
-            "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: {name}, namespace: argocd}}\nspec:\n  \
-             project: default\n  source: {{repoURL: 'https://example.com/fleet.git', targetRevision: HEAD, {source}}}\n  \
-             destination: {{{server}, namespace: shop}}\n  syncPolicy: {{automated: {{prune: true}}}}\n"
-        )
-    };
-    let here = "server: https://kubernetes.default.svc";
-    let (text, left) = imported(
+fn applications_and_sets_of_argo_cd_become_ours() {
+    insta::assert_snapshot!(imported(
         Tool::Argocd,
-        &[
-            (
-                "argocd/chart.yaml",
-                &of(
-                    "chart",
-                    "path: chart, helm: {valueFiles: [east.yaml], values: 'size: 3'}",
-                    "name: east",
-                ),
-            ),
-            (
-                "argocd/images.yaml",
-                &of(
-                    "images",
-                    "path: apps, kustomize: {images: ['web=registry:5000/web:2', 'api@sha256:1']}",
-                    here,
-                ),
-            ),
-            ("argocd/plain.yaml", &of("plain", "path: plain", here)),
-            ("argocd/public.yaml", &of("public", "chart: redis", here)),
-            ("argocd/other.yaml", &of("other", "path: nowhere", here)),
-            (
-                "chart/Chart.yaml",
-                "{apiVersion: v2, name: chart, version: 1.0.0}\n",
-            ),
-            ("chart/templates/a.yaml", "{{ if }} argoproj.io"),
-            ("apps/kustomization.yaml", KUSTOMIZATION),
-            ("apps/a.yaml", APP),
-            ("plain/a.yaml", APP),
-        ],
+        include_str!("repositories/argocd.txt")
+    ));
+}
+
+#[test]
+fn files_saved_on_windows_give_the_same_applications() {
+    let plain = include_str!("repositories/flux.txt");
+    let files = plain.split("=== ").filter_map(|it| it.split_once('\n'));
+    let saved = files.map(|(path, text)| match path.ends_with("values.yaml") {
+        true => format!("=== {path}\n{text}"),
+        false => format!(
+            "=== {path}\n\u{feff}{}",
+            text.trim_end().replace('\n', "\r\n")
+        ),
+    });
+    assert_eq!(
+        imported(Tool::Flux, &saved.collect::<String>()),
+        imported(Tool::Flux, plain)
     );
-    insta::assert_snapshot!(text + "\n" + &left);
 }
 
 #[test]

@@ -1,0 +1,267 @@
+//! The Applications of an ApplicationSet, as far as the repository tells.
+
+use super::source::repository;
+use super::template::{Syntax, flat, normalized};
+use crate::cli::import::checkout::{Checkout, Found};
+use crate::cli::import::fields::{entries, is_set, list, only, place, set, text};
+use crate::cli::import::{MAX_FOLLOWED, Notes};
+use data_encoding::BASE64;
+use globset::GlobBuilder;
+use serde_json::{Value, json};
+
+/// Argo CD's name for the cluster that it runs in.
+pub(super) const IN_CLUSTER: &str = "in-cluster";
+const OWN_SERVER: &str = "https://kubernetes.default.svc";
+const KNOWN: &str = "generators template goTemplate goTemplateOptions syncPolicy strategy preservedFields \
+    ignoreApplicationDifferences applyNestedSelectors";
+
+struct Generators<'a> {
+    copy: &'a Checkout<'a>,
+    syntax: Syntax,
+    notes: &'a mut Notes,
+}
+
+pub(super) fn applications(
+    copy: &Checkout<'_>,
+    of: &Found,
+    notes: &mut Notes,
+) -> Result<Vec<Found>, String> {
+    let spec = of.spec();
+    only(spec, "spec", KNOWN)?;
+    notes.insert(format!(
+        "ApplicationSet {} is expanded once; new folders and clusters need new Applications",
+        of.name()
+    ));
+    if spec["strategy"]["type"] == "RollingSync" {
+        notes.insert("write the steps of `RollingSync` as `rollout` or `dependsOn`".to_owned());
+    }
+    let syntax = match is_set(&spec["goTemplate"]) {
+        true => Syntax::Go,
+        false => Syntax::Plain,
+    };
+    // Labels and annotations change no object, and may need functions that the import lacks.
+    let (name, template) = (
+        &spec["template"]["metadata"]["name"],
+        &spec["template"]["spec"],
+    );
+    let template = json!({"kind": "Application", "metadata": {"name": name}, "spec": template});
+    let (mut generators, mut all) = (
+        Generators {
+            copy,
+            syntax,
+            notes,
+        },
+        Vec::new(),
+    );
+    for generator in list(&spec["generators"]) {
+        for parameters in generators.run(generator)? {
+            let object = syntax.fill(&template, &parameters)?;
+            all.push(Found {
+                file: of.file.clone(),
+                object,
+            });
+        }
+    }
+    match all.is_empty() {
+        true => Err("its generators find nothing in this repository".to_owned()),
+        false => Ok(all),
+    }
+}
+
+/// The clusters whose Secrets are readable in the repository, and Argo CD's own.
+pub(super) fn clusters(copy: &Checkout<'_>) -> Vec<Value> {
+    let secrets = copy
+        .written
+        .iter()
+        .filter(|it| it.kind() == "Secret")
+        .map(|it| &it.object);
+    let secrets = secrets
+        .filter(|it| it["metadata"]["labels"]["argocd.argoproj.io/secret-type"] == "cluster");
+    let cluster = |secret: &Value| {
+        let [name, server] = ["name", "server"].map(|key| {
+            let decoded = || {
+                String::from_utf8(
+                    BASE64
+                        .decode(secret["data"][key].as_str()?.as_bytes())
+                        .ok()?,
+                )
+                .ok()
+            };
+            let value = secret["stringData"][key]
+                .as_str()
+                .map(str::to_owned)
+                .or_else(decoded);
+            value.filter(|it| !it.starts_with("ENC["))
+        });
+        Some(json!({"name": name?, "server": server?, "metadata": secret["metadata"]}))
+    };
+    let mut all: Vec<Value> = secrets.filter_map(cluster).collect();
+    if !all.iter().any(|it| it["server"] == OWN_SERVER) {
+        all.push(json!({"name": IN_CLUSTER, "server": OWN_SERVER}));
+    }
+    all
+}
+
+impl Generators<'_> {
+    /// The parameters of each Application.
+    fn run(&mut self, generator: &Value) -> Result<Vec<Value>, String> {
+        let kind = entries(generator).find(|(kind, _)| *kind != "selector");
+        let (kind, given) = kind.ok_or("one of its generators is empty")?;
+        let mut all = match kind.as_str() {
+            "list" => only(given, kind, "elements").map(|()| list(&given["elements"]).to_vec())?,
+            "git" => self.git(given)?,
+            "clusters" => self.clusters(given)?,
+            "matrix" => self.matrix(given)?,
+            _ => return Err(format!("the import cannot run the generator `{kind}`")),
+        };
+        for parameters in &mut all {
+            let values = self.syntax.fill(&given["values"], parameters)?;
+            set(parameters, "values", &values);
+        }
+        all.retain(|it| selects(&generator["selector"], it));
+        Ok(all)
+    }
+
+    fn clusters(&mut self, given: &Value) -> Result<Vec<Value>, String> {
+        only(given, "clusters", "selector values")?;
+        self.notes.insert(
+            "the import knows only the clusters whose Secrets are in this repository".to_owned(),
+        );
+        let mut all = clusters(self.copy);
+        // Any selector leaves out a cluster without a Secret.
+        let selects_all = !entries(&given["selector"]).any(|(_, it)| is_set(it));
+        all.retain(|it| {
+            selects_all
+                || (is_set(&it["metadata"])
+                    && selects(&given["selector"], &it["metadata"]["labels"]))
+        });
+        for cluster in &mut all {
+            cluster["nameNormalized"] = json!(normalized(text(&cluster["name"])));
+        }
+        Ok(all)
+    }
+
+    /// The second generator may use the parameters of the first, which win over its own.
+    fn matrix(&mut self, given: &Value) -> Result<Vec<Value>, String> {
+        only(given, "matrix", "generators")?;
+        let [first, second] = list(&given["generators"]) else {
+            return Err("its matrix needs exactly two generators".to_owned());
+        };
+        let mut all = Vec::new();
+        for outer in self.run(first)? {
+            for mut inner in self.run(&self.syntax.fill_known(second, &outer))? {
+                merge(&mut inner, &outer);
+                all.push(inner);
+            }
+            if all.len() > MAX_FOLLOWED {
+                return Err(format!(
+                    "it generates more than {MAX_FOLLOWED} Applications"
+                ));
+            }
+        }
+        Ok(all)
+    }
+
+    fn git(&self, given: &Value) -> Result<Vec<Value>, String> {
+        only(
+            given,
+            "git",
+            "repoURL revision directories files values pathParamPrefix requeueAfterSeconds",
+        )?;
+        let source = json!({"repoURL": given["repoURL"], "targetRevision": given["revision"]});
+        if is_set(&repository(self.copy, &source, "")) {
+            return Err("its generator reads another repository or branch".to_owned());
+        }
+        let (prefix, mut all) = (text(&given["pathParamPrefix"]), Vec::new());
+        let is_wanted = patterns(given, "directories")?;
+        let is_shown =
+            |path: &str| !path.is_empty() && !path.split('/').any(|it| it.starts_with('.'));
+        for folder in self
+            .copy
+            .sources
+            .folders("")
+            .filter(|it| is_shown(it) && is_wanted(it))
+        {
+            all.push(self.path(prefix, folder, ""));
+        }
+        let is_wanted = patterns(given, "files")?;
+        for found in self.copy.written.iter().filter(|it| is_wanted(&it.file)) {
+            let name = found.file.rsplit('/').next().unwrap_or_default();
+            let several = found.object.as_array().cloned();
+            for mut parameters in several.unwrap_or_else(|| vec![found.object.clone()]) {
+                merge(&mut parameters, &self.path(prefix, found.folder(), name));
+                all.push(parameters);
+            }
+        }
+        Ok(all)
+    }
+
+    /// The parameters that describe a folder, or a file in it.
+    fn path(&self, prefix: &str, folder: &str, file: &str) -> Value {
+        let segments: Vec<&str> = folder.split('/').collect();
+        let name = segments.last().copied().unwrap_or_default();
+        let mut names = json!({"path": {
+            "path": folder,
+            "segments": segments,
+            "basename": name,
+            "basenameNormalized": normalized(name),
+            "filename": file,
+            "filenameNormalized": normalized(file),
+        }});
+        if self.syntax == Syntax::Plain {
+            names = json!(flat(&names));
+            names["path"] = json!(folder);
+            for (number, segment) in segments.iter().enumerate() {
+                names[format!("path[{number}]")] = json!(segment);
+            }
+        }
+        match prefix {
+            "" => names,
+            prefix => json!({prefix: names}),
+        }
+    }
+}
+
+/// Tests a path against `directories` or `files`. An exclusion wins. For files, `*` also matches `/`, as by Argo CD's default.
+fn patterns(given: &Value, field: &str) -> Result<impl Fn(&str) -> bool, String> {
+    let mut all = Vec::new();
+    for entry in list(&given[field]) {
+        let glob = GlobBuilder::new(text(&entry["path"]))
+            .literal_separator(field != "files")
+            .build();
+        all.push((
+            glob.map_err(|error| error.to_string())?.compile_matcher(),
+            is_set(&entry["exclude"]),
+        ));
+    }
+    Ok(move |path: &str| {
+        let matching = all.iter().filter(|(glob, _)| glob.is_match(path));
+        matching.map(|(_, excludes)| *excludes).max() == Some(false)
+    })
+}
+
+/// Evaluates a label selector of Kubernetes.
+fn selects(selector: &Value, labels: &Value) -> bool {
+    let labels = json!(flat(labels));
+    let holds = |rule: &Value| {
+        let value = &labels[text(&rule["key"])];
+        match text(&rule["operator"]) {
+            "In" => list(&rule["values"]).contains(value),
+            "NotIn" => !list(&rule["values"]).contains(value),
+            "Exists" => !value.is_null(),
+            "DoesNotExist" => value.is_null(),
+            _ => false,
+        }
+    };
+    entries(&selector["matchLabels"]).all(|(key, value)| labels[key] == *value)
+        && list(&selector["matchExpressions"]).iter().all(holds)
+}
+
+fn merge(into: &mut Value, stronger: &Value) {
+    if !stronger.is_object() {
+        into.clone_from(stronger);
+    }
+    for (key, value) in entries(stronger) {
+        merge(place(into, [key.as_str()].into_iter()), value);
+    }
+}

@@ -1,0 +1,153 @@
+//! The working copy that an import reads.
+
+use super::fields::{text, text_or};
+use crate::cli::Failure;
+use crate::cli::sources::{Sources, errors, manifest_files, of_spec};
+use regraft_model::Problem;
+use regraft_model::config::CONFIG_FOLDER;
+use regraft_render::values_of;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+pub(super) const KUSTOMIZATIONS: [&str; 3] =
+    ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+
+/// An object, and the file that it comes from.
+#[derive(Clone, PartialEq)]
+pub(super) struct Found {
+    pub(super) file: String,
+    pub(super) object: Value,
+}
+
+pub(super) struct Checkout<'a> {
+    pub(super) sources: &'a Sources,
+    /// All documents of its YAML and JSON files, before any build.
+    pub(super) written: Vec<Found>,
+}
+
+impl Found {
+    pub(super) fn group(&self) -> &str {
+        text(&self.object["apiVersion"])
+            .split_once('/')
+            .map_or("", |(group, _)| group)
+    }
+
+    pub(super) fn kind(&self) -> &str {
+        text(&self.object["kind"])
+    }
+
+    pub(super) fn name(&self) -> &str {
+        text(&self.object["metadata"]["name"])
+    }
+
+    pub(super) fn namespace(&self) -> &str {
+        text_or(&self.object["metadata"]["namespace"], "default")
+    }
+
+    pub(super) fn spec(&self) -> &Value {
+        &self.object["spec"]
+    }
+
+    pub(super) fn folder(&self) -> &str {
+        self.file.rsplit_once('/').map_or("", |(folder, _)| folder)
+    }
+
+    /// The folder below `clusters/`; all folders down to `flux-system/`, if Flux is installed deeper.
+    pub(super) fn cluster(&self) -> Option<String> {
+        let parts = self.folder().split('/').skip_while(|it| *it != "clusters");
+        let parts: Vec<&str> = parts.skip(1).collect();
+        let depth = parts.iter().position(|it| *it == "flux-system");
+        Some(parts.get(..depth.unwrap_or(1))?.join("-")).filter(|it| !it.is_empty())
+    }
+}
+
+impl<'a> Checkout<'a> {
+    /// Adds a line to `left` for each broken file that mentions the tool's group.
+    pub(super) fn read(
+        sources: &'a Sources,
+        group: &str,
+        left: &mut BTreeSet<String>,
+    ) -> Result<Self, Failure> {
+        let mut written = Vec::new();
+        for (file, text) in manifest_files(sources)? {
+            let chart = file.split_once("templates/").map(|(chart, _)| chart);
+            let is_template =
+                chart.is_some_and(|it| sources.root().join(it).join("Chart.yaml").is_file());
+            if is_template || file.starts_with(CONFIG_FOLDER) {
+                continue;
+            }
+            let (objects, problems) = values_of(&file, text.as_bytes());
+            if let Some(problem) = problems.first().filter(|_| text.contains(group)) {
+                left.insert(format!(
+                    "{}: not read: {}",
+                    problem.location, problem.message
+                ));
+            }
+            written.extend(objects.into_iter().map(|object| Found {
+                file: file.clone(),
+                object,
+            }));
+        }
+        Ok(Self { sources, written })
+    }
+
+    /// Checks the spec of an Application, and gives its objects. One that needs a download gives none.
+    pub(super) fn objects(&self, spec: &Value) -> Result<Vec<Found>, String> {
+        let application = of_spec(spec).map_err(|problem| problem.message)?;
+        if !application.build.sources.is_nothing() {
+            return Ok(Vec::new());
+        }
+        let rendered = self.sources.render(&application, None);
+        let rendered = rendered.map_err(|it| regraft_model::text::one_line(&it.to_string()))?;
+        let error = errors(&rendered.problems).find(|it| it.reason != "NotLocked");
+        if let Some(Problem {
+            location, message, ..
+        }) = error
+        {
+            return Err(match location.file.starts_with(CONFIG_FOLDER) {
+                true => message.clone(),
+                false => format!("{location}: {message}"),
+            });
+        }
+        let objects = rendered.objects.into_iter();
+        Ok(objects
+            .map(|it| Found {
+                file: it.location.file,
+                object: it.object.0,
+            })
+            .collect())
+    }
+
+    /// Whether a folder has one of these files.
+    pub(super) fn has(&self, folder: &str, names: &[&str]) -> bool {
+        let is_there = |name: &&str| self.sources.root().join(folder).join(name).is_file();
+        names.iter().any(is_there)
+    }
+
+    /// Whether a URL names this repository. Without remotes, it does if `path` is here.
+    pub(super) fn is_this(&self, url: &str, path: &str) -> bool {
+        match self.sources.remotes() {
+            [] => self.sources.root().join(normal(path)).exists(),
+            remotes => remotes.iter().any(|it| repository(it) == repository(url)),
+        }
+    }
+
+    /// Whether regraft will track this branch: the main one, or the one that is checked out.
+    pub(super) fn is_tracked(&self, branch: &str) -> bool {
+        let branch = branch.trim_start_matches("refs/heads/");
+        matches!(branch, "" | "HEAD" | "main" | "master") || self.sources.branch() == Some(branch)
+    }
+}
+
+/// A path without `.` and without slashes at its ends.
+pub(super) fn normal(path: &str) -> String {
+    let parts = path.split('/').filter(|part| !matches!(*part, "" | "."));
+    parts.collect::<Vec<_>>().join("/")
+}
+
+/// Owner and name, which tell a repository from others however it is reached.
+fn repository(url: &str) -> String {
+    let url = url.trim_end_matches('/').trim_end_matches(".git");
+    let parts: Vec<&str> = url.rsplit(['/', ':']).take(2).collect();
+    parts.join("/").to_lowercase()
+}

@@ -1,0 +1,174 @@
+//! Turns the Kustomizations and HelmReleases of one cluster into drafts, with their order.
+
+use super::cluster::Cluster;
+use super::{is_kustomization, is_release};
+use crate::cli::import::checkout::Found;
+use crate::cli::import::fields::{is_set, list, push, text, text_or};
+use crate::cli::import::{Draft, Import};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+const DELETE: &str = "{$patch: delete, kind: Any, metadata: {name: any}}";
+/// Annotations that make Flux leave an object alone.
+const HANDS_OFF: [(&str, &str); 3] = [
+    ("ssa", "IfNotPresent"),
+    ("ssa", "Ignore"),
+    ("reconcile", "disabled"),
+];
+
+/// The objects that no longer need Flux, by their places, with the place of a draft if they got one.
+type Replaced = BTreeMap<usize, Option<usize>>;
+
+pub(super) fn add(cluster: &Cluster<'_>, name: &str, import: &mut Import) {
+    let mut replaced = Replaced::new();
+    let staying = cluster
+        .taken
+        .iter()
+        .filter(|(at, taken)| taken.is_err() || obstacle(cluster, **at).is_some());
+    let source_of = |at: &usize| cluster.source_place(&cluster.objects[*at].found);
+    let mut needed: BTreeSet<usize> = staying.filter_map(|(at, _)| source_of(at)).collect();
+    // A HelmChart has a source of its own.
+    needed.extend(needed.clone().iter().filter_map(source_of));
+    let used = cluster.taken.keys().filter_map(source_of);
+    replaced.extend(used.filter(|at| !needed.contains(at)).map(|at| (at, None)));
+    // Children come first: a parent goes on applying those that stay.
+    for (at, taken) in cluster.taken.iter().rev() {
+        let found = &cluster.objects[*at].found;
+        let draft = taken.clone().and_then(|(spec, notes)| {
+            let spec = remainder(cluster, *at, spec, &replaced)?;
+            Ok(spec.map(|spec| Draft::new(found, name, spec, notes)))
+        });
+        match draft {
+            Ok(mut draft) => {
+                let has_namesake = cluster
+                    .children(*at)
+                    .any(|it| is_release(it) && it.name() == found.name());
+                if let Some(draft) = draft.as_mut().filter(|_| has_namesake) {
+                    draft.name += "-resources";
+                }
+                replaced.insert(*at, draft.as_ref().map(|_| import.drafts.len()));
+                import.drafts.extend(draft);
+            }
+            Err(why) => import.leave(found, &why),
+        }
+    }
+    for (at, draft) in replaced
+        .iter()
+        .filter_map(|(at, draft)| Some((*at, (*draft)?)))
+    {
+        order(cluster, at, &replaced, &mut import.drafts[draft]);
+        import.drafts[draft].depends_on.remove(&draft);
+    }
+}
+
+/// Why a Kustomization stays although it builds.
+fn obstacle(cluster: &Cluster<'_>, at: usize) -> Option<String> {
+    cluster.children(at).find_map(|child| {
+        if is_kustomization(child) && cluster.first(child) == Some(at) {
+            return Some("it applies Flux itself".to_owned());
+        }
+        HANDS_OFF.iter().find_map(|(key, value)| {
+            let key = format!("kustomize.toolkit.fluxcd.io/{key}");
+            let marks =
+                ["annotations", "labels"].map(|it| text(&child.object["metadata"][it][&key]));
+            let is_marked = marks.iter().any(|it| it.eq_ignore_ascii_case(value));
+            is_marked.then(|| {
+                format!(
+                    "regraft has nothing like `{key}: {value}` in {}",
+                    child.file
+                )
+            })
+        })
+    })
+}
+
+/// Adds patches that leave out the replaced objects, so that regraft does not hand them back to Flux. Gives no spec if
+/// nothing else is in the folder.
+fn remainder(
+    cluster: &Cluster<'_>,
+    at: usize,
+    mut spec: Value,
+    replaced: &Replaced,
+) -> Result<Option<Value>, String> {
+    obstacle(cluster, at).map_or(Ok(()), Err)?;
+    let is_replaced = |it: &&Found| {
+        cluster
+            .first(it)
+            .is_some_and(|at| replaced.contains_key(&at))
+    };
+    let (gone, kept): (Vec<&Found>, Vec<&Found>) = cluster.children(at).partition(is_replaced);
+    if gone.is_empty() || kept.is_empty() {
+        return Ok(gone.is_empty().then_some(spec));
+    }
+    let mut targets = Vec::new();
+    for found in gone {
+        let mut target = json!({"group": found.group(), "kind": found.kind()});
+        if kept.iter().any(|it| it.kind() == found.kind()) {
+            target["name"] = json!(found.name());
+        }
+        if kept
+            .iter()
+            .any(|it| (it.kind(), it.name()) == (found.kind(), found.name()))
+        {
+            target["namespace"] = json!(found.namespace());
+        }
+        if !targets.contains(&target) {
+            push(
+                &mut spec,
+                "kustomize.patches",
+                json!({"patch": DELETE, "target": target}),
+            );
+            targets.push(target);
+        }
+    }
+    match cluster.copy.objects(&spec)?.len() == kept.len() {
+        true => Ok(Some(spec)),
+        false => Err(
+            "no patch separates its imported objects from the others; move them to another folder"
+                .to_owned(),
+        ),
+    }
+}
+
+/// An object waits for its own dependencies, and for those of the Kustomizations above it.
+fn order(cluster: &Cluster<'_>, at: usize, replaced: &Replaced, draft: &mut Draft) {
+    let above = std::iter::successors(Some(at), |it| cluster.objects[*it].parent);
+    for found in above.map(|it| &cluster.objects[it].found) {
+        if found.spec()["suspend"] == true {
+            // The cluster may lack what Git says below a suspended Kustomization.
+            draft.spec["suspend"] = json!(true);
+        }
+        for to in list(&found.spec()["dependsOn"]) {
+            let (kind, name) = (found.kind(), text(&to["name"]));
+            let other = cluster.place(kind, text_or(&to["namespace"], found.namespace()), name);
+            match other.filter(|it| replaced.contains_key(it)) {
+                Some(other) => draft.depends_on.extend(
+                    awaited(cluster, other)
+                        .iter()
+                        .filter_map(|it| *replaced.get(it)?),
+                ),
+                None => drop(draft.notes.insert(format!(
+                    "regraft does not wait for {kind} {name}, which is not imported"
+                ))),
+            }
+        }
+    }
+}
+
+/// An object, and the objects that Flux waits for before it calls that one ready.
+fn awaited(cluster: &Cluster<'_>, first: usize) -> BTreeSet<usize> {
+    let (mut all, mut waiting) = (BTreeSet::from([first]), vec![first]);
+    while let Some(at) = waiting.pop() {
+        let spec = cluster.objects[at].found.spec();
+        let waits = is_set(&spec["wait"]) || is_set(&spec["healthChecks"]);
+        let children = cluster
+            .children(at)
+            .filter(|it| waits && (is_release(it) || is_kustomization(it)));
+        waiting.extend(
+            children
+                .filter_map(|it| cluster.first(it))
+                .filter(|it| all.insert(*it)),
+        );
+    }
+    all
+}
