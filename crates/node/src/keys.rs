@@ -5,22 +5,27 @@ use crate::failure;
 use regraft_build::signature::{PublicKeys, sign};
 use regraft_repo::{SecretSource, Signer, Verifier};
 use secrecy::ExposeSecret as _;
+use sha2::{Digest as _, Sha256};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
+
+/// Signatures that are remembered: more than the pinned commits of a large repository.
+const ACCEPTED_MAX: usize = 4096;
 
 /// The keys that may sign for a repository.
 #[derive(Debug)]
 pub(crate) struct TrustedKeys {
     files: Vec<PathBuf>,
-    /// Every poll asks about the same tip. That must not start a process.
-    last_accepted: Mutex<Option<Question>>,
+    /// Every poll and every build asks about the same commits. That must not start a process.
+    accepted: Mutex<Accepted>,
 }
 
-#[derive(Debug, PartialEq, Eq)]
-struct Question {
-    keys: PublicKeys,
-    payload: Vec<u8>,
-    signature: Vec<u8>,
+/// Digests of payload and signature that these keys accepted.
+#[derive(Debug, Default)]
+struct Accepted {
+    keys: Option<PublicKeys>,
+    signed: BTreeSet<[[u8; 32]; 2]>,
 }
 
 /// The place of regraft's own key. It never holds the key itself.
@@ -34,26 +39,24 @@ impl TrustedKeys {
     pub(crate) fn new(files: Vec<PathBuf>) -> Self {
         Self {
             files,
-            last_accepted: Mutex::default(),
+            accepted: Mutex::default(),
         }
     }
 }
 
 impl Verifier for TrustedKeys {
     fn verify(&self, payload: &[u8], signature: &[u8]) -> Result<(), String> {
-        let question = Question {
-            keys: PublicKeys::read(&self.files)?,
-            payload: payload.to_vec(),
-            signature: signature.to_vec(),
-        };
-        let mut last = self
-            .last_accepted
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        if last.as_ref() != Some(&question) {
-            let key = question.keys.verify(payload, signature)?;
+        let keys = PublicKeys::read(&self.files)?;
+        let signed: [[u8; 32]; 2] = [payload, signature].map(|it| Sha256::digest(it).into());
+        let mut accepted = self.accepted.lock().unwrap_or_else(PoisonError::into_inner);
+        if accepted.keys.as_ref() != Some(&keys) || accepted.signed.len() >= ACCEPTED_MAX {
+            accepted.signed.clear();
+        }
+        if !accepted.signed.contains(&signed) {
+            let key = keys.verify(payload, signature)?;
             tracing::debug!(key, "signature verified");
-            *last = Some(question);
+            accepted.keys = Some(keys);
+            accepted.signed.insert(signed);
         }
         Ok(())
     }

@@ -2,13 +2,14 @@
 //!
 //! Expected flow: [`Remote::refs`] to choose a commit, [`Remote::download`] into a new folder, [`pinned_tree`] from then on.
 //! Guarantees: a download stops at [`MAX_DOWNLOAD_BYTES`]; a request with credentials follows no redirect to another host.
-//! Errors: [`Error::Remote`], [`Error::RevisionMissing`], [`Error::Folder`], [`Error::Corrupt`].
+//! Errors: [`Error::Remote`], [`Error::RevisionMissing`], [`Error::Folder`], [`Error::Corrupt`], [`Error::Unverified`].
 
 use crate::address::Address;
 use crate::config::Config;
 use crate::connection::{Connection, NOTHING, Notes, said};
 use crate::credentials::Credentials;
 use crate::error::{Error, Failure, Operation};
+use crate::signature::Verifier;
 use crate::store::{self, Store};
 use crate::tree::Tree;
 use crate::view::View;
@@ -23,6 +24,8 @@ use std::sync::{Arc, LazyLock};
 
 /// Bytes of one download: ten times a large repository of charts without its history.
 const MAX_DOWNLOAD_BYTES: usize = 512 * 1024 * 1024;
+/// Tags of one commit that are downloaded for their signatures.
+const MAX_TAGS: usize = 16;
 
 /// Commits by the full names of branches and tags, and by `HEAD`.
 pub type Refs = BTreeMap<String, Revision>;
@@ -71,7 +74,18 @@ impl Remote {
         let refs = self.refs()?;
         let named = refs.iter().rfind(|(_, it)| *it == commit);
         let wanted = named.map_or(&commit.0, |(name, _)| name);
-        let shallow = self.fetch(vec![format!("+{wanted}:refs/pinned")], Depth::OneCommit);
+        let mut refspecs = vec![format!("+{wanted}:refs/pinned")];
+        let verifier = self.0.config.verifier.as_deref();
+        if verifier.is_some() && wanted.starts_with("refs/tags/") {
+            let tags = refs
+                .iter()
+                .filter(|(name, it)| name.starts_with("refs/tags/") && *it == commit);
+            refspecs = tags
+                .take(MAX_TAGS)
+                .map(|(name, _)| format!("+{name}:{name}"))
+                .collect();
+        }
+        let shallow = self.fetch(refspecs, Depth::OneCommit);
         match shallow {
             // Many servers give out no commit by its id.
             Err(_) if named.is_none() => {
@@ -80,7 +94,7 @@ impl Remote {
             }
             outcome => outcome?,
         };
-        pinned_tree(&self.0.config.folder, commit).map(drop)
+        pinned_tree(&self.0.config.folder, commit, verifier).map(drop)
     }
 
     fn fetch(&self, refspecs: Vec<String>, depth: Depth) -> Result<Refs, Error> {
@@ -96,11 +110,15 @@ impl Remote {
     }
 }
 
-/// The files of a commit that [`Remote::download`] put into a folder.
+/// The files of a commit that [`Remote::download`] put into a folder. A verifier has to accept the commit or a tag of it.
 ///
 /// # Errors
 /// See the module.
-pub fn pinned_tree(folder: &Path, commit: &Revision) -> Result<Tree<'static>, Error> {
+pub fn pinned_tree(
+    folder: &Path,
+    commit: &Revision,
+    verifier: Option<&dyn Verifier>,
+) -> Result<Tree<'static>, Error> {
     static NAME: LazyLock<RepositoryName> = LazyLock::new(|| "source".into());
     let git = store::open_bare(folder).map_err(|error| Error::Corrupt {
         folder: folder.to_owned(),
@@ -112,6 +130,9 @@ pub fn pinned_tree(folder: &Path, commit: &Revision) -> Result<Tree<'static>, Er
         git,
         _held: None,
     };
+    if let Some(verifier) = verifier {
+        view.verify_release(verifier, view.commit(commit)?.id())?;
+    }
     let root = view.commit(commit)?.tree_id();
     Ok(Tree::new(view, root, None))
 }

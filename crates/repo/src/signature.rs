@@ -21,8 +21,14 @@ const MAX_SIGNED_BYTES: usize = 1024 * 1024;
 /// Most commits that are verified for one repair.
 const MAX_VERIFIED_COMMITS: usize = 100;
 
+/// First lines of the signature at the end of a tag.
+const TAG_ARMORS: [&[u8]; 2] = [
+    b"\n-----BEGIN PGP SIGNATURE-----",
+    b"\n-----BEGIN SSH SIGNATURE-----",
+];
+
 /// Knows the trusted keys.
-pub trait Verifier: Send + Sync {
+pub trait Verifier: std::fmt::Debug + Send + Sync {
     /// Checks an armored signature.
     ///
     /// # Errors
@@ -71,6 +77,30 @@ impl View<'_> {
             subject: format!("commit {}", revision(&id).short()),
             problem,
         })
+    }
+
+    /// Accepts a commit if a trusted key signed it, or a local tag of it.
+    pub(crate) fn verify_release(&self, verifier: &dyn Verifier, commit: Oid) -> Result<(), Error> {
+        let damaged = |error: git2::Error| self.damaged(&error);
+        let objects = self.git.odb().map_err(damaged)?;
+        let mut refusal = None;
+        for reference in self.git.references_glob("refs/tags/*").map_err(damaged)? {
+            let tag = reference.map_err(damaged)?.peel_to_tag().ok();
+            let Some(tag) = tag.filter(|it| it.target_id() == commit) else {
+                continue;
+            };
+            let object = objects.read(tag.id()).map_err(damaged)?;
+            let Some((payload, signature)) = split_tag(object.data()) else {
+                continue;
+            };
+            let Err(problem) = check(verifier, payload, signature) else {
+                return Ok(());
+            };
+            let subject = format!("tag {}", String::from_utf8_lossy(tag.name_bytes()));
+            refusal = Some(Error::Unverified { subject, problem });
+        }
+        self.verify_commit(verifier, commit)
+            .map_err(|error| refusal.unwrap_or(error))
     }
 
     /// Signs the commit of a repair, if there is a key.
@@ -151,6 +181,12 @@ impl View<'_> {
         }
         Ok(())
     }
+}
+
+/// The signed part of a tag, and its signature. The last one counts, as in Git: a message may quote others.
+fn split_tag(tag: &[u8]) -> Option<(&[u8], &[u8])> {
+    let begins = |at: &usize| TAG_ARMORS.iter().any(|it| tag[*at..].starts_with(it));
+    (0..tag.len()).rfind(begins).map(|at| tag.split_at(at + 1))
 }
 
 fn check(verifier: &dyn Verifier, payload: &[u8], signature: &[u8]) -> Result<(), String> {

@@ -1,10 +1,11 @@
 //! Which credentials belong to a URL.
 
-use regraft_repo::CredentialsSource;
+use regraft_repo::{CredentialsSource, Verifier};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 /// How to reach all sources at or below one URL.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Access {
     /// The URL.
     pub url: String,
@@ -16,6 +17,8 @@ pub struct Access {
     pub registry: Registry,
     /// For `oci://`: a URL on another host that may exchange the password for a token.
     pub token_service: Option<String>,
+    /// For Git: has to accept each pinned commit, or a tag of it.
+    pub verifier: Option<Arc<dyn Verifier>>,
 }
 
 /// The protocol of a registry.

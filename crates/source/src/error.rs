@@ -22,6 +22,8 @@ pub(crate) enum Error {
     Missing(String),
     #[error("{0}")]
     Invalid(String),
+    #[error("{0}")]
+    Unverified(String),
     #[error("{what} exceeds {} MiB", limit_bytes >> 20)]
     TooLarge { what: String, limit_bytes: u64 },
     #[error("the server sends {found} instead of {expected}")]
@@ -41,6 +43,9 @@ impl Error {
             Self::Refused(_) => "check the URL, and its entry under `sources` in regraft.yaml",
             Self::Missing(_) | Self::Invalid(_) => {
                 "correct the URL, name or version, and run `regraft lock --update`"
+            }
+            Self::Unverified(_) => {
+                "pin a signed tag or commit, or correct `verify` under `sources` in regraft.yaml"
             }
             Self::TooLarge { .. } => "commit a copy of the files that you need",
             Self::Changed { .. } => {
@@ -74,6 +79,7 @@ impl From<regraft_repo::Error> for Error {
             Git::Configuration { field, problem, .. } => {
                 Self::Refused(format!("`{field}`: {problem}"))
             }
+            Git::Unverified { .. } => Self::Unverified(error.to_string()),
             Git::Credentials { source, .. } => Self::Refused(format!("{error}: {source}")),
             _ => Self::Disk(error.chain()),
         }

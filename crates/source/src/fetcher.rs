@@ -1,13 +1,13 @@
 //! Gives pinned content from the store, and downloads what the store lacks.
 
-use crate::access::{Access, server_of};
-use crate::chart::{self, archive::unpack, is_digest};
+use crate::access::{Access, access_to, server_of};
+use crate::chart::{self, archive::unpack, digest_of, is_digest};
 use crate::downloads::{Download, Downloads, Worker};
 use crate::error::Error;
 use crate::store::Store;
 use crate::{git, locked};
 use regraft_model::{RepositoryName, Timestamp};
-use regraft_repo::{Hanging, Remote, Tree, pinned_tree};
+use regraft_repo::{Hanging, Remote, Tree, Verifier, pinned_tree};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -83,6 +83,7 @@ impl Fetcher {
 
     /// The names of a chart's files.
     pub(crate) fn names(&self, chart: &Download) -> Result<Arc<BTreeSet<String>>, Error> {
+        self.refuse_unverifiable(chart)?;
         let known = locked(&self.0.listed).get(&chart.id).cloned();
         if let (Some(names), Some(_)) = (known, self.store().find(&chart.id)) {
             return Ok(names);
@@ -97,13 +98,22 @@ impl Fetcher {
     }
 
     pub(crate) fn archive(&self, chart: &Download) -> Result<Vec<u8>, Error> {
+        self.refuse_unverifiable(chart)?;
         self.get(chart, || self.store().archive(&chart.id))
     }
 
     pub(crate) fn tree(&self, commit: &Download) -> Result<Tree<'static>, Error> {
+        let (entry, verifier) = (
+            self.entry(&commit.url, &commit.id),
+            self.verifier(&commit.url),
+        );
         self.get(commit, || {
-            let tree = pinned_tree(&self.store().find(&commit.id)?, &commit.id.as_str().into());
-            tree.inspect_err(|_| self.store().remove(&commit.id)).ok()
+            let tree = pinned_tree(
+                &self.store().find(&entry)?,
+                &commit.id.as_str().into(),
+                verifier,
+            );
+            tree.inspect_err(|_| self.store().remove(&entry)).ok()
         })
     }
 
@@ -115,6 +125,26 @@ impl Fetcher {
         let hanging = all.entry(server_of(url).to_owned()).or_default().clone();
         drop(all);
         git::remote(&self.config().access, url, folder, &hanging)
+    }
+
+    fn verifier(&self, url: &str) -> Option<&dyn Verifier> {
+        access_to(&self.config().access, url)?.verifier.as_deref()
+    }
+
+    /// The name of a commit in the store. A verified URL shares no clone, because its tags and keys are its own.
+    fn entry(&self, url: &str, commit: &str) -> String {
+        match self.verifier(url) {
+            Some(_) => format!("{commit}-{}", digest_of(url.as_bytes())),
+            None => commit.to_owned(),
+        }
+    }
+
+    fn refuse_unverifiable(&self, chart: &Download) -> Result<(), Error> {
+        let why = "its entry has `verify`, and regraft can verify only Git sources";
+        match self.verifier(&chart.url) {
+            Some(_) => Err(Error::Refused(why.to_owned())),
+            None => Ok(()),
+        }
     }
 
     fn get<T>(&self, download: &Download, stored: impl Fn() -> Option<T>) -> Result<T, Error> {
@@ -161,7 +191,7 @@ impl Fetcher {
         if !is_digest(id) {
             let clone =
                 |folder: &Path| Ok(self.remote(url, folder)?.download(&id.as_str().into())?);
-            return self.store().add(id, clone);
+            return self.store().add(&self.entry(url, id), clone);
         }
         let bytes = chart::download(&self.config().access, url, Some(id))?;
         unpack(&bytes)?;

@@ -19,6 +19,7 @@ pub(crate) fn remote(
         Some(access) => {
             config.credentials = Credentials::load(&access.credentials)?;
             config.certificate_authority.clone_from(&access.ca);
+            config.verifier.clone_from(&access.verifier);
         }
         // Otherwise a commit could read any repository on this machine.
         None if url.starts_with("file://") => {

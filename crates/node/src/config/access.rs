@@ -34,6 +34,7 @@ impl Check<'_> {
                     true => Registry::PlainHttp,
                     false => Registry::Usual,
                 },
+                verifier: source.verify.as_ref().map(|it| self.verify(url, it) as _),
                 token_service: source.token_service.as_ref().map(|it| it.value.clone()),
             })
         };

@@ -520,6 +520,13 @@ pub(crate) const PARTS: &[Part] = &[
                 "https://auth.example.com",
                 "may exchange the password for a token",
             ),
+            field(
+                "verify",
+                "map",
+                "none",
+                "{keyFiles: [vendor.asc]}",
+                "one of these keys must have [signed](security.md#verify-sources) a pinned commit or its tag",
+            ),
         ],
     },
     Part {

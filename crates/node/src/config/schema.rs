@@ -94,9 +94,7 @@ pub(super) struct Verify {
 }
 
 /// An empty `verify:` must not turn verification off.
-pub(super) fn not_null<'de, D: serde::Deserializer<'de>>(
-    from: D,
-) -> Result<Option<Verify>, D::Error> {
+fn not_null<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Verify>, D::Error> {
     Verify::deserialize(from).map(Some)
 }
 
@@ -131,6 +129,8 @@ pub(super) struct Source {
     #[serde(default)]
     pub(super) plain_http: bool,
     pub(super) token_service: Option<Spanned<String>>,
+    #[serde(default, deserialize_with = "not_null")]
+    pub(super) verify: Option<Verify>,
 }
 
 /// Who our commits are by.

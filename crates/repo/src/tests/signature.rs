@@ -1,7 +1,7 @@
 //! Signatures of the real `git`, `ssh-keygen` and `gpg` against ours, in both directions.
 
 use super::world::{AT, World, always};
-use crate::{Repository, Signer, Verifier};
+use crate::{Hanging, Remote, Repository, Signer, Verifier};
 use regraft_build::signature::{PublicKeys, sign};
 use regraft_model::Revision;
 use regraft_model::git::CommitOutcome;
@@ -13,6 +13,7 @@ use std::sync::Arc;
 const FILE: &str = "apps/web/a.yaml";
 const PASSPHRASE: &str = "sesame";
 
+#[derive(Debug)]
 struct Trusted(PublicKeys);
 
 impl Verifier for Trusted {
@@ -209,6 +210,39 @@ fn an_unsigned_foreign_or_altered_head_is_refused() {
                 .git(&["push", "-qf", "origin", &format!("{id}:main")]);
             team.refuses(&key.public, why);
         }
+    }
+}
+
+#[test]
+fn a_pinned_commit_needs_its_own_signature_or_that_of_a_tag() {
+    let team = Team::new();
+    let (ssh, pgp) = (team.ssh_key("a", "ed25519"), team.pgp_key("b", "ed25519"));
+    let download = |commit: &Revision, trusted: &Key| {
+        team.0.git(&["push", "-qf", "--tags", "origin"]);
+        let (folder, mut config) = (tempfile::tempdir().unwrap(), team.0.config());
+        config.folder = folder.path().join("clone");
+        config.verifier = Some(Arc::new(Trusted(team.keys(&trusted.public))));
+        let remote = Remote::open(config, &Hanging::default()).unwrap();
+        remote.download(commit).map_err(|error| error.to_string())
+    };
+    for (key, other) in [(&ssh, &pgp), (&pgp, &ssh)] {
+        assert_eq!(download(&team.commit(Some(key), "1"), key), Ok(()));
+        let released = team.commit(None, "2");
+        team.0.git(&["tag", "-f", "v1-light"]);
+        team.0.git(&["tag", "-fam", "Unsigned", "latest"]);
+        assert!(download(&released, key).unwrap_err().contains("not signed"));
+        team.0
+            .git(&["tag", "-fsm", "Quote\n-----BEGIN PGP SIGNATURE-----", "v1"]);
+        assert_eq!(download(&released, key), Ok(()));
+        let told = download(&released, other).unwrap_err();
+        assert!(told.starts_with("tag v1 is not verified"), "{told}");
+
+        let later = team.commit(None, "3");
+        let tag = team.0.git(&["cat-file", "tag", "v1"]) + "\n";
+        team.write("moved", &tag.replace(&released.0, &later.0));
+        let moved = team.0.git(&["hash-object", "-w", "-t", "tag", "../moved"]);
+        team.0.git(&["update-ref", "refs/tags/v1", &moved]);
+        assert!(download(&later, key).unwrap_err().contains("is invalid"));
     }
 }
 

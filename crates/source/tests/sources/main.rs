@@ -4,4 +4,5 @@
 mod charts;
 mod credentials;
 mod git;
+mod signed;
 mod world;
