@@ -10,8 +10,12 @@ func build(asked request, files *files, running func(file string)) built {
 	newPass := func(with *decryption) *pass {
 		return &pass{asked: asked, files: files, running: running, decrypter: newDecrypter(with)}
 	}
-	first := newPass(asked.Decryption)
+	first, reseeded := newPass(asked.Decryption), newPass(asked.Decryption)
+	reseeded.seedSuffix = " again"
 	answer := first.run()
+	if slices.ContainsFunc(answer.Problems, isPredictable) && !needsSeed(answer.Objects, reseeded.run().Objects) {
+		answer.Problems = slices.DeleteFunc(answer.Problems, isPredictable)
+	}
 	if len(first.decrypter.opened) == 0 {
 		return answer
 	}
@@ -19,8 +23,6 @@ func build(asked request, files *files, running func(file string)) built {
 		return first.notDecrypted(answer)
 	}
 	if len(answer.Objects) > 0 && first.seed != "" {
-		reseeded := newPass(asked.Decryption)
-		reseeded.seedSuffix = " again"
 		answer = first.markGenerated(answer, reseeded.run())
 	}
 	return first.markConfidential(answer, newPass(nil).run())

@@ -42,7 +42,7 @@ func (p *pass) markConfidential(answer, public built) built {
 }
 
 // neverQuoteValues are the reasons whose messages hold no text of a library.
-var neverQuoteValues = []string{undecryptable, invalidSeed, invalidReference, "PredictableSecret"}
+var neverQuoteValues = []string{undecryptable, invalidSeed, invalidReference, predictableSecret}
 
 func (p *pass) withheld(it problem) problem {
 	// The place comes from the same text as the message.

@@ -67,7 +67,7 @@ func (p *pass) helm() ([]object, []problem) {
 	if len(problems) > 0 {
 		return nil, problems
 	}
-	random := newRandom(p.seed, h.chart.Name(), options.Release, options.Namespace)
+	random := newRandom(p.seed+p.seedSuffix, h.chart.Name(), options.Release, options.Namespace)
 	functions := random.functions()
 	functions[reached] = func(template string) string {
 		p.running(h.place(template).File)
@@ -98,7 +98,7 @@ func (h *helmBuild) predictable(random *random) []problem {
 		problems = append(problems, problem{
 			Place:   h.place(template),
 			Warning: true,
-			Reason:  "PredictableSecret",
+			Reason:  predictableSecret,
 			Message: fmt.Sprintf("`%s` gives a value that anybody with this chart can compute", random.drawn[template]),
 			Action:  "set `helm.seedFile` in the Application, or set the value yourself",
 		})

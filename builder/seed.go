@@ -3,13 +3,15 @@ package main
 import (
 	"encoding/base64"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 )
 
 const (
-	invalidSeed = "InvalidSeed"
+	invalidSeed       = "InvalidSeed"
+	predictableSecret = "PredictableSecret"
 	// minSeedBytes are 128 bits in hex.
 	minSeedBytes = 32
 	// generatedAnnotation lists the fields with generated values. regraft does not overwrite another value there.
@@ -47,8 +49,28 @@ func (p *pass) readSeed() *problem {
 	case len(seed) < minSeedBytes:
 		return invalid(fmt.Sprintf("has fewer than %d encrypted characters", minSeedBytes))
 	}
-	p.seed = seed + p.seedSuffix
+	p.seed = seed
 	return nil
+}
+
+func isPredictable(it problem) bool { return it.Reason == predictableSecret }
+
+// needsSeed tells whether random values reach more than names, labels and annotations. Many charts draw them only to name
+// a test or to restart pods.
+func needsSeed(objects, reseeded []object) bool {
+	return !slices.EqualFunc(objects, reseeded, func(a, b object) bool {
+		return reflect.DeepEqual(withoutMetadata(a.decoded()), withoutMetadata(b.decoded()))
+	})
+}
+
+func withoutMetadata(it record) record {
+	for _, field := range []string{"name", "labels", "annotations"} {
+		delete(it.at("metadata"), field)
+	}
+	for name := range it {
+		withoutMetadata(it.at(name))
+	}
+	return it
 }
 
 // markGenerated lists in each object the fields that differ with another seed.
@@ -117,7 +139,7 @@ func textsOf(it record) map[string]string {
 		case map[string]any:
 			for name, inner := range value {
 				// Checksums and public certificates only follow a Secret.
-				if name != "metadata" && name != "caBundle" {
+				if name != "labels" && name != "annotations" && name != "caBundle" {
 					walk(pointer+"/"+pointerStep.Replace(name), inner)
 				}
 			}

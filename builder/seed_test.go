@@ -65,3 +65,13 @@ func TestAChartIsNotBuiltWithoutItsSecretSeed(t *testing.T) {
 	write(t, root+"/seed", []byte(strings.Repeat("a", 64)))
 	refused("is not encrypted")
 }
+
+func TestRandomNamesOfTestsAndRestartAnnotationsNeedNoSeed(t *testing.T) {
+	found := told(t, folderOf(t, bareChart+`-- app/templates/a.yaml --
+{kind: Pod, metadata: {name: test, annotations: {helm.sh/hook: test}}, spec: {hostname: {{ randAlpha 5 }} }}
+---
+{kind: Deployment, metadata: {name: web}, spec: {template: {metadata: {annotations: {roll: {{ randAlpha 5 }} }}}}}`), request{Tool: toolHelm})
+	if !strings.Contains(found, "Deployment") || strings.Contains(found, predictableSecret) {
+		t.Error(found)
+	}
+}
