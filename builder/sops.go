@@ -123,7 +123,7 @@ func (s *sealed) unseal(key []byte) ([]string, *problem) {
 	mac, err := decrypt(s.envelope.MAC, key, modified.Format(time.RFC3339))
 	if err != nil || !hmac.Equal([]byte(mac), fmt.Appendf(nil, "%X", u.sum.Sum(nil))) {
 		wrong := damaged(s.line(), "the MAC does not match: the file changed after SOPS encrypted it")
-		wrong.Action = "restore the file from Git; to keep the change, run `sops rotate --in-place --ignore-mac` on it"
+		wrong.Action = "restore the file from Git; to keep the change, run `sops --rotate --in-place --ignore-mac` on it"
 		return nil, wrong
 	}
 	return u.values, nil
