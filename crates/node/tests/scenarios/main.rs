@@ -19,6 +19,7 @@ mod received;
 mod reconcile;
 mod review;
 mod rollout;
+mod secrets;
 mod sources;
 mod upgraded;
 
