@@ -56,6 +56,9 @@ pub(super) fn spec(
     match (is_chart, is_kustomization) {
         (true, _) => helm(copy, &given["helm"], all, &mut spec)?,
         (_, true) => kustomize(&given["kustomize"], &mut spec)?,
+        _ if is_here && has_jsonnet(copy, &path) => {
+            return Err("regraft does not run Jsonnet".to_owned());
+        }
         _ => directory(&given["directory"], &mut spec)?,
     }
     Ok(spec)
@@ -187,6 +190,17 @@ fn kustomize(given: &Value, spec: &mut Value) -> Result<(), String> {
         push(spec, "kustomize.images", image(text(it)));
     }
     Ok(())
+}
+
+fn has_jsonnet(copy: &Checkout<'_>, path: &str) -> bool {
+    let folders = copy
+        .sources
+        .folders(path)
+        .flat_map(|it| copy.sources.root().join(it).read_dir());
+    folders
+        .flatten()
+        .flatten()
+        .any(|it| it.path().extension().is_some_and(|it| it == "jsonnet"))
 }
 
 fn directory(given: &Value, spec: &mut Value) -> Result<(), String> {
