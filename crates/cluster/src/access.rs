@@ -61,16 +61,14 @@ pub(crate) fn impersonate(
 }
 
 /// Checks the allow-lists again. Only the server knows whether a custom kind is cluster-scoped.
-pub(crate) fn check(key: &ObjectKey, scope: KindScope) -> Result<(), ApplyFailure> {
+pub(crate) fn refusal(key: &ObjectKey, scope: KindScope) -> Option<ApplyFailure> {
     let mut scoped = key.clone();
     if scope == KindScope::Cluster {
         scoped.namespace.clear();
     }
-    let Ok(Some(refusal)) = ACCESS.try_with(|access| access.refusal(&scoped)) else {
-        return Ok(());
-    };
+    let refusal = ACCESS.try_with(|access| access.refusal(&scoped)).ok()??;
     let message = format!("{}; {}", refusal.message, refusal.action);
-    Err(failed(
+    Some(failed(
         Some(key.clone()),
         Retry::Stalled,
         refusal.reason,

@@ -53,7 +53,9 @@ pub(crate) async fn try_out(
         .find(connection, &kind)
         .await
         .map_err(told)?;
-    access::check(&key, resource.scope)?;
+    if let Some(refusal) = access::refusal(&key, resource.scope) {
+        return Err(refusal);
+    }
     let path = request::object_path(&resource, &key).map_err(told)?;
     generated::check(connection, &path, &staged.object).await?;
     let asked = Asked {

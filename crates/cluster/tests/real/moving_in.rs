@@ -86,17 +86,7 @@ async fn takes_over(
     git.0["spec"]["template"]["spec"]["containers"][0]["env"] =
         json!([{"name": "OLD", "value": "1"}]);
     git.0["spec"]["template"]["metadata"]["labels"]["old"] = json!("1");
-    let mut theirs = git.0.clone();
-    theirs["metadata"] = json!({"name": name, "namespace": TEAM, "labels": {(label): name}});
-    theirs["spec"]["replicas"] = json!(2);
-    let marks = &mut theirs["spec"]["template"]["metadata"];
-    marks["labels"][label] = json!(name);
-    marks["annotations"] = json!({"kubectl.kubernetes.io/restartedAt": "2026-01-01T00:00:00Z"});
-    let dir = TestDir::new(name).unwrap();
-    let file = dir.path().join("theirs.json");
-    std::fs::write(&file, theirs.to_string()).unwrap();
-    let rest = ["--field-manager", manager, "-f", file.to_str().unwrap()];
-    plane.kubectl(verb.split(' ').chain(rest)).unwrap();
+    deploy_as(plane, &git, (manager, verb, label));
     let path = format!("/apis/apps/v1/namespaces/{TEAM}/deployments/{name}");
     let live = || plane.api().get(&path).unwrap();
     let runs = || match live() {
@@ -135,6 +125,29 @@ async fn takes_over(
     let template = &live()["spec"]["template"];
     assert_eq!(template["spec"]["containers"][0]["env"], Value::Null);
     assert_eq!(template["metadata"]["labels"]["old"], Value::Null);
+}
+
+/// Creates a Deployment as a tool does, with marks and replicas that Git does not have.
+fn deploy_as(plane: &Shared, git: &Object, (manager, verb, label): (&str, &str, &str)) {
+    let name = git.name();
+    let mut theirs = git.0.clone();
+    theirs["metadata"] = json!({"name": name, "namespace": TEAM, "labels": {(label): name}});
+    theirs["spec"]["replicas"] = json!(2);
+    let marks = &mut theirs["spec"]["template"]["metadata"];
+    marks["labels"][label] = json!(name);
+    let is_restarted_by_hand = manager == "kustomize-controller";
+    if !is_restarted_by_hand {
+        marks["annotations"] = json!({"kubectl.kubernetes.io/restartedAt": "2026-01-01T00:00:00Z"});
+    }
+    let dir = TestDir::new(name).unwrap();
+    let file = dir.path().join("theirs.json");
+    std::fs::write(&file, theirs.to_string()).unwrap();
+    let rest = ["--field-manager", manager, "-f", file.to_str().unwrap()];
+    plane.kubectl(verb.split(' ').chain(rest)).unwrap();
+    if is_restarted_by_hand {
+        let restart = ["-n", TEAM, "rollout", "restart", "deployment", name];
+        plane.kubectl(restart).unwrap();
+    }
 }
 
 /// The member's own user may write ConfigMaps and delete pods. The team's account may not.

@@ -43,7 +43,8 @@ fn a_source_needs_a_trusted_signature_even_if_it_is_downloaded_already() {
         server.work_clone(&Author::named("Ada")).unwrap(),
     );
     clone.write("version", "1").unwrap();
-    clone.publish("One").unwrap();
+    clone.commit("One").unwrap();
+    clone.push().unwrap();
     let mut world = World::new(&format!("source: {{url: '{url}'}}"));
     world.lock(Pins::Keep).unwrap();
     let key = trust_new_key(&mut world, &url, "ada");
