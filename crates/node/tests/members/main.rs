@@ -9,6 +9,7 @@
 mod backup;
 mod data;
 mod health;
+mod lock;
 mod received;
 mod refusals;
 mod released;

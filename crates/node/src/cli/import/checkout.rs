@@ -1,13 +1,13 @@
 //! The working copy that an import reads.
 
-use super::fields::{text, text_or};
+use super::fields::{list, text, text_or};
 use crate::cli::Failure;
 use crate::cli::sources::{Sources, errors, manifest_files, of_spec};
 use regraft_model::Problem;
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_render::values_of;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const KUSTOMIZATIONS: [&str; 3] =
     ["kustomization.yaml", "kustomization.yml", "Kustomization"];
@@ -23,6 +23,10 @@ pub(super) struct Checkout<'a> {
     pub(super) sources: &'a Sources,
     /// All documents of its YAML and JSON files, before any build.
     pub(super) written: Vec<Found>,
+    /// Templates of charts that mention the tool's Applications.
+    pub(super) templates: Vec<String>,
+    /// For a file or folder, the places in `written` of the kustomizations that name it.
+    included: BTreeMap<String, Vec<usize>>,
 }
 
 impl Found {
@@ -68,11 +72,14 @@ impl<'a> Checkout<'a> {
         group: &str,
         left: &mut BTreeSet<String>,
     ) -> Result<Self, Failure> {
-        let mut written = Vec::new();
+        let (mut written, mut templates) = (Vec::new(), Vec::new());
         for (file, text) in manifest_files(sources)? {
             let chart = file.split_once("templates/").map(|(chart, _)| chart);
             let is_template =
                 chart.is_some_and(|it| sources.root().join(it).join("Chart.yaml").is_file());
+            if is_template && text.contains(group) && text.contains("\nkind: Application") {
+                templates.push(file.clone());
+            }
             if is_template || file.starts_with(CONFIG_FOLDER) {
                 continue;
             }
@@ -88,7 +95,12 @@ impl<'a> Checkout<'a> {
                 object,
             }));
         }
-        Ok(Self { sources, written })
+        Ok(Self {
+            sources,
+            included: included(&written),
+            written,
+            templates,
+        })
     }
 
     /// Checks the spec of an Application, and gives its objects. One that needs a download gives none.
@@ -118,6 +130,24 @@ impl<'a> Checkout<'a> {
             .collect())
     }
 
+    /// The outermost kustomizations that include a file. People may apply these by hand, with their patches.
+    pub(super) fn overlays_of(&self, found: &Found) -> Vec<&Found> {
+        let including = |path: &str| {
+            let places = self.included.get(path).into_iter().flatten();
+            places.map(|at| &self.written[*at]).collect::<Vec<_>>()
+        };
+        let (mut outermost, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut waiting = including(&found.file);
+        while let Some(next) = waiting.pop() {
+            if seen.insert(&next.file) {
+                let above = including(next.folder());
+                outermost.extend(above.is_empty().then_some(next));
+                waiting.extend(above);
+            }
+        }
+        outermost
+    }
+
     /// Whether a folder has one of these files.
     pub(super) fn has(&self, folder: &str, names: &[&str]) -> bool {
         let is_there = |name: &&str| self.sources.root().join(folder).join(name).is_file();
@@ -139,10 +169,33 @@ impl<'a> Checkout<'a> {
     }
 }
 
-/// A path without `.` and without slashes at its ends.
+fn included(written: &[Found]) -> BTreeMap<String, Vec<usize>> {
+    let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (at, found) in written.iter().enumerate() {
+        if KUSTOMIZATIONS.contains(&found.file.rsplit('/').next().unwrap_or_default()) {
+            for name in ["resources", "bases", "components"]
+                .iter()
+                .flat_map(|it| list(&found.object[it]))
+            {
+                all.entry(normal(&format!("{}/{}", found.folder(), text(name))))
+                    .or_default()
+                    .push(at);
+            }
+        }
+    }
+    all
+}
+
+/// A path from the root, without `.`, `..` and slashes at its ends.
 pub(super) fn normal(path: &str) -> String {
-    let parts = path.split('/').filter(|part| !matches!(*part, "" | "."));
-    parts.collect::<Vec<_>>().join("/")
+    let mut parts = Vec::new();
+    for part in path.split('/').filter(|part| !matches!(*part, "" | ".")) {
+        match part {
+            ".." => drop(parts.pop()),
+            part => parts.push(part),
+        }
+    }
+    parts.join("/")
 }
 
 /// Owner and name, which tell a repository from others however it is reached.

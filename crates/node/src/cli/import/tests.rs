@@ -54,6 +54,25 @@ fn applications_and_sets_of_argo_cd_become_ours() {
 }
 
 #[test]
+fn a_child_of_argo_cd_never_loses_its_patches() {
+    let all = include_str!("repositories/argocd.txt");
+    let by_hand = imported(Tool::Argocd, &all.replace("path: children", "path: chart"));
+    assert!(by_hand.contains(r#""version":"1.1.0""#), "{by_hand}");
+    let broken = imported(Tool::Argocd, &all.replace("op: replace", "op: wrong"));
+    assert!(broken.contains("Application cache stays"), "{broken}");
+}
+
+#[test]
+fn clusters_may_share_the_kustomizations_of_a_base() {
+    let shared = include_str!("repositories/flux.txt")
+        .replace("path: ./clusters/east", "path: ./more")
+        .replace("=== clusters/west/", "=== clusters/base/")
+        + "=== clusters/north/kustomization.yaml\nresources: [../base/all.yaml]\n";
+    let found = imported(Tool::Flux, &shared);
+    assert!(found.contains("mesh in east, north\n"), "{found}");
+}
+
+#[test]
 fn files_saved_on_windows_give_the_same_applications() {
     let plain = include_str!("repositories/flux.txt");
     let files = plain.split("=== ").filter_map(|it| it.split_once('\n'));

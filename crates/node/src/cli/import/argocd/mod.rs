@@ -5,10 +5,11 @@ mod generators;
 mod source;
 mod template;
 
-use super::checkout::{Checkout, Found};
-use super::fields::{is_set, text};
+use super::checkout::{Checkout, Found, normal};
+use super::fields::{list, text};
 use super::{Draft, Import, MAX_FOLLOWED, Notes};
 use regraft_model::source::links::is_within;
+use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 pub(super) const GROUP: &str = "argoproj.io";
@@ -20,20 +21,24 @@ struct Walk {
     taken: Vec<(Found, Result<Vec<Draft>, String>)>,
     /// The files of the objects that builds gave.
     files: BTreeSet<String>,
-    /// The folders that were built.
+    /// The folders of its Applications, also of those that stay.
     folders: BTreeSet<String>,
 }
 
 pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Import) {
-    let home = |found: &Found| {
-        found
-            .cluster()
-            .unwrap_or_else(|| default_cluster.to_owned())
-    };
     let written = copy.written.iter().filter(|it| is_application(it));
     let walks: Vec<_> = written
-        .map(|it| (it, Walk::from(copy, it, &home(it))))
+        .map(|it| (it, Walk::of(copy, it, default_cluster)))
         .collect();
+    for file in copy
+        .templates
+        .iter()
+        .filter(|it| !walks.iter().any(|(_, walk)| walk.files.contains(*it)))
+    {
+        import.left.insert(format!(
+            "{file}: not read: the import needs an Application of Argo CD that builds this chart"
+        ));
+    }
     let mut versions: BTreeMap<_, Vec<(&Found, &Vec<Draft>)>> = BTreeMap::new();
     for (first, own) in &walks {
         // Its parent gives it with all patches, or has switched it off.
@@ -42,7 +47,10 @@ pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Impo
             .filter(|(other, theirs)| theirs.holds(first) && !own.holds(other));
         if let Some(is_built) = parents.map(|(_, it)| it.files.contains(&first.file)).max() {
             if !is_built {
-                import.leave(first, "the Application of its folder does not apply it");
+                import.leave(
+                    first,
+                    "the Application of its folder leaves it out, or cannot be built",
+                );
             }
             continue;
         }
@@ -79,10 +87,39 @@ fn is_application(found: &Found) -> bool {
 }
 
 impl Walk {
+    /// Starts from the object as its overlays give it.
+    fn of(copy: &Checkout<'_>, written: &Found, default_cluster: &str) -> Self {
+        let home = |found: &Found| {
+            found
+                .cluster()
+                .unwrap_or_else(|| default_cluster.to_owned())
+        };
+        let (mut walk, overlays) = (Self::default(), copy.overlays_of(written));
+        if overlays.is_empty() {
+            walk.follow(copy, written, &home(written), Notes::new());
+        }
+        for overlay in overlays {
+            // Overlays that install Argo CD itself often have a remote base.
+            let Ok(objects) = copy.objects(&json!({"path": overlay.folder()})) else {
+                let note = format!(
+                    "the import cannot build {}, and lacks its patches",
+                    overlay.file
+                );
+                walk.follow(copy, written, &home(overlay), [note].into());
+                continue;
+            };
+            let own = objects
+                .iter()
+                .filter(|it| is_application(it) && it.file == written.file);
+            own.for_each(|it| walk.follow(copy, it, &home(overlay), Notes::new()));
+        }
+        walk
+    }
+
     /// `home` is the cluster that Argo CD runs in.
-    fn from(copy: &Checkout<'_>, first: &Found, home: &str) -> Self {
-        let (mut walk, mut seen) = (Self::default(), BTreeSet::new());
-        let mut waiting = VecDeque::from([(first.clone(), Notes::new())]);
+    fn follow(&mut self, copy: &Checkout<'_>, first: &Found, home: &str, notes: Notes) {
+        let mut seen = BTreeSet::new();
+        let mut waiting = VecDeque::from([(first.clone(), notes)]);
         while let Some((found, mut notes)) =
             waiting.pop_front().filter(|_| seen.len() < MAX_FOLLOWED)
         {
@@ -92,21 +129,29 @@ impl Walk {
             if found.kind() == "ApplicationSet" {
                 match generators::applications(copy, &found, &mut notes) {
                     Ok(all) => waiting.extend(all.into_iter().map(|it| (it, notes.clone()))),
-                    Err(why) => walk.taken.push((found, Err(why))),
+                    Err(why) => self.taken.push((found, Err(why))),
                 }
                 continue;
             }
+            for given in list(&found.spec()["sources"])
+                .iter()
+                .chain([&found.spec()["source"]])
+            {
+                let path = normal(text(&given["path"]));
+                if !path.is_empty() && source::repository(copy, given, &path).is_null() {
+                    self.folders.insert(path);
+                }
+            }
             let taken = application::drafts(copy, &found, home, notes).and_then(|drafts| {
-                let children = walk.children(copy, &drafts)?;
+                let children = self.children(copy, &drafts)?;
                 if children.is_empty() {
                     return Ok(drafts);
                 }
                 waiting.extend(children.into_iter().map(|it| (it, Notes::new())));
                 Err("it applies Argo CD's own objects; the import follows them".to_owned())
             });
-            walk.taken.push((found, taken));
+            self.taken.push((found, taken));
         }
-        walk
     }
 
     /// Builds the drafts, and gives the Applications and ApplicationSets among their objects.
@@ -114,9 +159,6 @@ impl Walk {
         let mut children = Vec::new();
         for Draft { spec, .. } in drafts {
             children.extend(copy.objects(spec)?.into_iter().filter(is_application));
-            if !is_set(&spec["source"]) {
-                self.folders.insert(text(&spec["path"]).to_owned());
-            }
         }
         self.files.extend(children.iter().map(|it| it.file.clone()));
         Ok(children)

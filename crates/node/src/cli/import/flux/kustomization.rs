@@ -59,10 +59,14 @@ pub(super) fn spec(
             .folders(path)
             .any(|it| copy.has(it, &KUSTOMIZATIONS))
     {
-        // Any option makes regraft generate a kustomization, as Flux does. Without variables, this one changes nothing else.
-        spec["postBuild"] = json!({"strict": true});
+        spec["postBuild"] = always_built();
     }
     Ok(spec)
+}
+
+/// Any option makes regraft generate a missing kustomization, as Flux does. This `postBuild` changes nothing else.
+pub(super) fn always_built() -> Value {
+    json!({"strict": true})
 }
 
 /// The fields that Kustomizations and HelmReleases share.

@@ -85,6 +85,19 @@ fn topmost<'a>(copy: &'a Checkout<'_>) -> Vec<&'a Found> {
             .collect();
         above.is_empty() || above.iter().any(|(it, _)| it == found)
     });
+    // Without a Kustomization that applies itself, somebody applies the first ones by hand.
+    if !paths.iter().any(|(it, path)| is_within(&it.file, path)) {
+        let overlaid = top.into_iter().flat_map(|found| {
+            let mut overlays = copy.overlays_of(found);
+            overlays.retain(|it| !paths.iter().any(|(_, path)| is_within(&it.file, path)));
+            if overlays.is_empty() {
+                vec![found]
+            } else {
+                overlays
+            }
+        });
+        top = overlaid.collect();
+    }
     if top.iter().any(|it| it.cluster().is_some()) {
         top.retain(|it| it.cluster().is_some());
     }

@@ -1,6 +1,7 @@
 //! Follows the references of Flux's objects: to sources, ConfigMaps and Secrets.
 
 use super::cluster::Cluster;
+use super::kustomization::always_built;
 use crate::cli::import::Notes;
 use crate::cli::import::checkout::{Found, normal};
 use crate::cli::import::fields::{entries, is_set, list, only, set, text, text_or};
@@ -218,7 +219,8 @@ impl Cluster<'_> {
             return Some(json!({"name": found.name(), "path": found.file}));
         }
         let (spec, _) = self.taken.get(&parent?)?.as_ref().ok()?;
-        let built = self.copy.objects(&json!({"path": spec["path"]})).ok()?;
+        let folder = json!({"path": spec["path"], "postBuild": always_built()});
+        let built = self.copy.objects(&folder).ok()?;
         built.iter().find(|it| is_named(it) && is_same(it))?;
         // A generator appends a hash, which changes with the data.
         let generators = self.copy.written.iter().filter(|it| it.file == found.file);
