@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/common/util"
@@ -344,6 +345,10 @@ func (h *helmBuild) documents(name, text string) ([]object, []problem) {
 			at.Line, at.Column = lines[i], 1
 		}
 		// Helm ends each document with a line of its own, which a text at its end (`|`) takes in.
+		// It also drops the white space before the first line, except in `crds/`.
+		if strings.Contains(name, "/templates/") {
+			part = strings.TrimLeftFunc(part, unicode.IsSpace)
+		}
 		converted, err := yaml.YAMLToJSON([]byte(part + "\n"))
 		if err != nil {
 			problems = append(problems, problem{

@@ -263,3 +263,8 @@ password: hunter2
 		t.Error(told)
 	}
 }
+
+func TestTheFirstLineOfADocumentMayBeIndented(t *testing.T) {
+	root := folderOf(t, bareChart+"-- app/templates/a.yaml --\n  kind: A\nmetadata: {name: a}")
+	contains(t, told(t, root, request{Tool: toolHelm}), `{"kind":"A","metadata":{"name":"a"}}`)
+}

@@ -196,7 +196,7 @@ func committed(printed []byte) (map[string]any, error) {
 	files := map[string][]byte{}
 	for i, part := range separator.Split(string(printed), -1) {
 		// As `kubectl` reads it: of a field that is there twice, the last one counts.
-		object, err := yaml.YAMLToJSON([]byte(part + "\n"))
+		object, err := yaml.YAMLToJSON([]byte(part))
 		if err != nil {
 			return nil, err
 		}

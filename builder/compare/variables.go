@@ -50,6 +50,6 @@ func compareVariables(printed []byte) (verdict string, details []string) {
 		command := exec.Command(*flux, "envsubst")
 		command.Env, command.Stdin = environment, strings.NewReader(strings.Join(filled, "---"))
 		out, err := command.Output()
-		return append(out, "\n---\n"+strings.Join(kept, "---")...), err
+		return append(out, "---\n"+strings.Join(kept, "---")...), err
 	})
 }
