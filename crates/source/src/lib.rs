@@ -22,6 +22,7 @@ mod http;
 mod lock;
 mod mount;
 mod range;
+mod reach;
 mod resolver;
 mod revision;
 mod store;

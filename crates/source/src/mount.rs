@@ -15,6 +15,7 @@ use crate::downloads::Download;
 use crate::error::{Error, problem, unreadable};
 use crate::fetcher::Fetcher;
 use crate::lock::{Lock, Pin};
+use crate::reach::Reach;
 use crate::revision::Revision;
 use crate::submodules::submodules;
 use crate::wanted::{join, read, refuse_secret, wanted};
@@ -40,6 +41,8 @@ pub struct Mounted<'a> {
     problems: RefCell<BTreeSet<Problem>>,
     /// The lock file, if the application needs one.
     lock: Option<Input>,
+    /// Set if the application has a `source`.
+    reach: OnceCell<Reach>,
 }
 
 struct Mount {
@@ -146,6 +149,7 @@ impl<'a> Mounted<'a> {
             mounts: RefCell::default(),
             problems: RefCell::default(),
             lock: None,
+            reach: OnceCell::new(),
         }
     }
 
@@ -184,15 +188,23 @@ impl<'a> Mounted<'a> {
             }
         }
         if self.problems().is_empty() {
-            self.note(self.check_path().and_then(|()| self.add_dependencies(pin)));
+            self.note(
+                self.enter_source()
+                    .and_then(|()| self.add_dependencies(pin)),
+            );
         }
     }
 
-    fn check_path(&self) -> Result<(), Problem> {
+    /// Checks that the `source` has the application's folder, and limits what it can read.
+    fn enter_source(&self) -> Result<(), Problem> {
         let Some(source) = self.application.build.sources.named.get(MAIN) else {
             return Ok(());
         };
         let path = &self.application.path;
+        let tool = tool_of(self, path).map_err(|why| unreadable(path, why))?;
+        let tool = tool.filter(|(_, file)| !leaves_out(self.application, file));
+        self.reach
+            .get_or_init(|| Reach::of(self.application, tool.map(|(tool, _)| tool)));
         let Ok(Found::Nothing | Found::File { .. }) = self.find(path) else {
             return Ok(());
         };
@@ -393,6 +405,14 @@ impl Files for Mounted<'_> {
         self.ask(path, |files, inner, root| {
             let mut found = files.find(inner)?;
             match &mut found {
+                Found::File { .. }
+                    if self
+                        .reach
+                        .get()
+                        .is_some_and(|it| !it.has(self.application, path)) =>
+                {
+                    found = Found::Lost("is outside of the application's source".to_owned());
+                }
                 Found::File { at, .. } | Found::Folder { at } if !root.is_empty() => {
                     *at = join(root, at)
                 }

@@ -9,6 +9,10 @@ pub struct Revision<'a>(pub Tree<'a>);
 
 impl Files for Revision<'_> {
     fn find(&self, path: &str) -> Result<Found, Failure> {
+        // Git reports such a path as it reports a damaged clone.
+        if path.split('/').any(|part| part == "..") {
+            return Ok(Found::Lost(Lost::Outside.to_string()));
+        }
         let path = if path == "." { "" } else { path };
         Ok(match self.0.lead(path)? {
             Lead::File(at) => Found::File {

@@ -1,6 +1,6 @@
 use crate::world::{LOCK, World, fails};
 use regraft_source::{Access, Pins};
-use regraft_testbed::git::{Author, Credentials, GitServer, HttpOptions, WorkClone};
+use regraft_testbed::git::{Author, Credentials, GitServer, HttpOptions, SshServer, WorkClone};
 use tempfile::TempDir;
 
 const FILE: &str = "$source/deploy/version";
@@ -169,4 +169,49 @@ fn submodules_are_fetched_only_when_asked_for_and_looked_into() {
         world.read("theme/a"),
         &[".gitmodules:6:1: SourceUnavailable"],
     );
+}
+
+#[test]
+fn a_source_reads_only_the_tracked_files_that_the_application_names() {
+    let upstream = Upstream::start(None);
+    upstream.publish("one");
+    let variables = "\npostBuild: {substituteFrom: [{kind: ConfigMap, name: a, path: named}]}";
+    let world = World::new(&(upstream.spec("") + variables));
+    let files = [
+        "named/a.yaml",
+        "other/a.yaml",
+        "other/Chart.yaml",
+        "$source/../other/Chart.yaml",
+    ];
+    files[..3].iter().for_each(|file| world.write(file, "text"));
+    let readable = || {
+        world.lock(Pins::Update).unwrap();
+        files.map(|file| world.read(file).is_ok_and(|it| it == "text"))
+    };
+    assert_eq!(readable(), [true, false, false, false]);
+    upstream
+        .clone
+        .write("deploy/Chart.yaml", "name: a")
+        .unwrap();
+    upstream.publish("two");
+    assert_eq!(readable(), [true, true, false, false]);
+}
+
+#[test]
+fn a_source_is_read_over_ssh() {
+    let (upstream, dir) = (Upstream::start(None), TempDir::new().unwrap());
+    upstream.publish("one");
+    let server = SshServer::start(dir.path(), upstream.server.repository()).unwrap();
+    let mut world = World::new(&format!("source: {{url: '{}'}}", server.url()));
+    world.config.access.push(Access {
+        url: server.url().to_owned(),
+        credentials: regraft_repo::CredentialsSource::Ssh {
+            private_key: server.private_key(),
+            passphrase: None,
+            known_hosts: server.known_hosts(),
+        },
+        ..Access::default()
+    });
+    world.lock(Pins::Keep).unwrap();
+    assert_eq!(world.read(FILE).unwrap(), "one");
 }
