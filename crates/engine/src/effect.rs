@@ -10,6 +10,7 @@ use regraft_model::id::{
 use regraft_model::object::ObjectKey;
 use regraft_model::source::Revision;
 use regraft_model::{InvariantId, Seconds};
+use regraft_remedy::TrialRequest;
 use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,6 +60,13 @@ pub enum Effect {
         to: Revision,
         /// Application.
         application: Box<Application>,
+    },
+    /// Build a revision with edits laid over it; nothing leaves the member. Answered by `Tried`.
+    Try {
+        /// Incident it is for.
+        incident: IncidentId,
+        /// The edits, and who may read them.
+        request: Box<TrialRequest>,
     },
     /// Keep exactly these kinds of ours watched in a cluster; connects it when it is new. What it shows comes as
     /// `Cluster` events for as long as it is watched.

@@ -12,6 +12,7 @@ use regraft_model::measure::Series;
 use regraft_model::object::ObjectKey;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::time::Timestamp;
+use regraft_remedy::{Trial, TrialRequest};
 use regraft_signals::monitor::Moment;
 use regraft_state::command::Response;
 use regraft_state::store::Write;
@@ -104,6 +105,15 @@ pub enum Event {
         to: Revision,
         /// The history.
         outcome: Result<History, HistoryError>,
+    },
+    /// The answer to [`crate::Effect::Try`].
+    Tried {
+        /// Incident.
+        incident: IncidentId,
+        /// What was asked for.
+        request: Box<TrialRequest>,
+        /// The builds, or the error chain.
+        outcome: Result<Box<Trial>, String>,
     },
     /// A cluster tells.
     Cluster {

@@ -243,6 +243,11 @@ impl Engine {
             } => {
                 self.history_read(now, &incident, &from, &to, outcome);
             }
+            Event::Tried {
+                incident,
+                request,
+                outcome,
+            } => self.tried(now, &incident, &request, outcome),
             Event::Cluster { cluster, event } => self.cluster_told(now, &cluster, event),
             Event::Measured {
                 cluster,

@@ -3,12 +3,13 @@
 use crate::line::{changed_paths, same_file};
 use crate::message::{ACTION_TRAILER, INSTALLATION_TRAILER};
 use crate::storm::Storm;
+use crate::trial::Trials;
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
 use regraft_model::plan::Rejected;
 use regraft_model::{
-    Application, ApplicationName, Commit, Fleet, GuardResult, Incident, Plan, PlanId, Revision,
-    SourceTree, TargetKey, Timestamp, TreeId,
+    Application, ApplicationName, Commit, Edit, Fleet, GuardResult, Incident, Plan, PlanId,
+    Revision, SourceTree, TargetKey, Timestamp, TreeId,
 };
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,6 +48,8 @@ pub struct Case<'a> {
     pub frozen: Option<&'a str>,
     /// The storm, when there is one.
     pub storm: Option<&'a Storm>,
+    /// The answers to [`Decision::Try`] on this tip; absent if no tool builds an application of the repository.
+    pub trials: Option<&'a Trials>,
 }
 
 impl Case<'_> {
@@ -141,6 +144,8 @@ pub enum Basis {
 pub enum Decision {
     /// Carry out the plan, as far as its delivery says.
     Act(Box<Plan>),
+    /// Build the tip with these edits, add the result to [`Case::trials`], and ask again.
+    Try(Vec<Edit>),
     /// Ask again at this moment, or when the world changed.
     Wait {
         /// The moment.
@@ -178,6 +183,7 @@ pub enum Decision {
 /// A stop on the way to a plan, before guards are added to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
+    Try(Vec<Edit>),
     Superseded {
         by: Revision,
         message: String,

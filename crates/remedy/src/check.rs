@@ -4,7 +4,7 @@ use crate::blame::repaired;
 use crate::case::Case;
 use crate::edit::{diff_hash, restored};
 use crate::guards;
-use crate::line::{self, changed_paths, same_file};
+use crate::line::{self, OPTIONS, changed_paths, path_of, same_file};
 use crate::message::{MAX_SUBJECT_CHARS, trailers};
 use regraft_model::plan::{Action, Answer, Delivery};
 use regraft_model::{Guard, Mode, ObjectKey, Plan, Revision};
@@ -85,6 +85,9 @@ pub enum Violation {
     /// It goes further than mode, guards and approval allow.
     #[error("it goes further than mode, guards and approval allow")]
     DeliveredTooFar,
+    /// No trial has built its edits.
+    #[error("no trial has built its edits")]
+    NotBuilt,
 }
 
 /// All promises a plan breaks, none for a good one.
@@ -154,22 +157,27 @@ fn edits(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     let (base, tip) = (&case.history.base, &case.history.tip);
     for edit in &plan.edits {
         let path = || edit.path.clone();
-        let blob_in = |tree: &regraft_model::SourceTree| {
-            tree.files.get(&edit.path).map(|file| file.blob.clone())
-        };
-        if !guards::is_below(&edit.path, &case.application.path) {
+        let blob_in =
+            |tree: &regraft_model::SourceTree| tree.file(&edit.path).map(|file| file.blob.clone());
+        let is_read = case.is_built() && blob_in(tip).or_else(|| blob_in(base)).is_some();
+        if !is_read && !guards::is_below(&edit.path, &case.application.path) {
             found.push(Violation::OutsideApplication(path()));
         }
         if edit.before != blob_in(tip) {
             found.push(Violation::StaleBefore(path()));
         }
         let mode = base.files.get(&edit.path).map(|file| file.mode);
-        if !edit.parts.is_empty() {
+        if path_of(tip, edit) == OPTIONS {
+            let trial = case.trial(&plan.edits);
+            if !trial.is_ok_and(|it| !it.reconfigures && same_file(&it.files, base, OPTIONS)) {
+                found.push(Violation::NotRestored(path()));
+            }
+        } else if !edit.parts.is_empty() {
             found.extend(lost_beside(edit, case));
         } else if edit.after != blob_in(base) || mode.is_some_and(|mode| mode != edit.mode) {
             found.push(Violation::NotRestored(path()));
         }
-        if same_file(base, tip, &edit.path) {
+        if same_file(base, tip, path_of(tip, edit)) {
             found.push(Violation::EditWithoutChange(path()));
         }
     }
@@ -197,7 +205,7 @@ fn lost_beside(edit: &regraft_model::Edit, case: &Case<'_>) -> Option<Violation>
 /// Whether the edits are exactly what the suspects changed, and lose nothing else.
 fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     let (base, tip) = (&case.history.base, &case.history.tip);
-    let edited: BTreeSet<&str> = plan.edits.iter().map(|edit| edit.path.as_str()).collect();
+    let edited: BTreeSet<&str> = plan.edits.iter().map(|edit| path_of(tip, edit)).collect();
     let is_apart = |path: &str| {
         let mut apart = plan.edits.iter().filter(|edit| !edit.parts.is_empty());
         apart.any(|edit| edit.path == path)
@@ -243,7 +251,9 @@ fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
 
 fn effect(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     let failing = repaired(case);
-    let tree = restored(&case.history.tip, &case.history.base, &plan.edits);
+    let Ok(tree) = case.after(&plan.edits) else {
+        return found.push(Violation::NotBuilt);
+    };
     match line::render(case.application, &tree) {
         Err(_) => found.push(Violation::RestoredTreeBroken),
         Ok(rendered) => {

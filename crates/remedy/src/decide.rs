@@ -47,11 +47,11 @@ pub fn decide(case: &Case<'_>) -> Decision {
     };
     let line = Line::of(case, &failing);
     let draft = draft(case, &line, failing);
-    // What a person did needs no more evidence: nothing is done about it.
-    if let Err(stop @ Stop::Superseded { .. }) = draft {
+    // What a person did needs no more evidence: nothing is done about it. Guards need the trial.
+    if let Err(stop @ (Stop::Superseded { .. } | Stop::Try(_))) = draft {
         return stopped(stop, asked);
     }
-    asked.extend(guards::before_plan(case, &line));
+    asked.extend(guards::before_plan(case, &line, draft.as_ref().ok()));
     if !guards::let_on(&asked) {
         return held_back(asked);
     }
@@ -92,6 +92,7 @@ fn already_committed<'a>(case: &Case<'a>) -> Option<&'a Commit> {
 
 pub(crate) fn stopped(stop: Stop, guards: Vec<GuardResult>) -> Decision {
     match stop {
+        Stop::Try(edits) => Decision::Try(edits),
         Stop::Superseded { by, message } => Decision::Superseded { by, message },
         Stop::Escalate { reason, message } => Decision::Escalate {
             reason: reason.to_owned(),
@@ -139,7 +140,7 @@ pub(crate) fn held_back(guards: Vec<GuardResult>) -> Decision {
 pub(crate) fn restore(case: &Case<'_>, draft: &Draft<'_>, asked: Vec<GuardResult>) -> Plan {
     let suspects = draft.suspects.iter();
     let action = Action::Rollback(Rollback {
-        also_restores: Default::default(),
+        also_restores: guards::also_restored(case, &draft.edits),
         restores: case.history.from.clone(),
         suspects: suspects.map(|commit| commit.revision.clone()).collect(),
         suspect_inputs: line::digests(&draft.suspect_inputs),

@@ -1,18 +1,22 @@
 //! From the history to the exact edits: which commits are suspects, and what restores their files.
 //!
-//! Guarantees: the edits put exactly the files that suspects changed below the application's path back to the bytes of
+//! Guarantees: the edits put exactly the files that suspects changed among the application's inputs back to the bytes of
 //! the last verified revision; the failing workloads' inputs then are those of that revision; no change by another
 //! commit is lost.
 
 use crate::case::{Basis, Case, Stop};
-use crate::edit::{is_never_built, restored};
-use crate::line::{self, Inputs, Line, changed_paths, same_file};
-use crate::splice::{Sides, assemble, blob_id};
+use crate::edit::restored;
+use crate::line::{self, Inputs, Line, OPTIONS, changed_paths, same_file};
+use crate::options;
+use crate::splice::{Sides, edit_of};
 use regraft_model::plan::{Touch, Touched};
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{Commit, Edit, Object, ObjectKey, SourceTree, TargetKey};
 use regraft_render::Rendered;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Objects that differ: as they are at the tip, and as they would be.
+pub(crate) type Changes = BTreeMap<ObjectKey, (Option<Object>, Option<Object>)>;
 
 /// A repair before its guards were asked.
 #[derive(Clone, Debug)]
@@ -26,7 +30,7 @@ pub(crate) struct Draft<'a> {
     /// What happens to objects.
     pub(crate) touched: Vec<Touched>,
     /// Objects as they are at the tip and as they would be, for the touched ones.
-    pub(crate) objects: BTreeMap<ObjectKey, (Option<Object>, Option<Object>)>,
+    pub(crate) objects: Changes,
     /// The inputs that fail.
     pub(crate) suspect_inputs: Inputs,
     /// The inputs of the same workloads once it is committed.
@@ -71,19 +75,22 @@ pub(crate) fn draft<'a>(
     conflict(line, &suspects, &whole)?;
     let mut edits = edits(case, &whole);
     edits.extend(apart);
+    let blamed = commits(line, |index| suspects.contains(&index));
+    let has_options =
+        whole.contains(OPTIONS) && !same_file(&case.history.base, &case.history.tip, OPTIONS);
+    if has_options {
+        edits.push(restored_options(case).ok_or_else(|| not_spliced(case, &blamed))?);
+    }
     edits.sort_by(|one, other| one.path.cmp(&other.path));
     if edits.is_empty() {
         return Err(nothing_to_restore(case, line, &suspects));
     }
-    let after_files = restored(&case.history.tip, &case.history.base, &edits);
-    if is_never_built(&after_files) {
-        return Err(Stop::escalate(
-            "NeverBuilt",
-            format!(
-                "other files changed as well, and regraft does not know what a build without {} gives: revert that yourself",
-                named(&commits(line, |index| suspects.contains(&index)))
-            ),
-        ));
+    let after_files = case.after(&edits)?;
+    if has_options
+        && (case.trial(&edits)?.reconfigures
+            || !same_file(&after_files, &case.history.base, OPTIONS))
+    {
+        return Err(not_spliced(case, &blamed));
     }
     let after = render_or_stop(case, &after_files, "RestoreBroken", "the restored tree")?;
     if line::inputs(&after, &failing) != line.base.inputs {
@@ -98,7 +105,7 @@ pub(crate) fn draft<'a>(
     let objects = touched_objects(&tip, &after);
     Ok(Draft {
         failing,
-        suspects: commits(line, |index| suspects.contains(&index)),
+        suspects: blamed,
         kept: commits(line, |index| !suspects.contains(&index)),
         edits,
         touched: objects.iter().map(touch).collect(),
@@ -106,6 +113,21 @@ pub(crate) fn draft<'a>(
         suspect_inputs: line.tip().inputs.clone(),
         restored_inputs: line.base.inputs.clone(),
     })
+}
+
+/// The edit that restores the Application's build options.
+fn restored_options(case: &Case<'_>) -> Option<Edit> {
+    let (tip, base) = (&case.history.tip.definition, &case.history.base.definition);
+    options::restore(tip.as_ref()?, base.as_ref()?).filter(|_| case.knows_troubles)
+}
+
+fn not_spliced(case: &Case<'_>, suspects: &[&Commit]) -> Stop {
+    let message = format!(
+        "{}: regraft cannot restore the build options and leave the rest of the file as it is: revert {} yourself",
+        case.application.location,
+        named(suspects)
+    );
+    Stop::escalate("CannotEdit", message)
 }
 
 /// Why the suspects leave nothing to edit in the application's folder.
@@ -117,6 +139,13 @@ fn nothing_to_restore(case: &Case<'_>, line: &Line<'_>, suspects: &[usize]) -> S
         paths.find(|path| before.get(*path) != after.get(*path))
     };
     let Some(path) = suspects.iter().find_map(linked) else {
+        if case.is_built() {
+            let suspects = named(&commits(line, |index| suspects.contains(&index)));
+            let message = format!(
+                "the build changed through a link or a submodule, which regraft does not edit: revert {suspects} yourself"
+            );
+            return Stop::escalate("CannotEdit", message);
+        }
         return Stop::escalate(
             "NothingToRestore",
             "every file that the suspect commits changed already is as it was; another commit changes what the \
@@ -149,8 +178,8 @@ fn render_or_stop(
         .map_err(|problem| Stop::escalate(reason, format!("{what} cannot be rendered: {problem}")))
 }
 
-/// A history is built with the options of today. Where the last verified files give something else than was verified, the
-/// options changed, and no file that a commit changed tells the whole story.
+/// A history is built with today's path and namespace. If the last verified revision now gives other objects than were
+/// verified, no restored file brings those back.
 fn built_otherwise(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
     if case.history.tip.built.is_none() || case.basis != Basis::Verified {
         return Ok(());
@@ -158,6 +187,11 @@ fn built_otherwise(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
     let targets = case.incident.targets.keys();
     let name = &case.application.name;
     let verified = targets.filter_map(|cluster| case.statuses.get(&TargetKey::new(name, cluster)));
+    let verified = verified.filter(|it| {
+        it.verified
+            .as_ref()
+            .is_some_and(|it| it.revision == case.history.from)
+    });
     let verified: Vec<_> = verified.map(|status| &status.verified_inputs).collect();
     for (workload, digest) in &line.base.inputs {
         let key = workload.to_string();
@@ -166,7 +200,7 @@ fn built_otherwise(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
             return Err(Stop::escalate(
                 "BuiltOtherwise",
                 format!(
-                    "`helm`, `kustomize` or `postBuild` of the Application changed since {workload} was verified: look at {}",
+                    "the verified revision builds another {workload} today: look at `path` and `namespace` in {}",
                     case.application.location
                 ),
             ));
@@ -233,7 +267,7 @@ fn edits(case: &Case<'_>, paths: &BTreeSet<&str>) -> Vec<Edit> {
     let (base, tip) = (&case.history.base, &case.history.tip);
     paths
         .iter()
-        .filter(|path| !same_file(base, tip, path))
+        .filter(|path| **path != OPTIONS && !same_file(base, tip, path))
         .map(|path| {
             let (before, after) = (tip.files.get(*path), base.files.get(*path));
             Edit {
@@ -283,13 +317,7 @@ fn apart(
                     return None;
                 }
                 let parts = sides.with_restored(&back)?;
-                let edit = Edit {
-                    path: (*path).to_owned(),
-                    before: Some(old.blob.clone()),
-                    after: Some(blob_id(&assemble(&parts, &[old, good])?)),
-                    mode: old.mode,
-                    parts,
-                };
+                let edit = edit_of(path, &[old, good], parts)?;
                 let restored = restored(
                     &case.history.tip,
                     &case.history.base,
@@ -301,7 +329,7 @@ fn apart(
                 is_enough.then_some(edit)
             })
     };
-    match case.knows_troubles {
+    match case.knows_troubles && !case.is_built() {
         true => paths.iter().filter_map(edit).collect(),
         false => Vec::new(),
     }
@@ -316,10 +344,7 @@ fn commits<'a>(line: &Line<'a>, wanted: impl Fn(usize) -> bool) -> Vec<&'a Commi
         .collect()
 }
 
-fn touched_objects(
-    tip: &Rendered,
-    after: &Rendered,
-) -> BTreeMap<ObjectKey, (Option<Object>, Option<Object>)> {
+pub(crate) fn touched_objects(tip: &Rendered, after: &Rendered) -> Changes {
     let mut objects: BTreeMap<_, (Option<Object>, Option<Object>)> = BTreeMap::new();
     for one in &tip.objects {
         objects.entry(one.object.key()).or_default().0 = Some(one.object.clone());

@@ -3,16 +3,10 @@
 use crate::splice::{assemble, blob_id};
 use data_encoding::HEXLOWER;
 use regraft_model::plan::Action;
-use regraft_model::source::{Built, FileMode};
-use regraft_model::{
-    ApplicationName, BlobId, Edit, Location, ObjectKey, Plan, Problem, Severity, SourceFile,
-    SourceTree,
-};
+use regraft_model::source::FileMode;
+use regraft_model::{ApplicationName, BlobId, Edit, ObjectKey, Plan, SourceFile, SourceTree};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use std::sync::Arc;
-
-const NEVER_BUILT: &str = "NeverBuilt";
 
 /// The identity of a repair: SHA-256 in hex over path, blob before and blob after of its edits. A veto names it.
 pub fn fingerprint(edits: &[Edit]) -> String {
@@ -67,10 +61,11 @@ pub fn diff_hash(edits: &[Edit]) -> String {
 }
 
 /// The tip with the edits made. What they put comes from `base`, or is put together from parts of both and new text; an
-/// edit of which something is not there changes nothing. Of files that a tool builds, only whole ones of `base` are known to
-/// give something.
+/// edit of which something is not there changes nothing. It builds nothing: a [`crate::Trial`] does that.
 pub fn restored(tip: &SourceTree, base: &SourceTree, edits: &[Edit]) -> SourceTree {
     let mut tree = tip.clone();
+    tree.built = None;
+    tree.decrypted.extend(base.decrypted.clone());
     for edit in edits {
         match &edit.after {
             None => {
@@ -84,50 +79,7 @@ pub fn restored(tip: &SourceTree, base: &SourceTree, edits: &[Edit]) -> SourceTr
             }
         }
     }
-    if tip.built.is_none() && base.built.is_none() {
-        return tree;
-    }
-    match is_same(&tree, base) {
-        true => base.clone(),
-        false => SourceTree {
-            built: Some(Arc::new(never_built(edits))),
-            ..tree
-        },
-    }
-}
-
-/// Whether two trees give a tool the same files.
-fn is_same(one: &SourceTree, other: &SourceTree) -> bool {
-    let blobs = |tree: &SourceTree| -> Vec<(String, BlobId, FileMode)> {
-        let files = tree.files.iter().chain(&tree.beyond.files);
-        let blobs = files.map(|(path, file)| (path.clone(), file.blob.clone(), file.mode));
-        blobs.collect()
-    };
-    blobs(one) == blobs(other)
-}
-
-/// Whether nobody knows what a tool makes of files after edits.
-pub(crate) fn is_never_built(tree: &SourceTree) -> bool {
-    let mut problems = tree.built.iter().flat_map(|built| &built.problems);
-    problems.any(|problem| problem.reason == NEVER_BUILT)
-}
-
-fn never_built(edits: &[Edit]) -> Built {
-    let location = Location {
-        file: edits.first().map(|it| it.path.clone()).unwrap_or_default(),
-        ..Location::default()
-    };
-    let problem = Problem {
-        location,
-        severity: Severity::Error,
-        reason: NEVER_BUILT.to_owned(),
-        message: "nobody has built it together with the other files as they are now".to_owned(),
-        action: "change it by hand, and look at `regraft diff`".to_owned(),
-    };
-    Built {
-        objects: Vec::new(),
-        problems: vec![problem],
-    }
+    tree
 }
 
 /// A file that is put together from parts.
@@ -143,11 +95,11 @@ fn spliced(tip: &SourceTree, base: &SourceTree, edit: &Edit, blob: &BlobId) -> O
 }
 
 /// Whether somebody put back at `tip` what a plan of ours replaced, while our commit is in its history: a veto (I9).
-/// `tip` holds the files below the application's path.
+/// `tip` holds the files that the application reads.
 pub fn undone(plan: &Plan, tip: &SourceTree) -> bool {
     plan.edits.iter().any(|edit| {
         edit.before != edit.after
-            && tip.files.get(&edit.path).map(|file| &file.blob) == edit.before.as_ref()
+            && tip.file(&edit.path).map(|file| &file.blob) == edit.before.as_ref()
     })
 }
 

@@ -5,6 +5,7 @@
 //!   ── blame ──> failing workloads that a commit changed
 //!   ── line ───> what each commit made of their inputs
 //!   ── draft ──> suspects, edits that restore their files, objects touched
+//!   ── trial ──> the real build of those edits, which the caller makes on request
 //!   ── guards ─> Passed | Wait | Propose | Refused, each with its figures
 //!   ── check ──> every promise of a plan, derived again
 //!   ──> Decision
@@ -21,25 +22,32 @@ mod blame;
 mod case;
 mod check;
 mod decide;
+mod difference;
 mod draft;
 mod edit;
 mod guards;
 mod line;
 mod message;
+mod options;
+mod revisions;
 mod set;
 mod splice;
 mod storm;
 #[cfg(test)]
 mod tests;
+mod trial;
 
 pub use adjust::{Raised, before_leak, is_due, is_unwanted, most, raised, unwanted_since};
 pub use case::{Basis, Case, Decision};
 pub use check::{Violation, check};
 pub use decide::decide;
+pub use difference::rendered_difference;
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
 pub use regraft_model::git::{INCIDENT_TRAILER, PLAN_TRAILER};
 /// Ranking has a crate of its own; this name was here first.
 pub use regraft_signals::rank;
+pub use revisions::{Revisions, built_history, try_out};
 pub use set::{Obstacle, Refusal, set};
 pub use splice::blob_id;
-pub use storm::{Storm, storm};
+pub use storm::{Storm, storm, storm_beside};
+pub use trial::{Trial, TrialRequest, Trials};

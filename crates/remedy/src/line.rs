@@ -2,9 +2,12 @@
 
 use crate::case::Case;
 use regraft_model::problem::Severity;
-use regraft_model::{Application, Commit, ObjectKey, SourceTree, TreeId, Trouble};
+use regraft_model::{Application, Commit, Edit, ObjectKey, SourceTree, TreeId, Trouble};
 use regraft_render::{Rendered, inputs_of, manifests};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Counts as one more path of a built application, and names it in messages. The rest of its file does not count.
+pub(crate) const OPTIONS: &str = "the Application's build configuration";
 
 /// Digest of each failing workload's inputs, absent where the workload is not there.
 pub(crate) type Inputs = BTreeMap<ObjectKey, Option<String>>;
@@ -122,7 +125,7 @@ impl<'a> Line<'a> {
 }
 
 /// Whether a tool could not build it.
-fn is_broken(files: &SourceTree) -> bool {
+pub(crate) fn is_broken(files: &SourceTree) -> bool {
     let mut problems = files.built.iter().flat_map(|built| &built.problems);
     problems.any(|problem| problem.severity == Severity::Error)
 }
@@ -153,13 +156,22 @@ pub(crate) fn digests(inputs: &Inputs) -> BTreeMap<String, String> {
 /// Renders files and says what is wrong with them, if that keeps objects out.
 pub(crate) fn render(application: &Application, files: &SourceTree) -> Result<Rendered, String> {
     let rendered = manifests(application, files);
-    match rendered
-        .problems
-        .iter()
-        .find(|problem| problem.severity == Severity::Error)
-    {
-        Some(problem) => Err(problem.to_string()),
-        None => Ok(rendered),
+    error(&rendered).map_or(Ok(rendered), Err)
+}
+
+/// The first problem that keeps objects out.
+pub(crate) fn error(rendered: &Rendered) -> Option<String> {
+    let mut problems = rendered.problems.iter();
+    problems
+        .find(|it| it.severity == Severity::Error)
+        .map(ToString::to_string)
+}
+
+/// The path that an edit of the tip changes, as [`changed_paths`] names it.
+pub(crate) fn path_of<'e>(tip: &SourceTree, edit: &'e Edit) -> &'e str {
+    match &tip.definition {
+        Some(definition) if definition.location.file == edit.path => OPTIONS,
+        _ => &edit.path,
     }
 }
 
@@ -172,13 +184,18 @@ pub(crate) fn changed_paths<'t>(
         .files
         .keys()
         .chain(after.files.keys())
-        .filter(|path| !same_file(before, after, path))
         .map(String::as_str)
+        .chain([OPTIONS])
+        .filter(|path| !same_file(before, after, path))
         .collect()
 }
 
 /// Whether a path is the same in two states, absent included.
 pub(crate) fn same_file(one: &SourceTree, other: &SourceTree, path: &str) -> bool {
+    if path == OPTIONS {
+        let [one, other] = [one, other].map(|it| it.definition.as_ref().map(|it| &it.options));
+        return one == other;
+    }
     let identity = |tree: &SourceTree| {
         tree.files
             .get(path)

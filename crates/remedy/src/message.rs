@@ -5,6 +5,7 @@
 
 use crate::blame::blamed;
 use crate::case::{Basis, Case};
+use crate::difference;
 use crate::draft::Draft;
 use crate::guards::signals_of;
 pub(crate) use regraft_model::git::{INCIDENT_TRAILER, INSTALLATION_TRAILER, PLAN_TRAILER};
@@ -38,6 +39,8 @@ pub(crate) fn write(case: &Case<'_>, draft: &Draft<'_>, plan: &Plan) -> String {
     text.push_str("\n\n");
     what_happened(&mut text, case, draft);
     what_is_undone(&mut text, case, draft);
+    who_else_is_repaired(&mut text, plan);
+    difference::write(&mut text, case, plan);
     who_decides(&mut text, case, plan);
     how_to_veto(&mut text, case, plan);
     text.push_str(&trailers(plan));
@@ -63,9 +66,8 @@ fn subject(case: &Case<'_>, draft: &Draft<'_>, plan: &Plan) -> String {
     let application = one_line(case.application.name.as_str());
     let to = plan.undoes().restores.short();
     let below = |path: &str| {
-        path.strip_prefix(case.application.path.as_str())
+        path.strip_prefix(&format!("{}/", case.application.path))
             .unwrap_or(path)
-            .trim_start_matches('/')
             .to_owned()
     };
     let mut candidates = Vec::new();
@@ -188,6 +190,22 @@ fn what_is_undone(text: &mut String, case: &Case<'_>, draft: &Draft<'_>) {
             text,
             "",
             &format!("Other objects that change: {}{more}.", quote(&named)),
+        );
+    }
+}
+
+fn who_else_is_repaired(text: &mut String, plan: &Plan) {
+    let others: Vec<_> = plan
+        .undoes()
+        .also_restores
+        .keys()
+        .map(|it| it.as_str())
+        .collect();
+    if !others.is_empty() {
+        wrap(
+            text,
+            "",
+            &format!("It also repairs {}.", quote(&in_words(&others))),
         );
     }
 }

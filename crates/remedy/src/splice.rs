@@ -10,7 +10,7 @@
 
 use data_encoding::HEXLOWER;
 use regraft_model::plan::{self, Part};
-use regraft_model::{BlobId, ObjectKey, SourceFile};
+use regraft_model::{BlobId, Edit, ObjectKey, SourceFile};
 use regraft_render::Rendered;
 use sha1::{Digest, Sha1};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,6 +83,18 @@ pub(crate) fn assemble(parts: &[Part], files: &[&SourceFile]) -> Option<Vec<u8>>
         file.map(|file| file.bytes.as_slice())
     };
     plan::assemble(parts, held).ok()
+}
+
+/// The edit that puts the first of these files together anew; none if the parts make no file.
+pub(crate) fn edit_of(path: &str, files: &[&SourceFile], parts: Vec<Part>) -> Option<Edit> {
+    let file = files.first()?;
+    Some(Edit {
+        path: path.to_owned(),
+        before: Some(file.blob.clone()),
+        after: Some(blob_id(&assemble(&parts, files)?)),
+        mode: file.mode,
+        parts,
+    })
 }
 
 /// The id that Git gives to a file with these bytes.

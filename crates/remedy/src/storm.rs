@@ -33,15 +33,27 @@ pub fn storm(
     policy: &Policy,
     now: Timestamp,
 ) -> Option<Storm> {
+    storm_beside(statuses, policy, now, &BTreeSet::new())
+}
+
+/// The same, where one commit to shared files explains the failures of these applications: they count as one.
+pub fn storm_beside(
+    statuses: &BTreeMap<TargetKey, TargetStatus>,
+    policy: &Policy,
+    now: Timestamp,
+    together: &BTreeSet<&ApplicationName>,
+) -> Option<Storm> {
     let recent: Vec<(&TargetStatus, &Finding)> = statuses
         .values()
         .flat_map(|status| status.findings.iter().map(move |finding| (status, finding)))
         .filter(|(_, finding)| now.millis_since(finding.since) <= policy.storm_window.as_millis())
         .collect();
-    let explained = largest_suspect(&recent);
+    let explained = largest_suspect(&recent, together);
     let unexplained: BTreeSet<(&TargetKey, &ObjectKey)> = recent
         .iter()
-        .filter(|(status, finding)| suspect(status, finding).is_none_or(|s| Some(s) != explained))
+        .filter(|(status, finding)| {
+            suspect(status, finding, together).is_none_or(|s| Some(s) != explained)
+        })
         .map(|(status, finding)| (&status.key, &finding.symptom.workload))
         .collect();
     let clusters: BTreeSet<ClusterName> = unexplained
@@ -77,14 +89,23 @@ pub fn storm(
 }
 
 /// The application whose commits a failure is put down to, if any.
-fn suspect<'a>(status: &'a TargetStatus, finding: &Finding) -> Option<&'a ApplicationName> {
-    (finding.change == Change::Changed).then_some(&status.key.application)
+fn suspect<'a>(
+    status: &'a TargetStatus,
+    finding: &Finding,
+    together: &BTreeSet<&'a ApplicationName>,
+) -> Option<&'a ApplicationName> {
+    let own = &status.key.application;
+    let first = together.first().copied().filter(|_| together.contains(own));
+    (finding.change == Change::Changed).then_some(first.unwrap_or(own))
 }
 
-fn largest_suspect<'a>(recent: &[(&'a TargetStatus, &'a Finding)]) -> Option<&'a ApplicationName> {
+fn largest_suspect<'a>(
+    recent: &[(&'a TargetStatus, &'a Finding)],
+    together: &BTreeSet<&'a ApplicationName>,
+) -> Option<&'a ApplicationName> {
     let mut sizes: BTreeMap<&ApplicationName, usize> = BTreeMap::new();
     for (status, finding) in recent {
-        if let Some(suspect) = suspect(status, finding) {
+        if let Some(suspect) = suspect(status, finding, together) {
             *sizes.entry(suspect).or_default() += 1;
         }
     }

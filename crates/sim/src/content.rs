@@ -29,6 +29,8 @@ pub(crate) enum Content {
     Application(Application),
     /// A `Policy`.
     Policy(Policy),
+    /// A kustomization of its folder and the shared base. It may pin the image of the base.
+    Overlay { pins: bool },
     /// No YAML at all.
     Unreadable { mark: u64 },
     /// A symbolic link, with its text.
@@ -198,6 +200,9 @@ impl Content {
             Content::Application(application) => application.text(),
             Content::Policy(policy) => policy.text(),
             Content::Unreadable { mark } => format!("# {mark}\nkind: [unclosed\n  : {{\n"),
+            Content::Overlay { pins } => {
+                format!("resources: [../../base] # pins its image: {pins}\n")
+            }
             Content::Link { to } => to.clone(),
             Content::Submodule { commit } => format!("{commit:040}"),
         }

@@ -15,6 +15,7 @@
 
 mod apart;
 mod apply;
+mod base;
 mod check;
 mod content;
 mod faults;

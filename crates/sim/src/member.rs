@@ -286,6 +286,7 @@ impl World {
             Effect::Fetch { .. }
             | Effect::Load { .. }
             | Effect::Read { .. }
+            | Effect::Try { .. }
             | Effect::History { .. } => {
                 self.read_git(member, life, effect);
             }

@@ -47,6 +47,8 @@ pub enum PlantedBug {
     OldMetricsCount,
     /// Memory that grows counts as nearly full.
     GrowthIsFull,
+    /// A trial builds no other application.
+    ReadersUnseen,
 }
 
 impl PlantedBug {
@@ -72,6 +74,7 @@ impl PlantedBug {
         PlantedBug::LostIsReady,
         PlantedBug::OldMetricsCount,
         PlantedBug::GrowthIsFull,
+        PlantedBug::ReadersUnseen,
     ];
 
     /// Whether only pushes that are refused, or people who merge, show it.
@@ -102,7 +105,8 @@ impl PlantedBug {
             | PlantedBug::NoTrailerCheck
             | PlantedBug::TipResetUnnoticed
             | PlantedBug::RemovalUnchecked
-            | PlantedBug::LinksUnread => None,
+            | PlantedBug::LinksUnread
+            | PlantedBug::ReadersUnseen => None,
             PlantedBug::PruneAfterProblems => Some(Bug::PruneAfterProblems),
             PlantedBug::ActOnUnknown => Some(Bug::ActOnUnknown),
             PlantedBug::DoubleRevertAfterCrash => Some(Bug::DoubleRevertAfterCrash),
@@ -144,6 +148,7 @@ impl PlantedBug {
             PlantedBug::LostIsReady => "lost-is-ready",
             PlantedBug::OldMetricsCount => "old-metrics-count",
             PlantedBug::GrowthIsFull => "growth-is-full",
+            PlantedBug::ReadersUnseen => "readers-unseen",
         }
     }
 }

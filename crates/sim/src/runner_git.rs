@@ -7,6 +7,7 @@ use crate::plant::PlantedBug;
 use crate::reviews::Takes;
 use crate::world::{Occurrence, World};
 use regraft_engine::{Effect, Event};
+use regraft_model::Application;
 use regraft_model::git::{
     CommitOutcome, CommitRequest, History, HistoryError, PROPOSAL_BRANCHES, Relation, Removal,
     RemovalOutcome, Snapshot,
@@ -87,10 +88,23 @@ impl World {
                 ..
             } => Event::HistoryRead {
                 incident,
-                outcome: self.read_history(member, &from, &to, &application.path),
+                outcome: self.read_history(member, &from, &to, &application),
                 from,
                 to,
             },
+            Effect::Try {
+                incident,
+                mut request,
+            } => {
+                if self.is_planted(PlantedBug::ReadersUnseen) {
+                    request.others.clear();
+                }
+                Event::Tried {
+                    incident,
+                    outcome: self.remote.store.trial(&request),
+                    request,
+                }
+            }
             _ => return,
         };
         let delay = match self.mishap(6) {
@@ -181,7 +195,10 @@ impl World {
         if self.is_planted(PlantedBug::LinksUnread) {
             tree.files.retain(|_, file| file.mode != FileMode::Link);
         }
-        Ok((id, tree))
+        match tree.built.as_ref().and_then(|it| it.problems.first()) {
+            Some(problem) => Err(problem.to_string()),
+            None => Ok((id, tree)),
+        }
     }
 
     fn read_history(
@@ -189,12 +206,12 @@ impl World {
         member: usize,
         from: &Revision,
         to: &Revision,
-        path: &str,
+        application: &Application,
     ) -> Result<History, HistoryError> {
         self.obtain(member, from)
             .and_then(|()| self.obtain(member, to))
             .map_err(HistoryError::Unreadable)?;
-        let mut history = self.remote.store.history(from, to, path)?;
+        let mut history = self.remote.store.history_of(from, to, application)?;
         if self.is_planted(PlantedBug::NoTrailerCheck) {
             for commit in &mut history.commits {
                 commit.trailers.clear();

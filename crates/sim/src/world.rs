@@ -208,7 +208,8 @@ impl World {
             is_over: false,
             broken: None,
         };
-        world.found_repository();
+        let base = world.found_base(seed, options);
+        world.found_repository(base);
         world.found_state();
         for member in 0..MEMBERS {
             world.boot(member);

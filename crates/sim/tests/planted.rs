@@ -155,6 +155,11 @@ fn metrics_that_count_for_longer_than_they_hold_are_found() {
 }
 
 #[test]
+fn a_base_that_is_reverted_under_a_healthy_reader_is_found() {
+    check_beside(PlantedBug::ReadersUnseen, "readers");
+}
+
+#[test]
 fn a_lost_cluster_that_counts_as_seen_is_found() {
     check_beside(PlantedBug::LostIsReady, "sight");
 }

@@ -32,6 +32,7 @@ fn every_invariant_holds_in_fifty_worlds() {
     let tally = &summary.tally;
     for (what, count) in [
         ("commits", tally.commits),
+        ("reverts of a shared base", tally.bases_reverted),
         ("prunes", tally.prunes),
         ("vetoes", tally.vetoes),
         ("writes", tally.writes),

@@ -313,6 +313,15 @@ impl Engine {
         if let Some(reason) = held.or_else(|| self.frozen(application)) {
             return Some(reason);
         }
+        let plan = step
+            .incident
+            .plan
+            .iter()
+            .filter(|_| !step.incident.is_approved());
+        let mut others = plan.flat_map(|it| it.undoes().also_restores.keys());
+        if let Some(reason) = others.find_map(|name| self.suspension_of(name)) {
+            return Some(reason);
+        }
         if let Some(cluster) = self.lost_cluster(step.incident) {
             step.effects.push(prevented(InvariantId::I7));
             return Some(format!("what runs in {cluster} cannot be seen any more"));
@@ -323,7 +332,7 @@ impl Engine {
             step.effects.push(prevented(InvariantId::I7));
             return Some("its metrics do not show it any more".to_owned());
         }
-        let storm = self.storm(step.now, application)?;
+        let storm = self.storm(step.now, application, step.incident.plan.as_ref())?;
         step.effects.push(prevented(InvariantId::I10));
         Some(storm.reason)
     }
@@ -421,7 +430,7 @@ fn replan(message: impl Into<String>) -> Transition {
 }
 
 /// A step that tells what was learnt, without a decision.
-fn noted(reason: &str, message: String) -> Transition {
+pub(super) fn noted(reason: &str, message: String) -> Transition {
     Transition::Wait {
         reason: reason.to_owned(),
         message,

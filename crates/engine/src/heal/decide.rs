@@ -17,7 +17,7 @@ use regraft_model::plan::{Action, Delivery, Plan};
 use regraft_model::source::Revision;
 use regraft_model::text::counted;
 use regraft_model::time::Timestamp;
-use regraft_remedy::{Basis, Case, Decision, Storm, decide, storm};
+use regraft_remedy::{Basis, Case, Decision, Storm, decide, storm_beside};
 use regraft_state::command::{TROUBLE_FORMAT, Transition};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -61,6 +61,7 @@ impl Engine {
         let incident = step.incident;
         match decision {
             Decision::Act(plan) => self.act(step, plan),
+            Decision::Try(edits) => self.try_out(step, edits),
             Decision::Wait {
                 message, guards, ..
             } => wait(step, message, guards),
@@ -141,7 +142,7 @@ impl Engine {
         let incidents: Vec<&Incident> = incidents.values().collect();
         let vetoes = self.view.vetoes.keys().cloned().collect();
         let closed = self.view.closed.keys().cloned().collect();
-        let storm = self.storm(now, application);
+        let storm = self.storm(now, application, None);
         let statuses = self.statuses();
         let history = self.told(incident, history);
         let fleet = self.effective.get(&application.repository);
@@ -164,6 +165,7 @@ impl Engine {
             suspended: suspended.as_deref(),
             frozen: frozen.as_deref(),
             storm: storm.as_ref(),
+            trials: self.trials(step, &history),
         });
         match decision {
             Decision::Act(mut plan) if self.view.format < TROUBLE_FORMAT => {
@@ -177,8 +179,18 @@ impl Engine {
         }
     }
 
-    pub(super) fn storm(&self, now: Timestamp, application: &Application) -> Option<Storm> {
-        storm(&self.view.statuses, &application.policy, now)
+    /// The storm, if there is one. The applications that a plan repairs together count as one.
+    pub(super) fn storm(
+        &self,
+        now: Timestamp,
+        application: &Application,
+        plan: Option<&Plan>,
+    ) -> Option<Storm> {
+        let others = plan
+            .into_iter()
+            .flat_map(|it| it.undoes().also_restores.keys());
+        let together = others.chain([&application.name]).collect();
+        storm_beside(&self.view.statuses, &application.policy, now, &together)
             .filter(|_| !self.is_planted(Bug::StormIgnored))
     }
 

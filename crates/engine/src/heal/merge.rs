@@ -65,7 +65,7 @@ fn can_be_merged(plan: &Plan, history: &History) -> Standing {
 pub(super) fn is_made(plan: &Plan, files: &SourceTree) -> bool {
     let mut edits = plan.edits.iter();
     let has = |edit: &Edit| {
-        let file = files.files.get(&edit.path);
+        let file = files.file(&edit.path);
         file.map(|file| &file.blob) == edit.after.as_ref()
             && file.is_none_or(|file| file.mode == edit.mode)
     };
@@ -80,7 +80,7 @@ pub(super) fn last_change(history: &History) -> Revision {
 
 /// Whether Git merges an edit without a conflict: nobody touched the file since, or only lines apart from ours.
 fn can_merge(edit: &Edit, history: &History) -> bool {
-    let now = history.tip.files.get(&edit.path);
+    let now = history.tip.file(&edit.path);
     let blob = now.map(|file| &file.blob);
     if blob == edit.before.as_ref() || blob == edit.after.as_ref() {
         return true;
@@ -107,9 +107,14 @@ fn bytes<'h>(history: &'h History, blob: &BlobId) -> Option<&'h [u8]> {
     let commits = history.commits.iter().map(|commit| &commit.tree);
     let mut files = commits
         .chain([&history.base, &history.tip])
-        .flat_map(|tree| tree.files.values());
+        .flat_map(|tree| {
+            tree.files
+                .values()
+                .chain(tree.definition.as_ref().map(|it| &it.file))
+        });
+    // Of a built application, one tree has the text of a file.
     files
-        .find(|file| file.blob == *blob)
+        .find(|file| file.blob == *blob && !file.bytes.is_empty())
         .map(|file| file.bytes.as_slice())
 }
 

@@ -12,9 +12,8 @@ mod decide;
 mod merge;
 mod propose;
 mod signals;
+mod trial;
 mod verify;
-
-pub(crate) use verify::has_restored_inputs;
 
 use crate::Engine;
 use crate::effect::{Effect, Level, prevented, say};
@@ -64,6 +63,7 @@ pub(crate) struct CaseMemory {
     is_far: bool,
     /// The tree that our commit made of the application.
     repaired: Option<TreeId>,
+    tried: trial::Tried,
     pushes: commit::Pushes,
     /// Since when metrics say it no more.
     calm_since: Option<Timestamp>,

@@ -80,8 +80,10 @@ impl Engine {
         }
         memory.decide_at = Timestamp(now.0 + DECIDE_AGAIN_MS);
         let history = self.history(step)?;
-        let Decision::Act(other) = self.decide_case(step, &history) else {
-            return None;
+        let other = match self.decide_case(step, &history) {
+            Decision::Act(other) => other,
+            Decision::Try(edits) => return self.try_out(step, edits),
+            _ => return None,
         };
         let workload = other.action.workload().filter(|it| *it != proposed)?;
         let message = format!(

@@ -1,5 +1,6 @@
 //! From a commit to its end: what phase Committed does, and who undid it later (I9).
 
+use super::commit::noted;
 use super::decide::answers_well;
 use super::signals::is_adjusted;
 use super::{Step, end};
@@ -13,7 +14,7 @@ use regraft_model::InvariantId;
 use regraft_model::config::Application;
 use regraft_model::finding::{Finding, SyncState};
 use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::incident::{Incident, OutcomeKind};
+use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::Plan;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::text::counted;
@@ -50,7 +51,8 @@ impl Engine {
         let as_restored = rendered
             .filter(|rendered| rendered.tree == tree)
             .is_some_and(|rendered| {
-                is_adjusted(plan, rendered).unwrap_or_else(|| has_restored_inputs(plan, rendered))
+                is_adjusted(plan, rendered)
+                    .unwrap_or_else(|| runs_on(&plan.undoes().restored_inputs, rendered))
             });
         if as_restored || self.stands(step, &tree)? {
             return self.repaired(step, plan, committed, tree);
@@ -131,6 +133,10 @@ impl Engine {
         if clusters.is_empty() || now < healthy_since.plus(application.policy.verify_for) {
             return None;
         }
+        if let Some(target) = self.other_in_trouble(plan, committed_at) {
+            let message = format!("{target} to recover, which the commit repairs too");
+            return (incident.waits_for != message).then(|| noted("Waiting", message));
+        }
         let message = format!(
             "{} is applied and healthy in {} for {}",
             committed.short(),
@@ -138,6 +144,42 @@ impl Engine {
             application.policy.verify_for
         );
         Some(end(OutcomeKind::Verified, message, vec![]))
+    }
+
+    /// A target of another repaired application whose trouble from before the commit goes on.
+    fn other_in_trouble(&self, plan: &Plan, committed_at: Timestamp) -> Option<&TargetKey> {
+        let others = &plan.undoes().also_restores;
+        let mut statuses = self.view.statuses.values();
+        let found = statuses.find(|status| {
+            let workloads = others
+                .get(&status.key.application)
+                .into_iter()
+                .flat_map(BTreeMap::keys);
+            workloads
+                .filter_map(|it| status.troubles.get(it))
+                .any(|it| it.since < committed_at)
+        });
+        found.map(|status| &status.key)
+    }
+
+    /// The committed rollback that gave an application these inputs, with the digests of the workloads that it repairs. After
+    /// a bad commit to shared files, that may be the incident of another application.
+    pub(crate) fn rollback_of(
+        &self,
+        rendered: &Rendered,
+    ) -> Option<(&Incident, &BTreeMap<String, String>)> {
+        let name = &rendered.application.name;
+        let incidents = self.view.incidents.values();
+        incidents
+            .filter(|it| it.phase == Phase::Committed)
+            .find_map(|incident| {
+                let rollback = incident.plan.as_ref()?.undoes();
+                let restored = match incident.application == *name {
+                    true => &rollback.restored_inputs,
+                    false => rollback.also_restores.get(name)?,
+                };
+                runs_on(restored, rendered).then_some((incident, restored))
+            })
     }
 
     fn why_not_helped(
@@ -287,13 +329,12 @@ fn is_repaired(plan: &Plan, finding: &Finding) -> bool {
 }
 
 /// Whether the repaired workloads run on what the plan gave back to them.
-pub(crate) fn has_restored_inputs(plan: &Plan, rendered: &Rendered) -> bool {
+fn runs_on(restored: &BTreeMap<String, String>, rendered: &Rendered) -> bool {
     let now: BTreeMap<String, &String> = rendered
         .inputs
         .iter()
         .map(|(workload, digest)| (workload.to_string(), digest))
         .collect();
-    let restored = &plan.undoes().restored_inputs;
     !restored.is_empty()
         && restored
             .iter()
@@ -307,5 +348,6 @@ fn have_same_files(one: &SourceTree, other: &SourceTree) -> bool {
             .map(|(path, file)| (path.clone(), file.blob.clone(), file.mode))
             .collect()
     };
-    listed(one) == listed(other)
+    let options = [one, other].map(|it| it.definition.as_ref().map(|it| &it.options));
+    listed(one) == listed(other) && options[0] == options[1]
 }

@@ -54,6 +54,9 @@ impl Engine {
         let mut incidents = self.view.open_incidents(&status.key.application);
         known.any(|it| it.tree == rendered.tree)
             || incidents.any(|it| it.phase == Phase::Committed && runs == Some(&it.suspect_tree))
+            || self.rollback_of(rendered).is_some_and(|(_, restored)| {
+                restored.keys().any(|it| status.troubles.contains_key(it))
+            })
     }
 
     fn outside_window(

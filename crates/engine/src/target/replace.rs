@@ -9,11 +9,9 @@ use super::apply::Work;
 use super::{Look, TargetMemory};
 use crate::Engine;
 use crate::effect::Effect;
-use crate::heal::has_restored_inputs;
 use regraft_model::apply::{ApplyRequest, PodToReplace};
 use regraft_model::finding::SyncState;
 use regraft_model::id::TargetKey;
-use regraft_model::incident::Phase;
 use regraft_model::object::Object;
 use regraft_model::time::Timestamp;
 
@@ -53,24 +51,21 @@ impl Engine {
         target: &TargetKey,
         memory: &TargetMemory,
     ) -> Vec<PodToReplace> {
-        let repair = self.view.open_incident(&target.application);
-        let repair = repair.filter(|incident| incident.phase == Phase::Committed);
-        let committed_at = repair.and_then(|incident| incident.committed_at);
         let parts = (
-            repair.and_then(|incident| incident.plan.as_ref()),
             self.rendered.get(&target.application),
             self.observed.get(&target.cluster),
         );
-        let (Some(plan), Some(rendered), Some(observed)) = parts else {
+        let (Some(rendered), Some(observed)) = parts else {
             return Vec::new();
         };
-        if !has_restored_inputs(plan, rendered) {
+        let Some((repair, restored)) = self.rollback_of(rendered) else {
             return Vec::new();
-        }
+        };
+        let committed_at = repair.committed_at;
         let repaired = rendered
             .inputs
             .keys()
-            .filter(|key| plan.undoes().restored_inputs.contains_key(&key.to_string()));
+            .filter(|key| restored.contains_key(&key.to_string()));
         let mut pods = Vec::new();
         for key in repaired {
             let (Some(workload), Some((runs, is_exact))) =

@@ -166,6 +166,12 @@ fn plan(out: &mut Page, plan: &Plan, document: &IncidentDocument) {
     for diff_line in document.diff.lines() {
         out.whole(&format!("    {diff_line}"));
     }
+    for (index, line) in regraft_remedy::rendered_difference(plan).enumerate() {
+        if index == 0 {
+            out.heading("Rendered difference");
+        }
+        out.whole(&format!("  {line}"));
+    }
     let incident = &document.incident;
     match incident.phase == Phase::Open && !incident.guards.is_empty() {
         // It was decided on again since the plan was made.

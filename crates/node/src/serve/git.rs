@@ -264,6 +264,11 @@ impl Worker {
                 from,
                 to,
             },
+            Work::Try { incident, request } => Event::Tried {
+                incident,
+                outcome: self.trial(&request),
+                request,
+            },
             Work::Commit {
                 incident,
                 lock,

@@ -61,6 +61,10 @@ impl Runner {
                     application,
                 },
             ),
+            Effect::Try { incident, request } => {
+                let repository = request.application.repository.clone();
+                self.ask(&repository, Work::Try { incident, request })
+            }
             Effect::Watch {
                 cluster,
                 credentials,

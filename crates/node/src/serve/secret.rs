@@ -8,13 +8,17 @@ pub(super) fn may_be_in(bytes: &[u8]) -> bool {
     let Ok(text) = std::str::from_utf8(bytes) else {
         return true;
     };
-    serde_saphyr::from_multiple::<Value>(text).map_or(true, |documents| documents.iter().any(is_in))
+    // An env file or a key for a generator reads as one text.
+    let hides = |document: &Value| document.is_string() || is_in(document);
+    serde_saphyr::from_multiple::<Value>(text).map_or(true, |documents| documents.iter().any(hides))
 }
 
 fn is_in(value: &Value) -> bool {
     match value {
         Value::Object(map) => {
-            map.get("kind").is_some_and(|kind| kind == "Secret") || map.values().any(is_in)
+            map.get("kind").is_some_and(|kind| kind == "Secret")
+                || map.contains_key("secretGenerator")
+                || map.values().any(is_in)
         }
         Value::Array(items) => items.iter().any(is_in),
         _ => false,
@@ -29,6 +33,8 @@ mod tests {
     fn a_secret_is_found_wherever_it_is() {
         for (text, is_hidden) in [
             ("", false),
+            ("secretGenerator: [{name: db, literals: [a=b]}]\n", true),
+            ("USER=shop\nWORD=b\n", true),
             ("kind: Deployment\nspec: {}\n", false),
             (
                 "kind: Deployment\n---\nkind: ConfigMap\ndata: {kind: x}\n",

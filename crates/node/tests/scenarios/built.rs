@@ -1,5 +1,5 @@
-//! Applications that kustomize and Helm build, with real parts: a change anywhere below arrives, a bad one in the application's
-//! own files is reverted, and one in a base that others may use is named.
+//! Applications that kustomize and Helm build, with real parts: a change anywhere below arrives, and a bad one is reverted in
+//! an overlay, in a shared base and in the Application.
 
 use crate::{APPLY_BOUND, CLUSTER, REPAIR_BOUND, SETTLE_BOUND};
 use regraft_testbed::fleet::{list, newest_incident};
@@ -14,12 +14,17 @@ metadata: {name: eu-west}
 apiVersion: regraft.dev/v1alpha1
 kind: Policy
 metadata: {name: quick}
-spec: {confirmFor: 3s, verifyFor: 4s, cooldown: 0s}
+spec: {confirmFor: 3s, verifyFor: 4s, cooldown: 0s, maxActionsPerHour: 9, maxSameActionPerDay: 9, stormWorkloads: 1}
 ---
 apiVersion: regraft.dev/v1alpha1
 kind: Application
 metadata: {name: shop}
 spec: {path: apps/shop/production, clusters: [eu-west], namespace: default, mode: auto, prune: true, policy: quick, postBuild: {substitute: {domain: example.com}}}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Application
+metadata: {name: outlet}
+spec: {path: apps/shop/outlet, clusters: [eu-west], namespace: default, mode: auto, prune: true, policy: quick}
 ---
 apiVersion: regraft.dev/v1alpha1
 kind: Application
@@ -31,12 +36,17 @@ kind: Application
 metadata: {name: wiki}
 spec: {path: apps/wiki, clusters: [eu-west], namespace: default, prune: true, policy: quick}
 ";
+const CONFIGURATION: &str = ".regraft/fleet.yaml";
 const BASE: &str = "apps/shop/base/web.yaml";
 const OVERLAY: &str = "apps/shop/production/kustomization.yaml";
 const VALUES: &str = "charts/mail/values.yaml";
 
-const FILES: [(&str, &str); 11] = [
-    (".regraft/fleet.yaml", FLEET),
+const FILES: [(&str, &str); 12] = [
+    (
+        "apps/shop/outlet/kustomization.yaml",
+        "namePrefix: outlet-\nresources: [../base]\nlabels: [{pairs: {app: outlet}, includeSelectors: true}]\n",
+    ),
+    (CONFIGURATION, FLEET),
     (
         "apps/wiki/one.yaml",
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: wiki-one}\n",
@@ -119,8 +129,9 @@ fn what_kustomize_and_helm_build_is_applied_and_healed() {
 
     built.changes_anywhere_arrive();
     built.what_plain_manifests_gave_stays_until_a_person_confirms();
-    built.a_bad_release_in_the_overlay_is_reverted();
-    built.a_bad_change_of_the_base_is_named();
+    built.a_bad_release_in_the_overlay_and_the_application_is_reverted();
+    built.one_commit_repairs_both_readers_of_the_base();
+    built.a_base_with_a_healthy_reader_is_proposed_merged_and_vetoed();
 }
 
 impl Built {
@@ -188,46 +199,95 @@ impl Built {
         self.get(two).unwrap();
     }
 
-    fn a_bad_release_in_the_overlay_is_reverted(&mut self) {
+    fn a_bad_release_in_the_overlay_and_the_application_is_reverted(&mut self) {
         let good = self.person.read(OVERLAY).unwrap();
         self.person
             .replace(OVERLAY, "newTag: \"2\"", "newTag: crash-3")
+            .unwrap();
+        let fleet = FLEET.replace("size: large", "size: small");
+        let images =
+            "kustomize: {images: [{name: registry.example/web, newTag: crash-4}]}, postBuild";
+        self.person
+            .write(CONFIGURATION, &fleet.replace("postBuild", images))
             .unwrap();
         self.person.publish("Release 3").unwrap();
         let incident = self.fleet.wait_ended("shop", REPAIR_BOUND).unwrap();
         assert_eq!(incident["outcome"]["kind"], "Verified", "{incident:#}");
         let repository = self.fleet.git.repository();
         assert_eq!(repository.file_at("main", OVERLAY).unwrap(), good);
+        assert_eq!(repository.file_at("main", CONFIGURATION).unwrap(), fleet);
         assert_eq!(self.image(), "registry.example/web:2");
         self.person.pull().unwrap();
     }
 
-    fn a_bad_change_of_the_base_is_named(&mut self) {
+    fn one_commit_repairs_both_readers_of_the_base(&mut self) {
         self.fleet.wait_verified(SETTLE_BOUND).unwrap();
+        let good = self.person.read(BASE).unwrap();
         let sidecar =
             "containers:\n        - name: log\n          image: registry.example/log:crash-1\n";
         self.person.replace(BASE, "containers:\n", sidecar).unwrap();
         let bad = self.person.publish("Add a sidecar").unwrap();
-        let message = self.fleet.wait_for(
-            "the base is named",
-            REPAIR_BOUND,
-            &["get", "incidents"],
-            |found| {
-                let newest = newest_incident(found, "shop").cloned().unwrap_or_default();
-                let message = newest["outcome"]["message"].as_str().unwrap_or_default();
-                match message.is_empty() || newest["outcome"]["kind"] != "Escalated" {
-                    true => Err(found.to_string()),
-                    false => Ok(message.to_owned()),
-                }
-            },
-        );
-        let message = message.unwrap();
-        let action = format!("revert {} yourself", &bad[..8]);
-        assert!(
-            message.contains(BASE) && message.contains(&action),
-            "{message}"
-        );
-        assert_eq!(self.fleet.git.repository().head().unwrap(), bad);
+        let mut ends = ["outlet", "shop"].map(|name| {
+            let incident = self.incident(name, &bad, "Ended");
+            incident["outcome"]["kind"].as_str().unwrap().to_owned()
+        });
+        ends.sort();
+        assert_eq!(ends, ["Superseded", "Verified"]);
+        let repository = self.fleet.git.repository();
+        assert_eq!(repository.log("%H").unwrap()[1], bad);
+        assert_eq!(repository.file_at("main", BASE).unwrap(), good);
+        self.person.pull().unwrap();
+    }
+
+    /// The shop's overlay sets a tag of its own.
+    fn a_base_with_a_healthy_reader_is_proposed_merged_and_vetoed(&mut self) {
+        self.fleet.wait_verified(SETTLE_BOUND).unwrap();
+        self.person.replace(BASE, "web:1", "web:crash-5").unwrap();
+        let bad = self.person.publish("Release 5").unwrap();
+        let incident = self.incident("outlet", &bad, "Proposed");
+        let id = incident["id"].as_str().unwrap();
+        let branch = format!("regraft/{id}.1");
+        let described = self.fleet.ask(1, &["describe", "incident", id]).unwrap();
+        for text in [
+            described,
+            self.fleet.git.repository().show(&branch).unwrap(),
+        ] {
+            let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
+            let difference =
+                "[name=web].image - registry.example/web:crash-5 + registry.example/web:1";
+            assert!(
+                words.contains("read by shop: healthy") && words.contains(difference),
+                "{text}"
+            );
+        }
+        self.person
+            .git(["pull", "--ff-only", "origin", &branch])
+            .unwrap();
+        self.person.push().unwrap();
+        let ended = self.incident("outlet", &bad, "Ended");
+        assert_eq!(ended["outcome"]["kind"], "Verified", "{ended:#}");
+        self.person.revert("HEAD").unwrap();
+        self.person.push().unwrap();
+        let vetoed =
+            self.fleet
+                .wait_for("the revert is a veto", REPAIR_BOUND, &["audit"], |found| {
+                    let text = found.to_string();
+                    text.contains("Veto").then_some(()).ok_or(text)
+                });
+        vetoed.unwrap();
+    }
+
+    /// Waits until the incident about a commit is in a phase.
+    fn incident(&self, application: &str, commit: &str, phase: &str) -> Value {
+        let what = format!("the incident of {application} is {phase}");
+        let found = self
+            .fleet
+            .wait_for(&what, REPAIR_BOUND, &["get", "incidents"], |found| {
+                let newest = newest_incident(found, application);
+                let wanted = newest.filter(|it| it["seenAt"] == commit && it["phase"] == phase);
+                wanted.cloned().ok_or_else(|| found.to_string())
+            });
+        found.unwrap()
     }
 
     fn get(&mut self, path: &str) -> Result<Value, String> {

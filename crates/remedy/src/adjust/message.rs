@@ -1,6 +1,7 @@
 //! The message of a commit that changes one value: what was measured, when it is taken back, how to veto.
 
 use crate::case::Case;
+use crate::difference;
 use crate::guards::signals_of;
 use crate::message::{
     MAX_SUBJECT_CHARS, cut, how_to_veto, trailers, what_is_measured, who_decides, wrap,
@@ -36,6 +37,7 @@ pub(super) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String 
         text.push('\n');
         wrap(&mut text, "", &next);
     }
+    difference::write(&mut text, case, plan);
     who_decides(&mut text, case, plan);
     how_to_veto(&mut text, case, plan);
     text.push_str(&trailers(plan));

@@ -30,9 +30,9 @@ use crate::case::{Case, Decision, Stop};
 use crate::decide::{delivery, held_back, planned, stopped};
 use crate::edit::diff_hash;
 use crate::guards;
-use crate::set::set;
-use regraft_model::plan::{Action, Delivery};
-use regraft_model::{Edit, GuardResult, ObjectKey, SignalClass};
+use crate::set::{set, set_built};
+use regraft_model::plan::{Action, Adjustment, Delivery};
+use regraft_model::{Edit, GuardResult, ObjectKey, Plan, SignalClass};
 
 /// A change of one value before its guards were asked.
 pub(crate) struct Draft {
@@ -86,7 +86,7 @@ fn weigh(case: &Case<'_>, class: SignalClass, mut asked: Vec<GuardResult>) -> De
 fn rank(decision: &Decision) -> usize {
     match decision {
         Decision::Act(plan) if plan.delivery == Delivery::Propose => 2,
-        Decision::Act(_) | Decision::AlreadyCommitted { .. } => 0,
+        Decision::Act(_) | Decision::Try(_) | Decision::AlreadyCommitted { .. } => 0,
         Decision::Wait { .. } => 1,
         Decision::Escalate { .. } => 3,
         Decision::Superseded { .. } => 4,
@@ -132,13 +132,36 @@ fn draft(case: &Case<'_>, action: Action, danger: Option<String>) -> Result<Draf
     let change = action
         .adjustment()
         .ok_or_else(|| Stop::escalate("CannotEdit", "a rollback is no change of one value"))?;
-    let edit = set(application, tip, &change.object, &change.field, &change.to);
-    let edit = edit.map_err(|refusal| Stop::escalate("CannotEdit", refusal.to_string()))?;
+    let edit = match tip.built {
+        Some(_) => set_built(case, &change, first_raise(case, &change))?,
+        None => set(application, tip, &change.object, &change.field, &change.to)
+            .map_err(|refusal| Stop::escalate("CannotEdit", refusal.to_string()))?,
+    };
+    // The guards need to know the other readers of the file.
+    case.after(std::slice::from_ref(&edit))?;
     Ok(Draft {
         action,
         edit,
         danger,
     })
+}
+
+/// The plan that left the value to which a change goes back.
+fn first_raise<'a>(case: &Case<'a>, change: &Adjustment) -> Option<&'a Plan> {
+    let (incidents, name) = (case.incidents.iter().copied(), &case.application.name);
+    let raises = raised::raises(
+        incidents,
+        name,
+        &change.object,
+        &change.field,
+        change.from.clone(),
+    );
+    raises
+        .iter()
+        .find(|it| it.before == change.to)?
+        .incident
+        .plan
+        .as_ref()
 }
 
 /// Somebody else's commit has answered it.

@@ -10,7 +10,7 @@ use crate::case::{Case, Decision, Stop};
 use crate::check::check;
 use crate::decide::{delivery, held_back, restore};
 use crate::draft::draft;
-use crate::edit::{diff_hash, restored};
+use crate::edit::diff_hash;
 use crate::guards::{self, clusters};
 use crate::line::{Line, Point};
 use crate::message::PLAN_TRAILER;
@@ -18,8 +18,8 @@ use regraft_model::finding::{EarlierInputs, TargetStatus};
 use regraft_model::plan::{Action, Answer, Delivery, Rejected};
 use regraft_model::text::counted;
 use regraft_model::{
-    GuardResult, Mode, Object, ObjectKey, Plan, Seconds, Signal, SignalClass, SourceTree,
-    TargetKey, Timestamp,
+    GuardResult, Mode, Object, ObjectKey, Seconds, Signal, SignalClass, SourceTree, TargetKey,
+    Timestamp,
 };
 use regraft_render::manifests;
 use std::collections::BTreeSet;
@@ -88,13 +88,12 @@ pub(super) fn instead(
         return Ok(held_back(asked));
     }
     let plan = plan(case, &action.workload, restart.danger.as_deref(), asked);
-    plan.map(|plan| Decision::Act(Box::new(plan)))
-        .map_err(|message| {
-            Some(Rejected {
-                alternative: "revert the version that it leaks with".to_owned(),
-                message,
-            })
+    plan.map_err(|message| {
+        Some(Rejected {
+            alternative: "revert the version that it leaks with".to_owned(),
+            message,
         })
+    })
 }
 
 fn plan(
@@ -102,7 +101,7 @@ fn plan(
     workload: &ObjectKey,
     danger: Option<&str>,
     asked: &[GuardResult],
-) -> Result<Plan, String> {
+) -> Result<Decision, String> {
     let statuses = clusters(case).map(|cluster| status(case, cluster));
     let before = before_leak(case.now, statuses)
         .ok_or("it did not come to every cluster with the newest version")?;
@@ -120,10 +119,14 @@ fn plan(
         return Err("what it ran on before is not in Git any more".to_owned());
     }
     let suspect = is_only_change(case, &line)?;
-    let draft = draft(case, &line, leaking).map_err(|stop| match stop {
-        Stop::Superseded { message, .. } | Stop::Escalate { message, .. } => message,
-    })?;
-    let after = restored(&case.history.tip, &case.history.base, &draft.edits);
+    let drafted = draft(case, &line, leaking).and_then(|it| Ok((case.after(&it.edits)?, it)));
+    let (after, draft) = match drafted {
+        Ok(drafted) => drafted,
+        Err(Stop::Try(edits)) => return Ok(Decision::Try(edits)),
+        Err(Stop::Superseded { message, .. } | Stop::Escalate { message, .. }) => {
+            return Err(message);
+        }
+    };
     if objects(case, &after) != objects(case, line.before(suspect).files) {
         return Err("its commit changed other objects as well, which would stay".to_owned());
     }
@@ -145,7 +148,7 @@ fn plan(
     }
     match check(&plan, case).first() {
         Some(violation) => Err(violation.to_string()),
-        None => Ok(plan),
+        None => Ok(Decision::Act(Box::new(plan))),
     }
 }
 

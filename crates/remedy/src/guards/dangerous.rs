@@ -2,27 +2,27 @@
 
 use super::{passed, propose};
 use crate::adjust;
-use crate::draft::Draft;
+use crate::case::Case;
+use crate::draft::{Changes, Draft};
 use regraft_model::config::CONFIG_FOLDER;
-use regraft_model::plan::{Touch, Touched};
-use regraft_model::{Guard, GuardResult, Object};
+use regraft_model::{Guard, GuardResult, Object, ObjectKey};
 
 /// Most objects and files named in the answer.
 const MAX_NAMED: usize = 5;
+/// Length of the hash that kustomize appends to a generated name, in characters.
+const HASH_CHARS: usize = 10;
 
 /// Deleting objects, changing what holds data, access or other objects, and changing regraft's own configuration are
 /// for a person to decide.
-pub(super) fn dangerous_objects(draft: &Draft<'_>) -> GuardResult {
-    let mut dangers: Vec<String> = draft
-        .touched
-        .iter()
-        .filter_map(|touched| danger(draft, touched))
-        .collect();
+pub(super) fn dangerous_objects(case: &Case<'_>, draft: &Draft<'_>) -> GuardResult {
+    let mut dangers = dangers(&draft.objects);
+    // Build options and lock files belong to a release, though they are in the configuration's folder.
+    let is_release = case.is_built() && case.trial(&draft.edits).is_ok_and(|it| !it.reconfigures);
     dangers.extend(
         draft
             .edits
             .iter()
-            .filter(|edit| is_configuration(&edit.path))
+            .filter(|edit| !is_release && is_configuration(&edit.path))
             .map(|edit| format!("changes {}", edit.path)),
     );
     if dangers.is_empty() {
@@ -55,25 +55,46 @@ pub(super) fn of_adjustment(draft: &adjust::Draft) -> GuardResult {
     }
 }
 
-fn danger(draft: &Draft<'_>, touched: &Touched) -> Option<String> {
-    let key = &touched.key;
-    let verb = match touched.how {
-        Touch::Deletes => return Some(format!("deletes {key}")),
-        Touch::Creates => "creates",
-        Touch::Changes => "changes",
+/// The changes of objects that need a person.
+pub(crate) fn dangers(changes: &Changes) -> Vec<String> {
+    changes
+        .keys()
+        .filter_map(|key| danger(changes, key))
+        .collect()
+}
+
+fn danger(changes: &Changes, key: &ObjectKey) -> Option<String> {
+    let verb = match changes.get(key)? {
+        (_, None) if is_regenerated(changes, key) => return None,
+        (_, None) => return Some(format!("deletes {key}")),
+        (None, _) => "creates",
+        _ => "changes",
     };
     let is_delicate = match (key.group.as_str(), key.kind.as_str()) {
         ("", "Secret" | "Namespace" | "PersistentVolumeClaim" | "PersistentVolume") => true,
         ("apiextensions.k8s.io", "CustomResourceDefinition") => true,
         ("rbac.authorization.k8s.io", _) => true,
-        ("apps", "StatefulSet") => volume_templates_differ(draft, touched),
+        ("apps", "StatefulSet") => volume_templates_differ(changes, key),
         _ => false,
     };
     is_delicate.then(|| format!("{verb} {key}"))
 }
 
-fn volume_templates_differ(draft: &Draft<'_>, touched: &Touched) -> bool {
-    let Some((before, after)) = draft.objects.get(&touched.key) else {
+/// Whether a ConfigMap only gets another hash in its name: that is how kustomize changes a generated one.
+fn is_regenerated(changes: &Changes, key: &ObjectKey) -> bool {
+    let stem = |key: &ObjectKey| {
+        let (name, hash) = key.name.rsplit_once('-')?;
+        let is_hash =
+            hash.len() == HASH_CHARS && hash.chars().all(|c| "2456789bcdfghkmt".contains(c));
+        (is_hash && key.group.is_empty() && key.kind == "ConfigMap")
+            .then(|| (key.namespace.clone(), name.to_owned()))
+    };
+    let mut created = changes.iter().filter(|(_, (before, _))| before.is_none());
+    stem(key).is_some() && created.any(|(other, _)| stem(other) == stem(key))
+}
+
+fn volume_templates_differ(changes: &Changes, key: &ObjectKey) -> bool {
+    let Some((before, after)) = changes.get(key) else {
         return false;
     };
     let templates = |object: &Option<Object>| {

@@ -10,14 +10,16 @@ mod shared;
 mod standing;
 
 pub(crate) use approval::is_approved;
+pub(crate) use dangerous::dangers;
 pub(crate) use evidence::clusters;
 pub(crate) use metrics::{memory_first, metrics, signals_of};
-pub(crate) use shared::is_below;
+pub(crate) use shared::{also_restored, is_below};
 
 use crate::adjust;
 use crate::case::Case;
 use crate::draft::Draft;
 use crate::line::Line;
+use crate::storm::storm_beside;
 use regraft_model::plan::{Action, Answer, Rollback};
 use regraft_model::{Guard, GuardResult, Seconds, Timestamp};
 
@@ -35,8 +37,25 @@ pub(crate) fn outside(case: &Case<'_>) -> Option<GuardResult> {
 }
 
 /// Asked once a commit may be to blame.
-pub(crate) fn before_plan(case: &Case<'_>, line: &Line<'_>) -> Vec<GuardResult> {
-    vec![evidence::evidence(case, line), standing::storm(case)]
+pub(crate) fn before_plan(
+    case: &Case<'_>,
+    line: &Line<'_>,
+    draft: Option<&Draft<'_>>,
+) -> Vec<GuardResult> {
+    let others = draft
+        .map(|it| also_restored(case, &it.edits))
+        .unwrap_or_default();
+    let storm = match case.storm {
+        Some(_) if !others.is_empty() => {
+            let together = others.keys().chain([&case.application.name]).collect();
+            storm_beside(case.statuses, &case.application.policy, case.now, &together)
+        }
+        storm => storm.cloned(),
+    };
+    vec![
+        evidence::evidence(case, line),
+        standing::storm(storm.as_ref()),
+    ]
 }
 
 /// Asked of the drafted repair.
@@ -81,7 +100,7 @@ fn of_rollback(
     vec![
         standing::mode(case),
         partial,
-        dangerous::dangerous_objects(draft),
+        dangerous::dangerous_objects(case, draft),
         shared::shared_files(case, &draft.edits),
         standing::other_installation(case),
         standing::veto(case, line, draft),
@@ -95,7 +114,7 @@ fn of_rollback(
 
 /// Whether too much is wrong at once.
 pub(crate) fn storm(case: &Case<'_>) -> GuardResult {
-    standing::storm(case)
+    standing::storm(case.storm)
 }
 
 /// Asked of a change of one value. What is about commits that broke something has nothing to say to it.

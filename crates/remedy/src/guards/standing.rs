@@ -8,6 +8,7 @@ use crate::draft::Draft;
 use crate::edit::{adjustment_identity, fingerprint};
 use crate::line::{Line, digests};
 use crate::message::{INSTALLATION_TRAILER, PLAN_TRAILER, while_same};
+use crate::storm::Storm;
 use regraft_model::plan::Action;
 use regraft_model::{Commit, Edit, Guard, GuardResult, Incident, IncidentId, Mode, SourceTree};
 
@@ -46,8 +47,8 @@ pub(super) fn frozen(case: &Case<'_>) -> GuardResult {
 }
 
 /// I10.
-pub(super) fn storm(case: &Case<'_>) -> GuardResult {
-    match case.storm {
+pub(super) fn storm(storm: Option<&Storm>) -> GuardResult {
+    match storm {
         Some(storm) => refused(
             Guard::Storm,
             format!("a storm: {}; nothing is touched", storm.reason),
@@ -157,7 +158,7 @@ fn undoes_what_was_vetoed<'a>(
 ) -> Option<(&'a IncidentId, String)> {
     let stayed = |edit: &Edit| {
         line.after.iter().any(|point| {
-            let file = point.files.files.get(&edit.path);
+            let file = point.files.file(&edit.path);
             file.map(|file| &file.blob) == edit.before.as_ref()
         })
     };
@@ -169,7 +170,8 @@ fn undoes_what_was_vetoed<'a>(
     let plans = plans.filter_map(|incident| Some((&incident.id, incident.plan.as_ref()?)));
     plans
         .filter(|(_, plan)| {
-            plan.application == case.application.name
+            // A veto holds for a shared file, whichever application asks next.
+            plan.repository == case.application.repository
                 && case.vetoes.contains(&fingerprint(&plan.edits))
         })
         .find_map(|(id, plan)| {
@@ -202,7 +204,7 @@ fn may_be_committed(incident: &Incident) -> bool {
 /// A commit of ours in the history that made a change the draft would make again: somebody undid it since, though
 /// nobody may have lived to record the commit, or the veto.
 fn undone_since<'a>(case: &Case<'a>, draft: &Draft<'a>) -> Option<(&'a Commit, String)> {
-    let blob = |tree: &SourceTree, path: &str| tree.files.get(path).map(|file| file.blob.clone());
+    let blob = |tree: &SourceTree, path: &str| tree.file(path).map(|file| file.blob.clone());
     let mut before = &case.history.base;
     for commit in &case.history.commits {
         if commit.trailer(PLAN_TRAILER).is_some() {

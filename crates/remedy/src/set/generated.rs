@@ -32,6 +32,11 @@ pub(super) fn mark(text: &str, line: u32) -> Option<(u32, &str)> {
     whole.or(own)
 }
 
+/// Whether SOPS wrote a file. Its checksum covers the plain values too.
+pub(super) fn is_encrypted(text: &str) -> bool {
+    text.contains("ENC[AES256_GCM,")
+}
+
 fn is_mark(comment: &str) -> bool {
     let comment = comment.trim().to_lowercase();
     // `helm template` names the template of every document.

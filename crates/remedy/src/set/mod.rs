@@ -8,17 +8,20 @@
 //! Guarantees: no other byte of the file changes, and no other field of any object of the application. What cannot be
 //! done so is refused, with what a person can do. Assumptions: the guards look at who else reads the file.
 
+mod built;
 mod generated;
+mod mentions;
+mod overrides;
 mod place;
 mod refusal;
 mod splice;
 
 use crate::edit::restored;
-use crate::splice::{assemble, blob_id, push};
+pub(crate) use built::set_built;
 use place::{NoPlace, find};
 pub use refusal::{Obstacle, Refusal};
 use regraft_model::field::Step;
-use regraft_model::plan::{MAX_NEW_BYTES, Part};
+use regraft_model::plan::MAX_NEW_BYTES;
 use regraft_model::source::links::is_within;
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{Application, Edit, FieldPath, Location, ObjectKey, SourceFile, SourceTree};
@@ -64,21 +67,12 @@ pub fn set(
         });
     }
     let file = wish.file(application, tip)?;
-    let splice = wish.splice(file)?;
-    let mut parts = Vec::new();
-    push(&mut parts, file, 0..splice.at.start);
-    parts.push(Part::New { text: splice.text });
-    push(&mut parts, file, splice.at.end..file.bytes.len());
-    let bytes = assemble(&parts, &[file]).ok_or_else(|| {
-        wish.not_spliced(format!("needs more than {MAX_NEW_BYTES} bytes of new text"))
-    })?;
-    let edit = Edit {
-        path: found.location.file.clone(),
-        before: Some(file.blob.clone()),
-        after: Some(blob_id(&bytes)),
-        mode: file.mode,
-        parts,
-    };
+    let edit = wish
+        .splice(file)?
+        .edit(&found.location.file, file)
+        .ok_or_else(|| {
+            wish.not_spliced(format!("needs more than {MAX_NEW_BYTES} bytes of new text"))
+        })?;
     let files = restored(tip, &SourceTree::default(), std::slice::from_ref(&edit));
     match wish.is_all(&before, &manifests(application, &files)) {
         true => Ok(edit),
@@ -117,6 +111,9 @@ impl<'a> Wish<'a> {
                 ..self.not_spliced("is in a file that is not UTF-8")
             });
         };
+        if generated::is_encrypted(text) {
+            return Err(self.refused(Obstacle::Generated, "is in a file that SOPS encrypted"));
+        }
         match generated::mark(text, location.line) {
             None => Ok(file),
             Some((line, comment)) => Err(Refusal {

@@ -3,6 +3,9 @@
 //! Guarantees: nothing is replaced but a value by a value. Assumptions: whoever splices reads the file again and compares.
 
 use super::place::Place;
+use crate::splice::{edit_of, push};
+use regraft_model::plan::Part;
+use regraft_model::{Edit, SourceFile};
 use regraft_render::{Entry, Form, Layout, Style, Written, spelled};
 use serde_json::Value;
 use std::ops::Range;
@@ -15,6 +18,17 @@ const STEP: usize = 2;
 pub(super) struct Splice {
     pub(super) at: Range<usize>,
     pub(super) text: String,
+}
+
+impl Splice {
+    /// The edit that makes it in a file; none if it has too much text.
+    pub(super) fn edit(self, path: &str, file: &SourceFile) -> Option<Edit> {
+        let mut parts = Vec::new();
+        push(&mut parts, file, 0..self.at.start);
+        parts.push(Part::New { text: self.text });
+        push(&mut parts, file, self.at.end..file.bytes.len());
+        edit_of(path, &[file], parts)
+    }
 }
 
 /// A file that gets a value.

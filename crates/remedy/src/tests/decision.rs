@@ -479,7 +479,7 @@ fn what_was_verified_in_one_cluster_and_fails_there_too_is_no_commit_on_its_way(
     match scenario.decide() {
         Decision::Superseded { message, .. } => panic!("nothing is on its way: {message}"),
         Decision::Act(_) | Decision::Wait { .. } | Decision::Escalate { .. } => {}
-        other @ Decision::AlreadyCommitted { .. } => panic!("{other:?}"),
+        other @ (Decision::AlreadyCommitted { .. } | Decision::Try(_)) => panic!("{other:?}"),
     }
 }
 

@@ -1,14 +1,17 @@
 //! Decisions on small worlds, driven through the public functions.
 
 mod built;
+mod built_values;
 mod checker;
 mod decision;
 mod edits;
 mod guards;
 mod messages;
 mod properties;
+mod repository;
 mod scale;
 mod scenario;
 mod set;
 mod set_any;
+mod shared;
 mod storms;

@@ -15,7 +15,7 @@ const KEDA: &str = "apiVersion: keda.sh/v1alpha1\nkind: ScaledObject\nmetadata:\
                     {name: web}\n  maxReplicaCount: 10\n";
 
 /// The load needs so many replicas in both clusters, where this autoscaler decides. Git has it in a file, or not.
-fn load(class: SignalClass, autoscaler: Option<ObjectKey>, replicas: u32) -> Scenario {
+pub(super) fn load(class: SignalClass, autoscaler: Option<ObjectKey>, replicas: u32) -> Scenario {
     let mut scenario = Scenario::quiet();
     let web_of_three = deployment("web", "1").replace("replicas: 1", "replicas: 3");
     put(&mut scenario.history.tip, WEB, Some(&web_of_three));

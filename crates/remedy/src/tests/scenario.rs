@@ -1,6 +1,6 @@
 //! A small world around one incident: a shop's storefront in two clusters, broken by a release.
 
-use crate::{Basis, Case, Decision, Storm, decide};
+use crate::{Basis, Case, Decision, Storm, Trials, decide};
 use regraft_model::config::{ClusterSpec, Conflicts, DeletionPolicy, HandsOff, Prune};
 use regraft_model::finding::{
     AppliedInputs, Change, SyncState, SyncStatus, TargetStatus, Template,
@@ -42,6 +42,7 @@ pub(super) struct Scenario {
     pub(super) suspended: Option<String>,
     pub(super) frozen: Option<String>,
     pub(super) storm: Option<Storm>,
+    pub(super) trials: Option<Trials>,
 }
 
 impl Scenario {
@@ -86,6 +87,7 @@ impl Scenario {
             suspended: None,
             frozen: None,
             storm: None,
+            trials: None,
         };
         for cluster in ["eu-west", "us-east"] {
             scenario.status(cluster, |_| {});
@@ -236,6 +238,7 @@ impl Scenario {
             suspended: self.suspended.as_deref(),
             frozen: self.frozen.as_deref(),
             storm: self.storm.as_ref(),
+            trials: self.trials.as_ref(),
         })
     }
 

@@ -41,6 +41,7 @@ impl World {
         if let Some(plan) = &plan {
             self.check_edits(push, plan);
             self.check_blame(plan);
+            self.check_readers(push, plan);
             self.check_load(push, plan);
             self.check_measured(push, plan);
         }

@@ -175,7 +175,11 @@ impl World {
             let store = &self.remote.store;
             let given = store.given(&commit.files, &format!("apps/{application}"));
             let contents = given.files.iter().filter_map(|it| store.content(&it.blob));
-            let found = contents.filter_map(Content::object).collect();
+            let inherited = store.inherited(&commit.files, &format!("apps/{application}"));
+            let found = contents
+                .filter_map(Content::object)
+                .chain(inherited)
+                .collect();
             objects.insert(application, found);
         }
         self.checks.heads.insert(revision, objects);
@@ -315,7 +319,7 @@ impl World {
             });
             failures.extend(recent.map(|finding| {
                 let explained = finding.change == Change::Changed;
-                let by = explained.then_some(status.key.application.as_str());
+                let by = explained.then(|| self.suspect_for(status.key.application.as_str()));
                 (status.key.cluster.as_str(), by)
             }));
         }

@@ -99,6 +99,8 @@ pub struct Tally {
     pub leaks_reverted: u64,
     /// Versions that were reverted because they answer worse.
     pub answers_reverted: u64,
+    /// Shared bases that were reverted without a person.
+    pub bases_reverted: u64,
     /// Log entries.
     pub entries: u64,
 }
@@ -116,6 +118,7 @@ impl Tally {
         self.refusals += other.refusals;
         self.merges += other.merges;
         self.removals += other.removals;
+        self.bases_reverted += other.bases_reverted;
         self.handovers += other.handovers;
         self.unseen += other.unseen;
         self.unauthorized += other.unauthorized;

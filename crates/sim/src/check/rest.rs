@@ -139,7 +139,11 @@ impl World {
             let store = &self.remote.store;
             let given = store.given(&files, &format!("apps/{}", planned.name));
             let contents = given.files.iter().filter_map(|it| store.content(&it.blob));
-            let wanted: Vec<Value> = contents.filter_map(Content::object).collect();
+            let inherited = store.inherited(&files, &format!("apps/{}", planned.name));
+            let wanted: Vec<Value> = contents
+                .filter_map(Content::object)
+                .chain(inherited)
+                .collect();
             let keys: BTreeSet<_> = wanted
                 .iter()
                 .map(|object| Object(object.clone()).key())

@@ -1,10 +1,12 @@
 //! A fake remote: commits as trees of files, one tracked branch, compare-and-swap on its tip.
 
+mod built;
 mod given;
 mod remote;
 mod source;
 mod store;
 
+pub(crate) use built::BASE;
 pub(crate) use given::is_sound;
 pub(crate) use remote::{Landing, Push, Remote};
 pub(crate) use source::entries;

@@ -20,19 +20,28 @@ struct Reach {
 impl Store {
     pub(crate) fn snapshot(&self, revision: &Revision) -> Option<Snapshot> {
         let commit = self.get(revision)?;
+        let built = commit.trees.keys().filter_map(|folder| {
+            Some((
+                folder.strip_prefix("apps/")?.into(),
+                self.built_id(commit, folder)?,
+            ))
+        });
         Some(Snapshot {
             revision: revision.clone(),
             config: self.source(commit, ".regraft"),
             trees: (*commit.trees).clone(),
-            ..Snapshot::default()
+            built: built.collect(),
         })
     }
 
     /// The files at a path, which is a folder or a link to one.
     pub(crate) fn read(&self, revision: &Revision, path: &str) -> Option<(TreeId, SourceTree)> {
         let commit = self.get(revision)?;
-        let tree = commit.trees.get(path).cloned()?;
-        Some((tree, self.source(commit, path)))
+        let tree = self.source(commit, path);
+        commit
+            .trees
+            .contains_key(path)
+            .then(|| (tree.id.clone(), tree))
     }
 
     /// The same, and no files where there is neither.
@@ -53,6 +62,7 @@ impl Store {
             }
             tree.beyond.folders = reach.folders;
         }
+        self.build(commit, path, &mut tree);
         tree
     }
 

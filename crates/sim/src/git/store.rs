@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 /// Most commits one history may have.
-const MAX_HISTORY_COMMITS: usize = 500;
+pub(super) const MAX_HISTORY_COMMITS: usize = 500;
 
 pub(crate) type Tree = BTreeMap<String, BlobId>;
 
@@ -229,7 +229,7 @@ impl Store {
         })
     }
 
-    fn told(&self, commit: &StoredCommit, path: &str) -> Commit {
+    pub(super) fn told(&self, commit: &StoredCommit, path: &str) -> Commit {
         let author = match commit.author {
             Author::Person => "Ada <ada@example.org>",
             Author::Regraft => "regraft <regraft@example.org>",

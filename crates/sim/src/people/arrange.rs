@@ -41,10 +41,15 @@ pub(crate) enum Arrangement {
     Straighten,
 }
 
+/// Whether people do this in a world.
+pub(crate) fn has_arrangements(seed: u64, options: &Options) -> bool {
+    let is_planted = options.plant.is_some_and(PlantedBug::is_about_arrangements);
+    is_drawn(&mut Rng::new(seed ^ SALT), SHARE, options, is_planted)
+}
+
 impl World {
     pub(crate) fn schedule_arrangements(&mut self, seed: u64, options: &Options) {
-        let is_planted = options.plant.is_some_and(PlantedBug::is_about_arrangements);
-        if !is_drawn(&mut Rng::new(seed ^ SALT), SHARE, options, is_planted) {
+        if !has_arrangements(seed, options) {
             return;
         }
         let all = [

@@ -1,16 +1,15 @@
 //! What people commit: the beginning, releases good and bad, files that cannot be read, and order in the end.
 
 use crate::content::{Application, Content, Flavour, Image, Workload};
-use crate::git::{Author, is_sound};
+use crate::git::{Author, Tree, is_sound};
 use crate::world::World;
 use regraft_model::id::{BranchName, IncidentId};
 use regraft_model::source::BlobId;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 impl World {
     /// The first commit: everything good.
-    pub(crate) fn found_repository(&mut self) {
-        let mut files = BTreeMap::new();
+    pub(crate) fn found_repository(&mut self, mut files: Tree) {
         let clusters = self.scenario.clusters.clone();
         for name in clusters {
             let blob = self.remote.store.blob(Content::Cluster {
@@ -392,6 +391,7 @@ impl World {
         self.make_readable();
         self.restore_applications();
         self.put_in_order();
+        self.release_base(Flavour::Good);
         let mut edits = Vec::new();
         for name in self.application_names() {
             let mut has_workload = false;

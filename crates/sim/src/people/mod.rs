@@ -6,7 +6,7 @@ mod commits;
 mod order;
 mod words;
 
-pub(crate) use arrange::Arrangement;
+pub(crate) use arrange::{Arrangement, has_arrangements};
 
 use crate::content::Flavour;
 use crate::world::World;
@@ -80,6 +80,9 @@ pub(crate) enum Deed {
     ConfirmDeletions,
     ForgetChangedClusters,
     MakeAllGood,
+    ReleaseBase {
+        flavour: Flavour,
+    },
     Mitigate {
         workload: String,
     },
@@ -143,6 +146,7 @@ impl World {
             Deed::ConfirmDeletions => self.confirm_deletions(),
             Deed::ForgetChangedClusters => self.forget_changed_clusters(),
             Deed::MakeAllGood => self.make_all_good(),
+            Deed::ReleaseBase { flavour } => self.release_base(flavour),
             Deed::Mitigate { workload } => self.mitigate(&workload),
             Deed::ReleaseLeaky { workload } => self.release_leaky(&workload),
             Deed::Arrange { application, how } => self.arrange(&application, how),

@@ -1,19 +1,18 @@
-//! The history of an application between two revisions.
+//! The history of an application between two revisions, and trial builds of its repairs.
 
 use super::Worker;
 use crate::failure;
 use crate::serve::metrics::{GitOperation, GitResult};
-use regraft_model::config::Application;
+use regraft_model::config::{Application, CONFIG_FOLDER};
 use regraft_model::git::{History, HistoryError};
-use regraft_model::source::{Commit, Revision, SourceTree};
+use regraft_model::source::{Revision, SourceFile, SourceTree, TreeId};
+use regraft_model::sources::is_unavailable;
+use regraft_remedy::{Revisions, Trial, TrialRequest, built_history, try_out};
 use regraft_repo::Error;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Longest history looked at for an incident: more commits since the last verified revision are no small step back.
 const HISTORY_COMMITS_MAX: usize = 200;
-
-/// Most objects of all commits of such a history together.
-const HISTORY_OBJECTS_MAX: usize = 50_000;
 
 impl Worker {
     pub(super) fn history(
@@ -49,66 +48,83 @@ impl Worker {
                 .history(from, to, path, HISTORY_COMMITS_MAX)?;
             return Ok(self.builds.decrypted_history(history, application));
         }
-        self.built_history(from, to, application)
+        let line = self.repository.line(from, to)?;
+        built_history(self, application, from, line, HISTORY_COMMITS_MAX)
     }
 
-    /// A tool may read files anywhere, so each commit is asked for what it is made from.
-    fn built_history(
-        &self,
-        from: &Revision,
-        to: &Revision,
-        application: &Application,
-    ) -> Result<History, HistoryError> {
-        let files = |revision: &Revision| match self.source(revision, application) {
-            Ok((_, tree)) => Ok(tree),
-            // A folder that is not there has no files.
-            Err(Error::PathMissing { .. }) => Ok(SourceTree {
-                revision: revision.clone(),
-                ..SourceTree::default()
-            }),
-            Err(error) => Err(HistoryError::Unreadable(failure::chain(&error))),
-        };
-        let mut base = files(from)?;
-        let (mut commits, mut last): (Vec<Commit>, _) = (Vec::new(), base.id.clone());
-        let mut room = HISTORY_OBJECTS_MAX;
-        for commit in self.repository.line(from, to)? {
-            let made = self.build(&commit.revision, application);
-            if matches!(made, Ok(Some(made)) if made.id == last) {
-                continue;
-            }
-            let tree = files(&commit.revision)?;
-            if tree.id == last {
-                continue;
-            }
-            let objects = tree.built.as_ref().map_or(0, |it| it.objects.len());
-            let left = room.checked_sub(objects);
-            let left = left.filter(|_| commits.len() < HISTORY_COMMITS_MAX);
-            let limit = commits.len();
-            room = left.ok_or(HistoryError::TooLong { limit })?;
-            last.clone_from(&tree.id);
-            commits.push(Commit { tree, ..commit });
-        }
-        // Commits that change no input may have changed files that others read.
-        let mut tip = files(to)?;
-        // What no build of them reads is none of its business. What only some read is there for all.
-        let mut read: BTreeSet<String> = BTreeSet::new();
-        let trees = commits.iter().map(|commit| &commit.tree).chain([&base]);
-        for tree in trees {
-            match self.build(&tree.revision, application) {
-                Ok(Some(made)) => read.extend(made.reads().map(|(path, _)| path.clone())),
-                _ => read.extend(tree.files.keys().cloned()),
-            }
-        }
-        let trees = commits.iter_mut().map(|commit| &mut commit.tree);
-        for tree in trees.chain([&mut base, &mut tip]) {
-            tree.files.retain(|path, _| read.contains(path));
-        }
-        Ok(History {
-            from: from.clone(),
-            to: to.clone(),
-            base,
-            commits,
-            tip,
-        })
+    pub(super) fn trial(&self, request: &TrialRequest) -> Result<Box<Trial>, String> {
+        let edited = chained(self.repository.trial(&request.parent, &request.edits))?;
+        try_out(self, request, &edited).map(Box::new)
     }
+}
+
+impl Revisions for Worker {
+    fn configuration(&self, at: &Revision) -> Result<SourceTree, String> {
+        or_empty(at, self.repository.read(at, CONFIG_FOLDER))
+    }
+
+    fn inputs(
+        &self,
+        at: &Revision,
+        of: &Application,
+    ) -> Result<(TreeId, BTreeSet<String>), String> {
+        if let Some(made) = chained(self.build(at, of))? {
+            return Ok((
+                made.id.clone(),
+                made.reads().map(|(path, _)| path.clone()).collect(),
+            ));
+        }
+        let tree = match self.repository.read(at, &of.path) {
+            // No member applies such a folder, and it must not hold up the repairs of others.
+            Err(Error::TooLarge { .. }) => SourceTree::default(),
+            read => or_empty(at, read)?,
+        };
+        Ok((
+            tree.id,
+            tree.files
+                .into_keys()
+                .chain(tree.beyond.files.into_keys())
+                .collect(),
+        ))
+    }
+
+    fn source(&self, at: &Revision, of: &Application) -> Result<SourceTree, String> {
+        let tree = or_empty(at, Worker::source(self, at, of))?;
+        let problems = tree.built.as_ref().map_or(&[][..], |it| &it.problems);
+        // A source that is not fetched yet says nothing about the commit.
+        match problems.iter().find(|it| is_unavailable(it)) {
+            Some(problem) => Err(problem.to_string()),
+            None => Ok(tree),
+        }
+    }
+
+    fn listed(
+        &self,
+        at: &Revision,
+        paths: &BTreeSet<String>,
+    ) -> Result<BTreeMap<String, SourceFile>, String> {
+        chained(self.repository.listed(at, paths))
+    }
+
+    fn bytes(&self, at: &Revision, path: &str) -> Result<Vec<u8>, String> {
+        chained(self.repository.tree(at).and_then(|tree| tree.bytes(path)))
+    }
+}
+
+/// A folder that is not there has no files.
+fn or_empty(
+    at: &Revision,
+    read: Result<(TreeId, SourceTree), Error>,
+) -> Result<SourceTree, String> {
+    match read {
+        Err(Error::PathMissing { .. } | Error::NotAFolder { .. }) => Ok(SourceTree {
+            revision: at.clone(),
+            ..SourceTree::default()
+        }),
+        read => chained(read).map(|(_, tree)| tree),
+    }
+}
+
+fn chained<T>(outcome: Result<T, Error>) -> Result<T, String> {
+    outcome.map_err(|error| failure::chain(&error))
 }

@@ -6,6 +6,7 @@ use regraft_model::git::{CommitOutcome, CommitRequest, HistoryError, Removal, Re
 use regraft_model::id::{Fence, IncidentId, RepositoryName};
 use regraft_model::plan::Edit;
 use regraft_model::source::{Revision, SourceTree};
+use regraft_remedy::TrialRequest;
 use tokio::sync::oneshot;
 
 /// What can be asked of a repository.
@@ -27,6 +28,10 @@ pub(in crate::serve) enum Work {
         from: Revision,
         to: Revision,
         application: Box<Application>,
+    },
+    Try {
+        incident: IncidentId,
+        request: Box<TrialRequest>,
     },
     Commit {
         incident: IncidentId,
@@ -66,6 +71,7 @@ impl Work {
             | Work::DiffText {
                 parent: revision, ..
             } => Some(revision),
+            Work::Try { request, .. } => Some(&request.parent),
             Work::Fetch { .. } | Work::Commit { .. } | Work::Remove { .. } => None,
         }
     }
@@ -110,6 +116,11 @@ impl Work {
                 incident,
                 key: request.key,
                 outcome: CommitOutcome::Failed { reason },
+            },
+            Work::Try { incident, request } => Event::Tried {
+                incident,
+                request,
+                outcome: Err(reason),
             },
             Work::Remove { removal } => Event::Removed {
                 repository,

@@ -82,6 +82,7 @@ impl Metrics {
             Effect::Load { .. } => "load",
             Effect::Read { .. } => "read",
             Effect::History { .. } => "history",
+            Effect::Try { .. } => "try",
             Effect::Watch { .. } => "watch",
             Effect::Unwatch { .. } => "unwatch",
             Effect::Measure { .. } => "measure",

@@ -1,0 +1,146 @@
+//! The rendered difference of a repair, for its commit message: the diff of a values file does not show what a chart makes of it.
+//!
+//! Guarantees: of a Secret, and of an object that depends on a decrypted value, only the name appears. All lines are indented,
+//! so forges show them as code, and none can be a trailer.
+
+use crate::case::Case;
+use crate::draft::touched_objects;
+use crate::message::cut;
+use regraft_model::field::Step;
+use regraft_model::text::{counted, one_line, redact};
+use regraft_model::{FieldPath, Object, Plan};
+use regraft_render::manifests;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+const HEADING: &str = "\nRendered difference:\n\n";
+const INDENT: &str = "    ";
+/// Most lines shown: plans are replicated, and people read them.
+const MAX_LINES: usize = 60;
+/// Longest line, in characters: an image with its digest fits.
+const MAX_LINE_CHARS: usize = 160;
+
+/// The lines of a plan's rendered difference; none for plain manifests.
+pub fn rendered_difference(plan: &Plan) -> impl Iterator<Item = &str> {
+    let (_, rest) = plan.message.split_once(HEADING).unwrap_or_default();
+    rest.lines().map_while(|line| line.strip_prefix(INDENT))
+}
+
+/// Adds the paragraph to a commit message.
+pub(crate) fn write(text: &mut String, case: &Case<'_>, plan: &Plan) {
+    let (true, Ok(trial)) = (case.is_built(), case.trial(&plan.edits)) else {
+        return;
+    };
+    let [before, after] =
+        [&case.history.tip, &trial.files].map(|it| manifests(case.application, it));
+    let mut lines = Vec::new();
+    for (key, sides) in touched_objects(&before, &after) {
+        match sides {
+            (None, _) => lines.push(format!("{key}: created")),
+            (_, None) => lines.push(format!("{key}: deleted")),
+            (Some(old), Some(new)) if is_hidden(&old) || is_hidden(&new) => {
+                lines.push(format!("{key}: changed; its values are secret"));
+            }
+            (Some(old), Some(new)) => {
+                lines.push(key.to_string());
+                compare(&mut lines, &mut Vec::new(), &old.0, &new.0);
+            }
+        }
+    }
+    text.push_str(HEADING);
+    for line in lines.iter().take(MAX_LINES) {
+        let line = line.replace(char::is_control, " ");
+        let _ = writeln!(text, "{INDENT}{}", cut(&line, MAX_LINE_CHARS));
+    }
+    if lines.len() > MAX_LINES {
+        let _ = writeln!(
+            text,
+            "{INDENT}and {}",
+            counted(lines.len() - MAX_LINES, "more line")
+        );
+    }
+}
+
+fn is_hidden(object: &Object) -> bool {
+    object.kind() == "Secret" || object.is_confidential()
+}
+
+/// Adds each single value that differs, below its path. Null stands for an absent value.
+fn compare(lines: &mut Vec<String>, path: &mut Vec<Step>, old: &Value, new: &Value) {
+    if old == new {
+        return;
+    }
+    let (before, after) = (children(old), children(new));
+    let steps: BTreeSet<&Step> = before.iter().chain(&after).map(|(step, _)| step).collect();
+    let known = lines.len();
+    for step in &steps {
+        let [old, new] = [&before, &after].map(|all| {
+            let found = all.iter().find(|(it, _)| it == *step);
+            found.map_or(&Value::Null, |(_, value)| *value)
+        });
+        path.push((*step).clone());
+        compare(lines, path, old, new);
+        path.pop();
+    }
+    let field = FieldPath::new(path.clone());
+    if steps.is_empty() {
+        lines.push(format!("  {field}"));
+        let (old, new) = (shown(path, old), shown(path, new));
+        for (sign, own, other) in [('-', &old, &new), ('+', &new, &old)] {
+            // Of a text with many lines, only those that differ.
+            let others: BTreeSet<&str> = other.lines().collect();
+            let differing = own
+                .lines()
+                .filter(|it| !own.contains('\n') || !others.contains(it));
+            lines.extend(differing.map(|line| format!("  {sign} {}", one_line(line))));
+        }
+    } else if lines.len() == known {
+        lines.push(format!("  {field}: in another order"));
+    }
+}
+
+/// The fields of a map, or the elements of a list: by name if each has its own.
+fn children(value: &Value) -> Vec<(Step, &Value)> {
+    match value {
+        Value::Object(fields) => fields
+            .iter()
+            .map(|(name, it)| (Step::Field(name.clone()), it))
+            .collect(),
+        Value::Array(items) => {
+            let names: BTreeSet<_> = items.iter().filter_map(|it| it["name"].as_str()).collect();
+            let step = |at, item: &Value| match item["name"].as_str() {
+                Some(name) if names.len() == items.len() => {
+                    Step::Element(vec![("name".to_owned(), name.to_owned())])
+                }
+                _ => Step::At(at),
+            };
+            items
+                .iter()
+                .enumerate()
+                .map(|(at, it)| (step(at, it), it))
+                .collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// A value as text, redacted. People also put passwords into env variables and ConfigMaps: the name tells.
+fn shown(path: &[Step], value: &Value) -> String {
+    let name = match path {
+        [.., Step::Element(keys), Step::Field(field)] if field == "value" => {
+            keys.first().map(|(_, name)| name)
+        }
+        [.., Step::Field(name)] => Some(name),
+        _ => None,
+    };
+    let probe = format!("{}=x", name.map_or("", String::as_str));
+    match value {
+        Value::Null => String::new(),
+        _ if redact(&probe) != probe => "[redacted]".to_owned(),
+        // A tag that is a commit's id looks like a key.
+        Value::String(text) if name.is_some_and(|it| it == "image") => text.clone(),
+        Value::String(text) if !text.is_empty() => redact(text),
+        other => other.to_string(),
+    }
+}

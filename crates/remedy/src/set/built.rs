@@ -1,0 +1,130 @@
+//! Gives one field of a built object another value, in the file that the value comes from.
+//!
+//! No tool says where a value comes from. So regraft guesses places, the likeliest first, and a trial build decides.
+//!
+//! Guarantees: the build differs in exactly this field. No generated or encrypted file changes. A file that another
+//! application reads is the last choice.
+
+use super::splice::Splice;
+use super::{field_mut, generated, mentions, overrides};
+use crate::case::{Case, Stop};
+use crate::draft::touched_objects;
+use crate::line;
+use regraft_model::plan::{Adjustment, Part};
+use regraft_model::{Edit, Plan, SourceTree};
+use regraft_render::{Rendered, manifests};
+use serde_json::Value;
+
+/// Most places tried that hold the old value, and most that may override it. Each costs a build.
+const MAX_GUESSES: usize = 12;
+
+/// A splice that may set the value, and its file.
+pub(super) type Guess<'a> = (&'a str, Splice);
+
+/// The proven edit, or the next trial. `raise` is the plan that the change takes back.
+pub(crate) fn set_built(
+    case: &Case<'_>,
+    change: &Adjustment,
+    raise: Option<&Plan>,
+) -> Result<Edit, Stop> {
+    let (application, tip) = (case.application, &case.history.tip);
+    let before = manifests(application, tip);
+    let found = before
+        .objects
+        .iter()
+        .find(|it| it.object.key() == change.object);
+    let guesses = [
+        raise
+            .and_then(|it| removal(tip, change, it))
+            .into_iter()
+            .collect(),
+        mentions::guesses(application, tip, change),
+        found
+            .map(|it| overrides::guesses(application, tip, change, it))
+            .unwrap_or_default(),
+    ];
+    let edits = guesses.into_iter().flat_map(|all| {
+        all.into_iter()
+            .filter_map(|it| edit(tip, it))
+            .take(MAX_GUESSES)
+    });
+    let mut shared = None;
+    for edit in edits {
+        let trial = case.trial(std::slice::from_ref(&edit))?;
+        let after = line::render(application, &trial.files);
+        if trial.reconfigures || !after.is_ok_and(|after| is_exact(change, &before, &after)) {
+            continue;
+        }
+        if trial.readers.is_empty() {
+            return Ok(edit);
+        }
+        shared.get_or_insert(edit);
+    }
+    shared.ok_or_else(|| {
+        let Adjustment { object, field, to, .. } = change;
+        let location = found.map_or(&application.location, |it| &it.location);
+        let message = format!(
+            "{location}: `{field}` of {object} comes out of a build, and regraft found no edit that changes only this field; \
+             set it to {to} in the files that this is built from"
+        );
+        Stop::escalate("CannotEdit", message)
+    })
+}
+
+/// The edit of a guess, unless a program writes its file.
+fn edit(tip: &SourceTree, (path, splice): Guess<'_>) -> Option<Edit> {
+    let file = tip.file(path)?;
+    let text = str::from_utf8(&file.bytes).ok()?;
+    let line = u32::try_from(text.get(..splice.at.start)?.lines().count() + 1).ok()?;
+    let is_generated = generated::is_encrypted(text)
+        || generated::mark(text.trim_start_matches('\u{feff}'), line).is_some();
+    splice
+        .edit(path, file)
+        .filter(|it| !is_generated && it.before != it.after)
+}
+
+/// Removes the text that a raise added. Left in place, it would hide later changes of the base.
+fn removal<'a>(tip: &SourceTree, change: &Adjustment, raise: &'a Plan) -> Option<Guess<'a>> {
+    let edit = raise.edits.first()?;
+    let added = edit.parts.iter().find_map(|part| match part {
+        Part::New { text } if text.contains(':') => Some(text),
+        _ => None,
+    })?;
+    // Later raises changed the number in it.
+    let (head, tail) = added.rsplit_once(&bare(&raise.action.adjustment()?.to))?;
+    let added = format!("{head}{}{tail}", bare(&change.from));
+    let text = str::from_utf8(&tip.file(&edit.path)?.bytes).ok()?;
+    let near = edit.parts.first()?.size();
+    let (start, _) = text
+        .match_indices(&added)
+        .min_by_key(|(at, _)| at.abs_diff(near))?;
+    Some((
+        &edit.path,
+        Splice {
+            at: start..start + added.len(),
+            text: String::new(),
+        },
+    ))
+}
+
+/// Whether two builds differ in the wanted value and in nothing else.
+fn is_exact(change: &Adjustment, before: &Rendered, after: &Rendered) -> bool {
+    let mut changes = touched_objects(before, after);
+    let Some((Some(mut old), Some(mut new))) = changes.remove(&change.object) else {
+        return false;
+    };
+    let has_value = change.value_in(&new) == change.to;
+    for object in [&mut old, &mut new] {
+        if let Some(field) = field_mut(&mut object.0, change.field.steps()) {
+            *field = Value::Null;
+        }
+    }
+    has_value && old == new && changes.is_empty()
+}
+
+/// A value without quotes.
+pub(super) fn bare(value: &Value) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
+}

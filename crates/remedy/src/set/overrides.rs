@@ -1,0 +1,282 @@
+//! New entries that may set a field which the application's own files do not mention: in its kustomization, or among its values.
+
+use super::built::Guess;
+use super::mentions::{is_hinted, short_name};
+use super::place::find;
+use super::splice::{Splice, Text};
+use crate::options::{column, end_in_block, line_break};
+use regraft_model::field::Step;
+use regraft_model::plan::Adjustment;
+use regraft_model::source::links::is_within;
+use regraft_model::{Application, Location, SourceTree};
+use regraft_render::{
+    Form, Layout, RenderedObject, Style, Written, is_json, spelled, values, written,
+};
+use serde_json::{Value, json};
+
+const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+
+/// One document of a file at the tip.
+struct Document<'a> {
+    path: &'a str,
+    bytes: &'a [u8],
+    written: Written,
+    value: Value,
+}
+
+/// The entries to try, the likeliest first.
+pub(super) fn guesses<'a>(
+    application: &Application,
+    tip: &'a SourceTree,
+    change: &Adjustment,
+    found: &'a RenderedObject,
+) -> Vec<Guess<'a>> {
+    let own = |name: &str| Document::first(tip, &resolved(&application.path, name));
+    let Some(kustomization) = KUSTOMIZATIONS.into_iter().find_map(own) else {
+        return among_values(application, tip, change);
+    };
+    let origin = Document::at(tip, &found.location);
+    // A kustomization patches objects before it renames them.
+    let name = origin
+        .as_ref()
+        .and_then(|it| it.value["metadata"]["name"].as_str());
+    let name = name.unwrap_or(&change.object.name);
+    let entry = match change.field.to_string() == ".spec.replicas" {
+        true => kustomization.append(
+            "replicas",
+            &[("name", json!(name)), ("count", change.to.clone())],
+        ),
+        false => {
+            let target = json!({"kind": change.object.kind, "name": name});
+            kustomization.append(
+                "patches",
+                &[
+                    ("target", target),
+                    ("patch", json!(patch(found, name, change))),
+                ],
+            )
+        }
+    };
+    let in_place = origin
+        .as_ref()
+        .and_then(|it| it.set(change.field.steps(), &change.to));
+    let guesses = match is_within(&found.location.file, &application.path) {
+        true => [in_place, entry],
+        false => [entry, in_place],
+    };
+    guesses.into_iter().flatten().collect()
+}
+
+/// A strategic merge patch of one field.
+fn patch(found: &RenderedObject, name: &str, change: &Adjustment) -> String {
+    let plain = |text: &str| spelled(&json!(text), Style::Plain);
+    let (version, kind) = (found.object.text("/apiVersion"), found.object.kind());
+    let mut text = format!(
+        "apiVersion: {version}\nkind: {kind}\nmetadata:\n  name: {}",
+        plain(name)
+    );
+    for (depth, step) in change.field.steps().iter().enumerate() {
+        let line = match step {
+            Step::Element(keys) => keys
+                .first()
+                .map(|(key, value)| format!("- {key}: {}", plain(value))),
+            step => step.field().map(|name| format!("{name}:")),
+        };
+        text.push_str(&format!(
+            "\n{}{}",
+            "  ".repeat(depth),
+            line.unwrap_or_default()
+        ));
+    }
+    format!("{text} {}", spelled(&change.to, Style::DoubleQuoted))
+}
+
+/// Each likely key, in the last values file and in the Application's inline values.
+fn among_values<'a>(
+    application: &Application,
+    tip: &'a SourceTree,
+    change: &Adjustment,
+) -> Vec<Guess<'a>> {
+    let names = application
+        .build
+        .helm
+        .values_files
+        .iter()
+        .rev()
+        .map(String::as_str)
+        .chain(["values.yaml"]);
+    let files: Vec<_> = names
+        .filter_map(|name| Document::first(tip, &resolved(&application.path, name)))
+        .collect();
+    let inline = tip
+        .definition
+        .as_ref()
+        .and_then(|it| Document::at(tip, &it.location));
+    let field = change
+        .field
+        .steps()
+        .last()
+        .and_then(Step::field)
+        .unwrap_or_default();
+    let mut keys = Vec::new();
+    for file in &files {
+        collect(&file.value, &mut Vec::new(), (change, &field), &mut keys);
+    }
+    let component = short_name(change);
+    keys.sort_by_key(|key| (!key.contains(&component), key.len()));
+    // The values of a remote chart are not at hand. These are the keys of `helm create`.
+    let usual = match &*field {
+        "replicas" => vec![vec!["replicaCount"], vec!["replicas"]],
+        "memory" => vec![vec!["resources", "limits", "memory"]],
+        bound if change.to.is_number() => vec![vec!["autoscaling", bound]],
+        annotation => vec![vec!["podAnnotations", annotation]],
+    };
+    keys.extend(usual.iter().cloned());
+    keys.extend(
+        usual
+            .iter()
+            .map(|key| [&[component], key.as_slice()].concat()),
+    );
+    let mut guesses = Vec::new();
+    for key in keys {
+        for (document, above) in [
+            (files.first(), &[][..]),
+            (inline.as_ref(), &["spec", "helm", "values"][..]),
+        ] {
+            let steps: Vec<_> = above
+                .iter()
+                .chain(&key)
+                .map(|it| Step::Field((*it).to_owned()))
+                .collect();
+            let guess = document.and_then(|it| it.set(&steps, &change.to));
+            guesses.extend(guess.filter(|it| !guesses.contains(it)));
+        }
+    }
+    guesses
+}
+
+/// Collects the keys that hold the old value under a likely name, or that may take a new annotation.
+fn collect<'v>(
+    value: &'v Value,
+    key: &mut Vec<&'v str>,
+    (change, field): (&Adjustment, &'v str),
+    keys: &mut Vec<Vec<&'v str>>,
+) {
+    for (name, value) in value.as_object().into_iter().flatten() {
+        key.push(name);
+        if change.from.is_null() {
+            if name == "podAnnotations" {
+                keys.push([key.as_slice(), &[field]].concat());
+            }
+        } else if *value == change.from && key.iter().any(|it| is_hinted(it)) {
+            keys.push(key.clone());
+        }
+        collect(value, key, (change, field), keys);
+        key.pop();
+    }
+}
+
+/// The path from the repository's root of a name in a folder.
+fn resolved(folder: &str, name: &str) -> String {
+    let folder = if name.starts_with('/') { "" } else { folder };
+    let mut parts = Vec::new();
+    for part in folder.split('/').chain(name.split('/')) {
+        match part {
+            "" | "." => {}
+            ".." => drop(parts.pop()),
+            part => parts.push(part),
+        }
+    }
+    parts.join("/")
+}
+
+impl<'a> Document<'a> {
+    fn first(tip: &'a SourceTree, path: &str) -> Option<Self> {
+        let (path, file) = tip.files.get_key_value(path)?;
+        let found = values(path, &file.bytes)
+            .into_iter()
+            .find(|(_, it)| it.is_object())?;
+        Self::of(path, &file.bytes, found)
+    }
+
+    /// The document that has a line.
+    fn at(tip: &'a SourceTree, location: &'a Location) -> Option<Self> {
+        let (path, file) = (&location.file, tip.file(&location.file)?);
+        let found = values(path, &file.bytes)
+            .into_iter()
+            .rfind(|(at, _)| at.line <= location.line)?;
+        Self::of(path, &file.bytes, found)
+    }
+
+    fn of(path: &'a str, bytes: &'a [u8], (location, value): (Location, Value)) -> Option<Self> {
+        let written = written(bytes, &location)?;
+        Some(Self {
+            path,
+            bytes,
+            written,
+            value,
+        })
+    }
+
+    fn set(&self, steps: &[Step], value: &Value) -> Option<Guess<'a>> {
+        let place = find(&self.written, &self.value, steps).ok()?;
+        let text = Text::new(self.bytes, is_json(self.path), &self.written);
+        Some((self.path, text.splice(&place, value)?))
+    }
+
+    /// Adds a map to the end of a list, where it wins over the others. A missing list goes to the end of the document.
+    fn append(&self, list: &str, fields: &[(&str, Value)]) -> Option<Guess<'a>> {
+        let Form::Map(Layout::Block, entries) = &self.written.form else {
+            return None;
+        };
+        let bytes = self.bytes;
+        let (at, text) = match self.written.entry(list).map(|it| (it, &it.value.form)) {
+            None => (
+                end_in_block(bytes, entries.last()?),
+                format!("\n{list}:{}", item(fields, 2)),
+            ),
+            Some((entry, Form::List(items)))
+                if bytes.get(entry.value.bytes.start) == Some(&b'[') =>
+            {
+                let fields: Vec<_> = fields
+                    .iter()
+                    .map(|(name, it)| format!("{name}: {it}"))
+                    .collect();
+                let (at, comma) = items
+                    .last()
+                    .map_or((entry.value.bytes.start + 1, ""), |it| (it.bytes.end, ", "));
+                (at, format!("{comma}{{{}}}", fields.join(", ")))
+            }
+            Some((entry, Form::List(items))) => (
+                end_in_block(bytes, entry),
+                item(fields, column(bytes, items.first()?.bytes.start)),
+            ),
+            Some((entry, _)) => (end_in_block(bytes, entry), item(fields, 2)),
+        };
+        let text = text.replace('\n', line_break(bytes));
+        Some((self.path, Splice { at: at..at, text }))
+    }
+}
+
+/// A map as an element of a block list. Each line begins with a line break.
+fn item(fields: &[(&str, Value)], indent: usize) -> String {
+    let mut text = String::new();
+    for (name, value) in fields {
+        let value = match value {
+            Value::Object(within) => {
+                let within = within
+                    .iter()
+                    .map(|(name, it)| format!("\n{name}: {}", spelled(it, Style::Plain)));
+                within.collect::<Vec<_>>().concat()
+            }
+            Value::String(lines) if lines.contains('\n') => format!(" |-\n{lines}"),
+            value => format!(" {}", spelled(value, Style::Plain)),
+        };
+        let dash = if text.is_empty() { '-' } else { ' ' };
+        text.push_str(&format!(
+            "\n{dash} {name}:{}",
+            value.replace('\n', "\n    ")
+        ));
+    }
+    text.replace('\n', &format!("\n{}", " ".repeat(indent)))
+}

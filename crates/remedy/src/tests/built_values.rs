@@ -1,0 +1,237 @@
+//! Replicas, memory limits and restarts of applications that kustomize or Helm build.
+
+use super::repository::{BASE, FLEET, OVERLAY, Repository, TEMPLATE, VALUES};
+use super::scale::load;
+use super::scenario::{Scenario, deployment, repaired};
+use regraft_model::SignalClass::{self, Leak, OutOfMemory, Surge, SurgeOver};
+use regraft_model::plan::Delivery;
+
+const RESTART: &str = "regraft.dev/restartedAt: \"2026-01-31T12:02:00.000Z\"";
+
+fn signalled(repository: &Repository, class: SignalClass, replicas: u32) -> Scenario {
+    let mut scenario = repository.settled(load(class, None, replicas));
+    for signal in scenario
+        .statuses
+        .values_mut()
+        .flat_map(|it| it.signals.iter_mut().flatten())
+    {
+        signal.container = "web".to_owned();
+    }
+    scenario
+}
+
+/// Checks that regraft pushes exactly this replacement; an empty `from` stands for the end of the file.
+#[track_caller]
+fn check(repository: &mut Repository, class: SignalClass, path: &str, from: &str, to: &str) {
+    let plan = repository.plan(&mut signalled(repository, class, 7));
+    assert_eq!(plan.delivery, Delivery::Push, "{}", plan.message);
+    let after = repository.edited(&plan.edits);
+    assert_eq!(plan.edits[0].path, path);
+    assert_eq!(after[path], *repository.change(path, from, to).file(path));
+}
+
+#[test]
+fn replicas_change_where_the_overlay_sets_them() {
+    let patch = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web}\nspec:\n  minReadySeconds: 3\n  replicas: 3\n";
+    let file = "apps/storefront/size.yaml";
+    for (text, path) in [
+        ("replicas:\n- name: web\n  count: 3 # enough\n", OVERLAY),
+        ("patches: [{path: size.yaml}]\n", file),
+        (
+            "patches:\n- target: {name: web}\n  patch: |\n    - op: replace\n      path: /spec/replicas\n      value: 3\n",
+            OVERLAY,
+        ),
+    ] {
+        let mut repository = Repository::overlays(&["outlet"]);
+        check(
+            repository.add(OVERLAY, text).add(file, patch),
+            Surge,
+            path,
+            "3",
+            "7",
+        );
+    }
+}
+
+#[test]
+fn a_base_changes_if_no_other_application_reads_it() {
+    let mut repository = Repository::overlays(&[]);
+    check(&mut repository, Surge, BASE, "replicas: 3", "replicas: 7");
+    check(&mut repository, OutOfMemory, BASE, "512Mi", "768Mi");
+}
+
+#[test]
+fn the_overlay_overrides_a_shared_base() {
+    let mut repository = Repository::overlays(&["outlet"]);
+    let patch = "  - target:\n      kind: Deployment\n      name: web\n    patch: |-\n      apiVersion: apps/v1\n      kind: Deployment\n      \
+                 metadata:\n        name: web\n      spec:\n        template:\n          ";
+    let limit = "spec:\n            containers:\n              - name: web\n                resources:\n                  limits:\n                    memory: \"768Mi\"\n";
+    check(
+        &mut repository,
+        Surge,
+        OVERLAY,
+        "",
+        "replicas:\n  - name: web\n    count: 7\n",
+    );
+    check(
+        &mut repository,
+        OutOfMemory,
+        OVERLAY,
+        "",
+        &format!("patches:\n{patch}{limit}"),
+    );
+    check(&mut repository, OutOfMemory, OVERLAY, "768Mi", "1152Mi");
+    check(
+        &mut repository,
+        Leak,
+        OVERLAY,
+        "",
+        &format!("{patch}metadata:\n            annotations:\n              {RESTART}\n"),
+    );
+    repository.change(OVERLAY, "2026", "2025");
+    check(&mut repository, Leak, OVERLAY, "2025", "2026");
+}
+
+#[test]
+fn a_new_entry_follows_the_style_of_its_list() {
+    for (list, from, to) in [
+        (
+            "replicas:\n- name: api\n  count: 2\n\n# last\nnamespace: shop\n",
+            "2\n",
+            "2\n- name: web\n  count: 7\n",
+        ),
+        (
+            "replicas: [{name: api, count: 2}]\n",
+            "]",
+            ", {name: \"web\", count: 7}]",
+        ),
+        ("replicas: []\n", "]", "{name: \"web\", count: 7}]"),
+    ] {
+        let mut repository = Repository::overlays(&["outlet"]);
+        repository
+            .add(BASE, "---\n")
+            .add(BASE, &deployment("api", "1"));
+        check(repository.add(OVERLAY, list), Surge, OVERLAY, from, to);
+    }
+}
+
+#[test]
+fn a_variable_changes_in_the_application() {
+    let mut repository = Repository::overlays(&[]);
+    repository.change(BASE, "replicas: 3", "replicas: ${size:=3}");
+    repository.add(FLEET, "  postBuild:\n    substitute: {size: \"3\"}\n");
+    check(&mut repository, Surge, FLEET, "3", "7");
+}
+
+#[test]
+fn a_chart_of_its_own_gets_the_values() {
+    let mut repository = Repository::releases(&[]);
+    check(&mut repository, Surge, VALUES, "pods: 3", "pods: 7");
+    check(&mut repository, OutOfMemory, VALUES, "512Mi", "768Mi");
+    check(
+        &mut repository,
+        Leak,
+        VALUES,
+        "{}",
+        &format!("{{{RESTART}}}"),
+    );
+}
+
+#[test]
+fn a_values_file_or_inline_values_override_a_shared_chart() {
+    let mut repository = Repository::releases(&["outlet"]);
+    check(
+        &mut repository,
+        Surge,
+        FLEET,
+        "",
+        "  helm:\n    values:\n      server:\n        pods: 7\n",
+    );
+    check(repository.change(FLEET, "7", "4"), Surge, FLEET, "4", "7");
+    repository
+        .add(FLEET, "    valuesFiles: [../teams/shop.yaml]\n")
+        .add("teams/shop.yaml", "tag: two\n");
+    check(
+        &mut repository,
+        OutOfMemory,
+        "teams/shop.yaml",
+        "",
+        "server:\n  memory: 768Mi\n",
+    );
+}
+
+#[test]
+fn a_value_that_only_a_shared_template_sets_is_proposed() {
+    let mut repository = Repository::releases(&["outlet"]);
+    repository.change(TEMPLATE, "{{ .Values.server.pods }}", "3");
+    let plan = repository.plan(&mut signalled(&repository, Surge, 7));
+    assert_eq!(
+        (plan.delivery, plan.edits[0].path.as_str()),
+        (Delivery::Propose, TEMPLATE)
+    );
+    assert!(
+        plan.message.contains("also read by outlet"),
+        "{}",
+        plan.message
+    );
+}
+
+#[test]
+fn no_generated_or_encrypted_file_changes() {
+    for mark in [
+        "\u{feff}# Generated by make. DO NOT EDIT.\n",
+        "#ENC[AES256_GCM,data:abcd,type:comment]\n",
+    ] {
+        let mut repository = Repository::overlays(&[]);
+        repository.file(BASE).insert_str(0, mark);
+        check(
+            &mut repository,
+            Surge,
+            OVERLAY,
+            "",
+            "replicas:\n  - name: web\n    count: 7\n",
+        );
+    }
+}
+
+#[test]
+fn a_value_that_also_changes_another_field_is_named() {
+    let mut repository = Repository::releases(&[]);
+    repository.add(
+        TEMPLATE,
+        "        args: [\"--peers={{ .Values.server.pods }}\"]\n",
+    );
+    let told = repository.escalation(&mut signalled(&repository, Surge, 7));
+    assert!(
+        told.starts_with("CannotEdit: chart/templates/web.yaml") && told.contains("set it to 7"),
+        "{told}"
+    );
+}
+
+#[test]
+fn taking_replicas_back_leaves_the_files_as_people_wrote_them() {
+    for (mut repository, path) in [
+        (Repository::overlays(&[]), BASE),
+        (Repository::overlays(&["outlet"]), OVERLAY),
+        (Repository::releases(&["outlet"]), FLEET),
+    ] {
+        repository.save_on_windows(path);
+        let (mut written, mut earlier) = (repository.tip().clone(), Vec::new());
+        for (class, replicas, time) in [(Surge, 7, -9000), (Surge, 11, -5000), (SurgeOver, 3, 0)] {
+            let mut scenario = signalled(&repository, class, replicas);
+            scenario.others.clone_from(&earlier);
+            let plan = repository.plan(&mut scenario);
+            assert_eq!(plan.edits[0].path, path);
+            repository.push(&plan.edits);
+            let mut incident =
+                repaired(&format!("storefront{time}"), "storefront", time, Some(time));
+            incident.plan = Some(plan);
+            earlier.push(incident);
+            // People go on working in the same file.
+            for text in [repository.file(path), written.get_mut(path).unwrap()] {
+                *text = text.replacen("\r\n", "\r\n# a note\r\n", 1);
+            }
+        }
+        assert_eq!(repository.tip()[path], written[path]);
+    }
+}

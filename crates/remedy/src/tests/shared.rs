@@ -1,0 +1,204 @@
+//! A bad commit to a base that several applications read.
+
+use super::repository::{BASE, Repository};
+use super::scenario::{Scenario, at, deployment, incident};
+use crate::{Decision, identity};
+use regraft_model::finding::{Change, TargetStatus};
+use regraft_model::plan::Delivery;
+use regraft_model::{Guard, Health, Mode, Phase};
+
+const OTHERS: [&str; 2] = ["kiosk", "outlet"];
+
+fn bad_base() -> Repository {
+    let mut repository = Repository::overlays(&OTHERS);
+    repository.commit().change(BASE, "web:1", "web:2");
+    repository
+}
+
+fn outlet(scenario: &mut Scenario) -> impl Iterator<Item = &mut TargetStatus> {
+    scenario
+        .statuses
+        .values_mut()
+        .filter(|it| it.key.application.as_str() == "outlet")
+}
+
+/// Checks the decision, and the end of the guard's answer.
+#[track_caller]
+fn check(repository: &mut Repository, scenario: &mut Scenario, expected: &str, why: &str) {
+    let (word, guards) = match repository.decide(scenario) {
+        Decision::Act(plan) => (plan.delivery.to_string(), plan.guards),
+        Decision::Wait { guards, .. } => ("wait".to_owned(), guards),
+        other => panic!("{other:?}"),
+    };
+    let said = guards
+        .iter()
+        .find(|it| it.guard == Guard::SharedFiles)
+        .unwrap();
+    assert!(
+        word == expected && said.message.ends_with(why),
+        "{word}: {said:?}"
+    );
+}
+
+#[test]
+fn one_commit_repairs_all_readers_and_their_failures_are_no_storm() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&OTHERS);
+    assert!(scenario.storm.is_some());
+    let plan = repository.plan(&mut scenario);
+    assert_eq!(plan.delivery, Delivery::Push);
+    assert!(
+        plan.message.contains("It also repairs kiosk and outlet."),
+        "{}",
+        plan.message
+    );
+}
+
+#[test]
+fn failures_that_the_base_does_not_explain_are_still_a_storm() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&OTHERS);
+    outlet(&mut scenario).for_each(|it| it.findings[0].change = Change::Unknown);
+    assert!(repository.escalation(&mut scenario).starts_with("Storm"));
+}
+
+#[test]
+fn a_healthy_reader_makes_it_a_proposal() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&["kiosk"]);
+    check(
+        &mut repository,
+        &mut scenario,
+        "propose",
+        "read by outlet: healthy with them",
+    );
+    scenario.approve();
+    assert_eq!(scenario.plan().delivery, Delivery::Push);
+}
+
+#[test]
+fn a_reader_that_still_rolls_out_is_waited_for_until_the_deadline() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&["kiosk"]);
+    outlet(&mut scenario).for_each(|it| it.health = Health::Progressing);
+    check(
+        &mut repository,
+        &mut scenario,
+        "wait",
+        "outlet: not known yet to work or to fail with them",
+    );
+    scenario.now = at(720);
+    check(
+        &mut repository,
+        &mut scenario,
+        "propose",
+        "outlet: not known to work or to fail with them",
+    );
+}
+
+#[test]
+fn no_application_pushes_a_repair_for_one_that_needs_a_person() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&OTHERS);
+    let mut closed = scenario.clone();
+    scenario
+        .fleet
+        .applications
+        .values_mut()
+        .next()
+        .unwrap()
+        .mode = Mode::Observe;
+    check(
+        &mut repository,
+        &mut scenario,
+        "propose",
+        "left to a person",
+    );
+    let tree = outlet(&mut closed)
+        .next()
+        .unwrap()
+        .applied
+        .clone()
+        .unwrap()
+        .tree;
+    closed.closed.insert(("outlet".into(), tree));
+    check(&mut repository, &mut closed, "propose", "left to a person");
+}
+
+#[test]
+fn the_oldest_incident_repairs_unless_another_has_begun() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&OTHERS);
+    let plan = repository.plan(&mut scenario);
+    scenario.others.push(incident("outlet-6", "outlet"));
+    scenario.others[0].opened_at = at(119);
+    check(
+        &mut repository,
+        &mut scenario,
+        "wait",
+        "incident outlet-6 repairs them",
+    );
+    scenario.others[0].opened_at = at(121);
+    check(
+        &mut repository,
+        &mut scenario,
+        "push",
+        "repaired by the same commit",
+    );
+    (scenario.others[0].phase, scenario.others[0].plan) = (Phase::Proposed, Some(plan));
+    check(
+        &mut repository,
+        &mut scenario,
+        "wait",
+        "incident outlet-6 repairs them",
+    );
+}
+
+#[test]
+fn the_veto_of_one_applications_repair_holds_for_the_others() {
+    let mut repository = bad_base();
+    let mut vetoed = incident("outlet-6", "outlet");
+    let mut plan = repository.plan(&mut repository.failing(&OTHERS));
+    plan.application = "outlet".into();
+    repository.commit().change(BASE, "web:2", "web:3");
+    let mut scenario = repository.failing(&OTHERS);
+    scenario.vetoes.insert(identity(&plan));
+    (vetoed.phase, vetoed.plan) = (Phase::Ended, Some(plan));
+    scenario.others.push(vetoed);
+    assert!(repository.escalation(&mut scenario).starts_with("Veto"));
+}
+
+#[test]
+fn a_repair_that_breaks_the_build_of_a_reader_is_refused() {
+    let mut repository = bad_base();
+    repository
+        .add(BASE, "---\n")
+        .add(BASE, &deployment("api", "1"));
+    repository.add(
+        "apps/outlet/kustomization.yaml",
+        "replicas: [{name: api, count: 2}]\n",
+    );
+    let told = repository.escalation(&mut repository.failing(&[]));
+    assert!(
+        told.starts_with("SharedFiles: the repair would break the files of outlet"),
+        "{told}"
+    );
+}
+
+#[test]
+fn plain_manifests_that_a_kustomization_reads_are_shared() {
+    let mut repository = Repository::overlays(&["outlet"]);
+    repository.change(super::repository::FLEET, "apps/storefront", "base/plain");
+    repository.change("base/kustomization.yaml", "web.yaml", "plain/web.yaml");
+    repository.add("base/plain/web.yaml", &deployment("web", "1"));
+    repository
+        .commit()
+        .change("base/plain/web.yaml", "web:1", "web:2");
+    let mut scenario = repository.failing(&[]);
+    check(
+        &mut repository,
+        &mut scenario,
+        "propose",
+        "outlet: healthy with them",
+    );
+}

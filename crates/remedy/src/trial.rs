@@ -1,0 +1,100 @@
+//! Trials: real builds of the tip with edits laid over it. A decision asks for one, and is made again with the answer.
+
+use crate::case::{Case, Stop};
+use crate::draft::touched_objects;
+use crate::edit::{diff_hash, restored};
+use crate::guards::dangers;
+use crate::line;
+use regraft_model::{Application, ApplicationName, Edit, Revision, SourceTree, TreeId};
+use regraft_render::manifests;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The trials on one tip, by the [`diff_hash`] of their edits.
+pub type Trials = BTreeMap<String, Trial>;
+
+/// Edits to build.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TrialRequest {
+    /// The application to repair.
+    pub application: Application,
+    /// The other applications of its repository.
+    pub others: Vec<Application>,
+    /// The revision under the edits.
+    pub parent: Revision,
+    /// The edits.
+    pub edits: Vec<Edit>,
+}
+
+/// The result of edits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Trial {
+    /// The application after the edits.
+    pub(crate) files: SourceTree,
+    /// Whether they change more of `.regraft/` than the application's build options.
+    pub(crate) reconfigures: bool,
+    /// The other applications that read an edited file.
+    pub(crate) readers: Vec<Reader>,
+}
+
+/// The effect of edits on another application.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reader {
+    pub(crate) name: ApplicationName,
+    /// Its inputs before the edits.
+    pub(crate) tree: TreeId,
+    /// The error that the edits bring into its files.
+    pub(crate) breaks: Option<String>,
+    /// New digests of the workloads and Services whose inputs change, by their key as text.
+    pub(crate) inputs: BTreeMap<String, String>,
+    /// The first change of its objects that needs a person.
+    pub(crate) danger: Option<String>,
+}
+
+impl Reader {
+    pub(crate) fn of(application: &Application, before: &SourceTree, after: &SourceTree) -> Self {
+        let (old, new) = (
+            manifests(application, before),
+            manifests(application, after),
+        );
+        let judged = new.objects.iter().map(|one| &one.object);
+        let judged: BTreeSet<_> = judged
+            .filter(|it| it.kind() == "Service" || it.0.pointer("/spec/template/spec").is_some())
+            .map(|it| it.key())
+            .collect();
+        let (was, mut inputs) = (line::inputs(&old, &judged), line::inputs(&new, &judged));
+        inputs.retain(|key, digest| was.get(key) != Some(digest));
+        Self {
+            name: application.name.clone(),
+            tree: before.id.clone(),
+            breaks: line::error(&new).filter(|_| line::error(&old).is_none()),
+            inputs: line::digests(&inputs),
+            danger: dangers(&touched_objects(&old, &new)).into_iter().next(),
+        }
+    }
+}
+
+impl<'a> Case<'a> {
+    /// Whether a tool builds the application at either end of the history.
+    pub(crate) fn is_built(&self) -> bool {
+        self.history.tip.built.is_some() || self.history.base.built.is_some()
+    }
+
+    /// The trial of edits, or the request for it.
+    pub(crate) fn trial(&self, edits: &[Edit]) -> Result<&'a Trial, Stop> {
+        let known = self.trials.and_then(|it| it.get(&diff_hash(edits)));
+        known.ok_or_else(|| Stop::Try(edits.to_vec()))
+    }
+
+    /// The application after edits. Plain manifests need a trial too where a build of another application may read them.
+    pub(crate) fn after(&self, edits: &[Edit]) -> Result<Cow<'a, SourceTree>, Stop> {
+        match self.is_built() || self.trials.is_some() {
+            true => Ok(Cow::Borrowed(&self.trial(edits)?.files)),
+            false => Ok(Cow::Owned(restored(
+                &self.history.tip,
+                &self.history.base,
+                edits,
+            ))),
+        }
+    }
+}
