@@ -1,6 +1,6 @@
 //! A few helpers that live long, and the results that they gave.
 
-use crate::cache::Cache;
+use crate::cache::{Cache, Packed};
 use crate::error::Error;
 use crate::files::{Files, Inputs, Tool};
 use crate::keys::Decryption;
@@ -104,15 +104,16 @@ impl Builder {
         for built in known {
             if built.inputs.are_in(files)? {
                 locked(&self.cache).keep(&key, &built);
-                return Ok(built);
+                return Ok(Arc::new(built.unpack()));
             }
         }
         let (built, holds) = self.run(files, &request)?;
-        let built = Arc::new(built);
+        let built = Arc::new(Packed::of(&built));
         if holds == Holds::ForItsInputs {
             locked(&self.cache).keep(&key, &built);
         }
-        Ok(built)
+        // The first answer takes the way of later ones, so that even the last digit of a number is the same.
+        Ok(Arc::new(built.unpack()))
     }
 
     /// Guards that this system does not have, as the helper says.

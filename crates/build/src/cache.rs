@@ -1,83 +1,124 @@
 //! Results of former builds, as long as their inputs are the same.
 
-use crate::Built;
-use std::collections::VecDeque;
+use crate::{Built, BuiltObject, Inputs};
+use regraft_model::{Location, Object, Problem};
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-/// Objects that are kept, of all results together: some hundred megabytes of large ones.
-const MAX_OBJECTS: usize = 50_000;
-/// Results that are kept, however small.
-const MAX_RESULTS: usize = 4096;
+/// Bytes of all results together.
+const MAX_BYTES: usize = 64 * 1024 * 1024;
+/// Results of one request: the head, and the revisions that a repair looks at again and again.
+const MAX_VERSIONS: usize = 4;
+/// About what one path that a build read takes.
+const INPUT_BYTES: usize = 256;
 
-/// The results that were needed last, newest first.
+/// The results of each request: its folder, tool and options.
 #[derive(Default)]
 pub(crate) struct Cache {
-    results: VecDeque<Known>,
-    objects: usize,
+    /// Newest first, each with the turn in which it was needed last.
+    results: HashMap<String, VecDeque<(u64, Arc<Packed>)>>,
+    turn: u64,
+    bytes: usize,
 }
 
-struct Known {
-    /// Folder, tool and options.
-    request: Arc<str>,
-    built: Arc<Built>,
+/// A result with its objects as JSON text, which takes a tenth of the memory.
+#[derive(Default)]
+pub(crate) struct Packed {
+    objects: Vec<(Box<str>, Location)>,
+    problems: Vec<Problem>,
+    pub(crate) inputs: Inputs,
+    bytes: usize,
+}
+
+impl Packed {
+    pub(crate) fn of(built: &Built) -> Self {
+        let objects = built.objects.iter();
+        let objects = objects.map(|it| (it.object.0.to_string().into(), it.location.clone()));
+        let objects: Vec<(Box<str>, _)> = objects.collect();
+        let text: usize = objects.iter().map(|(text, _)| text.len()).sum();
+        Self {
+            objects,
+            problems: built.problems.clone(),
+            inputs: built.inputs.clone(),
+            bytes: text + INPUT_BYTES * (1 + built.inputs.0.len()),
+        }
+    }
+
+    pub(crate) fn unpack(&self) -> Built {
+        let objects = self.objects.iter().map(|(text, location)| BuiltObject {
+            object: Object(serde_json::from_str(text).expect("it was read from JSON before")),
+            location: location.clone(),
+        });
+        Built {
+            objects: objects.collect(),
+            problems: self.problems.clone(),
+            inputs: self.inputs.clone(),
+        }
+    }
 }
 
 impl Cache {
     /// Former results of a request: each holds for its own inputs.
-    pub(crate) fn of(&self, request: &str) -> Vec<Arc<Built>> {
-        let known = self.results.iter().filter(|it| *it.request == *request);
-        known.map(|it| Arc::clone(&it.built)).collect()
+    pub(crate) fn of(&self, request: &str) -> Vec<Arc<Packed>> {
+        let known = self.results.get(request).into_iter().flatten();
+        known.map(|(_, it)| Arc::clone(it)).collect()
     }
 
     /// Keeps a result as the newest, whether it is new or was needed again.
-    pub(crate) fn keep(&mut self, request: &str, built: &Arc<Built>) {
-        let known = self.results.iter();
-        let at = known
-            .take_while(|it| !Arc::ptr_eq(&it.built, built))
-            .count();
-        let known = self.results.remove(at).unwrap_or_else(|| {
-            self.objects += built.objects.len();
-            Known {
-                request: request.into(),
-                built: Arc::clone(built),
-            }
-        });
-        self.results.push_front(known);
-        while self.objects > MAX_OBJECTS || self.results.len() > MAX_RESULTS {
-            let Some(oldest) = self.results.pop_back() else {
-                break;
-            };
-            self.objects -= oldest.built.objects.len();
+    pub(crate) fn keep(&mut self, request: &str, result: &Arc<Packed>) {
+        self.turn += 1;
+        let versions = self.results.entry(request.to_owned()).or_default();
+        let same = versions.iter().position(|(_, it)| Arc::ptr_eq(it, result));
+        let gone = versions.remove(same.unwrap_or(MAX_VERSIONS - 1));
+        versions.push_front((self.turn, Arc::clone(result)));
+        self.bytes = self.bytes + result.bytes - gone.map_or(0, |(_, it)| it.bytes);
+        if self.bytes > MAX_BYTES {
+            self.shrink();
         }
+    }
+
+    /// Drops the results that were not needed for longest, until a quarter of the room is free. The newest one stays.
+    fn shrink(&mut self) {
+        let all = self.results.values().flatten();
+        let mut all: Vec<_> = all.map(|(turn, it)| (*turn, it.bytes)).collect();
+        all.sort_unstable();
+        all.pop();
+        let mut last_dropped = 0;
+        for (turn, bytes) in all {
+            if self.bytes > MAX_BYTES / 4 * 3 {
+                (last_dropped, self.bytes) = (turn, self.bytes - bytes);
+            }
+        }
+        self.results.retain(|_, versions| {
+            versions.retain(|(turn, _)| *turn > last_dropped);
+            !versions.is_empty()
+        });
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::BuiltObject;
-    use regraft_model::{Location, Object};
 
-    fn of_objects(count: usize) -> Arc<Built> {
-        let object = BuiltObject {
-            object: Object::default(),
-            location: Location::default(),
-        };
-        Arc::new(Built {
-            objects: vec![object; count],
-            ..Built::default()
+    fn of_bytes(bytes: usize) -> Arc<Packed> {
+        Arc::new(Packed {
+            bytes,
+            ..Packed::default()
         })
     }
 
     #[test]
-    fn what_was_not_needed_for_longest_goes_first() {
+    fn the_result_that_was_not_needed_for_longest_goes_first() {
         let mut cache = Cache::default();
-        let [first, second] = [of_objects(MAX_OBJECTS / 2), of_objects(MAX_OBJECTS / 2)];
+        let [first, second] = [of_bytes(MAX_BYTES / 2), of_bytes(MAX_BYTES / 2)];
         cache.keep("first", &first);
         cache.keep("second", &second);
         cache.keep("first", &first);
-        cache.keep("third", &of_objects(1));
+        for _ in 0..10 {
+            cache.keep("third", &of_bytes(1));
+        }
         let left = ["first", "second", "third"].map(|it| cache.of(it).len());
-        assert_eq!(left, [1, 0, 1]);
+        assert_eq!(left, [1, 0, MAX_VERSIONS]);
+        assert_eq!(cache.bytes, MAX_BYTES / 2 + MAX_VERSIONS);
     }
 }

@@ -70,7 +70,12 @@ fn the_same_inputs_need_no_second_build() {
     };
     let first = build();
     files.write("apps/eu/notes.txt", b"changed");
-    assert!(Arc::ptr_eq(&first, &build()), "nobody reads the notes");
+    assert_ne!(files.take_reads(), 0);
+    assert_eq!(
+        (build(), files.take_reads()),
+        (first, 0),
+        "nobody reads the notes"
+    );
     let more = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: more}\n";
     files.write("apps/base/web.yaml", more.as_bytes());
     let second = build();
@@ -79,8 +84,10 @@ fn the_same_inputs_need_no_second_build() {
     files.write("apps/base/kustomization.yml", b"resources: []\n");
     assert_eq!(build().objects, []);
     fs::remove_file(files.0.path().join("apps/base/kustomization.yml")).unwrap();
-    assert!(
-        Arc::ptr_eq(&second, &build()),
+    files.take_reads();
+    assert_eq!(
+        (build(), files.take_reads()),
+        (second, 0),
         "the former result holds again"
     );
 }

@@ -25,6 +25,7 @@ mod config;
 mod connection;
 mod credentials;
 mod error;
+mod folders;
 mod history;
 mod host_keys;
 mod known_hosts;

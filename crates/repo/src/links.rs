@@ -3,13 +3,12 @@
 use crate::error::Error;
 use crate::source::{Entry, Kind};
 use crate::view::View;
-use git2::{ErrorCode, ObjectType, Oid};
+use git2::{ObjectType, Oid};
 use regraft_model::TreeId;
 use regraft_model::source::links::{Lead, Node, follow, is_within};
 use regraft_model::source::{FileMode, is_manifest_name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::path::Path;
 
 /// Git's mode bits of a symbolic link.
 pub(crate) const MODE_LINK: i32 = 0o120_000;
@@ -199,24 +198,18 @@ impl<'v, 'r> Links<'v, 'r> {
 
     /// What stands at a path of the revision.
     pub(crate) fn look(&self, path: &str) -> Result<(Node, Option<Oid>), Error> {
-        if path.is_empty() {
-            return Ok((Node::Folder, Some(self.root)));
-        }
-        let found = self.view.tree(self.root)?.get_path(Path::new(path));
-        let entry = match found {
-            Ok(entry) => entry,
-            Err(error) if error.code() == ErrorCode::NotFound => return Ok((Node::Nothing, None)),
-            Err(error) => return Err(self.view.damaged(&error)),
+        let Some(entry) = self.view.listed(self.root, path)? else {
+            return Ok((Node::Nothing, None));
         };
-        let node = match entry.kind() {
+        let node = match entry.kind {
             Some(ObjectType::Tree) => Node::Folder,
-            Some(ObjectType::Blob) if entry.filemode() == MODE_LINK => {
-                let text = self.view.blob(entry.id())?.content().to_vec();
+            Some(ObjectType::Blob) if entry.mode == MODE_LINK => {
+                let text = self.view.blob(entry.id)?.content().to_vec();
                 Node::Link(String::from_utf8(text).ok())
             }
             Some(ObjectType::Blob) => Node::File,
             _ => Node::Submodule,
         };
-        Ok((node, Some(entry.id())))
+        Ok((node, Some(entry.id)))
     }
 }

@@ -128,6 +128,7 @@ pub fn pinned_tree(
         repository: &NAME,
         folder: Path::new("of a source"),
         git,
+        folders: Default::default(),
         _held: None,
     };
     if let Some(verifier) = verifier {

@@ -268,6 +268,7 @@ impl Repository {
             repository: &self.connection.config.name,
             folder: self.store.folder(),
             git: self.store.git()?,
+            folders: Arc::clone(&self.store.folders),
             _held: Some(held),
         })
     }

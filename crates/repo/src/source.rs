@@ -121,21 +121,17 @@ impl View<'_> {
 
     /// What is at a path, itself or below it.
     fn entries_at(&self, root: Oid, path: &str) -> Result<Vec<Entry>, Error> {
-        if path.is_empty() {
-            return self.entries(path, root);
-        }
-        let tree = self.tree(root)?;
-        let Ok(entry) = tree.get_path(std::path::Path::new(path)) else {
+        let Some(entry) = self.listed(root, path)? else {
             return Ok(Vec::new());
         };
-        let kind = match entry.kind() {
-            Some(ObjectType::Tree) => return self.entries(path, entry.id()),
-            Some(ObjectType::Blob) => Kind::File(mode(entry.filemode())),
+        let kind = match entry.kind {
+            Some(ObjectType::Tree) => return self.entries(path, entry.id),
+            Some(ObjectType::Blob) => Kind::File(mode(entry.mode)),
             _ => Kind::Submodule,
         };
         Ok(vec![Entry {
             path: path.to_owned(),
-            id: entry.id(),
+            id: entry.id,
             kind,
         }])
     }

@@ -7,13 +7,14 @@
 
 use crate::connection::said;
 use crate::error::Error;
+use crate::folders::Folders;
 use crate::view::MAX_DIRECTORIES;
 use git2::{ObjectType, Oid, RepositoryInitOptions};
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Once, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, Once, PoisonError, RwLock, RwLockReadGuard};
 
 /// Every fetch leaves a pack, and every read looks through all of them: beyond this many the clone is made anew.
 const MAX_PACKS: usize = 256;
@@ -23,6 +24,7 @@ const MAX_PACKS: usize = 256;
 pub(crate) struct Store {
     folder: PathBuf,
     damaged: AtomicBool,
+    pub(crate) folders: Arc<Folders>,
     /// Held by those who read, and by who puts another clone in its place.
     in_use: RwLock<()>,
 }
@@ -35,6 +37,7 @@ impl Store {
         let store = Self {
             folder: folder.to_owned(),
             damaged: AtomicBool::new(false),
+            folders: Arc::default(),
             in_use: RwLock::new(()),
         };
         store.clean_up().map_err(|error| store.unusable(error))?;

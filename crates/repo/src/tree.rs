@@ -110,9 +110,9 @@ impl<'a> Tree<'a> {
     /// # Errors
     /// See the module.
     pub fn submodule(&self, at: &str) -> Result<Option<String>, Error> {
-        let entry = self.view.tree(self.root)?.get_path(Path::new(at)).ok();
-        let entry = entry.filter(|it| it.kind() == Some(ObjectType::Commit));
-        Ok(entry.map(|it| it.id().to_string()))
+        let entry = self.view.listed(self.root, at)?;
+        let entry = entry.filter(|it| it.kind == Some(ObjectType::Commit));
+        Ok(entry.map(|it| it.id.to_string()))
     }
 
     fn blob(&self, at: &str) -> Result<Oid, Error> {

@@ -2,6 +2,7 @@
 
 use crate::connection::said;
 use crate::error::Error;
+use crate::folders::Folders;
 use crate::links::{Links, MODE_LINK};
 use git2::{
     DiffFile, DiffFormat, DiffLineType, DiffOptions, ErrorClass, ErrorCode, ObjectType, Oid,
@@ -12,7 +13,7 @@ use regraft_model::source::links::Node;
 use regraft_model::{Edit, RepositoryName, Revision, SourceTree, TreeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::RwLockReadGuard;
+use std::sync::{Arc, RwLockReadGuard};
 
 /// Folder of a repository's configuration.
 pub(crate) const CONFIG_FOLDER: &str = ".regraft";
@@ -34,6 +35,7 @@ pub(crate) struct View<'a> {
     pub(crate) repository: &'a RepositoryName,
     pub(crate) folder: &'a Path,
     pub(crate) git: git2::Repository,
+    pub(crate) folders: Arc<Folders>,
     /// Keeps the folder in its place.
     pub(crate) _held: Option<RwLockReadGuard<'a, ()>>,
 }

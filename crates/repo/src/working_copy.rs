@@ -185,6 +185,7 @@ impl WorkingCopy {
             repository: &self.name,
             folder: &self.root,
             git: git2::Repository::from_odb(objects).map_err(failed)?,
+            folders: Default::default(),
             _held: None,
         })
     }

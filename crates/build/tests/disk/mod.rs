@@ -2,20 +2,26 @@
 
 use regraft_build::{Entry, Failure, Files, Found};
 use std::fs;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use tempfile::TempDir;
 
-/// A folder on the disk.
-pub(crate) struct Disk(pub(crate) TempDir);
+/// A folder on the disk, and the number of files that builds have read.
+pub(crate) struct Disk(pub(crate) TempDir, AtomicUsize);
 
 impl Disk {
     /// Writes files, each after a line `-- NAME --`.
     pub(crate) fn of(text: &str) -> Self {
-        let disk = Self(TempDir::new().unwrap());
+        let disk = Self(TempDir::new().unwrap(), AtomicUsize::new(0));
         for part in text.split("\n-- ").skip(1) {
             let (name, content) = part.split_once(" --\n").unwrap();
             disk.write(name, content.as_bytes());
         }
         disk
+    }
+
+    /// Files that builds have read since the last call.
+    pub(crate) fn take_reads(&self) -> usize {
+        self.1.swap(0, Ordering::Relaxed)
     }
 
     pub(crate) fn write(&self, name: &str, content: &[u8]) {
@@ -45,6 +51,7 @@ impl Files for Disk {
     }
 
     fn read(&self, at: &str) -> Result<Vec<u8>, Failure> {
+        self.1.fetch_add(1, Ordering::Relaxed);
         Ok(fs::read(self.0.path().join(at))?)
     }
 

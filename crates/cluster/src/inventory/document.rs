@@ -33,6 +33,10 @@ type Ran = BTreeMap<String, BTreeMap<String, BTreeMap<String, BTreeMap<String, S
 pub(crate) fn union(before: &Inventory, after: &Inventory) -> Inventory {
     let mut union = after.clone();
     union.notes.clone_from(&before.notes);
+    if before.entries.is_empty() {
+        // No older object may be missing from these files. That saves the second write of a first apply.
+        union.notes.files.clone_from(&after.notes.files);
+    }
     for (key, version) in &before.entries {
         union
             .entries

@@ -226,7 +226,7 @@ impl Engine {
                 let progress = Progress {
                     release,
                     inputs: &rendered.tree,
-                    occasion: self.occasion(target, &rendered.tree),
+                    occasion: self.occasion(target, rendered),
                     judge: &|live| rules.judge(live, Profile::Regraft, now).health,
                 };
                 compare_in_waves(&desired, &cluster, &inventory, token, &progress)

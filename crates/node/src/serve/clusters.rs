@@ -402,7 +402,8 @@ async fn carry_out(cluster: &Cluster, permits: &Semaphore, request: ApplyRequest
         "TimedOut",
         &format!("not done after {} s", APPLY_BOUND.as_secs()),
     );
-    tokio::time::timeout(APPLY_BOUND, cluster.apply(request))
+    // Boxed, so that a thousand applies that wait for a permit take no room for their work.
+    tokio::time::timeout(APPLY_BOUND, Box::pin(cluster.apply(request)))
         .await
         .unwrap_or(late)
 }

@@ -4,6 +4,7 @@ use super::Worker;
 use super::reload::Incomplete;
 use crate::build::Made;
 use crate::failure;
+use regraft_build::Limits;
 use regraft_model::config::Application;
 use regraft_model::git::Snapshot;
 use regraft_model::problem::Severity;
@@ -11,6 +12,7 @@ use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::sources::is_unavailable;
 use regraft_render::configuration;
 use regraft_repo::Error;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// What a member can apply: of a build that went wrong it knows nothing.
 pub(super) fn whole((id, tree): (TreeId, SourceTree)) -> Result<(TreeId, SourceTree), String> {
@@ -34,17 +36,18 @@ impl Worker {
         let (fleet, _) = configuration(&self.name, &snapshot.config);
         recorded.retain(|it| !fleet.applications.contains_key(&it.name));
         let (progress, mut lacks_source) = (self.builds.fetcher.progress(), false);
-        for application in fleet.applications.values().chain(&recorded) {
-            let id = match self.build(revision, application) {
-                Ok(made) => made.map(|made| {
-                    lacks_source |= made.built.problems.iter().any(is_unavailable);
-                    made.id
-                }),
+        let applications: Vec<_> = fleet.applications.values().chain(&recorded).collect();
+        let built = side_by_side(&applications, |application| {
+            let (id, is_lacking) = match self.build(revision, application).transpose()? {
+                Ok(made) => (made.id, made.built.problems.iter().any(is_unavailable)),
                 // Whoever reads it is told why; the others go on.
-                Err(_) => Some(TreeId(revision.0.clone())),
+                Err(_) => (TreeId(revision.0.clone()), false),
             };
-            let name = application.name.clone();
-            snapshot.built.extend(id.map(|id| (name, id)));
+            Some((application.name.clone(), id, is_lacking))
+        });
+        for (name, id, is_lacking) in built {
+            snapshot.built.insert(name, id);
+            lacks_source |= is_lacking;
         }
         self.incomplete = lacks_source.then(|| Incomplete {
             revision: revision.clone(),
@@ -101,4 +104,27 @@ impl Worker {
         })?;
         Ok(made.map(Made::for_clusters))
     }
+}
+
+/// Works through the items on one thread for each helper. The results come in any order.
+fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> Option<R> + Sync) -> Vec<R> {
+    let next = AtomicUsize::new(0);
+    let share = || -> Vec<R> {
+        let taken = std::iter::from_fn(|| items.get(next.fetch_add(1, Ordering::Relaxed)));
+        taken.filter_map(&work).collect()
+    };
+    std::thread::scope(|scope| {
+        let others: Vec<_> = (1..Limits::default().processes)
+            .map(|_| scope.spawn(share))
+            .collect();
+        let mut results = share();
+        for other in others {
+            results.extend(
+                other
+                    .join()
+                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            );
+        }
+        results
+    })
 }
