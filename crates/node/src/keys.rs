@@ -4,14 +4,17 @@
 use crate::failure;
 use regraft_build::signature::{PublicKeys, sign};
 use regraft_repo::{SecretSource, Signer, Verifier};
-use secrecy::ExposeSecret as _;
+use secrecy::{ExposeSecret as _, SecretString};
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeSet;
+use std::io::Read as _;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 /// Signatures that are remembered: more than the pinned commits of a large repository.
 const ACCEPTED_MAX: usize = 4096;
+/// Bytes that are read of a private key. A PGP key brings its subkeys and certifications.
+const KEY_BYTES_MAX: u64 = 1024 * 1024;
 
 /// The keys that may sign for a repository.
 #[derive(Debug)]
@@ -31,7 +34,7 @@ struct Accepted {
 /// The place of regraft's own key. It never holds the key itself.
 #[derive(Debug)]
 pub(crate) struct SigningKey {
-    pub(crate) key: SecretSource,
+    pub(crate) file: PathBuf,
     pub(crate) passphrase: Option<SecretSource>,
 }
 
@@ -62,10 +65,22 @@ impl Verifier for TrustedKeys {
     }
 }
 
+impl SigningKey {
+    fn read(&self) -> std::io::Result<SecretString> {
+        let mut bytes = Vec::new();
+        let file = std::fs::File::open(&self.file)?;
+        file.take(KEY_BYTES_MAX).read_to_end(&mut bytes)?;
+        // The helper explains that a binary key needs armor.
+        Ok(String::from_utf8_lossy(&bytes).into_owned().into())
+    }
+}
+
 impl Signer for SigningKey {
     fn sign(&self, payload: &[u8]) -> Result<String, String> {
         let load = |source: &SecretSource| source.load().map_err(|error| failure::chain(&error));
-        let key = load(&self.key)?;
+        let key = self
+            .read()
+            .map_err(|error| format!("cannot read {}: {error}", self.file.display()))?;
         let passphrase = self.passphrase.as_ref().map(load).transpose()?;
         let passphrase = passphrase.as_ref().map_or("", |it| it.expose_secret());
         sign(key.expose_secret(), passphrase, payload)

@@ -140,7 +140,7 @@ impl Check<'_> {
             given.passphrase_env.as_ref(),
         );
         let key = Arc::new(SigningKey {
-            key: SecretSource::File(self.secret_file("signing key", at)),
+            file: self.secret_file("signing key", at),
             passphrase: self.secret("passphrase", file, env),
         });
         if self.problems() > before || !self.looks_at_machine() {
