@@ -17,6 +17,7 @@ mod load;
 mod lost_disk;
 mod received;
 mod reconcile;
+mod registry;
 mod review;
 mod rollout;
 mod secrets;
