@@ -3,6 +3,7 @@
 mod access;
 mod bad_input;
 mod beside;
+mod decrypted;
 mod documented;
 mod exported;
 mod good_input;
