@@ -31,6 +31,8 @@ pub(crate) struct Draft<'a> {
     pub(crate) touched: Vec<Touched>,
     /// Objects as they are at the tip and as they would be, for the touched ones.
     pub(crate) objects: Changes,
+    /// Whether hooks or waves would roll out another release than the verified one.
+    pub(crate) mixes_releases: bool,
     /// The inputs that fail.
     pub(crate) suspect_inputs: Inputs,
     /// The inputs of the same workloads once it is committed.
@@ -67,7 +69,14 @@ pub(crate) fn draft<'a>(
         .iter()
         .flat_map(|&index| changed_paths(line.before(index).files, line.after[index].files))
         .collect();
-    let apart = apart(case, line, (&tip, &base), &failing, &paths);
+    // A failed hook holds back the rest of its release. Restored alone, it would let the rest go out.
+    let is_ordered = line::release(&tip)
+        .or_else(|| line::release(&base))
+        .is_some();
+    let apart = match is_ordered {
+        true => Vec::new(),
+        false => apart(case, line, (&tip, &base), &failing, &paths),
+    };
     let whole: BTreeSet<&str> = paths
         .into_iter()
         .filter(|path| !apart.iter().any(|edit| edit.path == *path))
@@ -102,6 +111,11 @@ pub(crate) fn draft<'a>(
             ),
         ));
     }
+    let mixes_releases = match (line::release(&after), line::release(&base)) {
+        // The suspect brought the first hook, and later commits may rely on it.
+        (None, None) => is_ordered && !touched_objects(&base, &after).is_empty(),
+        (after, base) => after != base,
+    };
     let objects = touched_objects(&tip, &after);
     Ok(Draft {
         failing,
@@ -110,6 +124,7 @@ pub(crate) fn draft<'a>(
         edits,
         touched: objects.iter().map(touch).collect(),
         objects,
+        mixes_releases,
         suspect_inputs: line.tip().inputs.clone(),
         restored_inputs: line.base.inputs.clone(),
     })

@@ -159,6 +159,16 @@ pub(crate) fn render(application: &Application, files: &SourceTree) -> Result<Re
     error(&rendered).map_or(Ok(rendered), Err)
 }
 
+/// The digest for which hooks run once; none without hooks and waves.
+pub(crate) fn release(rendered: &Rendered) -> Option<String> {
+    let objects: Vec<_> = rendered
+        .objects
+        .iter()
+        .map(|it| it.object.clone())
+        .collect();
+    regraft_diff::waves::release(&objects)
+}
+
 /// The first problem that keeps objects out.
 pub(crate) fn error(rendered: &Rendered) -> Option<String> {
     let mut problems = rendered.problems.iter();

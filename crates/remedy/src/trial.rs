@@ -43,6 +43,8 @@ pub(crate) struct Reader {
     pub(crate) name: ApplicationName,
     /// Its inputs before the edits.
     pub(crate) tree: TreeId,
+    /// Its inputs after the edits, if hooks or waves order its releases.
+    pub(crate) ordered: Option<TreeId>,
     /// The error that the edits bring into its files.
     pub(crate) breaks: Option<String>,
     /// New digests of the workloads and Services whose inputs change, by their key as text.
@@ -67,6 +69,9 @@ impl Reader {
         Self {
             name: application.name.clone(),
             tree: before.id.clone(),
+            ordered: line::release(&old)
+                .or_else(|| line::release(&new))
+                .map(|_| after.id.clone()),
             breaks: line::error(&new).filter(|_| line::error(&old).is_none()),
             inputs: line::digests(&inputs),
             danger: dangers(&touched_objects(&old, &new)).into_iter().next(),

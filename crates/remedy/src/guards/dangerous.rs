@@ -11,11 +11,17 @@ use regraft_model::{Guard, GuardResult, Object, ObjectKey};
 const MAX_NAMED: usize = 5;
 /// Length of the hash that kustomize appends to a generated name, in characters.
 const HASH_CHARS: usize = 10;
+/// The danger of a partial rollback where hooks or waves order a release.
+pub(super) const MIXES_RELEASES: &str =
+    "lets hooks and later waves go on with an untested mix of old and new objects";
 
 /// Deleting objects, changing what holds data, access or other objects, and changing regraft's own configuration are
 /// for a person to decide.
 pub(super) fn dangerous_objects(case: &Case<'_>, draft: &Draft<'_>) -> GuardResult {
     let mut dangers = dangers(&draft.objects);
+    if draft.mixes_releases {
+        dangers.insert(0, MIXES_RELEASES.to_owned());
+    }
     // Build options and lock files belong to a release, though they are in the configuration's folder.
     let is_release = case.is_built() && case.trial(&draft.edits).is_ok_and(|it| !it.reconfigures);
     dangers.extend(

@@ -1,5 +1,6 @@
 //! Does another application read the same files?
 
+use super::dangerous::MIXES_RELEASES;
 use super::evidence::is_seen;
 use super::{is_approved, passed, propose, refused, wait};
 use crate::case::Case;
@@ -91,7 +92,7 @@ pub(super) fn shared_files(case: &Case<'_>, edits: &[Edit]) -> GuardResult {
         Standing::Unknown => propose(guard, told("not known to work or to fail with them")),
         Standing::Repaired | Standing::Spared => match readers
             .iter()
-            .find_map(|it| Some((&it.name, it.danger.as_ref()?)))
+            .find_map(|it| Some((&it.name, danger(case, it)?)))
         {
             Some((name, danger)) => propose(guard, format!("it {danger} of {name}")),
             None if decisive == Standing::Spared => {
@@ -183,6 +184,21 @@ fn standing(case: &Case<'_>, reader: &Reader) -> Standing {
         .chain(is_left.then_some(Standing::LeftToPeople))
         .min()
         .unwrap_or(Standing::LeftToPeople)
+}
+
+/// Why the edits need a person for a reader that they would otherwise repair.
+fn danger<'r>(case: &Case<'_>, reader: &'r Reader) -> Option<&'r str> {
+    let mut verified = statuses(case, reader)
+        .into_iter()
+        .filter_map(|it| it?.verified.as_ref());
+    let is_mix = reader
+        .ordered
+        .as_ref()
+        .is_some_and(|tree| !verified.any(|it| it.tree == *tree));
+    reader
+        .danger
+        .as_deref()
+        .or(is_mix.then_some(MIXES_RELEASES))
 }
 
 fn is_spared(status: &TargetStatus, reader: &Reader) -> bool {

@@ -15,3 +15,4 @@ mod set;
 mod set_any;
 mod shared;
 mod storms;
+mod waves;

@@ -4,6 +4,7 @@ use super::repository::{BASE, Repository};
 use super::scenario::{Scenario, at, deployment, incident};
 use crate::{Decision, identity};
 use regraft_model::finding::{Change, TargetStatus};
+use regraft_model::order::Hold;
 use regraft_model::plan::Delivery;
 use regraft_model::{Guard, Health, Mode, Phase};
 
@@ -93,6 +94,22 @@ fn a_reader_that_still_rolls_out_is_waited_for_until_the_deadline() {
         &mut scenario,
         "propose",
         "outlet: not known to work or to fail with them",
+    );
+}
+
+#[test]
+fn a_reader_that_is_held_back_from_the_bad_commit_is_not_waited_for() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&["kiosk"]);
+    for status in outlet(&mut scenario) {
+        status.applied.clone_from(&status.verified);
+        status.sync.reason = Hold::Dependency.to_string();
+    }
+    check(
+        &mut repository,
+        &mut scenario,
+        "push",
+        "kiosk: failing too, and repaired by the same commit",
     );
 }
 

@@ -1,0 +1,68 @@
+//! Rollbacks of releases that hooks or waves put into an order.
+
+use super::repository::{BASE, Repository};
+use super::scenario::{API, Scenario, WEB, blob, deployment, put};
+use regraft_model::Plan;
+use regraft_model::plan::Delivery;
+
+const FIRST: &str = "metadata:\n  annotations: {argocd.argoproj.io/sync-wave: \"-1\"}\n";
+
+/// One file with web in an early wave, and a worker after it.
+fn release(version: &str) -> String {
+    let web = deployment("web", version).replacen("metadata:\n", FIRST, 1);
+    format!("{web}---\n{}", deployment("worker", version))
+}
+
+fn bad_release(verified: &str) -> Scenario {
+    let mut scenario = Scenario::quiet();
+    put(&mut scenario.history.base, WEB, Some(verified));
+    scenario.commit('a', "Release 2", &[(WEB, Some(&release("2")))]);
+    scenario.knows_troubles = true;
+    scenario.seen_at('a');
+    scenario.began_with('a');
+    scenario
+}
+
+fn is_proposed_as_a_mix(plan: &Plan) -> bool {
+    plan.delivery == Delivery::Propose
+        && plan
+            .guards
+            .iter()
+            .any(|it| it.message.contains("untested mix"))
+}
+
+#[test]
+fn a_failed_wave_takes_the_later_ones_of_its_file_back() {
+    let plan = bad_release(&release("1")).plan();
+    assert_eq!(plan.delivery, Delivery::Push);
+    assert_eq!(plan.edits[0].after, Some(blob(&release("1"))));
+}
+
+#[test]
+fn a_rollback_that_lets_a_later_commit_pass_the_failed_wave_is_proposed() {
+    for verified in [release("1"), release("1").replace(FIRST, "metadata:\n")] {
+        let mut scenario = bad_release(&verified);
+        scenario.commit(
+            'b',
+            "Release api 2",
+            &[(API, Some(&deployment("api", "2")))],
+        );
+        assert!(is_proposed_as_a_mix(&scenario.plan()));
+    }
+}
+
+#[test]
+fn a_shared_base_goes_back_by_itself_only_to_the_verified_release_of_each_reader() {
+    let mut repository = Repository::overlays(&["outlet"]);
+    *repository.file(BASE) = release("1");
+    *repository.commit().file(BASE) = release("2");
+    let plan = repository.plan(&mut repository.failing(&["outlet"]));
+    assert_eq!(plan.delivery, Delivery::Push);
+    repository.add(
+        "apps/outlet/kustomization.yaml",
+        "images: [{name: shop/worker, newTag: next}]\n",
+    );
+    assert!(is_proposed_as_a_mix(
+        &repository.plan(&mut repository.failing(&["outlet"]))
+    ));
+}
