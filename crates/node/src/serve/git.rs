@@ -71,7 +71,7 @@ pub(super) fn start(
         source: config.credentials.clone(),
         repository,
         has_proposals: false,
-        incomplete: None,
+        incomplete: Arc::default(),
         gate,
         engine,
         metrics,
@@ -196,8 +196,8 @@ struct Worker {
     repository: Repository,
     /// Whether the engine was told of branches for proposals.
     has_proposals: bool,
-    /// The newest load, if it lacked a source.
-    incomplete: Option<reload::Incomplete>,
+    /// The newest load, if it lacked a source. Both threads load.
+    incomplete: Arc<Mutex<Option<reload::Incomplete>>>,
     gate: Arc<Gate>,
     engine: Engine,
     metrics: Metrics,
@@ -233,7 +233,7 @@ impl Worker {
             Work::Load { revision, recorded } => Event::Loaded {
                 repository,
                 outcome: self.counted(GitOperation::Load, |worker| {
-                    worker.incomplete = None;
+                    *worker.incomplete() = None;
                     // The leader may trust other keys, or have recorded this head before `verify` was set.
                     worker.ensure(&revision)?;
                     worker.repository.verify(&revision)?;

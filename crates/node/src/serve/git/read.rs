@@ -49,7 +49,7 @@ impl Worker {
             snapshot.built.insert(name, id);
             lacks_source |= is_lacking;
         }
-        self.incomplete = lacks_source.then(|| Incomplete {
+        *self.incomplete() = lacks_source.then(|| Incomplete {
             revision: revision.clone(),
             recorded,
             progress,

@@ -5,13 +5,13 @@ use super::{Work, Worker};
 use regraft_model::config::Application;
 use regraft_model::source::Revision;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// An idle thread looks this often whether a download has ended.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// A load in which an application lacked a source.
-#[derive(Clone)]
 pub(super) struct Incomplete {
     pub(super) revision: Revision,
     pub(super) recorded: Vec<Application>,
@@ -21,25 +21,26 @@ pub(super) struct Incomplete {
 
 impl Worker {
     /// Waits for the next work of the thread that reads; none when the member stops. Queued work goes first.
-    pub(super) fn next_read(&mut self, queue: &Receiver<Work>) -> Option<Work> {
-        while self.incomplete.is_some() {
+    pub(super) fn next_read(&self, queue: &Receiver<Work>) -> Option<Work> {
+        loop {
+            if let Ok(work) = queue.try_recv() {
+                return Some(work);
+            }
             let progress = self.builds.fetcher.progress();
-            let is_due = |it: &Incomplete| it.progress != progress;
-            let pause = match self.incomplete.as_ref().is_some_and(is_due) {
-                true => Duration::ZERO,
-                false => LOOK_EVERY,
-            };
-            match queue.recv_timeout(pause) {
+            if let Some(due) = self.incomplete().take_if(|it| it.progress != progress) {
+                let (revision, recorded) = (due.revision, due.recorded);
+                return Some(Work::Load { revision, recorded });
+            }
+            match queue.recv_timeout(LOOK_EVERY) {
                 Err(RecvTimeoutError::Timeout) => {}
                 work => return work.ok(),
             }
-            if let Some(Incomplete {
-                revision, recorded, ..
-            }) = self.incomplete.take_if(|it| is_due(it))
-            {
-                return Some(Work::Load { revision, recorded });
-            }
         }
-        queue.recv().ok()
+    }
+
+    pub(super) fn incomplete(&self) -> MutexGuard<'_, Option<Incomplete>> {
+        self.incomplete
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
