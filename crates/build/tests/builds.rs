@@ -5,7 +5,8 @@ mod disk;
 
 use disk::Disk;
 use regraft_build::{
-    Builder, Built, Helm, Image, Kustomize, Limits, Options, Patch, Program, Target, Tool, tool_of,
+    Builder, Built, Decryption, Helm, Image, Kustomize, Limits, Options, Patch, Program, Target,
+    Tool, tool_of,
 };
 use regraft_testbed::Binary;
 use std::fs;
@@ -113,6 +114,29 @@ fn a_link_that_leads_elsewhere_is_another_input() {
 }
 
 #[test]
+fn a_member_never_gets_placeholders_from_the_cache() {
+    let value = "'ENC[AES256_GCM,data:YQ==,iv:YQ==,tag:YQ==,type:str]'";
+    let files = Disk::of(&format!(
+        "\n-- a.yaml --\nkind: A\nb: {value}\nsops: {{mac: {value}}}"
+    ));
+    let (builder, options) = (builder(), Options::default());
+    let build = |with| {
+        builder
+            .build_with(&files, "a.yaml", Tool::Sops, &options, &with)
+            .unwrap()
+    };
+    assert_eq!(
+        build(Decryption::Placeholders).objects[0].object.text("/b"),
+        "encrypted"
+    );
+    let built = build(Decryption::With { keys: Vec::new() });
+    assert_eq!(
+        (built.objects.len(), &*built.problems[0].reason),
+        (0, "Undecryptable")
+    );
+}
+
+#[test]
 fn options_reach_the_tools() {
     let text = |it: &str| it.to_owned();
     let mut options = Options {
@@ -146,8 +170,9 @@ fn options_reach_the_tools() {
         .variables
         .values
         .insert(text("region"), text("north"));
-    let build =
-        |files: &Disk, folder, tool| told(&builder().build(files, folder, tool, &options).unwrap());
+    let build = |files: &Disk, folder, tool, options: &Options| {
+        told(&builder().build(files, folder, tool, options).unwrap())
+    };
     let files = Disk::of(
         &(SHOP.replace("{name: web}", "{name: web, labels: {region: '${region}'}}")
             + "-- apps/component/kustomization.yaml --
@@ -156,7 +181,8 @@ kind: Component
 commonAnnotations: {component: here}
 "),
     );
-    let kustomized = build(&files, "apps/eu", Tool::Kustomize);
+    let kustomized = build(&files, "apps/eu", Tool::Kustomize, &options);
+    options.kustomize = Kustomize::default();
     insta::assert_snapshot!(kustomized, @r#"
     apps/eu/kustomization.yaml:4:3 {"apiVersion":"v1","data":{"region":"eu"},"kind":"ConfigMap","metadata":{"annotations":{"component":"here"},"labels":{"app.kubernetes.io/managed-by":"kustomize-v5.8.2"},"name":"eu-settings-7cg68hdddb","namespace":"shop"}}
     apps/base/web.yaml:6:1 {"apiVersion":"v1","kind":"Service","metadata":{"annotations":{"component":"here"},"labels":{"app.kubernetes.io/managed-by":"kustomize-v5.8.2","region":"north"},"name":"eu-web","namespace":"shop"}}
@@ -166,7 +192,7 @@ commonAnnotations: {component: here}
     let files = Disk::of(
         &(CHART.replace("BODY", &format!("a: '{values}'")) + "-- eu.yaml --\nname: eu\nsize: 1\n"),
     );
-    insta::assert_snapshot!(build(&files, "shop", Tool::Helm), @r#"shop/templates/a.yaml:1:1 {"apiVersion":"v1","data":{"a":"{\"name\":\"eu\",\"size\":5} north v1.30"},"kind":"ConfigMap","metadata":{"name":"a"}}"#);
+    insta::assert_snapshot!(build(&files, "shop", Tool::Helm, &options), @r#"shop/templates/a.yaml:1:1 {"apiVersion":"v1","data":{"a":"{\"name\":\"eu\",\"size\":5} north v1.30"},"kind":"ConfigMap","metadata":{"name":"a"}}"#);
 }
 
 #[test]
