@@ -114,7 +114,7 @@ impl Runner {
                             cluster = %outcome.target.cluster,
                             revision = outcome.revision.short(),
                             objects = outcome.pruned.len(),
-                            "objects that left Git were deleted"
+                            "objects that left Git, or runs of hooks, were deleted"
                         );
                     }
                 })
