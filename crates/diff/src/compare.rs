@@ -228,8 +228,8 @@ pub(crate) fn demand(
 #[derive(Default)]
 pub(crate) struct Demand {
     pub(crate) staged: Vec<StagedObject>,
-    after: BTreeMap<ObjectKey, String>,
-    wanted: BTreeSet<ObjectKey>,
+    pub(crate) after: BTreeMap<ObjectKey, String>,
+    pub(crate) wanted: BTreeSet<ObjectKey>,
     /// What removes itself once it is done, with its digest.
     pub(crate) ran: BTreeMap<ObjectKey, String>,
     /// Runs of hooks to delete, each with its `apiVersion`.

@@ -250,6 +250,9 @@ impl Engine {
         for application in fleet.applications.values_mut() {
             application.policy.scaling = Scaling::default();
             application.policy.detector = Detector::default();
+            // A member that falls back on this record must not apply out of order, or build without the options.
+            application.suspend |=
+                !application.order.is_nothing() || !application.build.is_nothing();
             application.order = Order::default();
             application.hands_off = HandsOff::default();
             if !std::mem::take(&mut application.access).is_unlimited() {

@@ -150,6 +150,9 @@ pub struct TargetStatus {
     /// Present while later waves or hooks of `applied` wait for earlier ones; recorded since format 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<Occasion>,
+    /// The last releases whose hooks and waves it completed, oldest first; recorded since format 3.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub releases: Vec<String>,
     /// Whether the cluster is what Git says.
     pub sync: SyncStatus,
     /// The worst health among its objects.

@@ -69,6 +69,7 @@ pub(crate) fn forget(
             (status.applied, status.verified, status.unfinished) = (None, None, None);
             status.verified_inputs.clear();
             status.earlier.clear();
+            status.releases.clear();
             status.troubles.clear();
             (status.signals, status.well_since) = (None, None);
             transaction.put(key, &status)?;

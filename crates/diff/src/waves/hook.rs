@@ -60,6 +60,11 @@ pub(super) fn is_left_over(live: &Object, progress: &Progress<'_>) -> bool {
     is_over && live.annotation(RELEASE_ANNOTATION).is_some() && !live.is_kept()
 }
 
+/// Whether an object is a run that regraft started, and is at work.
+pub(super) fn is_working(live: &Object, progress: &Progress<'_>) -> bool {
+    live.annotation(RELEASE_ANNOTATION).is_some() && run(live, progress) == Run::Working
+}
+
 /// The object to create. It must not delete itself: nobody would know how it ended.
 pub(super) fn started(hook: &Object, progress: &Progress<'_>) -> Object {
     let mut run = hook.clone();
@@ -91,6 +96,7 @@ fn run(live: &Object, progress: &Progress<'_>) -> Run {
     ) {
         ("Job", _, Health::Healthy) | (_, "Succeeded", _) => Run::Succeeded,
         ("Job", _, Health::Degraded) | (_, "Failed" | "Error", _) => Run::Failed,
+        _ if (progress.is_at_work)(live) => Run::Working,
         ("Job", ..) if live.number("/status/ready") > Some(0) => Run::Working,
         (_, "Running", health) if health != Health::Degraded => Run::Working,
         _ => Run::Pending,

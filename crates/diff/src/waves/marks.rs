@@ -40,11 +40,18 @@ enum Phase {
     After,
 }
 
+impl Wave {
+    pub(super) const FIRST: Self = Self {
+        phase: Phase::Ground,
+        number: 0,
+    };
+}
+
 impl fmt::Display for Wave {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let number = self.number;
         match self.phase {
-            Phase::Ground => f.write_str("namespaces and kinds"),
+            Phase::Ground => f.write_str("before all waves"),
             Phase::Before => write!(f, "PreSync wave {number}"),
             Phase::Main => write!(f, "wave {number}"),
             Phase::After => write!(f, "PostSync wave {number}"),
@@ -116,6 +123,24 @@ pub fn misleading_mark(object: &Object) -> Option<(String, &'static str)> {
         ));
     }
     let events = events(object).filter(|events| !lists(events, "Skip"))?;
+    let twice = [
+        ["PreSync", "Sync"],
+        ["PreSync", "PostSync"],
+        ["Sync", "PostSync"],
+        ["pre-install", "post-install"],
+        ["pre-upgrade", "post-upgrade"],
+    ];
+    if is_passing(object)
+        && twice
+            .iter()
+            .any(|pair| pair.iter().all(|word| lists(events, word)))
+    {
+        let fault = format!(
+            "regraft runs the hook {} only in its first phase",
+            object.key()
+        );
+        return Some((fault, "write one hook for each phase"));
+    }
     EVENTS.iter().all(|(word, ..)| !lists(events, word)).then(|| {
         let action = "regraft runs PreSync, Sync and PostSync hooks, and Helm's for installs and upgrades";
         (format!("regraft never applies the hook {}", object.key()), action)

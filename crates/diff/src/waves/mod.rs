@@ -15,6 +15,7 @@ use crate::compare::{
 };
 use marks::{Role, Wave, role};
 use regraft_model::apply::{Inventory, StagedObject};
+use regraft_model::config::Prune;
 use regraft_model::object::APPLICATION_LABEL;
 use regraft_model::order::Occasion;
 use regraft_model::{Health, Object, ObjectKey, TreeId};
@@ -35,8 +36,10 @@ pub struct Progress<'a> {
     pub release: &'a str,
     /// The inputs that they come from.
     pub inputs: &'a TreeId,
-    /// None if the cluster had these inputs in full before: then nothing waits, and no hook runs.
+    /// None if the cluster completed this release before: then nothing waits, and no hook runs.
     pub occasion: Option<Occasion>,
+    /// Whether a container of a live hook runs.
+    pub is_at_work: &'a dyn Fn(&Object) -> bool,
     /// The health of a live object.
     pub judge: &'a dyn Fn(&Object) -> Health,
 }
@@ -97,8 +100,15 @@ pub fn compare_in_waves(
         demand,
     };
     let objects = desired.objects.iter();
-    let steps: Vec<Step<'_>> = objects.filter_map(|object| waves.step(object)).collect();
-    let awaited = progress.occasion.and_then(|_| awaited(&steps));
+    let mut steps: Vec<Step<'_>> = objects.filter_map(|object| waves.step(object)).collect();
+    let left = inventory
+        .entries
+        .keys()
+        .filter(|key| !waves.demand.wanted.contains(key));
+    let left: Vec<&Object> = left.filter_map(|key| cluster.live.get(key)).collect();
+    steps.extend(left.iter().filter_map(|live| waves.step_of_left(live)));
+    let prunes = desired.application.prune == Prune::Delete && !left.is_empty();
+    let awaited = progress.occasion.and_then(|_| awaited(&steps, prunes));
     let mut later = BTreeSet::new();
     for step in steps.iter().filter(|step| step.has_work()) {
         if awaited.is_some_and(|awaited| step.wave > awaited.wave) {
@@ -130,15 +140,15 @@ pub fn compare_in_waves(
     (comparison, awaited.map(|step| step.unfinished(later)))
 }
 
-/// The step that the sync waits for: a hook, or an object before the last wave with work.
-fn awaited<'s, 'a>(steps: &'s [Step<'a>]) -> Option<&'s Step<'a>> {
+/// The step that the sync waits for: a hook, or an object before the last work. Pruning is work after all waves.
+fn awaited<'s, 'a>(steps: &'s [Step<'a>], prunes: bool) -> Option<&'s Step<'a>> {
     let last = steps
         .iter()
         .filter(|it| it.has_work())
         .map(|it| it.wave)
-        .max()?;
+        .max();
     let open = steps.iter().filter(|it| it.need != Need::Nothing);
-    let open = open.filter(|it| it.wave < last || is_passing(it.object));
+    let open = open.filter(|it| prunes || Some(it.wave) < last || is_passing(it.object));
     open.min_by_key(|it| (it.wave, std::cmp::Reverse(&it.need)))
 }
 
@@ -212,6 +222,21 @@ impl Waves<'_> {
         }
         self.demand.ran.insert(key, progress.release.to_owned());
         None
+    }
+
+    /// Keeps a hook that left Git while it is at work: its successor may only have another name.
+    fn step_of_left<'o>(&mut self, live: &'o Object) -> Option<Step<'o>> {
+        hook::is_working(live, self.progress).then(|| {
+            self.demand.wanted.insert(live.key());
+            self.demand
+                .after
+                .insert(live.key(), live.api_version().to_owned());
+            Step {
+                wave: Wave::FIRST,
+                object: live,
+                need: hook::need(Some(live), self.progress),
+            }
+        })
     }
 
     fn take(&mut self, step: &Step<'_>) {

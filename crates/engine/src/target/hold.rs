@@ -9,7 +9,7 @@ use crate::Engine;
 use crate::source::Rendered;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Dependency, Hold, WindowKind};
-use regraft_model::{Application, Health, Object, Phase, Seconds, TargetKey, Timestamp};
+use regraft_model::{Application, Health, Incident, Object, Seconds, TargetKey, Timestamp};
 use regraft_render::closed;
 
 /// Pause before a target looks again at the targets that it waits for.
@@ -52,11 +52,22 @@ impl Engine {
         let mut known = status.applied.iter().chain(&status.verified);
         let runs = status.applied.as_ref().map(|it| &it.tree);
         let mut incidents = self.view.open_incidents(&status.key.application);
-        known.any(|it| it.tree == rendered.tree)
-            || incidents.any(|it| it.phase == Phase::Committed && runs == Some(&it.suspect_tree))
-            || self.rollback_of(rendered).is_some_and(|(_, restored)| {
-                restored.keys().any(|it| status.troubles.contains_key(it))
+        let head = self.view.heads.get(&rendered.application.repository);
+        // A commit after the repair waits like any other.
+        let is_its_commit = |incident: &Incident| {
+            let committed = incident.committed.as_ref();
+            committed.is_some_and(|it| {
+                *it == rendered.revision || head.is_some_and(|head| head.revision == *it)
             })
+        };
+        known.any(|it| it.tree == rendered.tree)
+            || incidents.any(|it| is_its_commit(it) && runs == Some(&it.suspect_tree))
+            || self
+                .rollback_of(rendered)
+                .is_some_and(|(incident, restored)| {
+                    is_its_commit(incident)
+                        && restored.keys().any(|it| status.troubles.contains_key(it))
+                })
     }
 
     fn outside_window(

@@ -1,6 +1,7 @@
 //! What one target lacks to be what Git says.
 
 use super::apply::{APPLYING, Work};
+use super::waves::is_at_work;
 use super::{Look, TargetMemory};
 use crate::Engine;
 use crate::effect::{Effect, Level, prevented, say};
@@ -12,11 +13,11 @@ use regraft_diff::{
     Claim, ClusterState, Comparison, Complete, Desired, Neighbours as _, Notice, compare,
 };
 use regraft_model::InvariantId;
-use regraft_model::apply::Inventory;
+use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::config::Drift;
 use regraft_model::finding::{CORRECTING_DRIFT, PendingDeletion, SyncState};
 use regraft_model::id::{RepositoryName, TargetKey};
-use regraft_model::object::{APPLICATION_LABEL, Object, ObjectKey};
+use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, Object, ObjectKey};
 use regraft_model::problem::Severity;
 use regraft_model::source::TreeId;
 use regraft_model::time::Timestamp;
@@ -116,7 +117,9 @@ impl Engine {
         };
         let target = &request.target.clone();
         let rendered = self.rendered.get(&target.application);
-        let was_synced = rendered.is_some_and(|it| self.has_applied(target, &it.tree));
+        let was_synced = rendered.is_some_and(|it| {
+            self.has_applied(target, &it.tree) || self.repeats_waves(&request, &it.tree)
+        });
         let has_errors = rendered.is_some_and(Rendered::has_errors);
         // Only an object that is not what it was is drift; what leaves is handed over or ends in its own time.
         let is_drift = was_synced && !comparison.out_of_sync.is_empty();
@@ -143,6 +146,21 @@ impl Engine {
             look.sync = told;
         }
         look
+    }
+
+    /// Whether a request only writes again what earlier waves of these files have written.
+    fn repeats_waves(&self, request: &ApplyRequest, tree: &TreeId) -> bool {
+        let status = self.view.statuses.get(&request.target);
+        let observed = self.observed.get(&request.target.cluster);
+        let mut written = request.stages.iter().flat_map(|stage| &stage.objects);
+        status
+            .and_then(|it| it.applied.as_ref())
+            .is_some_and(|it| it.tree == *tree)
+            && written.all(|staged| {
+                let live = observed.and_then(|it| it.live.get(&staged.object.key()));
+                live.and_then(|it| it.annotation(DIGEST_ANNOTATION))
+                    == staged.object.annotation(DIGEST_ANNOTATION)
+            })
     }
 
     /// Whether changes that nobody committed stay until a person asks for a sync.
@@ -227,6 +245,7 @@ impl Engine {
                     release,
                     inputs: &rendered.tree,
                     occasion: self.occasion(target, rendered),
+                    is_at_work: &|hook| is_at_work(observed, hook),
                     judge: &|live| rules.judge(live, Profile::Regraft, now).health,
                 };
                 compare_in_waves(&desired, &cluster, &inventory, token, &progress)

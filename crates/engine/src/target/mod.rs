@@ -88,7 +88,7 @@ pub(crate) struct TargetMemory {
     unproven: bool,
     /// Workloads whose leak people were warned of.
     leaks: BTreeSet<ObjectKey>,
-    /// People were told that its hook failed.
+    /// People were told of a failure that opens no incident.
     is_paged: bool,
     /// When it was last reported.
     told_at: Timestamp,

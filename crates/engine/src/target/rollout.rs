@@ -26,11 +26,8 @@ pub(super) fn turn(
     let own = partitions
         .iter()
         .position(|it| it.clusters.contains(&target.cluster))?;
-    if let Some(failed) = failed(fleet, statuses, target, tree) {
-        let message = format!(
-            "the commit fails in {failed}; the rollout goes on when it recovers, or with the next commit"
-        );
-        return Some((Hold::Stopped, message));
+    if let Some(stop) = stopped(fleet, statuses, target, tree) {
+        return Some(stop);
     }
     let running = |cluster: &ClusterName| {
         let status = statuses.get(&TargetKey::new(&target.application, cluster));
@@ -88,21 +85,34 @@ fn verified_since(status: &TargetStatus) -> Option<Timestamp> {
     verified.filter(|_| status.is_judged()).map(|it| it.at)
 }
 
-/// A cluster in which the application fails with these inputs.
-fn failed<'a>(
+/// Stops at a cluster that fails with these inputs, or that got them and went out of sight before it verified them (I7).
+fn stopped(
     fleet: &Fleet,
-    statuses: &'a BTreeMap<TargetKey, TargetStatus>,
+    statuses: &BTreeMap<TargetKey, TargetStatus>,
     target: &TargetKey,
     tree: &TreeId,
-) -> Option<&'a ClusterName> {
+) -> Option<(Hold, String)> {
+    let fails = |it: &TargetStatus| it.health == Health::Degraded || !it.findings.is_empty();
+    let is_unseen = |it: &TargetStatus| !it.is_judged() && it.verified != it.applied;
     let first = TargetKey::new(&target.application, &ClusterName::default());
     let all = statuses.range(first..).map(|(_, status)| status);
-    all.take_while(|it| it.key.application == target.application)
-        .filter(|it| {
-            (it.health == Health::Degraded || !it.findings.is_empty()) && has_begun(it, tree)
-        })
-        .map(|it| &it.key.cluster)
-        .find(|cluster| !is_suspended(fleet, cluster))
+    let found = all
+        .take_while(|it| it.key.application == target.application)
+        .filter(|it| (fails(it) || is_unseen(it)) && has_begun(it, tree))
+        .find(|it| !is_suspended(fleet, &it.key.cluster))?;
+    let cluster = &found.key.cluster;
+    Some(match fails(found) {
+        true => (
+            Hold::Stopped,
+            format!(
+                "the commit fails in {cluster}; the rollout goes on when it recovers, or with the next commit"
+            ),
+        ),
+        false => (
+            Hold::Turn,
+            format!("{cluster} has the commit, and its health is unknown"),
+        ),
+    })
 }
 
 /// The clusters that a partition waits for. It skips suspended ones, unless no other is left to try the commit.

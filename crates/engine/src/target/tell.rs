@@ -1,12 +1,14 @@
 //! Turns a look at a target into its status, and reports it when it is news.
 
+use super::waves::HOOK_FAILED;
 use super::{LOOK_AGAIN_CALM_MS, LOOK_AGAIN_MS, Look, TargetMemory, health};
 use crate::Engine;
 use crate::effect::{Effect, Level, prevented, say};
 use crate::intent::Intent;
 use regraft_model::finding::{AppliedInputs, SyncState, SyncStatus, TargetStatus};
 use regraft_model::{
-    ApplicationName, Fence, Health, InvariantId, Policy, Seconds, SignalClass, TargetKey, Timestamp,
+    ApplicationName, Fence, Health, InvariantId, Mode, Policy, Seconds, SignalClass, TargetKey,
+    Timestamp,
 };
 use regraft_state::command::Command;
 
@@ -37,6 +39,7 @@ impl Engine {
             pending_deletion: look.pending_deletion,
             applied: before.applied.clone(),
             unfinished: before.unfinished,
+            releases: before.releases.clone(),
             verified: before.verified.clone(),
             verified_inputs: before.verified_inputs.clone(),
             earlier: before.earlier.clone(),
@@ -44,6 +47,9 @@ impl Engine {
             workloads: before.workloads,
             ..TargetStatus::default()
         };
+        if look.in_sync_with.is_some() && look.unfinished.is_none() {
+            self.note_release(&mut status);
+        }
         if let Some((revision, tree)) = look.in_sync_with
             && (
                 before.applied.as_ref().map(|it| &it.tree),
@@ -73,7 +79,7 @@ impl Engine {
         self.verify_and_schedule(now, memory, &mut status);
         let is_news = !says_the_same(&before, &status);
         memory.warn_of_leaks(&status, effects);
-        self.page_for_hook(memory, &status, effects);
+        self.page(now, memory, &status, effects);
         if is_news || memory.is_worth_telling(now, &before, &status) {
             memory.told_at = now;
             let command = Command::Report {
@@ -107,6 +113,41 @@ impl Engine {
         let deadline = memory.dwell.next_deadline();
         if let Some(deadline) = deadline.filter(|deadline| *deadline > now) {
             memory.wake = memory.wake.min(deadline);
+        }
+    }
+
+    /// Tells people once of a failure that opens no incident: of a hook, or of a workload while a commit is held.
+    fn page(
+        &self,
+        now: Timestamp,
+        memory: &mut TargetMemory,
+        status: &TargetStatus,
+        effects: &mut Vec<Effect>,
+    ) {
+        let SyncStatus {
+            state,
+            reason,
+            message,
+        } = &status.sync;
+        let confirm_for = self.confirm_for(&status.key.application);
+        let mut troubles = status.troubles.iter();
+        let lasting = troubles.find(|(_, it)| now >= it.since.plus(confirm_for));
+        let page = match lasting.filter(|_| status.is_held()) {
+            _ if *state == SyncState::Unknown => return,
+            // A trouble outlasts its failure for a while.
+            Some(_) if status.well_since.is_some() => return,
+            Some((workload, _)) => Some(format!(
+                "{workload} fails, and regraft does not repair it while a commit is held: {message}"
+            )),
+            None => (reason == HOOK_FAILED).then(|| message.clone()),
+        };
+        let was_paged = std::mem::replace(&mut memory.is_paged, page.is_some());
+        let level = match self.application(&status.key.application).map(|it| it.mode) {
+            Some(Mode::Observe) => Level::Warning,
+            _ => Level::Page,
+        };
+        if let Some(page) = page.filter(|_| !was_paged) {
+            say(effects, level, &status.key.to_string(), page);
         }
     }
 

@@ -1,71 +1,50 @@
 //! The status of a target between its first wave and its last.
 
-use super::{Look, TargetMemory, sync};
+use super::{Look, sync};
 use crate::Engine;
-use crate::effect::{Effect, Level, say};
+use crate::observed::ObservedCluster;
 use crate::source::Rendered;
 use regraft_diff::waves::Unfinished;
-use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::finding::{AppliedInputs, SyncState, TargetStatus};
 use regraft_model::order::Occasion;
-use regraft_model::{Mode, Phase, TargetKey};
+use regraft_model::{Object, TargetKey};
 use regraft_state::command::TROUBLE_FORMAT;
 
 /// Reason of a target whose hook needs a person.
-const HOOK_FAILED: &str = "HookFailed";
+pub(super) const HOOK_FAILED: &str = "HookFailed";
+/// The current release and two before it. A return to an older one is a new release.
+const MAX_RELEASES: usize = 3;
 
 impl Engine {
-    /// The occasion for which hooks run. There is none for drift, and none on the way back to the verified revision: as in
+    /// The occasion for which hooks run. There is none for drift, and none on the way back to a recent release: as in
     /// `helm rollback`, an old migration must not run against a newer database.
     pub(super) fn occasion(&self, target: &TargetKey, rendered: &Rendered) -> Option<Occasion> {
         let status = self.view.statuses.get(target);
         let Some(status) = status.filter(|it| it.applied.is_some()) else {
             return Some(Occasion::Install);
         };
-        let is_new = !self.has_applied(target, &rendered.tree) && !self.goes_back(status, rendered);
-        is_new.then_some(status.unfinished.unwrap_or(Occasion::Upgrade))
-    }
-
-    /// Whether these are the verified inputs, or a rollback gives all workloads their verified inputs beside other files.
-    fn goes_back(&self, status: &TargetStatus, rendered: &Rendered) -> bool {
-        let mut incidents = self.view.open_incidents(&status.key.application);
-        // The head may arrive before the record of its commit.
-        let is_repaired = incidents.any(|it| {
-            it.class.signal().is_none() && matches!(it.phase, Phase::Locked | Phase::Committed)
-        });
-        let mut inputs = rendered.inputs.iter();
-        status
-            .verified
-            .as_ref()
-            .is_some_and(|it| it.tree == rendered.tree)
-            || (is_repaired
-                && inputs
-                    .all(|(key, now)| status.verified_inputs.get(&key.to_string()) == Some(now)))
-    }
-
-    /// Tells people once that a hook failed: the release stands still until they act.
-    pub(super) fn page_for_hook(
-        &self,
-        memory: &mut TargetMemory,
-        status: &TargetStatus,
-        effects: &mut Vec<Effect>,
-    ) {
-        let has_failed = status.sync.reason == HOOK_FAILED;
-        if status.sync.state == SyncState::Unknown
-            || std::mem::replace(&mut memory.is_paged, has_failed)
-            || !has_failed
-        {
-            return;
-        }
-        let level = match self.application(&status.key.application).map(|it| it.mode) {
-            Some(Mode::Observe) => Level::Warning,
-            _ => Level::Page,
+        let is_this = |inputs: &Option<AppliedInputs>| {
+            inputs.as_ref().is_some_and(|it| it.tree == rendered.tree)
         };
-        say(
-            effects,
-            level,
-            &status.key.to_string(),
-            status.sync.message.clone(),
-        );
+        let is_known = rendered.release.as_ref().is_some_and(|it| status.releases.contains(it))
+            || (is_this(&status.verified) && !is_this(&status.applied))
+            // Members before format 3 record no releases.
+            || (status.releases.is_empty() && self.has_applied(target, &rendered.tree));
+        (!is_known).then_some(status.unfinished.unwrap_or(Occasion::Upgrade))
+    }
+
+    /// Records that a target has completed the release in Git.
+    pub(super) fn note_release(&self, status: &mut TargetStatus) {
+        let rendered = self.rendered.get(&status.key.application);
+        if let Some(release) = rendered.and_then(|it| it.release.as_ref())
+            && self.view.format >= TROUBLE_FORMAT
+        {
+            status.releases.retain(|it| it != release);
+            status.releases.push(release.clone());
+            status
+                .releases
+                .drain(..status.releases.len().saturating_sub(MAX_RELEASES));
+        }
     }
 
     /// Reports that later waves wait. The earlier ones count as applied: regraft blames and heals their failures.
@@ -87,4 +66,15 @@ impl Engine {
             };
         }
     }
+}
+
+/// Whether a container of a hook runs, also an init container.
+pub(super) fn is_at_work(observed: &ObservedCluster, hook: &Object) -> bool {
+    let mut pods = observed.view_of(hook).pods;
+    pods.push(hook);
+    let lists = ["/status/initContainerStatuses", "/status/containerStatuses"];
+    let mut containers = pods
+        .iter()
+        .flat_map(|pod| lists.iter().flat_map(|list| pod.list(list)));
+    containers.any(|it| it["state"]["running"].is_object())
 }

@@ -197,3 +197,23 @@ fn a_commit_makes_no_other_application_report() {
     fleet.wait(Seconds(5));
     assert_eq!(fleet.entries(), before + 1);
 }
+
+#[test]
+fn a_failure_behind_a_held_commit_pages_once() {
+    let mut fleet = verified("");
+    release(&mut fleet, "web", "2-missing");
+    until_reached(&mut fleet, 5);
+    fleet.wait(Seconds(1));
+    configure(
+        &mut fleet,
+        "mode: auto, syncWindows: [{kind: deny, schedule: 0 0 * * *, duration: 24h, clusters: [us]}]",
+        &[],
+    );
+    release(&mut fleet, "web", "3");
+    fleet.wait(BOUND);
+    assert_eq!(fleet.pages.len(), 1, "{:?}", fleet.pages);
+    assert!(
+        fleet.pages[0]
+            .contains("default/web fails, and regraft does not repair it while a commit is held")
+    );
+}

@@ -256,3 +256,47 @@ fn a_mistake_in_one_manifest_holds_all_waves() {
     );
     assert!(shop.told().contains("RenderProblems"));
 }
+
+#[test]
+fn a_return_to_the_previous_release_runs_no_hook_after_the_newer_one_was_verified() {
+    let mut shop = Shop::migrating();
+    shop.end("migrate", "Complete");
+    let status = shop.0.status("shop", "eu");
+    assert_eq!(status.verified, status.applied);
+    assert_eq!(
+        shop.release("3"),
+        ["delete Job migrate", "write Job migrate"]
+    );
+    shop.end("migrate", "Complete");
+    let other_file = [
+        job("migrate", PRE_SYNC),
+        deployment("web", "2"),
+        "# back\n".to_owned(),
+    ];
+    assert_eq!(shop.commit(&other_file), ["write Deployment web"]);
+}
+
+#[test]
+fn a_hook_waits_for_a_working_one_with_another_name() {
+    let mut shop = Shop::migrating();
+    shop.set("migrate", json!({"active": 1, "ready": 1}));
+    assert_eq!(
+        shop.commit(&[job("migrate-3", PRE_SYNC), deployment("web", "3")]),
+        NOTHING
+    );
+    assert_eq!(shop.end("migrate", "Complete"), ["write Job migrate-3"]);
+}
+
+#[test]
+fn an_object_stays_until_its_successor_is_healthy() {
+    let mut shop = Shop::new();
+    shop.commit(&[in_wave(-1, &deployment("old", "1"))]);
+    assert_eq!(
+        shop.commit(&[in_wave(-1, &deployment("new", "1-missing"))]),
+        ["write Deployment new"]
+    );
+    assert_eq!(
+        shop.commit(&[in_wave(-1, &deployment("new", "2"))]),
+        ["write Deployment new", "delete Deployment old"]
+    );
+}

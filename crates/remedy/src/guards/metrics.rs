@@ -77,6 +77,9 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
                 let message = "the clusters are seen, and their metrics are new";
                 return passed(Guard::Evidence, message);
             }
+            Some(cluster) if status(case, cluster).is_some_and(|it| it.is_held()) => format!(
+                "a rollout, a dependency or a window holds a commit back from {cluster}, and a repair would bring it there"
+            ),
             Some(cluster) => format!(
                 "what was rolled out last in {cluster} is not verified yet, and may be what costs so much"
             ),
