@@ -3,10 +3,10 @@
 use crate::Options;
 use crate::content::{Content, Flavour, Image, Workload};
 use crate::git::{BASE, Push, Tree};
-use crate::people::{Deed, has_arrangements};
+use crate::people::has_arrangements;
 use crate::plant::PlantedBug;
 use crate::rng::Rng;
-use crate::world::{EPOCH_MS, Occurrence, World};
+use crate::world::{EPOCH_MS, World};
 use regraft_model::{Mode, Plan};
 
 /// Promised beside the invariants.
@@ -15,13 +15,13 @@ const READERS: &str = "readers: a shared base is reverted without a person only 
 const SALT: u64 = 0x6f76_6572_6c61_7973;
 /// Share in percent of the worlds without metrics and links that have a base.
 const SHARE: u32 = 40;
-/// The first seconds belong to the first sync.
-const START_MS: i64 = 24_000;
+/// Share in percent of an overlay's releases that go to the base.
+const RELEASES: u32 = 80;
 /// The applications that read the base.
 const OVERLAYS: [&str; 2] = ["shop", "cart"];
 
 impl World {
-    /// The files of the base and its overlays, in a world that has them. Schedules the releases.
+    /// The files of the base and its overlays, in a world that has them.
     pub(crate) fn found_base(&mut self, seed: u64, options: &Options) -> Tree {
         let mut rng = Rng::new(seed ^ SALT);
         let is_drawn = rng.chance(SHARE);
@@ -36,21 +36,23 @@ impl World {
             BASE.to_owned(),
             self.remote.store.blob(common(1, Flavour::Good)),
         );
-        for (name, pins) in OVERLAYS.into_iter().zip([false, rng.chance(30)]) {
+        for (name, pins) in OVERLAYS
+            .into_iter()
+            .zip([false, rng.chance(30) || options.plant.is_some()])
+        {
             let blob = self.remote.store.blob(Content::Overlay { pins });
             files.insert(format!("apps/{name}/kustomization.yaml"), blob);
         }
-        let mut at = START_MS;
-        while at < self.scenario.chaos_ms {
-            let flavour = rng
-                .pick(Flavour::BAD)
-                .copied()
-                .filter(|_| rng.chance(70))
-                .unwrap_or(Flavour::Good);
-            self.at(EPOCH_MS + at, Occurrence::Do(Deed::ReleaseBase { flavour }));
-            at += rng.range(30_000, 70_000);
-        }
         files
+    }
+
+    /// Draws whether an application's next release changes the base.
+    pub(crate) fn goes_to_base(&mut self, application: &str) -> bool {
+        self.is_overlay(application) && self.rng.chance(RELEASES)
+    }
+
+    fn is_overlay(&self, application: &str) -> bool {
+        OVERLAYS.contains(&application) && self.remote.tip_files().contains_key(BASE)
     }
 
     pub(crate) fn release_base(&mut self, flavour: Flavour) {
@@ -66,7 +68,7 @@ impl World {
 
     /// The application whose commits may explain a failure: one for all overlays.
     pub(crate) fn suspect_for<'a>(&self, application: &'a str) -> &'a str {
-        match OVERLAYS.contains(&application) && self.remote.tip_files().contains_key(BASE) {
+        match self.is_overlay(application) {
             true => OVERLAYS[0],
             false => application,
         }

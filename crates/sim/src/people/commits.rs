@@ -133,6 +133,9 @@ impl World {
     }
 
     pub(super) fn set_image(&mut self, application: &str, flavour: Flavour) {
+        if self.goes_to_base(application) {
+            return self.release_base(flavour);
+        }
         let deployments: Vec<_> = self
             .tip_contents(application)
             .into_iter()

@@ -80,9 +80,6 @@ pub(crate) enum Deed {
     ConfirmDeletions,
     ForgetChangedClusters,
     MakeAllGood,
-    ReleaseBase {
-        flavour: Flavour,
-    },
     Mitigate {
         workload: String,
     },
@@ -146,7 +143,6 @@ impl World {
             Deed::ConfirmDeletions => self.confirm_deletions(),
             Deed::ForgetChangedClusters => self.forget_changed_clusters(),
             Deed::MakeAllGood => self.make_all_good(),
-            Deed::ReleaseBase { flavour } => self.release_base(flavour),
             Deed::Mitigate { workload } => self.mitigate(&workload),
             Deed::ReleaseLeaky { workload } => self.release_leaky(&workload),
             Deed::Arrange { application, how } => self.arrange(&application, how),
