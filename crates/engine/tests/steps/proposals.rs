@@ -169,6 +169,11 @@ fn inputs(desk: &Desk, files: &SourceTree) -> BTreeMap<String, String> {
 
 /// A release that fails, in an application of this mode; and what is asked for once all is known of it.
 fn failing(mode: &str) -> (Desk, IncidentId, Vec<Effect>) {
+    failing_with(mode, |_| {})
+}
+
+/// The same, after `build` has seen the tip of the history.
+fn failing_with(mode: &str, build: fn(&mut SourceTree)) -> (Desk, IncidentId, Vec<Effect>) {
     let (good, bad) = (deployment("good"), deployment("bad"));
     let mut desk = Desk::new("main");
     desk.configuration = configured_with(&format!("mode: {mode}"));
@@ -209,7 +214,7 @@ fn failing(mode: &str) -> (Desk, IncidentId, Vec<Effect>) {
     });
     desk.replicate(&command);
     let incident = desk.view().incidents.keys().next().unwrap().clone();
-    let asked = tell_history(&mut desk, &incident, &good, &bad);
+    let asked = tell_history(&mut desk, &incident, &good, &bad, build);
     (desk, incident, asked)
 }
 
@@ -236,8 +241,15 @@ fn finding(since: Timestamp) -> Finding {
 }
 
 /// One commit brought the bad image.
-fn tell_history(desk: &mut Desk, incident: &IncidentId, good: &str, bad: &str) -> Vec<Effect> {
-    let tip = tree(SECOND, &[(PATH, bad)]);
+fn tell_history(
+    desk: &mut Desk,
+    incident: &IncidentId,
+    good: &str,
+    bad: &str,
+    build: fn(&mut SourceTree),
+) -> Vec<Effect> {
+    let mut tip = tree(SECOND, &[(PATH, bad)]);
+    build(&mut tip);
     let commit = Commit {
         revision: SECOND.into(),
         parent: Some(FIRST.into()),
@@ -310,6 +322,44 @@ fn a_server_that_takes_no_proposal_either_leaves_it_to_a_person() {
     assert!(paged(&asked, WORDS) && paged(&asked, "allow regraft's user to push"));
     let escalated = Some(OutcomeKind::Escalated);
     assert_eq!(stands(&desk), (Phase::Ended, escalated));
+}
+
+#[test]
+fn a_trial_that_fails_is_named_and_asked_for_again_and_nothing_is_pushed() {
+    let (mut desk, incident, asked) = failing_with("auto", |tip| {
+        let objects = regraft_render::values(PATH, &tip.files[PATH].bytes).into_iter();
+        let objects = objects
+            .map(|(at, it)| (regraft_model::Object(it), at))
+            .collect();
+        tip.built = Some(
+            regraft_model::source::Built {
+                objects,
+                problems: vec![],
+            }
+            .into(),
+        );
+    });
+    let trials = |asked: Vec<Effect>| -> Vec<_> {
+        assert!(pushes(&asked).is_empty());
+        let trials = asked.into_iter().filter_map(|effect| match effect {
+            Effect::Try { request, .. } => Some(request),
+            _ => None,
+        });
+        trials.collect()
+    };
+    let first = trials(asked);
+    assert_eq!(trials(desk.wait(6000)), [], "one is under way");
+    desk.tell(Event::Tried {
+        incident: incident.clone(),
+        request: first[0].clone(),
+        outcome: Err("the registry is down".to_owned()),
+    });
+    let waits_for = &desk.view().incidents[&incident].waits_for;
+    assert_eq!(
+        waits_for,
+        "the repair cannot be built: the registry is down"
+    );
+    assert_eq!(trials(desk.wait(6000)), first);
 }
 
 /// A proposal that puts the good image back, beside a service in the same file.

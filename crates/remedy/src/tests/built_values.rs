@@ -93,6 +93,37 @@ fn the_overlay_overrides_a_shared_base() {
 }
 
 #[test]
+fn an_override_finds_an_object_that_the_base_or_the_overlay_renames() {
+    for kustomization in [OVERLAY, "base/kustomization.yaml"] {
+        let mut repository = Repository::overlays(&["outlet"]);
+        repository
+            .change(BASE, "\n  name: web", "\n  name: eb")
+            .add(kustomization, "namePrefix: w\n");
+        for class in [Surge, OutOfMemory] {
+            let plan = repository.plan(&mut signalled(&repository, class, 7));
+            assert_eq!(plan.edits[0].path, OVERLAY);
+        }
+    }
+}
+
+#[test]
+fn the_usual_key_is_tried_when_no_values_file_shows_it() {
+    let mut repository = Repository::releases(&["outlet"]);
+    repository.change(
+        TEMPLATE,
+        ".Values.server.pods",
+        ".Values.replicaCount | default 2",
+    );
+    check(
+        &mut repository,
+        Surge,
+        FLEET,
+        "",
+        "  helm:\n    values:\n      replicaCount: 7\n",
+    );
+}
+
+#[test]
 fn a_new_entry_follows_the_style_of_its_list() {
     for (list, from, to) in [
         (
