@@ -15,9 +15,7 @@ impl Engine {
 
     /// Its targets of one application.
     pub(crate) fn my_targets_of(&self, name: &ApplicationName) -> impl Iterator<Item = &TargetKey> {
-        let own = self.assignments_from(name.clone());
-        let own = own.take_while(move |it| it.target.application == *name);
-        own.filter_map(|it| self.if_mine(it))
+        self.assignments_of(name).filter_map(|it| self.if_mine(it))
     }
 
     /// Its targets in one cluster.
@@ -31,6 +29,15 @@ impl Engine {
         firsts.filter_map(move |it| {
             self.if_mine(all.get(&TargetKey::new(&it.target.application, cluster))?)
         })
+    }
+
+    /// The assignments of one application, to all members.
+    pub(crate) fn assignments_of(
+        &self,
+        name: &ApplicationName,
+    ) -> impl Iterator<Item = &Assignment> {
+        let own = self.assignments_from(name.clone());
+        own.take_while(move |it| it.target.application == *name)
     }
 
     fn assignments_from(&self, application: ApplicationName) -> impl Iterator<Item = &Assignment> {

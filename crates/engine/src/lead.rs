@@ -7,7 +7,7 @@ use regraft_model::InvariantId;
 use regraft_model::build::Options;
 use regraft_model::config::{DeletionPolicy, Detector, Fleet, HandsOff, MetricsSpec, Scaling};
 use regraft_model::git::Relation;
-use regraft_model::id::{MemberId, RepositoryName, TargetKey};
+use regraft_model::id::{MemberId, RepositoryName};
 use regraft_model::order::Order;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
@@ -15,13 +15,11 @@ use regraft_state::command::{
     Command, HeadRelation, NewHead, Rejection, RejectionReason, TROUBLE_FORMAT,
 };
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// A member that did not answer the leader for this long is taken for dead, and its work is given to others.
 /// More than [`crate::CONFIRMED_MS`] plus the interval of its proofs: by then it has stopped by itself.
 pub const SILENT_MS: u64 = 5000;
-/// Most targets granted by one command, so that commands stay small.
-const MAX_GRANTS: usize = 500;
 /// Shortest pause between two questions to a remote, when people ask for syncs or forges report pushes.
 const REQUESTED_MS: i64 = 1000;
 /// How long the leader must have led before it evens the load out: members join one by one.
@@ -301,79 +299,6 @@ impl Engine {
         }
     }
 
-    /// Gives every target to a living member, and evens the load out.
-    fn spread_targets(&mut self, now: Timestamp, effects: &mut Vec<Effect>) {
-        let alive = self.alive(now);
-        if alive.is_empty() {
-            return;
-        }
-        let wanted = self.wanted_targets();
-        let mut load: BTreeMap<MemberId, usize> = alive.iter().map(|id| (*id, 0)).collect();
-        let mut homeless = Vec::new();
-        for target in &wanted {
-            let assigned = self.view.assignments.get(target).map(|a| a.member);
-            match assigned.and_then(|member| load.get_mut(&member)) {
-                Some(count) => *count += 1,
-                None => homeless.push(target.clone()),
-            }
-        }
-        let mut grants = Vec::new();
-        for target in homeless.into_iter().take(MAX_GRANTS) {
-            if let Some((member, count)) = load.iter_mut().min_by_key(|(_, count)| **count) {
-                *count += 1;
-                grants.push((target, *member));
-            }
-        }
-        if grants.is_empty() && self.has_settled(now) {
-            grants.extend(self.even_out(&wanted, &load));
-        }
-        let revoked: Vec<_> = self
-            .view
-            .assignments
-            .keys()
-            .filter(|key| !wanted.contains(*key))
-            .cloned()
-            .collect();
-        // Without a readable configuration nothing is known to be unwanted, and who leads for a moment only, maybe with
-        // other repositories than the rest, takes nothing away.
-        let revoked = match self.has_settled(now) && self.knows_every_fleet() {
-            true => revoked,
-            false => Vec::new(),
-        };
-        if !grants.is_empty() || !revoked.is_empty() {
-            let command = Command::Assign {
-                after: self.view.spread,
-                grants,
-                revoked,
-            };
-            self.propose(now, Intent::Assign, command, effects);
-        }
-    }
-
-    /// Half of what the busiest has more than the idlest: the next look evens out the rest.
-    fn even_out(
-        &self,
-        wanted: &BTreeSet<TargetKey>,
-        load: &BTreeMap<MemberId, usize>,
-    ) -> Vec<(TargetKey, MemberId)> {
-        let least = load.iter().min_by_key(|(_, count)| **count);
-        let most = load.iter().max_by_key(|(_, count)| **count);
-        let (Some((least, low)), Some((most, high))) = (least, most) else {
-            return Vec::new();
-        };
-        // What is under repair stays where it is.
-        let calm = |target: &&TargetKey| self.view.open_incident(&target.application).is_none();
-        let held = |target: &&TargetKey| {
-            let assigned = self.view.assignments.get(*target);
-            assigned.is_some_and(|known| known.member == *most)
-        };
-        let moved = wanted.iter().filter(held).filter(calm);
-        moved
-            .take(((high - low) / 2).min(MAX_GRANTS))
-            .map(|target| (target.clone(), *least))
-            .collect()
-    }
-
     fn replace_executors(&mut self, now: Timestamp, effects: &mut Vec<Effect>) {
         let alive = self.alive(now);
         let mut commands = Vec::new();
@@ -407,7 +332,7 @@ impl Engine {
 
     /// Members that do their work, as far as the leader knows. A new leader has heard of nobody yet: it waits as
     /// long as for one that fell silent.
-    fn alive(&self, now: Timestamp) -> BTreeSet<MemberId> {
+    pub(crate) fn alive(&self, now: Timestamp) -> BTreeSet<MemberId> {
         let patient = self
             .leading_since
             .is_some_and(|since| now.millis_since(since).unsigned_abs() < SILENT_MS);
@@ -419,32 +344,8 @@ impl Engine {
         self.role.members.iter().filter(speaks).copied().collect()
     }
 
-    fn has_settled(&self, now: Timestamp) -> bool {
+    pub(crate) fn has_settled(&self, now: Timestamp) -> bool {
         self.leading_since
             .is_some_and(|since| now.millis_since(since) >= SETTLED_MS)
-    }
-
-    fn knows_every_fleet(&self) -> bool {
-        let mut tracked = self.tracked.keys();
-        tracked.all(|repository| self.read_head(repository).is_some())
-    }
-
-    /// What the head says, and what was recorded: a target that leaves Git stays with its member until the
-    /// configuration without it is recorded, and from then on it is retiring.
-    fn wanted_targets(&self) -> BTreeSet<TargetKey> {
-        let recorded = self.view.configurations.values().map(|known| &known.fleet);
-        let fleets = self.fleets().chain(recorded);
-        let configured = fleets.flat_map(|fleet| fleet.applications.values());
-        let configured = configured.map(|application| (application, &application.clusters));
-        let retiring = self.view.retiring.values();
-        let retiring = retiring.map(|retiring| (&retiring.application, &retiring.clusters));
-        configured
-            .chain(retiring)
-            .flat_map(|(application, clusters)| {
-                clusters
-                    .iter()
-                    .map(|cluster| TargetKey::new(&application.name, cluster))
-            })
-            .collect()
     }
 }

@@ -36,6 +36,7 @@ mod renderings;
 mod replicated;
 mod report;
 mod source;
+mod spread;
 mod target;
 mod told;
 mod wanted;

@@ -27,6 +27,9 @@ impl Engine {
         status: &TargetStatus,
         effects: &mut Vec<Effect>,
     ) {
+        if status.signals.as_ref().is_none_or(Vec::is_empty) {
+            return;
+        }
         let name = &status.key.application;
         let parts = (status.applied.clone(), self.application(name).cloned());
         let (Some(applied), Some(application)) = parts else {
@@ -78,9 +81,10 @@ impl Engine {
     /// Whether no other cluster of an application is paused or says that its surge goes on: the replicas are for all of them.
     /// Where nobody can tell, the guards wait, and then a person is asked.
     fn is_over_everywhere(&self, status: &TargetStatus, class: SignalClass) -> bool {
-        let all = self.view.assignments.keys();
-        let mut others =
-            all.filter(|it| it.application == status.key.application && **it != status.key);
+        let all = self
+            .assignments_of(&status.key.application)
+            .map(|it| &it.target);
+        let mut others = all.filter(|it| **it != status.key);
         others.all(|target| {
             let told = self.view.statuses.get(target);
             told.is_some_and(|told| {

@@ -3,6 +3,7 @@
 use regraft_model::{Health, Seconds};
 use regraft_sim::fleet::{Fleet, configured, deployment};
 use regraft_state::command::Command;
+use std::collections::BTreeSet;
 
 const CLUSTERS: [&str; 5] = ["staging", "eu-1", "eu-2", "eu-3", "us"];
 const STAGED: &str = "rollout: {partitions: [{clusters: [staging], pause: 1m}, {clusters: ['eu-*'], maxUnavailable: 2}]}";
@@ -215,5 +216,33 @@ fn a_failure_behind_a_held_commit_pages_once() {
     assert!(
         fleet.pages[0]
             .contains("default/web fails, and regraft does not repair it while a commit is held")
+    );
+}
+
+#[test]
+fn in_a_large_fleet_one_member_works_in_each_cluster() {
+    let mut fleet = Fleet::default();
+    let clusters: Vec<_> = (0..14).map(|number| format!("c{number}")).collect();
+    let mut text: String = clusters
+        .iter()
+        .map(|it| configured("Cluster", it, ""))
+        .collect();
+    for name in ["a", "b", "c"] {
+        text += &configured(
+            "Application",
+            name,
+            &format!("path: {name}, clusters: {clusters:?}"),
+        );
+        release(&mut fleet, name, "1");
+    }
+    fleet.commit([(".regraft/fleet.yaml".to_owned(), text)]);
+    fleet.wait(Seconds(20));
+    assert_eq!(fleet.changes.len(), 42);
+    let assigned = fleet.view().assignments.values();
+    let connections: BTreeSet<_> = assigned.map(|it| (it.member, &it.target.cluster)).collect();
+    assert_eq!(
+        connections.len(),
+        16,
+        "two clusters are divided to even the load out"
     );
 }
