@@ -64,6 +64,9 @@ func (p *pass) run() (answer built) {
 		return built{Problems: wrong}
 	}
 	objects, wrong = substitute(objects, variables, p.asked.Path)
+	if left := leftEncrypted(objects); len(left) > 0 {
+		return built{Problems: left}
+	}
 	if len(p.decrypter.opened) > 0 {
 		// Marks belong on the items.
 		objects = withoutLists(objects)

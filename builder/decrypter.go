@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -113,7 +114,7 @@ func (d *decrypter) openEmbedded(objects []object) []problem {
 			continue
 		}
 		secret := it.decoded()
-		if secret.text("kind") != "Secret" || strings.EqualFold(secret.at("metadata").at("annotations").text(keepEncrypted), "disabled") {
+		if secret.text("kind") != "Secret" || secret.staysEncrypted() {
 			continue
 		}
 		data := secret.at("data")
@@ -132,4 +133,40 @@ func (d *decrypter) openEmbedded(objects []object) []problem {
 		}
 	}
 	return nil
+}
+
+func (r record) staysEncrypted() bool {
+	return strings.EqualFold(r.at("metadata").at("annotations").text(keepEncrypted), "disabled")
+}
+
+// wholeCiphertext finds an encrypted value anywhere in a text. A script that only names the format does not match.
+var wholeCiphertext = regexp.MustCompile(`ENC\[AES256_GCM,data:[\w+/=]*,iv:[\w+/=]+,tag:[\w+/=]+,type:\w+\]`)
+
+// leftEncrypted refuses the objects that still hold ciphertext after a build. A workload would take it for its password.
+func leftEncrypted(objects []object) []problem {
+	var suspects []object
+	for _, it := range objects {
+		has := func(mark string) bool { return bytes.Contains(it.Object, []byte(mark)) }
+		if has(cipherMark) || has(`"Secret"`) || has(`"binaryData"`) {
+			suspects = append(suspects, it)
+		}
+	}
+	var problems []problem
+	for _, it := range withoutLists(suspects) {
+		found, isEncrypted := it.decoded(), wholeCiphertext.Match(it.Object)
+		for _, data := range []record{found.at("data"), found.at("binaryData")} {
+			for key := range data {
+				// Text that is not base64 was searched above.
+				content, _ := base64.StdEncoding.DecodeString(data.text(key))
+				isEncrypted = isEncrypted || wholeCiphertext.Match(content)
+			}
+		}
+		if isEncrypted && !found.staysEncrypted() {
+			problems = append(problems, problem{
+				Place: it.Origin, Reason: undecryptable, Message: "the built object still holds a value that SOPS encrypted",
+				Action: fmt.Sprintf("move it to an encrypted manifest or values file; if the workload decrypts it, add the annotation `%s: disabled`", keepEncrypted),
+			})
+		}
+	}
+	return problems
 }

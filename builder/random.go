@@ -65,7 +65,7 @@ func (r *random) end() { r.runs = r.runs[:len(r.runs)-1] }
 
 // isSecret tells the functions whose values nobody else may know.
 func isSecret(function string) bool {
-	return strings.HasPrefix(function, "rand") && function != "randInt" || strings.HasPrefix(function, "gen")
+	return strings.HasPrefix(function, "rand") && function != "randInt" || strings.HasPrefix(function, "gen") || function == "uuidv4"
 }
 
 // functions replace Helm's functions of the same names.

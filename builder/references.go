@@ -93,7 +93,7 @@ func dataOf(it record) (data map[string]string, invalid []string) {
 
 // variables merges `substituteFrom` and the inline variables.
 func (p *pass) variables() (substituteOptions, []problem) {
-	merged := substituteOptions{Variables: map[string]string{}, Strict: p.asked.Substitute.Strict}
+	merged := substituteOptions{Variables: map[string]string{}, From: p.asked.Substitute.From, Strict: p.asked.Substitute.Strict}
 	for _, reference := range p.asked.Substitute.From {
 		data, _, problems := p.data(reference)
 		if len(problems) > 0 {

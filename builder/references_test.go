@@ -54,3 +54,9 @@ url: ${user}:${password}
 	variables := substituteOptions{Variables: map[string]string{"user": "me"}, From: []dataReference{{Kind: "Secret", Name: "login", Path: "config"}}}
 	contains(t, marked(told(t, root, request{Tool: toolKustomize, Substitute: variables, Decryption: member})), `{*"name":"a"},"url":"me:hunter2"`)
 }
+
+func TestAStrictBuildNamesTheVariableOfAMissingOptionalObject(t *testing.T) {
+	root := folderOf(t, "-- app/a.yaml --\n{apiVersion: v1, kind: A, metadata: {name: a}, url: '${host}'}")
+	variables := substituteOptions{Strict: true, From: []dataReference{{Kind: "Secret", Name: "a", Path: "nowhere", Optional: true}}}
+	contains(t, told(t, root, request{Tool: toolKustomize, Substitute: variables}), "InvalidVariable", `"host"`)
+}

@@ -75,3 +75,9 @@ func TestRandomNamesOfTestsAndRestartAnnotationsNeedNoSeed(t *testing.T) {
 		t.Error(found)
 	}
 }
+
+func TestAUUIDAsAPasswordNeedsASeedAndGetsTheMarks(t *testing.T) {
+	root := folderOf(t, strings.Replace(generating, "randAlphaNum 16", "uuidv4", 1))
+	contains(t, told(t, root, request{Tool: toolHelm}), predictableSecret)
+	contains(t, told(t, root, seeded(t, root, "a")), generatedAnnotation, confidentialAnnotation)
+}

@@ -225,3 +225,20 @@ func TestWithoutKeysOnlyCertainMistakesAreErrors(t *testing.T) {
 	contains(t, withEncryptedValues(t, `{{ mustFromJson .Values.password }}`, nil), "NotChecked")
 	contains(t, withEncryptedValues(t, `{{ if }}`, nil), "TemplateFailed")
 }
+
+func TestABuiltObjectHoldsCiphertextOnlyOnRequest(t *testing.T) {
+	const value = "ENC[AES256_GCM,data:YQ==,iv:YQ==,tag:YQ==,type:str]"
+	asked := request{Tool: toolHelm, Decryption: member, Helm: helmOptions{Values: map[string]any{"a": value}}}
+	built := func(annotation, body string) string {
+		return told(t, folderOf(t, bareChart+"-- app/templates/a.yaml --\nmetadata: {name: a, annotations: {"+annotation+"}}\n"+body), asked)
+	}
+	for _, body := range []string{
+		"kind: Secret\nstringData: {a.yaml: 'password: {{ .Values.a }}'}",
+		"kind: Secret\ndata: {url: {{ print `db://` .Values.a | b64enc }} }",
+		"kind: Pod\nenv: [{value: '{{ .Values.a }}'}]",
+	} {
+		contains(t, built("", body), "app/templates/a.yaml:", undecryptable)
+		contains(t, built(keepEncrypted+": disabled", body), `"name":"a"`)
+	}
+	contains(t, built("", "kind: Pod\nargs: [grep, '"+cipherMark+"']"), `"name":"a"`)
+}

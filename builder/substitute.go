@@ -23,9 +23,10 @@ const switchedOff = "kustomize.toolkit.fluxcd.io/substitute"
 
 var variableName = regexp.MustCompile(`^[_[:alpha:]][_[:alpha:][:digit:]]*$`)
 
-// substitute gives the objects with their variables filled in. Without variables nothing is asked for.
+// substitute gives the objects with their variables filled in. Without variables it changes nothing, like Flux, unless
+// a strict build expected some from `substituteFrom`.
 func substitute(objects []object, options substituteOptions, folder string) ([]object, []problem) {
-	if len(options.Variables) == 0 {
+	if len(options.Variables) == 0 && (!options.Strict || len(options.From) == 0) {
 		return objects, nil
 	}
 	values := make(map[string]string, len(options.Variables))
