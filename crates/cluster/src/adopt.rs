@@ -4,7 +4,7 @@
 //! names in `metadata.managedFields`, and with it all they ever wrote: an env variable by hand, a port that left Git.
 //! Expected flow: `added` tells from a watched object or from a dry run whether there is such a field; `patch` makes
 //! these fields ours, without a change of any value; the apply after it takes out what Git does not say.
-//! Guarantees: only entries of people's clients are touched, and with `conflicts: Force` those of Flux and Argo CD
+//! Guarantees: only entries of people's clients are touched, and at a takeover with `conflicts: Force` those of Flux and Argo CD
 //! ([`predecessor`]). Controllers and the server keep their fields; an unknown name counts as a controller's.
 
 use crate::managed::Entry;
@@ -61,6 +61,14 @@ pub(crate) struct Terms<'a> {
 }
 
 impl Terms<'_> {
+    /// The same terms, but Flux and Argo CD keep their fields.
+    pub(crate) fn for_clients(self) -> Self {
+        Self {
+            conflicts: Conflicts::Refuse,
+            ..self
+        }
+    }
+
     /// Whether the fields of an entry are to be ours: a client's, a predecessor's, or ours that no apply wrote.
     fn adopts(self, entry: &Entry, version: &str) -> bool {
         let written_by_us = entry.manager == FIELD_MANAGER && entry.operation != "Apply";

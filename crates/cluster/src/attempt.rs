@@ -116,6 +116,14 @@ impl Asked<'_> {
         }
     }
 
+    /// Flux and Argo CD lose their fields only at the takeover. Afterwards they may share the object on purpose.
+    fn terms_for(&self, live: &Value) -> Terms<'_> {
+        match self.is_ours(live) {
+            true => self.terms().for_clients(),
+            false => self.terms(),
+        }
+    }
+
     async fn apply(&self, body: Bytes, ownership: Ownership) -> Result<Value, Error> {
         let request = request::apply(self.path, FIELD_MANAGER, body, Effect::DryRun, ownership)?;
         self.call(Verb::DryRun, request).await
@@ -172,7 +180,7 @@ impl Asked<'_> {
     async fn adopt(&self, live: &mut Value, fixed: &[FieldPath]) -> Result<Option<Value>, Error> {
         let mut writes = 0;
         loop {
-            let Some(patch) = adopt::patch(live, self.terms(), fixed) else {
+            let Some(patch) = adopt::patch(live, self.terms_for(live), fixed) else {
                 return Ok(None);
             };
             writes += 1;
@@ -203,7 +211,12 @@ impl Asked<'_> {
     async fn without_added(&self, answer: Result<Value, Error>) -> Result<Value, Error> {
         let (mut object, added) = match answer {
             Ok(object) => {
-                let added = adopt::added_to(&object, self.terms());
+                let mut added = adopt::added_to(&object, self.terms());
+                if added != adopt::added_to(&object, self.terms().for_clients()) {
+                    // The answer to a dry run always has our annotation.
+                    let live = self.connection.get(self.path, &self.subject).await?;
+                    added = adopt::added_to(&object, self.terms_for(&live));
+                }
                 (object, added)
             }
             Err(error) if error.is_invalid() => self.over_live().await.ok_or(error)?,
@@ -222,7 +235,7 @@ impl Asked<'_> {
     /// nothing. The server refuses some lists of theirs and ours together: two ports without a name.
     async fn over_live(&self) -> Option<(Value, Vec<FieldPath>)> {
         let live = self.connection.get(self.path, &self.subject).await.ok()?;
-        let added = adopt::added_to(&live, self.terms());
+        let added = adopt::added_to(&live, self.terms_for(&live));
         if added.is_empty() {
             return None;
         }

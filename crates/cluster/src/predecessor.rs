@@ -1,4 +1,4 @@
-//! Rules for the fields of Flux and Argo CD, which `conflicts: Force` takes over.
+//! Rules for the fields of Flux and Argo CD, which `conflicts: Force` takes over when regraft first applies an object.
 //!
 //! Guarantees: the marks of these tools stay wherever their removal could restart a pod. Their controllers keep the fields
 //! that they need on their own objects, because regraft may apply a HelmRelease or an Argo CD Application.

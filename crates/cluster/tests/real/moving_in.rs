@@ -55,6 +55,7 @@ async fn a_team_moves_in_without_a_restart_and_stays_within_its_limits() {
     for (index, tool) in TOOLS.into_iter().enumerate() {
         takes_over(&plane, &world, &format!("team-{index}"), tool).await;
     }
+    shares_after_the_takeover(&plane, &world).await;
     stays_within_limits(&world).await;
     world.cluster.stop().await;
 
@@ -125,6 +126,32 @@ async fn takes_over(
     let template = &live()["spec"]["template"];
     assert_eq!(template["spec"]["containers"][0]["env"], Value::Null);
     assert_eq!(template["metadata"]["labels"]["old"], Value::Null);
+}
+
+/// Flux adds a field to an object that regraft has applied already.
+async fn shares_after_the_takeover(plane: &Shared, world: &World) {
+    let name = "team-shared";
+    let release = |image| limited(name, &deployment(name, (TEAM, name), image));
+    let (first, mut second) = (release("web:1"), release("web:2"));
+    second.inventory_before = first.inventory.clone();
+    done(&world.cluster.apply(first).await);
+    let label =
+        format!("-n {TEAM} label deployment {name} theirs=1 --field-manager kustomize-controller");
+    plane.kubectl(label.split(' ')).unwrap();
+    let preview = world
+        .cluster
+        .preview_within(second.access.clone(), second.stages[1].objects.clone())
+        .await;
+    assert_eq!(
+        preview[0].would_be.as_ref().unwrap().label("theirs"),
+        Some("1")
+    );
+    done(&world.cluster.apply(second).await);
+    let path = format!("/apis/apps/v1/namespaces/{TEAM}/deployments/{name}");
+    assert_eq!(
+        plane.api().get(&path).unwrap()["metadata"]["labels"]["theirs"],
+        "1"
+    );
 }
 
 /// Creates a Deployment as a tool does, with marks and replicas that Git does not have.
