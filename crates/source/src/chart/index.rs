@@ -1,6 +1,6 @@
 //! The `index.yaml` of a Helm repository. Only `regraft lock` reads it.
 
-use super::{Release, oci};
+use super::{Release, digest_of, download, oci};
 use crate::access::Access;
 use crate::error::Error;
 use crate::http::{Get, joined, parsed, shown};
@@ -83,10 +83,25 @@ impl Index {
             let (url, tag) = tagged.unwrap_or((url, version));
             return oci::Repository::new(access, url)?.release(tag);
         }
+        let url = joined(&self.url, url)?;
         Ok(Release {
             version: version.to_owned(),
-            url: joined(&self.url, url)?.into(),
-            digest: None,
+            url: shown(&url),
+            digest: url
+                .query()
+                .map(|_| digest_without_query(access, &url))
+                .transpose()?,
         })
+    }
+}
+
+/// Checks that the server sends the same archive without the query. A query may be a credential, so it stays out of Git.
+fn digest_without_query(access: &[Access], url: &Url) -> Result<String, Error> {
+    let digest = digest_of(&download(access, url.as_str(), None)?);
+    match download(access, &shown(url), Some(&digest)) {
+        Ok(_) => Ok(digest),
+        Err(error) => Err(Error::Refused(format!(
+            "regraft pins no URL with a query, which may be a credential, and the download fails without it: {error}"
+        ))),
     }
 }

@@ -225,3 +225,33 @@ fn mistakes_in_a_source_are_named_before_any_request() {
     }
     assert_eq!(server.requests(), []);
 }
+
+#[test]
+fn the_query_of_a_signed_url_stays_out_of_the_lock_file() {
+    let server = server(&["1.0.0"]);
+    let world = World::new(&chart(&server.http_url(), "1.0.0"));
+    world.lock(Pins::Keep).unwrap();
+    let locked = || std::fs::read_to_string(world.path(LOCK)).unwrap();
+    let before = locked();
+    let archive = server.requests().last().unwrap().path.clone();
+    for unsigned in [
+        None,
+        Some(Answer::Full(403, "Server: test".to_owned(), Vec::new())),
+        Some(Answer::Body(b"other".to_vec())),
+    ] {
+        let (is_public, archive) = (unsigned.is_none(), archive.clone());
+        let index =
+            format!("entries: {{web: [{{version: 1.0.0, urls: ['{archive}?sig=s3cret']}}]}}");
+        server.answer(move |it| match it.path.ends_with("index.yaml") {
+            true => Some(Answer::Body(index.clone().into_bytes())),
+            false => unsigned.clone().filter(|_| it.path == archive),
+        });
+        let outcome = world.lock(Pins::Update);
+        assert!(!format!("{outcome:?}").contains("s3cret"));
+        match is_public {
+            true => assert_eq!(outcome, Ok(Vec::new())),
+            false => fails(outcome, &["pins no URL with a query"]),
+        }
+        assert_eq!(locked(), before);
+    }
+}
