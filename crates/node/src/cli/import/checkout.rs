@@ -7,6 +7,7 @@ use regraft_model::Problem;
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_render::values_of;
 use serde_json::Value;
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const KUSTOMIZATIONS: [&str; 3] =
@@ -27,6 +28,10 @@ pub(super) struct Checkout<'a> {
     pub(super) templates: Vec<String>,
     /// For a file or folder, the places in `written` of the kustomizations that name it.
     included: BTreeMap<String, Vec<usize>>,
+    /// The one branch that regraft will track.
+    tracked: &'a str,
+    /// The revisions of this repository that the objects follow, as far as the import has seen them.
+    followed: RefCell<BTreeSet<String>>,
 }
 
 impl Found {
@@ -100,6 +105,11 @@ impl<'a> Checkout<'a> {
             included: included(&written),
             written,
             templates,
+            tracked: sources
+                .branch()
+                .filter(|it| *it != "HEAD")
+                .unwrap_or("main"),
+            followed: RefCell::default(),
         })
     }
 
@@ -162,10 +172,44 @@ impl<'a> Checkout<'a> {
         }
     }
 
-    /// Whether regraft will track this branch: the main one, or the one that is checked out.
+    /// Whether regraft will track this branch. Remembers that an object follows it.
     pub(super) fn is_tracked(&self, branch: &str) -> bool {
         let branch = branch.trim_start_matches("refs/heads/");
-        matches!(branch, "" | "HEAD" | "main" | "master") || self.sources.branch() == Some(branch)
+        self.followed.borrow_mut().insert(branch.to_owned());
+        self.means_tracked(branch)
+    }
+
+    fn means_tracked(&self, branch: &str) -> bool {
+        branch == self.tracked || matches!((branch, self.tracked), ("" | "HEAD", "main" | "master"))
+    }
+
+    /// Tracks the main branch if no object followed the current one, as on a branch for the migration. Tells whether the
+    /// import has to start over.
+    pub(super) fn fall_back_to_main(&mut self) -> bool {
+        let followed = self.followed.borrow();
+        if followed.is_empty() || followed.iter().any(|it| self.means_tracked(it)) {
+            return false;
+        }
+        let main = ["main", "master"]
+            .into_iter()
+            .find(|it| followed.contains(*it))
+            .unwrap_or("main");
+        std::mem::replace(&mut self.tracked, main) != main
+    }
+
+    /// Names the tracked branch if objects also follow other revisions.
+    pub(super) fn branch_note(&self) -> Option<String> {
+        let has_others = self
+            .followed
+            .borrow()
+            .iter()
+            .any(|it| !self.means_tracked(it));
+        has_others.then(|| {
+            format!(
+                "note: let regraft track `{}`; other revisions of this repository became sources",
+                self.tracked
+            )
+        })
     }
 }
 

@@ -144,16 +144,25 @@ fn write(file: &Path, text: &str) -> Result<(), Failure> {
 
 /// The Applications, and the report for a person.
 fn import(args: &ImportArgs, sources: &Sources) -> Result<(Vec<Named>, String), Failure> {
-    let mut import = Import::default();
+    let mut unread = BTreeSet::new();
     let group = match args.from {
         Tool::Flux => flux::GROUP,
         Tool::Argocd => argocd::GROUP,
     };
-    let copy = Checkout::read(sources, group, &mut import.left)?;
-    match args.from {
-        Tool::Flux => flux::take(&copy, &args.cluster, &mut import),
-        Tool::Argocd => argocd::take(&copy, &args.cluster, &mut import),
+    let mut copy = Checkout::read(sources, group, &mut unread)?;
+    let take = match args.from {
+        Tool::Flux => flux::take,
+        Tool::Argocd => argocd::take,
+    };
+    let mut import = Import::default();
+    take(&copy, &args.cluster, &mut import);
+    if copy.fall_back_to_main() {
+        import = Import::default();
+        take(&copy, &args.cluster, &mut import);
     }
+    import
+        .left
+        .extend(unread.into_iter().chain(copy.branch_note()));
     let mut applications = named(&import.drafts);
     for known in applications.extract_if(.., |it| sources.application(&it.name).is_ok()) {
         let line = format!(

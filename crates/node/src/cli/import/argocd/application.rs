@@ -74,7 +74,13 @@ fn destination(copy: &Checkout<'_>, given: &Value) -> Result<Value, String> {
 fn policy(theirs: &Value, spec: &mut Value, notes: &mut Notes) -> Result<(), String> {
     let automated = &theirs["syncPolicy"]["automated"];
     set(spec, "namespace", &theirs["destination"]["namespace"]);
-    set(spec, "prune", &automated["prune"]);
+    let mut options = list(&theirs["syncPolicy"]["syncOptions"]).iter().map(text);
+    match options.find(|it| matches!(*it, "Prune=confirm" | "Prune=false")) {
+        Some(option) => {
+            notes.insert(format!("`prune` is off, because Argo CD has `{option}`"));
+        }
+        None => set(spec, "prune", &automated["prune"]),
+    }
     if automated.is_null() || automated["enabled"] == false {
         spec["suspend"] = json!(true);
         notes.insert("suspended, because Argo CD syncs only on request".to_owned());

@@ -40,6 +40,9 @@ pub(super) fn spec(
         chart => chart_at(&format!("oci://{url}/{chart}"), version),
     };
     let is_here = !is_set(&spec["source"]);
+    if is_set(&spec["path"]) && copy.is_this(url, &path) {
+        refuse_overrides(copy, &path, name)?;
+    }
     let is_chart = !is_set(&spec["path"])
         || is_set(&given["helm"])
         || (is_here && copy.has(&path, &["Chart.yaml"]));
@@ -62,6 +65,31 @@ pub(super) fn spec(
         _ => directory(&given["directory"], &mut spec)?,
     }
     Ok(spec)
+}
+
+/// Argo CD lets these files override the source. Its Image Updater writes the running tags there.
+fn refuse_overrides(copy: &Checkout<'_>, path: &str, name: &str) -> Result<(), String> {
+    let entries = copy
+        .sources
+        .root()
+        .join(path)
+        .read_dir()
+        .into_iter()
+        .flatten()
+        .flatten();
+    let files = entries.map(|it| it.file_name().to_string_lossy().into_owned());
+    let overrides = files.filter(|file| {
+        // Outside of Argo CD's namespace, an Application is called `NAMESPACE_NAME`.
+        let owner = file
+            .strip_prefix(".argocd-source-")
+            .and_then(|it| it.strip_suffix(".yaml")?.rsplit('_').next());
+        file == ".argocd-source.yaml" || owner == Some(name)
+    });
+    overrides.min().map_or(Ok(()), |file| {
+        Err(format!(
+            "`{file}` overrides its source; move those settings into the Application"
+        ))
+    })
 }
 
 /// Our source for a Git repository; null for the tracked branch. `path` is something in it.

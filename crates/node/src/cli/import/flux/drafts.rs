@@ -2,15 +2,17 @@
 
 use super::cluster::Cluster;
 use super::{is_kustomization, is_release};
-use crate::cli::import::checkout::Found;
+use crate::cli::import::checkout::{Found, normal};
 use crate::cli::import::fields::{is_set, list, push, text, text_or};
 use crate::cli::import::{Draft, Import};
+use regraft_model::source::links::is_within;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 const DELETE: &str = "{$patch: delete, kind: Any, metadata: {name: any}}";
-/// Annotations that make Flux leave an object alone.
-const HANDS_OFF: [(&str, &str); 3] = [
+/// Annotations that make Flux leave an object, or the fields of others in it, alone.
+const HANDS_OFF: [(&str, &str); 4] = [
+    ("ssa", "Merge"),
     ("ssa", "IfNotPresent"),
     ("ssa", "Ignore"),
     ("reconcile", "disabled"),
@@ -63,6 +65,11 @@ pub(super) fn add(cluster: &Cluster<'_>, name: &str, import: &mut Import) {
 
 /// Why a Kustomization stays although it builds.
 fn obstacle(cluster: &Cluster<'_>, at: usize) -> Option<String> {
+    // The import sees no children on another branch.
+    let own = &cluster.objects[at].found;
+    if own.name() == "flux-system" && is_within(&own.file, &normal(text(&own.spec()["path"]))) {
+        return Some("it applies Flux itself".to_owned());
+    }
     cluster.children(at).find_map(|child| {
         if is_kustomization(child) && cluster.first(child) == Some(at) {
             return Some("it applies Flux itself".to_owned());

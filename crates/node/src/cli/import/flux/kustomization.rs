@@ -34,7 +34,7 @@ pub(super) fn spec(
         ("postBuild.substitute", &theirs["postBuild"]["substitute"]),
         (
             "postBuild.substituteFrom",
-            &cluster.data(found, &theirs["postBuild"]["substituteFrom"])?,
+            &cluster.data(found, &theirs["postBuild"]["substituteFrom"], notes)?,
         ),
     ] {
         set(&mut spec, ours, value);

@@ -3,7 +3,7 @@
 use super::cluster::Cluster;
 use super::kustomization::always_built;
 use crate::cli::import::Notes;
-use crate::cli::import::checkout::{Found, normal};
+use crate::cli::import::checkout::{Found, KUSTOMIZATIONS, normal};
 use crate::cli::import::fields::{entries, is_set, list, only, set, text, text_or};
 use regraft_model::source::links::is_within;
 use serde_json::{Value, json};
@@ -118,6 +118,8 @@ impl Cluster<'_> {
         if !is_here {
             spec["source"] = json!({"url": theirs["url"], field: name});
             note_access(theirs, notes);
+        } else if is_set(&theirs["verify"]) {
+            notes.insert("Flux verifies the signatures of commits; set `verify` for this repository in regraft.yaml".to_owned());
         }
         if !is_here || self.copy.has("", &[".gitmodules"]) {
             set(&mut spec, "submodules", &theirs["recurseSubmodules"]);
@@ -152,7 +154,12 @@ impl Cluster<'_> {
     }
 
     /// The entries of `valuesFrom` or `substituteFrom`, each with the `path` of its object in Git.
-    pub(super) fn data(&self, from: &Found, references: &Value) -> Result<Value, String> {
+    pub(super) fn data(
+        &self,
+        from: &Found,
+        references: &Value,
+        notes: &mut Notes,
+    ) -> Result<Value, String> {
         let located = list(references).iter().map(|to| {
             only(
                 to,
@@ -162,11 +169,15 @@ impl Cluster<'_> {
             let (found, parent) = self.find(from, to)?;
             let mut ours = self.locate(found, parent).ok_or_else(|| {
                 format!(
-                    "a Kustomization changes its {} `{}` with variables or patches",
+                    "a Kustomization may change its {} `{}` with variables or patches",
                     found.kind(),
                     found.name()
                 )
             })?;
+let has_variables = parent.is_some_and(|it| is_set(&self.objects[it].found.spec()["postBuild"]));
+if has_variables && self.may_be_encrypted(found) {
+notes.insert(format!("regraft fills no `postBuild` variables into {} `{}`; replace any `${{VAR}}` in its encrypted values", found.kind(), found.name()));
+}
             for field in ["kind", "valuesKey", "targetPath", "optional"] {
                 set(&mut ours, field, &to[field]);
             }
@@ -185,6 +196,12 @@ impl Cluster<'_> {
         encrypted.any(|it| {
             it.kind() == found.kind() && (it.name() == found.name() || it.file == found.file)
         })
+    }
+
+    /// The same, or a generator makes the Secret from files that may be encrypted.
+    fn may_be_encrypted(&self, found: &Found) -> bool {
+        let is_generated = KUSTOMIZATIONS.iter().any(|it| found.file.ends_with(it));
+        self.is_encrypted(found) || found.kind() == "Secret" && is_generated
     }
 
     /// The variables of a Kustomization that come from a Secret or an encrypted ConfigMap.
@@ -215,10 +232,24 @@ impl Cluster<'_> {
             .written
             .iter()
             .filter(|it| it.file == found.file && is_named(it));
-        if written.any(|it| is_same(it) || is_set(&it.object["sops"])) {
+        // All encrypted values give one placeholder, so no comparison shows an encrypted patch.
+        let theirs = parent.map_or(&Value::Null, |it| self.objects[it].found.spec());
+        if is_set(&theirs["components"]) && self.may_be_encrypted(found) {
+            return None;
+        }
+        let is_unpatched = !is_set(&theirs["patches"]) && self.copy.overlays_of(found).is_empty();
+        if written.any(|it| match is_set(&it.object["sops"]) {
+            true => is_unpatched,
+            false => is_same(it),
+        }) {
             return Some(json!({"name": found.name(), "path": found.file}));
         }
-        let (spec, _) = self.taken.get(&parent?)?.as_ref().ok()?;
+        // A topmost object has no parent, but the Kustomization of its folder may apply it too.
+        let mut copies = self.objects.iter().filter(|it| it.found == *found);
+        let Some(parent) = parent else {
+            return self.locate(found, Some(copies.find_map(|it| it.parent)?));
+        };
+        let (spec, _) = self.taken.get(&parent)?.as_ref().ok()?;
         let folder = json!({"path": spec["path"], "postBuild": always_built()});
         let built = self.copy.objects(&folder).ok()?;
         built.iter().find(|it| is_named(it) && is_same(it))?;
@@ -253,8 +284,13 @@ pub(super) fn note_access(source: &Value, notes: &mut Notes) {
         ));
     }
     if is_set(&source["verify"]) {
-        notes.insert(
-            "regraft pins the content of the source, and does not verify its signature".to_owned(),
-        );
+        let is_git = is_set(&source["url"]) && !text(&source["url"]).starts_with("oci://");
+        let note = match is_git {
+            true => {
+                "Flux verifies the signatures of the source; set `verify` under `sources` in regraft.yaml"
+            }
+            false => "regraft pins the content of the source, and does not verify its signature",
+        };
+        notes.insert(note.to_owned());
     }
 }

@@ -59,7 +59,7 @@ pub(super) fn spec(
         ("helm.values", &theirs["values"]),
         (
             "helm.valuesFrom",
-            &cluster.data(found, &theirs["valuesFrom"])?,
+            &cluster.data(found, &theirs["valuesFrom"], notes)?,
         ),
         (
             "helm.skipCRDs",
@@ -82,9 +82,25 @@ pub(super) fn spec(
     if is_set(&install["createNamespace"]) {
         notes.insert(NO_NAMESPACE.to_owned());
     }
+    note_crds(theirs, &spec, notes);
     drift(&theirs["driftDetection"], &mut spec)?;
     shared_fields(found, &mut spec, notes);
     Ok(spec)
+}
+
+/// Flux has one policy for installs and one for upgrades. regraft applies `crds/` always or never.
+fn note_crds(theirs: &Value, spec: &Value, notes: &mut Notes) {
+    let policy = text_or(&theirs["upgrade"]["crds"], "Skip");
+    let note = match (is_set(&spec["helm"]["skipCRDs"]), policy) {
+        (true, "Skip") | (false, "CreateReplace") => return,
+        (true, _) => {
+            "Flux applies the chart's `crds/` at upgrades, and regraft does not; remove `helm.skipCRDs` to apply them"
+        }
+        (false, _) => {
+            "regraft upgrades the chart's `crds/`, and Flux does not; `helm.skipCRDs` leaves them out"
+        }
+    };
+    notes.insert(note.to_owned());
 }
 
 /// From `spec.chart.spec` of a HelmRelease, or the `spec` of a HelmChart.
