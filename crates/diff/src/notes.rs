@@ -39,6 +39,19 @@ pub(crate) fn files_after(desired: &Desired<'_>, before: &Notes, settled: bool) 
     })
 }
 
+/// Puts every missing object in doubt if the folder was built by another method before. A source that begins with a slash
+/// names a build method.
+pub(crate) fn changed_build(desired: &Desired<'_>, notes: &Notes) -> Option<Doubt> {
+    let mut before = notes.files.as_ref()?.gave.iter();
+    let method = before.find(|it| it.starts_with('/') && !desired.sources.contains(*it))?;
+    Some(Doubt {
+        path: String::new(),
+        mark: method.clone(),
+        why: "is no longer built in the same way".to_owned(),
+        holds: Holds::Anything,
+    })
+}
+
 /// What leaves open whether an object that Git does not name any more has left it.
 pub(crate) fn doubt_about<'a>(
     doubts: &'a [Doubt],

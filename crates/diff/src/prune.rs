@@ -8,7 +8,7 @@
 
 use crate::compare::{Blocked, ClusterState, Comparison, Desired, Notice};
 use crate::neighbours::{Claim, Neighbours};
-use crate::notes::doubt_about;
+use crate::notes::{changed_build, doubt_about};
 use crate::order::{is_dangerous, is_never_deleted, rank};
 use crate::stamp::hash_keys;
 use regraft_model::apply::{ApplyRequest, Inventory};
@@ -177,9 +177,10 @@ pub(crate) fn leaving(
     let owner = (application.name.as_str(), desired.installation);
     let gone = leaving.sort(gone, owner, cluster, |key| fate(desired, key));
     let is_there = |key: &ObjectKey| is_there(cluster, key);
+    let changed = changed_build(desired, &inventory.notes);
     let doubt = |key: &ObjectKey| {
         let doubt = doubt_about(desired.doubts, &inventory.notes, key);
-        doubt.filter(|_| is_there(key))
+        doubt.or(changed.as_ref()).filter(|_| is_there(key))
     };
     // What others decide about first is as open as before: it may be asked about afterwards.
     leaving.in_doubt = leaving.staying.keys().any(|key| doubt(key).is_some());

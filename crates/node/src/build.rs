@@ -16,7 +16,7 @@ use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::source::links::is_within;
 use regraft_model::source::{BlobId, Built, FileMode, SourceFile, SourceTree, TreeId};
 use regraft_model::time::{Seconds, Timestamp};
-use regraft_render::leaves_out;
+use regraft_render::{leaves_out, note_build_method};
 use regraft_repo::Tree;
 use regraft_source::{Fetcher, Mounted, Revision};
 use std::collections::BTreeMap;
@@ -50,6 +50,8 @@ struct Late {
 pub(crate) struct Made {
     pub(crate) built: Arc<Built>,
     inputs: Inputs,
+    /// Names the build method in inventories; empty if no tool ran.
+    method: &'static str,
     /// What it is made from.
     pub(crate) id: TreeId,
 }
@@ -78,6 +80,7 @@ impl Builds {
         Ok(Some(Made {
             built: Arc::new(Built { objects, problems }),
             id: made_from(&inputs, &application.build),
+            method: "",
             inputs,
         }))
     }
@@ -92,6 +95,11 @@ impl Builds {
         let found = tool_of(files, &application.path)?;
         // Whoever commits the output leaves the input out.
         let found = found.filter(|(_, file)| !leaves_out(application, file));
+        let method = match found {
+            Some((Tool::Helm, _)) => "chart",
+            Some(_) => "kustomization",
+            None => "generated",
+        };
         let included = plain::Included { files, application };
         let (tool, mark, shown): (_, _, &dyn Files) = match found {
             Some((tool, mark)) => (tool, mark, files),
@@ -131,12 +139,11 @@ impl Builds {
                 (Built { objects, problems }, Inputs::default())
             }
         };
-        let is_slow =
-            |problem: &Problem| matches!(&*problem.reason, "TooSlow" | "TooLarge" | "BuildFailed");
-        let is_late = built.problems.iter().any(is_slow);
+        let is_late = built.problems.iter().any(is_unfinished);
         let made = Made {
             built: Arc::new(built),
             id: made_from(&inputs, &options),
+            method,
             inputs,
         };
         let mut late = self.late.lock().unwrap_or_else(PoisonError::into_inner);
@@ -206,12 +213,18 @@ impl Made {
             };
             tree.beyond.files.insert(at.clone(), file);
         }
+        note_build_method(&mut tree, self.method);
         SourceTree {
             id: self.id,
             built: Some(self.built),
             ..tree
         }
     }
+}
+
+/// Whether the helper stopped early. Another try with the same files may succeed.
+pub(crate) fn is_unfinished(problem: &Problem) -> bool {
+    matches!(&*problem.reason, "TooSlow" | "TooLarge" | "BuildFailed")
 }
 
 /// The id of everything that a build depends on. Options are configured elsewhere in Git: another one is another release.

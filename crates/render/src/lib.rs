@@ -14,6 +14,7 @@
 
 mod access;
 mod aside;
+mod build_method;
 mod closest;
 mod config;
 mod cron;
@@ -41,6 +42,7 @@ mod strip;
 mod texts;
 mod yaml;
 
+pub use build_method::note_build_method;
 pub use closest::{closest, did_you_mean};
 pub use config::configuration;
 pub use encrypted::is_encrypted;

@@ -1,6 +1,7 @@
 //! The manifests of one application to objects.
 
 use crate::aside::{Aside, Foreign, Place};
+use crate::build_method::{BUILT_MARK, method_of};
 use crate::encrypted::withhold;
 use crate::fields::{Reader, excerpt, one};
 use crate::files::{Files, Found, files, is_hidden};
@@ -36,9 +37,6 @@ const MAX_NAME_BYTES: usize = 253;
 /// Reason of a build that gives no objects without keys. Members never see it.
 const NOT_CHECKED: &str = "NotChecked";
 
-/// Tells in inventories that a tool builds the folder. No file has this name.
-const BUILT_MARK: &str = "/built";
-
 /// What the manifests of an application say.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Rendered {
@@ -46,7 +44,7 @@ pub struct Rendered {
     pub objects: Vec<RenderedObject>,
     /// What is wrong. An error means that `objects` is not all there is: nothing may be pruned.
     pub problems: Vec<Problem>,
-    /// The files that gave objects, by their path below the application's.
+    /// The files that gave objects, by their path below the application's. A built folder has its build method instead.
     pub sources: BTreeSet<String>,
     /// What gave none, though it may have given some before: what may be in it stays.
     pub doubts: Vec<Doubt>,
@@ -124,7 +122,10 @@ fn nothing_to_build(application: &Application, files: &Files<'_>) -> Rendered {
 
 fn render(application: &Application, tree: &SourceTree, judge: Judge) -> Rendered {
     if let Some(built) = &tree.built {
-        return rendered(application, built, judge);
+        return Rendered {
+            sources: method_of(tree),
+            ..rendered(application, built, judge)
+        };
     }
     let files = files(tree, &application.path);
     let below = |path: &'_ str| {

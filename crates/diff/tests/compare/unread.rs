@@ -99,3 +99,28 @@ fn a_manifest_that_was_hidden_is_asked_about_and_others_go() {
         ["ConfigMap shop/map-00"]
     );
 }
+
+#[test]
+fn deletions_wait_for_a_person_after_a_change_of_the_build_method() {
+    let (written, generated) = ("/built/kustomization", "/built/generated");
+    for (before, after) in [
+        (written, generated),
+        (generated, written),
+        (written, "patch.yaml"),
+    ] {
+        let mut bench = Bench::new(many(10));
+        bench.settle();
+        bench.sources = BTreeSet::from([before.to_owned()]);
+        bench.settle();
+        bench.objects.truncate(9);
+        bench.sources = BTreeSet::from([after.to_owned()]);
+        bench.settle();
+        let held = bench.settle();
+        assert_eq!(reasons(&held), ["DeleteNeedsConfirmation"], "{after}");
+        bench.confirmation = held.blocked[0].token.clone();
+        assert_eq!(pruned(&bench.settle()), ["ConfigMap shop/map-09"]);
+        bench.confirmation = None;
+        bench.objects.remove(0);
+        assert_eq!(pruned(&bench.settle()), ["ConfigMap shop/map-00"]);
+    }
+}

@@ -469,3 +469,22 @@ fn verified_incident() -> serde_json::Value {
         "diff": "--- a/apps/storefront/deployment.yaml\n+++ b/apps/storefront/deployment.yaml\n@@ -1 +1 @@\n-image: shop/storefront:broken\n+image: shop/storefront:1.0\n"
     })
 }
+
+#[test]
+fn a_rendering_tells_a_written_kustomization_from_a_generated_one() {
+    let files = [
+        (
+            "a/map.yaml",
+            "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}",
+        ),
+        ("a/kustomization.yaml", "resources: [map.yaml]"),
+    ];
+    let spec = serde_json::json!({"path": "a", "postBuild": {"strict": true}});
+    let application = sources::of_spec(&spec).unwrap();
+    for (count, method) in [(2, "/built/kustomization"), (1, "/built/generated")] {
+        let folder = folder_of(&files[..count]);
+        let copy = sources::Sources::read(folder.path()).unwrap();
+        let rendered = copy.render(&application, None).unwrap();
+        assert_eq!(Vec::from_iter(rendered.sources), [method]);
+    }
+}
