@@ -2,7 +2,6 @@
 
 use crate::foreign::is_foreign;
 use crate::yaml::{Content, MAX_NODES, Node, documents, text_of};
-use data_encoding::BASE64;
 use regraft_model::Problem;
 
 /// How each encrypted value begins.
@@ -23,7 +22,7 @@ pub fn is_encrypted(file: &str, bytes: &[u8]) -> bool {
         .any(|node| !is_foreign(node) && holds_ciphertext(node))
 }
 
-/// Whether SOPS encrypted an object, or a value of a Secret.
+/// Whether SOPS encrypted an object, or a value of a Secret. A whole SOPS file in a Secret is data for the Secret's reader.
 pub(crate) fn holds_ciphertext(object: &Node) -> bool {
     let switch = || {
         object
@@ -35,7 +34,8 @@ pub(crate) fn holds_ciphertext(object: &Node) -> bool {
     let is_kept = switch().is_some_and(|it| it.eq_ignore_ascii_case("disabled"));
     let is_secret = object.get("kind").and_then(Node::text) == Some("Secret");
     let mut values = texts(object, "data").chain(texts(object, "stringData"));
-    object.get("sops").is_some() || is_secret && !is_kept && values.any(is_ciphertext)
+    object.get("sops").is_some()
+        || is_secret && !is_kept && values.any(|it| it.starts_with(CIPHER_MARK))
 }
 
 fn texts<'a>(object: &'a Node, field: &str) -> impl Iterator<Item = &'a str> {
@@ -44,12 +44,6 @@ fn texts<'a>(object: &'a Node, field: &str) -> impl Iterator<Item = &'a str> {
         _ => &[],
     };
     entries.iter().filter_map(|(_, value)| value.text())
-}
-
-fn is_ciphertext(value: &str) -> bool {
-    let decoded = BASE64.decode(value.replace(['\r', '\n'], "").as_bytes());
-    value.starts_with(CIPHER_MARK)
-        || decoded.is_ok_and(|it| String::from_utf8_lossy(&it).contains(CIPHER_MARK))
 }
 
 /// Takes the text out of a problem of a confidential object. Its place and its reason stay.
@@ -63,6 +57,7 @@ pub(crate) fn withhold(problem: &mut Problem) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use data_encoding::BASE64;
 
     #[test]
     fn ciphertext_is_found_in_objects_and_in_the_values_of_secrets() {
@@ -76,8 +71,11 @@ mod tests {
                 format!("kind: Secret\nstringData: {{a: '{CIPHER_MARK}x]'}}"),
                 true,
             ),
-            (format!("kind: Secret\ndata: {{a: {file}}}"), true),
-            (format!("kind: Secret\n{kept}\ndata: {{a: {file}}}"), false),
+            (format!("kind: Secret\ndata: {{a: {file}}}"), false),
+            (
+                format!("kind: Secret\n{kept}\nstringData: {{a: '{CIPHER_MARK}x]'}}"),
+                false,
+            ),
         ] {
             assert_eq!(is_encrypted("a.yaml", text.as_bytes()), expected, "{text}");
         }

@@ -2,7 +2,7 @@
 
 use super::Worker;
 use super::reload::Incomplete;
-use crate::build::Made;
+use crate::build::{Made, is_unfinished};
 use crate::failure;
 use regraft_build::Limits;
 use regraft_model::config::Application;
@@ -14,10 +14,15 @@ use regraft_render::configuration;
 use regraft_repo::Error;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// What a member can apply: of a build that went wrong it knows nothing.
+/// What a member can apply: of a build that went wrong it knows nothing. An interrupted decryption fails the read too, so
+/// that the engine asks again. A missing key or helper stays a problem of that one file.
 pub(super) fn whole((id, tree): (TreeId, SourceTree)) -> Result<(TreeId, SourceTree), String> {
     let problems = tree.built.iter().flat_map(|built| &built.problems);
-    let errors = problems.filter(|problem| problem.severity == Severity::Error);
+    let decrypted = tree.decrypted.values().flat_map(|built| &built.problems);
+    let interrupted = decrypted.filter(|it| is_unfinished(it) || it.reason == "BuilderBroken");
+    let errors = problems
+        .chain(interrupted)
+        .filter(|problem| problem.severity == Severity::Error);
     let errors: Vec<_> = errors.map(ToString::to_string).collect();
     match errors.is_empty() {
         true => Ok((id, tree)),
@@ -127,4 +132,33 @@ fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> Option<R> + 
         }
         results
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_model::source::{BlobId, Built};
+    use regraft_model::{Location, Problem};
+
+    #[test]
+    fn only_an_interrupted_decryption_fails_the_read() {
+        for (reason, fails) in [
+            ("TooSlow", true),
+            ("BuildFailed", true),
+            ("BuilderBroken", true),
+            ("BuilderMissing", false),
+            ("Undecryptable", false),
+        ] {
+            let (mut tree, mut built) = (SourceTree::default(), Built::default());
+            built.problems.push(Problem {
+                location: Location::default(),
+                severity: Severity::Error,
+                reason: reason.to_owned(),
+                message: String::new(),
+                action: String::new(),
+            });
+            tree.decrypted.insert(BlobId::default(), built.into());
+            assert_eq!(whole((TreeId::default(), tree)).is_err(), fails, "{reason}");
+        }
+    }
 }
