@@ -6,17 +6,9 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
 use regraft_model::time::Timestamp;
 use regraft_state::store::Write;
-use regraft_state::table::{prefix, target_of};
-use regraft_state::view::{UnreadableRecord, View};
+use regraft_state::table::{self, prefix, target_of};
+use regraft_state::view::{TABLES, UnreadableRecord, View};
 use std::collections::BTreeSet;
-
-/// Tables that a status report, or what a cluster knows of its metrics, is written to.
-const STATUS_TABLES: [&str; 4] = [
-    prefix::STATUSES,
-    prefix::BASELINES,
-    prefix::SESSIONS,
-    prefix::META,
-];
 
 impl Engine {
     pub(crate) fn restored(
@@ -74,16 +66,13 @@ impl Engine {
         }
         self.look_afresh(now, &others, effects);
         self.proposals.reached(index);
-        // Statuses are by far the most frequent; only incidents depend on them.
-        let mut only_statuses = true;
         for write in writes {
             let (Write::Put { key, .. } | Write::Delete { key }) = write;
             let key = String::from_utf8_lossy(key);
-            only_statuses &= STATUS_TABLES.iter().any(|table| key.starts_with(table));
+            self.dirty.everything |= concerns_everything(&key);
             self.touch_written(&key);
         }
         self.dirty.incidents = true;
-        self.dirty.everything |= !only_statuses;
     }
 
     /// Targets whose assignment is being written and that another member may have written to since this one was told of
@@ -183,6 +172,14 @@ impl Engine {
             _ => {}
         }
     }
+}
+
+/// Whether a write calls for a look at everything. Statuses are by far the most frequent, and only incidents need them at
+/// once. The engine reads nothing outside of its view.
+fn concerns_everything(key: &str) -> bool {
+    let mut tables = TABLES.iter().filter(|it| **it != prefix::STATUSES);
+    tables.any(|it| key.starts_with(it))
+        || [table::INSTALLATION, table::SPREAD, table::FORMAT].contains(&key)
 }
 
 /// Whether a target asks for an object of another application.
