@@ -23,8 +23,10 @@ fn main() {
     let build = |files: &Disk, tool, round: usize| {
         let mut options = Options::default();
         // Another namespace is another build.
-        options.helm.namespace = format!("n{round}");
-        options.kustomize.target_namespace = format!("n{round}");
+        match tool {
+            Tool::Helm => options.helm.namespace = format!("n{round}"),
+            _ => options.kustomize.target_namespace = format!("n{round}"),
+        }
         let start = Instant::now();
         let built = builder.build(files, "app", tool, &options).unwrap();
         assert_eq!(built.problems, []);
@@ -45,10 +47,12 @@ fn main() {
         "overlay of 4 objects, warm          {:?}",
         median(&overlay, Tool::Kustomize, |it| it)
     );
+    overlay.take_reads();
     println!(
         "the same, with unchanged inputs     {:?}",
         median(&overlay, Tool::Kustomize, |_| 1)
     );
+    assert_eq!(overlay.take_reads(), 0, "unchanged inputs need no build");
     println!(
         "chart of 20 templates, warm         {:?}",
         median(&chart, Tool::Helm, |it| it)

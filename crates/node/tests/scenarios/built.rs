@@ -1,9 +1,9 @@
 //! Applications that kustomize and Helm build, with real parts: a change anywhere below arrives, and a bad one is reverted in
 //! an overlay, in a shared base and in the Application.
 
-use crate::{APPLY_BOUND, CLUSTER, REPAIR_BOUND, SETTLE_BOUND};
+use crate::{APPLY_BOUND, CLUSTER, REPAIR_BOUND, SETTLE_BOUND, folder_with};
 use regraft_testbed::fleet::{list, newest_incident};
-use regraft_testbed::{Author, Fleet, FleetOptions, TestDir, WorkClone, wait};
+use regraft_testbed::{Author, Fleet, FleetOptions, WorkClone, wait};
 use serde_json::Value;
 
 const FLEET: &str = "
@@ -109,12 +109,7 @@ struct Built {
 
 #[test]
 fn what_kustomize_and_helm_build_is_applied_and_healed() {
-    let seed = TestDir::new("built-seed").unwrap();
-    for (file, text) in FILES {
-        let file = seed.path().join(file);
-        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
-        std::fs::write(file, text).unwrap();
-    }
+    let seed = folder_with("built-seed", &FILES);
     let options = FleetOptions {
         clusters: &[CLUSTER],
         members: 1,

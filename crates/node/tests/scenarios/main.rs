@@ -25,7 +25,7 @@ mod sources;
 mod upgraded;
 
 use regraft_testbed::fleet::list;
-use regraft_testbed::{Author, Fleet, FleetOptions, WorkClone};
+use regraft_testbed::{Author, Fleet, FleetOptions, TestDir, WorkClone};
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
@@ -41,6 +41,17 @@ pub(crate) const CLUSTER: &str = "eu-west";
 pub(crate) struct Stage {
     fleet: Fleet,
     person: WorkClone,
+}
+
+/// A folder to fill a repository from: files by their path, with their text.
+pub(crate) fn folder_with(name: &str, files: &[(&str, &str)]) -> TestDir {
+    let folder = TestDir::new(name).unwrap();
+    for (file, text) in files {
+        let file = folder.path().join(file);
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        std::fs::write(file, text).unwrap();
+    }
+    folder
 }
 
 /// A member that reconciles the examples into one cluster, and who commits to them.

@@ -1,10 +1,10 @@
 //! A chart from a registry, with real parts. While the registry is down, the cluster keeps the old version and other
 //! applications go on. The new version then turns out to be bad, and regraft reverts it.
 
-use crate::{APPLY_BOUND, CLUSTER, REPAIR_BOUND, SETTLE_BOUND};
+use crate::{APPLY_BOUND, CLUSTER, REPAIR_BOUND, SETTLE_BOUND, folder_with};
 use regraft_testbed::charts::{Answer, ChartServer};
 use regraft_testbed::fleet::list;
-use regraft_testbed::{Author, Fleet, FleetOptions, TestDir, wait};
+use regraft_testbed::{Author, Fleet, FleetOptions, wait};
 use std::path::Path;
 use std::process::Command;
 
@@ -105,16 +105,14 @@ fn a_dead_registry_delays_only_its_chart_and_a_bad_version_is_reverted() {
 }
 
 fn start(registry: &ChartServer) -> Fleet {
-    let seed = TestDir::new("registry-seed").unwrap();
     let configuration = FLEET.replace("URL", &registry.oci_url());
-    for (file, text) in [
-        (CONFIGURATION, configuration.as_str()),
-        ("wiki/a.yaml", WIKI),
-    ] {
-        let file = seed.path().join(file);
-        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
-        std::fs::write(file, text).unwrap();
-    }
+    let seed = folder_with(
+        "registry-seed",
+        &[
+            (CONFIGURATION, configuration.as_str()),
+            ("wiki/a.yaml", WIKI),
+        ],
+    );
     lock(seed.path());
     let options = FleetOptions {
         clusters: &[CLUSTER],

@@ -1,7 +1,7 @@
 //! A staged rollout with a migration, on two real control planes: a bad release ends in the first cluster.
 
-use crate::{APPLY_BOUND, REPAIR_BOUND, SETTLE_BOUND};
-use regraft_testbed::{Author, Fleet, FleetOptions, TestDir, wait};
+use crate::{APPLY_BOUND, REPAIR_BOUND, SETTLE_BOUND, folder_with};
+use regraft_testbed::{Author, Fleet, FleetOptions, wait};
 use serde_json::Value;
 
 const FLEET: &str = "
@@ -46,12 +46,10 @@ const WEB: &str = "/apis/apps/v1/namespaces/default/deployments/web";
 
 #[test]
 fn a_bad_migration_is_reverted_in_the_first_cluster_and_a_good_one_reaches_all() {
-    let seed = TestDir::new("rollout-seed").unwrap();
-    for (file, text) in [(".regraft/fleet.yaml", FLEET), (FILE, SHOP)] {
-        let file = seed.path().join(file);
-        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
-        std::fs::write(file, text).unwrap();
-    }
+    let seed = folder_with(
+        "rollout-seed",
+        &[(".regraft/fleet.yaml", FLEET), (FILE, SHOP)],
+    );
     let options = FleetOptions {
         clusters: &["staging", "production"],
         members: 1,
