@@ -152,6 +152,20 @@ impl World {
         }
     }
 
+    /// A person merges the proposals that take replicas back. No mended file ends them: they would wait for a day.
+    pub(crate) fn merge_fewer_replicas(&mut self) {
+        let incidents = self.raft.view.incidents.values();
+        let waiting = incidents.filter(|it| {
+            it.phase == Phase::Proposed && it.class.signal().is_some_and(|it| it.is_over())
+        });
+        let plans: Vec<_> = waiting
+            .filter_map(|it| Some(it.plan.as_ref()?.id.clone()))
+            .collect();
+        for plan in plans {
+            self.merge_proposal(&format!("{PROPOSAL_BRANCHES}{plan}").as_str().into());
+        }
+    }
+
     /// There are repairs to refuse and to merge.
     pub(crate) fn schedule_reviews(&mut self) {
         if !self.reviews.people {

@@ -34,6 +34,9 @@ impl World {
             self.is_over = true;
             return;
         }
+        if self.now >= self.calm_since + LOAD_GONE_MS {
+            self.merge_fewer_replicas();
+        }
         let open = self.unfinished();
         if open.is_empty() {
             self.note("at rest".to_owned());

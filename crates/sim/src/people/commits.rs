@@ -340,7 +340,7 @@ impl World {
     }
 
     /// Merges a proposal as forges do: squashed under another message, or with ours. What conflicts is left alone.
-    pub(super) fn merge_proposal(&mut self, branch: &BranchName) {
+    pub(crate) fn merge_proposal(&mut self, branch: &BranchName) {
         let tip = self.remote.branches.get(branch);
         let Some(proposal) = tip.and_then(|tip| self.remote.store.get(tip)).cloned() else {
             return;
