@@ -273,22 +273,34 @@ impl Bench {
         Ok(())
     }
 
-    /// Waits until the first `count` applications have the image of a version, one after the other: what has it once
-    /// keeps it.
+    /// Waits until the first `count` applications have the image of a version. Looking must cost little: it asks for the last
+    /// one by name, and then for one list.
     fn wait_images(&mut self, count: u32, version: u32) -> Result<()> {
-        let api = self.cluster.api();
-        let image = fleet::image(version);
-        for number in 1..=count {
-            let name = fleet::name(number);
-            let path = format!("/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{name}");
-            wait::until(&format!("{name} has the image {image}"), self.bound, || {
-                let found = api.get(&path).map_err(|error| format!("{error:?}"))?;
-                match found["spec"]["template"]["spec"]["containers"][0]["image"] == *image {
-                    true => Ok(()),
-                    false => Err("not yet".to_owned()),
-                }
-            })?;
-        }
+        let (api, image) = (self.cluster.api(), fleet::image(version));
+        let list = format!("/apis/apps/v1/namespaces/{NAMESPACE}/deployments");
+        let last = (1..=count).map(fleet::name).max().unwrap_or_default();
+        let has_it =
+            |it: &&Value| it["spec"]["template"]["spec"]["containers"][0]["image"] == *image;
+        let get = |path: &str| api.get(path).map_err(|error| format!("{error:?}"));
+        let wanted = usize::try_from(count)?;
+        wait::until(
+            &format!("{count} have the image {image}"),
+            self.bound,
+            || {
+                let found = match has_it(&&get(&format!("{list}/{last}"))?) {
+                    true if wanted > 1 => get(&list)?["items"]
+                        .as_array()
+                        .into_iter()
+                        .flatten()
+                        .filter(has_it)
+                        .count(),
+                    has => usize::from(has),
+                };
+                (found == wanted)
+                    .then_some(())
+                    .ok_or(format!("{found} of {wanted}"))
+            },
+        )?;
         Ok(())
     }
 
