@@ -57,6 +57,40 @@ pub(crate) fn run(workloads: u32) -> Result<()> {
         1000.0 * followed.spent.as_secs_f64() / f64::from(MINUTES),
         resident_mib()? - before
     );
+    restart(
+        &followed.monitor.to_bytes(),
+        workloads,
+        Timestamp(start + i64::from(MINUTES) * 60_000),
+    )
+}
+
+/// Prints the time for a start from the disk: the kept bytes, and the hours that a member reads back beside them.
+fn restart(kept: &[u8], workloads: u32, now: Timestamp) -> Result<()> {
+    let month = Month {
+        services: workloads,
+        days: DAYS + 1,
+        step_s: HISTORY_STEP_S,
+        ..Month::new(1)
+    };
+    let mut followed = Followed::new(&month);
+    #[expect(clippy::disallowed_methods, reason = "time is what is measured here")]
+    let began = Instant::now();
+    followed.monitor = Monitor::from_bytes(kept)?;
+    followed.spent = began.elapsed();
+    let back = followed
+        .monitor
+        .reads_back(now, &followed.workloads)
+        .context("a workload was not kept")?;
+    let steps = |ms: i64| usize::try_from(ms / 1000 / i64::from(HISTORY_STEP_S));
+    let skipped = steps(now.millis_since(month.start) - back.as_millis())?;
+    for (_, service) in &mut followed.services {
+        service.nth(skipped);
+    }
+    followed.take(steps(back.as_millis())?, Moment::Past);
+    println!(
+        "{:.1} s for a start from the disk, with {back} read back",
+        followed.spent.as_secs_f64()
+    );
     Ok(())
 }
 
