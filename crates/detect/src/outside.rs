@@ -34,7 +34,7 @@ const REGISTRY_TROUBLE: &[&str] = &[
 pub struct Surroundings<'a> {
     /// Its nodes; none where they may not be seen.
     pub nodes: Vec<&'a Object>,
-    /// All its pods.
+    /// Its pods. Only those count in which a container waits to start.
     pub pods: Vec<&'a Object>,
 }
 

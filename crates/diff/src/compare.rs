@@ -54,7 +54,7 @@ pub enum Complete {
 #[derive(Clone, Copy)]
 pub struct ClusterState<'a> {
     /// Live objects. Complete for the kinds of the desired objects and of the inventory.
-    pub live: &'a BTreeMap<ObjectKey, Object>,
+    pub live: &'a dyn LiveObjects,
     /// Whether the server has the kind of an object in other versions only than those that `live` knows.
     pub unseen: &'a dyn Fn(&ObjectKey) -> bool,
     /// Workloads an autoscaler scales, see [`scale_targets`]. Autoscalers among the desired objects count as well.
@@ -63,6 +63,18 @@ pub struct ClusterState<'a> {
     pub known_equal: &'a BTreeMap<ObjectKey, KnownEqual>,
     /// Fields that somebody else writes whatever we do.
     pub ceded: &'a BTreeMap<ObjectKey, BTreeSet<FieldPath>>,
+}
+
+/// Finds live objects.
+pub trait LiveObjects {
+    /// The object with this key.
+    fn get(&self, key: &ObjectKey) -> Option<&Object>;
+}
+
+impl LiveObjects for BTreeMap<ObjectKey, Object> {
+    fn get(&self, key: &ObjectKey) -> Option<&Object> {
+        BTreeMap::get(self, key)
+    }
 }
 
 /// The server answered an apply (or its dry run) of desired content with this object: both are equal, however
@@ -173,10 +185,10 @@ pub(crate) fn demand(
 ) -> (Demand, Comparison) {
     let mut comparison = Comparison::default();
     let mut scaled = scale_targets(desired.objects);
-    scaled.extend(cluster.scaled.iter().cloned());
     let mut demand = Demand::default();
     for object in desired.objects {
         let key = object.key();
+        scaled.extend(cluster.scaled.get(&key).cloned());
         let live = cluster.live.get(&key);
         demand.wanted.insert(key.clone());
         match live.map_or(Standing::Free, |live| standing(desired, &key, live)) {

@@ -25,7 +25,7 @@ pub mod stamp;
 pub mod waves;
 
 pub use compare::{
-    Blocked, ClusterState, Comparison, Complete, Desired, KnownEqual, Notice, compare,
+    Blocked, ClusterState, Comparison, Complete, Desired, KnownEqual, LiveObjects, Notice, compare,
 };
 pub use left::asked;
 pub use neighbours::{Claim, Neighbours};

@@ -376,7 +376,7 @@ fn cap(objects: usize, percent: u32) -> usize {
 /// What is not there costs nothing to delete. What is there through another version of its kind is not seen, and is
 /// deleted all the same.
 fn is_there(cluster: &ClusterState<'_>, key: &ObjectKey) -> bool {
-    cluster.live.contains_key(key) || (cluster.unseen)(key)
+    cluster.live.get(key).is_some() || (cluster.unseen)(key)
 }
 
 /// Whether an object does not carry our marks any more: another application took it over, or a person took them off.

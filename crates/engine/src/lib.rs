@@ -25,6 +25,7 @@ mod measured;
 mod neighbours;
 mod objects;
 mod observed;
+mod packed;
 #[cfg(feature = "planted")]
 pub mod planted;
 #[cfg(not(feature = "planted"))]
@@ -307,6 +308,7 @@ impl Engine {
             self.lead(now, effects);
             self.watch(effects);
             self.measure(now, effects);
+            self.sweep();
             self.looked_at = now;
         } else if time && self.is_leader() {
             self.ask_remotes(now, effects);
@@ -320,11 +322,28 @@ impl Engine {
         for target in &targets {
             self.dirty.targets.remove(target);
             self.step_target(now, target, effects);
+            self.tidy(&target.cluster);
         }
         if std::mem::take(&mut self.dirty.incidents) || time {
             self.heal(now, effects);
         }
         self.exchange(now, effects);
+    }
+
+    /// Bounds the parsed objects. A pass over many targets calls it after each one.
+    fn tidy(&mut self, cluster: &ClusterName) {
+        self.rendered.tidy();
+        if let Some(observed) = self.observed.get_mut(cluster) {
+            observed.live.tidy();
+        }
+    }
+
+    /// Packs all objects that nobody read since the last sweep.
+    fn sweep(&mut self) {
+        self.rendered.sweep();
+        for observed in self.observed.values_mut() {
+            observed.live.sweep();
+        }
     }
 
     /// Begins all spans anew: nothing is confirmed, due, or paused by a clock that does not go any more (I7).

@@ -216,12 +216,13 @@ impl Engine {
             Err(problem) => measured.problem = problem,
         }
         self.measured.insert(cluster.clone(), measured);
-        let news = self.my_targets_in(cluster).filter(|target| {
-            let told = self.view.statuses.get(target);
-            told.and_then(|it| it.signals.as_ref()) != self.signals(now, target).as_ref()
-        });
-        let news: Vec<TargetKey> = news.cloned().collect();
-        self.dirty.targets.extend(news);
+        for target in Vec::from_iter(self.my_targets_in(cluster).cloned()) {
+            let told = self.view.statuses.get(&target);
+            if told.and_then(|it| it.signals.as_ref()) != self.signals(now, &target).as_ref() {
+                self.dirty.targets.insert(target);
+            }
+            self.tidy(cluster);
+        }
     }
 
     pub(crate) fn measured_own(

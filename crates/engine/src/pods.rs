@@ -5,7 +5,7 @@ use crate::observed::{Autoscaler, ObservedCluster};
 use crate::source::Rendered;
 use regraft_diff::scale_targets;
 use regraft_model::config::Application;
-use regraft_model::id::ClusterName;
+use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::object::{Object, ObjectKey};
 use regraft_model::plan::{Adjustment, Bound, Purpose, Scale, replicas_of};
 use regraft_model::time::{Seconds, Timestamp};
@@ -50,46 +50,57 @@ impl Least {
 impl Engine {
     /// What the monitor has to know of the workloads in a cluster.
     pub(crate) fn measured_workloads(
-        &self,
+        &mut self,
         now: Timestamp,
         cluster: &ClusterName,
     ) -> BTreeMap<ObjectKey, Workload> {
-        let observed = self.observed.get(cluster);
-        let autoscalers = observed.map(ObservedCluster::autoscalers);
+        let autoscalers = self.observed.get(cluster).map(ObservedCluster::autoscalers);
         let autoscalers = autoscalers.unwrap_or_default();
-        let targets = self.my_targets_in(cluster);
         let mut all = BTreeMap::new();
-        let targets = targets.filter_map(|it| Some((it, self.rendered.get(&it.application)?)));
-        for (target, rendered) in targets {
-            let git = Git::of(rendered);
-            all.extend(workloads(rendered).map(|key| {
-                let autoscaler = autoscalers.get(key);
-                let workload = match autoscaler {
-                    Some(autoscaler) => self.autoscaled(&git, autoscaler),
-                    None => self.workload(&git, observed, key),
-                };
-                // Each version of a Deployment has a ReplicaSet of its own, and its pods its name where that is not too long.
-                let version = match key.kind.as_str() {
-                    "Deployment" if key.name.len() <= TOLD_APART => String::new(),
-                    _ => rendered.inputs[key].clone(),
-                };
-                let is_tested = observed.is_some_and(|it| it.load_test(now, key).is_some());
-                let workload = Workload {
-                    version,
-                    version_since: self.runs_since(target, rendered, key),
-                    floor: self.floor(now, cluster, &git, observed, autoscaler, key),
-                    is_tested,
-                    // People's own metrics go by this alone.
-                    learning: match is_tested {
-                        true => Learning::Frozen,
-                        false => workload.learning,
-                    },
-                    ..workload
-                };
-                (key.clone(), workload)
-            }));
+        for target in Vec::from_iter(self.my_targets_in(cluster).cloned()) {
+            all.extend(self.workloads_of(now, &target, &autoscalers));
+            self.tidy(cluster);
         }
         all
+    }
+
+    fn workloads_of(
+        &self,
+        now: Timestamp,
+        target: &TargetKey,
+        autoscalers: &BTreeMap<ObjectKey, Autoscaler>,
+    ) -> Vec<(ObjectKey, Workload)> {
+        let Some(rendered) = self.rendered.get(&target.application) else {
+            return Vec::new();
+        };
+        let (git, observed) = (Git::of(rendered), self.observed.get(&target.cluster));
+        let of = |key: &ObjectKey| {
+            let autoscaler = autoscalers.get(key);
+            let workload = match autoscaler {
+                Some(autoscaler) => self.autoscaled(&git, autoscaler),
+                None => self.workload(&git, observed, key),
+            };
+            // Each version of a Deployment has a ReplicaSet of its own, and its pods its name where that is not too long.
+            let version = match key.kind.as_str() {
+                "Deployment" if key.name.len() <= TOLD_APART => String::new(),
+                _ => rendered.inputs[key].clone(),
+            };
+            let is_tested = observed.is_some_and(|it| it.load_test(now, key).is_some());
+            let workload = Workload {
+                version,
+                version_since: self.runs_since(target, rendered, key),
+                floor: self.floor(now, &target.cluster, &git, observed, autoscaler, key),
+                is_tested,
+                // People's own metrics go by this alone.
+                learning: match is_tested {
+                    true => Learning::Frozen,
+                    false => workload.learning,
+                },
+                ..workload
+            };
+            (key.clone(), workload)
+        };
+        workloads(rendered).map(of).collect()
     }
 
     /// A workload whose autoscaler decides how many pods it has.
@@ -302,7 +313,7 @@ impl<'a> Git<'a> {
         Self {
             application: &rendered.application,
             objects: objects.map(|object| (object.key(), object)).collect(),
-            scaled: scale_targets(&rendered.objects),
+            scaled: scale_targets(&*rendered.objects),
         }
     }
 

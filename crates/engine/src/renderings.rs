@@ -3,10 +3,13 @@
 use crate::source::Rendered;
 use regraft_model::config::Application;
 use regraft_model::id::{ApplicationName, TargetKey};
-use regraft_model::object::{Object, ObjectKey};
+use regraft_model::object::ObjectKey;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_render::manifests;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// Uses of applications between two sweeps.
+const SWEEP_AFTER: usize = 64;
 
 /// Rendered applications.
 #[derive(Debug, Default)]
@@ -21,6 +24,8 @@ pub(crate) struct Renderings {
     pub(crate) waiting: BTreeSet<TargetKey>,
     /// Those that cannot be read: at which revision, and why.
     pub(crate) failed: BTreeMap<ApplicationName, (Revision, String)>,
+    /// Uses since the last sweep.
+    uses: usize,
 }
 
 /// What an application asks for, without what that is.
@@ -93,8 +98,25 @@ impl Renderings {
 
     pub(crate) fn insert(&mut self, name: ApplicationName, rendered: Rendered) {
         self.remove(&name);
-        self.index(&name, rendered.objects.iter().map(Object::key));
+        self.index(&name, rendered.locations.keys().cloned());
         self.by_application.insert(name, rendered);
+        self.tidy();
+    }
+
+    /// Counts a use of one application's objects, and sweeps after many.
+    pub(crate) fn tidy(&mut self) {
+        self.uses += 1;
+        if self.uses >= SWEEP_AFTER {
+            self.sweep();
+        }
+    }
+
+    /// Packs the objects that nobody read since the last sweep.
+    pub(crate) fn sweep(&mut self) {
+        self.uses = 0;
+        for rendered in self.by_application.values_mut() {
+            rendered.objects.sweep();
+        }
     }
 
     /// Takes in what an application of another member asks for.
@@ -129,10 +151,10 @@ impl Renderings {
 
     fn remove(&mut self, name: &ApplicationName) {
         let own = self.by_application.remove(name);
-        let own = own.into_iter().flat_map(|it| it.objects);
+        let own = own.into_iter().flat_map(|it| it.locations.into_keys());
         let other = self.elsewhere.remove(name);
         let other = other.into_iter().flat_map(|it| it.keys);
-        for key in own.map(|object| object.key()).chain(other) {
+        for key in own.chain(other) {
             let Some(names) = self.wanted_by.get_mut(&key) else {
                 continue;
             };

@@ -1,5 +1,6 @@
 //! What Git says now: heads, the configuration that holds, and each application's rendered objects.
 
+use crate::packed::Packed;
 use regraft_detect::selector;
 use regraft_diff::health::Rules;
 use regraft_diff::{stamp, waves};
@@ -145,7 +146,7 @@ pub(crate) struct Rendered {
     /// Installation they were stamped with.
     pub(crate) installation: String,
     /// Stamped objects.
-    pub(crate) objects: Vec<Object>,
+    pub(crate) objects: Packed,
     /// The digest for which hooks run once; none without hooks and waves.
     pub(crate) release: Option<String>,
     /// Where each is written.
@@ -202,7 +203,7 @@ impl Rendered {
             application: Arc::new(application.clone()),
             release: waves::release(&bare),
             installation: installation.to_owned(),
-            objects: stamp(&application.name, installation, bare),
+            objects: Packed::new(stamp(&application.name, installation, bare)),
             locations,
             problems: rendered.problems,
             kinds,

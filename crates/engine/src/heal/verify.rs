@@ -191,7 +191,7 @@ impl Engine {
     ) -> String {
         let workload = &finding.symptom.workload;
         let rendered = self.rendered.get(&incident.application);
-        let mut objects = rendered.into_iter().flat_map(|it| &it.objects);
+        let mut objects = rendered.into_iter().flat_map(|it| &*it.objects);
         let is_paused = objects.any(|it| it.key() == *workload && it.0["spec"]["paused"] == true);
         let next = match is_paused {
             true => {

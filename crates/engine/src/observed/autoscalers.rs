@@ -23,7 +23,7 @@ impl ObservedCluster {
         if self.are_scalers_unseen() {
             return BTreeMap::new();
         }
-        let all = self.all_of("autoscaling", "HorizontalPodAutoscaler");
+        let all = self.live.scanned("autoscaling", "HorizontalPodAutoscaler");
         let all = all.filter_map(|it| Some((scale_target(it)?, Autoscaler::of(it))));
         all.collect()
     }

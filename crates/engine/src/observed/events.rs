@@ -20,7 +20,7 @@ impl Events {
     }
 
     /// Keeps an event. Those of objects that are not `live` make room where there is none.
-    pub(super) fn see<'a>(&mut self, event: Object, live: impl Iterator<Item = &'a Object>) {
+    pub(super) fn see<'a>(&mut self, event: Object, live: impl Iterator<Item = &'a str>) {
         let uid = event.text("/involvedObject/uid");
         if uid.is_empty() || !self.has_room_for(uid, live) {
             return;
@@ -37,11 +37,11 @@ impl Events {
         self.of.remove(object.uid());
     }
 
-    fn has_room_for<'a>(&mut self, uid: &str, live: impl Iterator<Item = &'a Object>) -> bool {
+    fn has_room_for<'a>(&mut self, uid: &str, live: impl Iterator<Item = &'a str>) -> bool {
         if self.of.contains_key(uid) || self.of.len() < MAX_OBJECTS {
             return true;
         }
-        let live: BTreeSet<&str> = live.map(Object::uid).collect();
+        let live: BTreeSet<&str> = live.collect();
         self.of.retain(|uid, _| live.contains(uid.as_str()));
         self.of.len() < MAX_OBJECTS
     }
@@ -67,7 +67,7 @@ mod tests {
         for number in 0..MAX_OBJECTS {
             events.see(event(number, &format!("gone-{number}")), [].into_iter());
         }
-        events.see(event(0, "live"), [&pod].into_iter());
+        events.see(event(0, "live"), ["live"].into_iter());
         assert_eq!(events.of(&pod).count(), 1);
         assert_eq!(events.of.len(), 1);
     }
@@ -77,7 +77,7 @@ mod tests {
         let mut events = Events::default();
         let pod = Object(json!({"metadata": {"uid": "live"}}));
         for number in (0..MAX_PER_OBJECT + 2).chain([MAX_PER_OBJECT]) {
-            events.see(event(number, "live"), [&pod].into_iter());
+            events.see(event(number, "live"), ["live"].into_iter());
         }
         let names: Vec<_> = events.of(&pod).map(Object::name).collect();
         assert_eq!(names, ["e2", "e3", "e4", "e5", "e6", "e7", "e9", "e8"]);

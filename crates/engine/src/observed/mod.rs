@@ -3,12 +3,14 @@
 mod autoscalers;
 mod events;
 mod kinds;
+mod live;
 mod load_test;
 
 pub(crate) use autoscalers::Autoscaler;
 use events::Events;
 pub(crate) use kinds::{Hidden, KIND_UNSEEN};
 use kinds::{Kinds, Presence};
+use live::Live;
 use regraft_detect::WorkloadView;
 use regraft_diff::{scale_target, scale_targets};
 use regraft_model::ApplicationName;
@@ -33,9 +35,11 @@ pub(crate) struct ObservedCluster {
     /// Inventories by application, absent until told: missing is never empty.
     pub(crate) inventories: Option<BTreeMap<String, Inventory>>,
     /// Live objects.
-    pub(crate) live: BTreeMap<ObjectKey, Object>,
+    pub(crate) live: Live,
     /// Workloads that something scales.
     pub(crate) scaled: BTreeSet<ObjectKey>,
+    /// Objects whose `replicas` the controller manager wrote.
+    scaled_before: BTreeSet<ObjectKey>,
     /// What the cluster said of each kind that is watched.
     kinds: Kinds,
     children: BTreeMap<String, BTreeSet<ObjectKey>>,
@@ -142,12 +146,11 @@ impl ObservedCluster {
             .cloned()
             .collect();
         self.kinds.forget(&dropped);
-        let gone: Vec<ObjectKey> = self
-            .live
-            .iter()
-            .filter(|(_, object)| dropped.contains(&KindVersion::of(object)))
-            .map(|(key, _)| key.clone())
-            .collect();
+        let is_dropped = |key: &&ObjectKey| {
+            let of_key = |object| dropped.contains(&KindVersion::of(object));
+            dropped.iter().any(|it| it.kind == key.kind) && self.live.get(key).is_some_and(of_key)
+        };
+        let gone: Vec<ObjectKey> = self.live.keys().filter(is_dropped).cloned().collect();
         for key in gone {
             self.lose(&key);
         }
@@ -182,7 +185,7 @@ impl ObservedCluster {
     /// Puts in what the server answered to a write, unless the watch was faster.
     pub(crate) fn see(&mut self, object: Object) -> Touched {
         if object.kind() == "Event" {
-            self.events.see(object, self.live.values());
+            self.events.see(object, self.live.uids());
             return Touched::nothing();
         }
         let key = object.key();
@@ -200,15 +203,20 @@ impl ObservedCluster {
         }
         // The status of an autoscaler changes all the time, its workload hardly ever.
         let scales = scale_target(&object) != self.live.get(&key).and_then(scale_target);
-        if self.are_scalers_unseen() && is_scaled_by_controller(&object) {
-            self.scaled.insert(key.clone());
+        if is_scaled_by_controller(&object) {
+            self.scaled_before.insert(key.clone());
+            if self.are_scalers_unseen() {
+                self.scaled.insert(key.clone());
+            }
         }
         let touched = self.owner_of(&object);
-        let touched = match self.live.insert(key, object) {
+        let touched = match self.live.get(&key) {
             // Who held it before learns that somebody took the label off.
-            Some(before) => touched.and(self.owner_of(&before)),
+            Some(before) => touched.and(self.owner_of(before)),
             None => touched,
         };
+        self.live.insert(key, object);
+        self.live.tidy();
         if scales {
             self.find_scaled();
             return Touched::All;
@@ -259,25 +267,12 @@ impl ObservedCluster {
 
     /// The nodes of the cluster, as far as this member may see them.
     pub(crate) fn nodes(&self) -> impl Iterator<Item = &Object> {
-        self.all_of("", "Node")
+        self.live.scanned("", "Node")
     }
 
-    /// All pods of the cluster.
-    pub(crate) fn pods(&self) -> impl Iterator<Item = &Object> {
-        self.all_of("", "Pod")
-    }
-
-    /// The objects of a kind.
-    fn all_of(&self, group: &'static str, kind: &'static str) -> impl Iterator<Item = &Object> {
-        let first = ObjectKey {
-            group: group.to_owned(),
-            kind: kind.to_owned(),
-            ..ObjectKey::default()
-        };
-        let from_there = self.live.range(first..);
-        from_there
-            .take_while(move |(key, _)| key.group == group && key.kind == kind)
-            .map(|(_, object)| object)
+    /// The pods of the cluster in which a container waits to start.
+    pub(crate) fn waiting_pods(&self) -> impl Iterator<Item = &Object> {
+        self.live.scanned("", "Pod")
     }
 
     fn differing_inventories(&self, before: &BTreeMap<String, Inventory>) -> Touched {
@@ -305,6 +300,7 @@ impl ObservedCluster {
         let touched = self.owner_of(&object);
         self.forget_links(key);
         self.live.remove(key);
+        self.live.tidy();
         self.events.forget(&object);
         if is_scaler(&object) {
             self.find_scaled();
@@ -345,13 +341,10 @@ impl ObservedCluster {
 
     /// Autoscalers that cannot be seen are known by what they did: what they scaled before is left to them.
     fn find_scaled(&mut self) {
-        self.scaled = scale_targets(self.live.values().filter(|object| is_scaler(object)));
+        let autoscalers = self.live.scanned("autoscaling", "HorizontalPodAutoscaler");
+        self.scaled = scale_targets(autoscalers.chain(self.live.scanned("keda.sh", "ScaledObject")));
         if self.are_scalers_unseen() {
-            let scaled = self
-                .live
-                .iter()
-                .filter(|(_, it)| is_scaled_by_controller(it));
-            self.scaled.extend(scaled.map(|(key, _)| key.clone()));
+            self.scaled.extend(self.scaled_before.iter().cloned());
         }
     }
 
@@ -364,6 +357,7 @@ impl ObservedCluster {
     }
 
     fn forget_links(&mut self, key: &ObjectKey) {
+        self.scaled_before.remove(key);
         let owner = self.live.get(key).and_then(|known| known.controller());
         if let Some((_, _, uid)) = owner
             && let Some(siblings) = self.children.get_mut(uid)
@@ -378,8 +372,9 @@ impl ObservedCluster {
 
     fn forget_all(&mut self) {
         self.inventories = None;
-        self.live.clear();
+        self.live = Live::default();
         self.scaled.clear();
+        self.scaled_before.clear();
         self.kinds = Kinds::default();
         self.children.clear();
         self.events = Events::default();

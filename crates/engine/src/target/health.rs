@@ -364,7 +364,7 @@ impl Court<'_> {
         let change = change_of(status, seen.key, inputs);
         let around = Surroundings {
             nodes: self.observed.nodes().collect(),
-            pods: self.observed.pods().collect(),
+            pods: self.observed.waiting_pods().collect(),
         };
         let outside = outside_cause(seen.view, &around).unwrap_or_default();
         if held.symptom.class == FailureClass::NotReady {

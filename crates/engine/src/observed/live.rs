@@ -1,0 +1,166 @@
+//! The live objects of one cluster. Most of them wait packed; a few are read as a whole again and again, and stay parsed.
+
+use crate::packed::Packed;
+use regraft_diff::LiveObjects;
+use regraft_model::object::{Object, ObjectKey};
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+/// Objects that are parsed between two sweeps: some 4 MiB.
+const SWEEP_AFTER: usize = 512;
+
+/// Live objects by their keys.
+#[derive(Debug, Default)]
+pub(crate) struct Live {
+    entries: BTreeMap<ObjectKey, Entry>,
+    /// Objects that were parsed or put in since the last sweep.
+    opened: Cell<usize>,
+    /// Whether the last sweep left an object parsed.
+    is_warm: bool,
+}
+
+#[derive(Debug)]
+enum Entry {
+    Scanned(Object),
+    Packed { uid: Box<str>, object: Packed },
+}
+
+impl Live {
+    pub(crate) fn get(&self, key: &ObjectKey) -> Option<&Object> {
+        self.entries.get(key).map(|entry| self.open(entry))
+    }
+
+    pub(crate) fn contains_key(&self, key: &ObjectKey) -> bool {
+        self.entries.contains_key(key)
+    }
+
+    pub(super) fn insert(&mut self, key: ObjectKey, object: Object) {
+        let entry = match is_scanned(&object) {
+            true => Entry::Scanned(object),
+            false => Entry::Packed {
+                uid: object.uid().into(),
+                object: Packed::new(vec![object]),
+            },
+        };
+        self.entries.insert(key, entry);
+        *self.opened.get_mut() += 1;
+    }
+
+    pub(super) fn remove(&mut self, key: &ObjectKey) {
+        self.entries.remove(key);
+    }
+
+    pub(super) fn keys(&self) -> impl Iterator<Item = &ObjectKey> {
+        self.entries.keys()
+    }
+
+    pub(super) fn uids(&self) -> impl Iterator<Item = &str> {
+        self.entries.values().map(|entry| match entry {
+            Entry::Scanned(object) => object.uid(),
+            Entry::Packed { uid, .. } => uid,
+        })
+    }
+
+    /// The objects of a kind for which [`is_scanned`] holds.
+    pub(super) fn scanned(
+        &self,
+        group: &'static str,
+        kind: &'static str,
+    ) -> impl Iterator<Item = &Object> {
+        let first = ObjectKey {
+            group: group.to_owned(),
+            kind: kind.to_owned(),
+            ..ObjectKey::default()
+        };
+        let from_there = self.entries.range(first..);
+        from_there
+            .take_while(move |(key, _)| key.group == group && key.kind == kind)
+            .filter_map(|(_, entry)| match entry {
+                Entry::Scanned(object) => Some(object),
+                Entry::Packed { .. } => None,
+            })
+    }
+
+    /// Sweeps if many objects were parsed since the last sweep.
+    pub(crate) fn tidy(&mut self) {
+        if self.opened.get() >= SWEEP_AFTER {
+            self.sweep();
+        }
+    }
+
+    /// Packs the objects that nobody read since the last sweep.
+    pub(crate) fn sweep(&mut self) {
+        if self.opened.take() == 0 && !self.is_warm {
+            return;
+        }
+        self.is_warm = false;
+        for entry in self.entries.values_mut() {
+            if let Entry::Packed { object, .. } = entry {
+                object.sweep();
+                self.is_warm |= object.is_parsed();
+            }
+        }
+    }
+
+    fn open<'a>(&self, entry: &'a Entry) -> &'a Object {
+        match entry {
+            Entry::Scanned(object) => object,
+            Entry::Packed { object, .. } => {
+                if !object.is_parsed() {
+                    self.opened.set(self.opened.get() + 1);
+                }
+                &object[0]
+            }
+        }
+    }
+}
+
+impl LiveObjects for Live {
+    fn get(&self, key: &ObjectKey) -> Option<&Object> {
+        Live::get(self, key)
+    }
+}
+
+/// Nodes, autoscalers, and pods with a container that waits: questions about a whole cluster read all of these.
+fn is_scanned(object: &Object) -> bool {
+    match object.kind() {
+        "Node" | "HorizontalPodAutoscaler" | "ScaledObject" => true,
+        "Pod" => ["/status/initContainerStatuses", "/status/containerStatuses"]
+            .iter()
+            .flat_map(|list| object.list(list))
+            .any(|container| container["state"]["waiting"].is_object()),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn pod(number: usize, state: &str) -> Object {
+        Object(json!({
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": number.to_string()},
+            "status": {"containerStatuses": [{"state": {(state): {}}}]},
+        }))
+    }
+
+    #[test]
+    fn a_large_cluster_keeps_few_objects_parsed_and_loses_none() {
+        let state = |number| if number == 7 { "waiting" } else { "running" };
+        let pods: Vec<_> = (0..10 * SWEEP_AFTER).map(|it| pod(it, state(it))).collect();
+        let mut live = Live::default();
+        for pod in &pods {
+            live.insert(pod.key(), pod.clone());
+            live.tidy();
+        }
+        for pod in &pods {
+            assert_eq!(live.get(&pod.key()), Some(pod));
+            live.tidy();
+        }
+        let is_parsed =
+            |it: &&Entry| matches!(it, Entry::Packed { object, .. } if object.is_parsed());
+        assert!(live.entries.values().filter(is_parsed).count() <= 2 * SWEEP_AFTER);
+        assert_eq!(live.scanned("", "Pod").collect::<Vec<_>>(), [&pods[7]]);
+    }
+}
