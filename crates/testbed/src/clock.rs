@@ -28,11 +28,14 @@ impl Stopwatch {
 }
 
 /// Seconds since the Unix epoch.
-#[expect(clippy::disallowed_methods, reason = "the one clock of this crate")]
 #[must_use]
 pub fn unix_time_s() -> i64 {
+    i64::try_from(unix_time().as_secs()).unwrap_or(i64::MAX)
+}
+
+/// Time since the Unix epoch.
+#[expect(clippy::disallowed_methods, reason = "the one clock of this crate")]
+pub(crate) fn unix_time() -> Duration {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-    since.map_or(0, |since| {
-        i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
-    })
+    since.unwrap_or_default()
 }

@@ -24,6 +24,9 @@ const REPOSITORY: &str = "fleet";
 const CLUSTER: &str = "testbed";
 /// The person whose client certificate the command line uses.
 const PERSON: &str = "operator";
+/// The file with the secret of webhooks, and that secret.
+const WEBHOOK_FILE: &str = "webhook-secret";
+const WEBHOOK_SECRET: &str = "only-for-tests-on-this-machine-0123456789";
 /// How often the command line is asked while waiting: it is a process each time.
 const ASK_INTERVAL: Duration = Duration::from_millis(150);
 
@@ -59,7 +62,8 @@ struct Seat {
     member: Member,
     admin: String,
     http: u16,
-    _ports: [Port; 3],
+    webhook: u16,
+    _ports: [Port; 4],
 }
 
 impl Installation {
@@ -81,10 +85,19 @@ impl Installation {
             let path = dir.join("password");
             std::fs::write(&path, &credentials.password).map_err(Error::file("write", &path))?;
         }
-        let ports: Vec<[Port; 3]> = (0..options.members)
-            .map(|_| Ok([Port::reserve()?, Port::reserve()?, Port::reserve()?]))
+        let secret = dir.join(WEBHOOK_FILE);
+        std::fs::write(&secret, WEBHOOK_SECRET).map_err(Error::file("write", &secret))?;
+        let ports: Vec<[Port; 4]> = (0..options.members)
+            .map(|_| {
+                Ok([
+                    Port::reserve()?,
+                    Port::reserve()?,
+                    Port::reserve()?,
+                    Port::reserve()?,
+                ])
+            })
             .collect::<Result<_, Error>>()?;
-        let numbers: Vec<[u16; 3]> = ports
+        let numbers: Vec<[u16; 4]> = ports
             .iter()
             .map(|ports| ports.each_ref().map(Port::number))
             .collect();
@@ -104,12 +117,13 @@ impl Installation {
                 1 => format!("unix:{}", dir.join("data-1/admin.sock").display()),
                 _ => format!("127.0.0.1:{}", ports[1].number()),
             };
-            let http = ports[2].number();
+            let (http, webhook) = (ports[2].number(), ports[3].number());
             installation.seats.push(Seat {
                 id,
                 member,
                 admin,
                 http,
+                webhook,
                 _ports: ports,
             });
         }
@@ -146,6 +160,26 @@ impl Installation {
             .iter()
             .find(|seat| seat.id == id)
             .map(|seat| format!("http://127.0.0.1:{}", seat.http))
+    }
+
+    /// Calls a member's webhook, as GitLab does after a push.
+    ///
+    /// # Errors
+    /// `Request` when the member refuses or does not answer; `Unreadable` when there is no such member.
+    pub fn announce_push(&self, id: u64) -> Result<(), Error> {
+        let seat = self.seats.iter().find(|seat| seat.id == id);
+        let port = seat.ok_or_else(|| no_member(id))?.webhook;
+        let url = format!("http://127.0.0.1:{port}/webhook/{REPOSITORY}");
+        let agent: ureq::Agent = ureq::Agent::config_builder().proxy(None).build().into();
+        let sent = agent
+            .post(&url)
+            .header("X-Gitlab-Token", WEBHOOK_SECRET)
+            .send("{}");
+        sent.map(drop).map_err(|error| Error::Request {
+            method: "POST".to_owned(),
+            path: url,
+            source: error.into_io(),
+        })
     }
 
     /// Variables with which a person's `regraft` reaches the first living member.
@@ -301,23 +335,24 @@ fn no_member(id: u64) -> Error {
 }
 
 /// A member's configuration; JSON is YAML, and quotes itself right.
-fn member_config(id: u64, ports: &[[u16; 3]], options: &InstallationOptions) -> String {
+fn member_config(id: u64, ports: &[[u16; 4]], options: &InstallationOptions) -> String {
     let address = |port: u16| format!("127.0.0.1:{port}");
-    let seats: Vec<(u64, [u16; 3])> = (1..).zip(ports.iter().copied()).collect();
-    let [raft, admin, http] = seats
+    let seats: Vec<(u64, [u16; 4])> = (1..).zip(ports.iter().copied()).collect();
+    let [raft, admin, http, webhook] = seats
         .iter()
         .find(|(seat, _)| *seat == id)
-        .map_or([0; 3], |(_, ports)| *ports);
+        .map_or([0; 4], |(_, ports)| *ports);
     let mut config = json!({
         "member": {"id": id},
         "cluster": CLUSTER,
         "dataDir": format!("data-{id}"),
-        "listen": {"raft": address(raft), "http": address(http)},
+        "listen": {"raft": address(raft), "http": address(http), "webhook": address(webhook)},
         "repositories": [{
             "name": REPOSITORY,
             "url": options.repository,
             "branch": "main",
             "pollInterval": format!("{}s", options.poll_interval_s),
+            "webhook": {"secretFile": WEBHOOK_FILE},
         }],
         "clusters": options
             .clusters
@@ -340,7 +375,7 @@ fn member_config(id: u64, ports: &[[u16; 3]], options: &InstallationOptions) -> 
         config["peers"] = seats
             .iter()
             .filter(|(seat, _)| *seat != id)
-            .map(|(seat, [raft, admin, _])| json!({"id": seat, "raft": address(*raft), "admin": address(*admin)}))
+            .map(|(seat, [raft, admin, ..])| json!({"id": seat, "raft": address(*raft), "admin": address(*admin)}))
             .collect();
     }
     format!("{config:#}\n")

@@ -3,14 +3,19 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Seek as _, SeekFrom};
 use std::path::Path;
+use std::time::Duration;
 
 use serde::Deserialize;
 
+use crate::clock;
 use crate::error::Error;
 
 /// A place in the audit log: requests after it are counted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct AuditMark(u64);
+pub struct AuditMark {
+    offset: u64,
+    unix_time: Duration,
+}
 
 /// Requests of one user or user agent.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,6 +26,8 @@ pub struct ApiRequests {
     pub writes: u64,
     /// From the first change to the last.
     pub writes_span_s: f64,
+    /// From the mark to the last change.
+    pub last_write_s: f64,
     /// What was changed, as `verb resource namespace/name`, in order.
     pub written: Vec<String>,
 }
@@ -86,7 +93,10 @@ fn second_of_day(timestamp: &str) -> Option<f64> {
 
 /// Where the log ends now.
 pub(super) fn mark(log: &Path) -> AuditMark {
-    AuditMark(std::fs::metadata(log).map_or(0, |file| file.len()))
+    AuditMark {
+        offset: std::fs::metadata(log).map_or(0, |file| file.len()),
+        unix_time: clock::unix_time(),
+    }
 }
 
 /// Counts requests after `from` whose user is `who` or whose user agent starts with it.
@@ -98,7 +108,7 @@ pub(super) fn requests(log: &Path, from: AuditMark, who: &str) -> Result<ApiRequ
         }
         Err(error) => return Err(Error::file("open", log)(error)),
     };
-    file.seek(SeekFrom::Start(from.0))
+    file.seek(SeekFrom::Start(from.offset))
         .map_err(Error::file("read", log))?;
     let mut requests = ApiRequests::default();
     let mut first_s = None;
@@ -116,6 +126,8 @@ pub(super) fn requests(log: &Path, from: AuditMark, who: &str) -> Result<ApiRequ
             {
                 let first_s = *first_s.get_or_insert(at_s);
                 requests.writes_span_s = (at_s - first_s).rem_euclid(SECONDS_A_DAY);
+                requests.last_write_s =
+                    (at_s - from.unix_time.as_secs_f64()).rem_euclid(SECONDS_A_DAY);
             }
         }
     }

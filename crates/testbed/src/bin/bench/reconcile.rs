@@ -1,9 +1,7 @@
 //! Seconds, processor time, requests and memory of reconciling many small applications.
 //!
-//! Each step is measured from the moment its cause is there (the push has
-//! returned, the edit is answered) until the API server shows the wished state,
-//! so the poll interval of one second is part of the figure; the time from the
-//! first write to the last is told beside it.
+//! A step counts from the webhook that announces its push, or from an edit by hand, until the API server has answered
+//! regraft's last write. The audit log has that time, so the benchmark looks rarely and takes little from what it measures.
 
 use std::path::Path;
 use std::time::Duration;
@@ -23,8 +21,10 @@ use crate::{alone, idle};
 const STEP_BOUND: Duration = Duration::from_secs(120);
 const STEP_BOUND_APPS: u32 = 200;
 const READY_BOUND: Duration = Duration::from_secs(60);
-/// The shortest that a member accepts.
-const POLL_INTERVAL_S: u64 = 1;
+/// Pause between two looks at the cluster.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// The default of a member.
+const POLL_INTERVAL_S: u64 = 30;
 
 const SERVER_ALONE: &str = "server alone: first apply";
 const IMAGES_ALONE: &str = "server alone: every image";
@@ -67,7 +67,7 @@ pub(crate) fn reconcile(dir: &Path, shape: Shape, rounds: u32) -> Result<()> {
         "kustomizations"
     };
     println!(
-        "{apps} {kind} of a Deployment, ServiceAccount, Service and Ingress each; one member, poll interval {POLL_INTERVAL_S} s\n"
+        "{apps} {kind} of a Deployment, ServiceAccount, Service and Ingress each; one member, a webhook, poll interval {POLL_INTERVAL_S} s\n"
     );
     println!(
         "{:<28} {:>8} {:>11} {:>11} {:>9} {:>9}  requests",
@@ -164,14 +164,13 @@ impl Bench {
     fn step(
         &mut self,
         title: &'static str,
-        cause: impl FnOnce(&mut Self) -> Result<()>,
+        cause: impl FnOnce(&mut Self) -> Result<Meter>,
         done: impl FnOnce(&mut Self) -> Result<()>,
     ) -> Result<Figure> {
-        cause(self)?;
-        let meter = self.meter()?;
+        let meter = cause(self)?;
         done(self).with_context(|| title.to_owned())?;
-        let seconds = meter.watch.seconds();
         self.settle()?;
+        let seconds = self.cluster.regraft_requests(meter.mark)?.last_write_s;
         let figure = self.print(title, seconds, &meter)?;
         self.wait_controllers(NAMESPACE)?;
         Ok(figure)
@@ -215,29 +214,31 @@ impl Bench {
         Ok(())
     }
 
-    fn push(&mut self, message: &str) -> Result<()> {
+    fn push(&mut self, message: &str) -> Result<Meter> {
         self.person.publish(message)?;
         ensure!(
             self.git.repository().head()? == self.person.head()?,
             "the push did not arrive"
         );
-        Ok(())
+        let meter = self.meter()?;
+        self.regraft.announce_push(1)?;
+        Ok(meter)
     }
 
     /// As a person would in a hurry.
-    fn edit_by_hand(&mut self) -> Result<()> {
+    fn edit_by_hand(&mut self) -> Result<Meter> {
         let name = fleet::name(1);
-        let image = format!("app={}", fleet::image(9));
-        let deployment = format!("deployment/{name}");
-        self.cluster.kubectl([
-            "--namespace",
-            NAMESPACE,
-            "set",
-            "image",
-            &deployment,
-            &image,
-        ])?;
-        Ok(())
+        let path = format!(
+            "/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{name}?fieldManager=kubectl-set"
+        );
+        let container = json!({"name": "app", "image": fleet::image(9)});
+        let patch =
+            json!({"spec": {"template": {"spec": {"containers": [container]}}}}).to_string();
+        let meter = self.meter()?;
+        let body = ("application/strategic-merge-patch+json", patch.as_str());
+        let answer = self.cluster.api().request("PATCH", &path, Some(body))?;
+        ensure!(answer.status == 200, "{path}: {}", answer.body);
+        Ok(meter)
     }
 
     /// Waits until the objects of all applications are there. Looking must not cost the API server what is measured: it
@@ -252,23 +253,28 @@ impl Bench {
         let api = self.cluster.api();
         let wanted = usize::try_from(apps)?;
         for list in lists {
-            wait::until(&format!("{apps} objects are at {list}"), self.bound, || {
-                let first = api.get(&format!("{list}?limit=1"));
-                let first = first.map_err(|error| format!("{error:?}"))?;
-                let others = first["metadata"]["remainingItemCount"].as_u64();
-                if others.unwrap_or_default() < u64::from(apps) {
-                    return Err(format!("{others:?} besides the first"));
-                }
-                let found = api.get(&list).map_err(|error| format!("{error:?}"))?;
-                let ours = names(&found)
-                    .filter(|name| name.starts_with("app-") && **name != fleet::name(0))
-                    .count();
-                if ours == wanted {
-                    Ok(())
-                } else {
-                    Err(format!("{ours} of {wanted}"))
-                }
-            })?;
+            wait::until_every(
+                LOOK_EVERY,
+                &format!("{apps} objects are at {list}"),
+                self.bound,
+                || {
+                    let first = api.get(&format!("{list}?limit=1"));
+                    let first = first.map_err(|error| format!("{error:?}"))?;
+                    let others = first["metadata"]["remainingItemCount"].as_u64();
+                    if others.unwrap_or_default() < u64::from(apps) {
+                        return Err(format!("{others:?} besides the first"));
+                    }
+                    let found = api.get(&list).map_err(|error| format!("{error:?}"))?;
+                    let ours = names(&found)
+                        .filter(|name| name.starts_with("app-") && **name != fleet::name(0))
+                        .count();
+                    if ours == wanted {
+                        Ok(())
+                    } else {
+                        Err(format!("{ours} of {wanted}"))
+                    }
+                },
+            )?;
         }
         Ok(())
     }
@@ -283,7 +289,8 @@ impl Bench {
             |it: &&Value| it["spec"]["template"]["spec"]["containers"][0]["image"] == *image;
         let get = |path: &str| api.get(path).map_err(|error| format!("{error:?}"));
         let wanted = usize::try_from(count)?;
-        wait::until(
+        wait::until_every(
+            LOOK_EVERY,
             &format!("{count} have the image {image}"),
             self.bound,
             || {
