@@ -92,7 +92,9 @@ mod tests {
 
     #[test]
     fn objects_come_back_as_they_were() {
-        assert!(packs(json!({"a": [1, -2, 0.5, u64::MAX, null, "\u{0}é\n"]})));
+        assert!(packs(
+            json!({"a": [1, -2, 0.5, u64::MAX, null, "\u{0}é\n"]})
+        ));
         let nested = |depth| (0..depth).fold(json!(1), |inner, _| json!([inner]));
         assert!(packs(nested(MAX_DEPTH)));
         assert!(!packs(nested(200)));

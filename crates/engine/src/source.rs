@@ -201,7 +201,8 @@ impl Rendered {
             tree,
             revision: files.revision.clone(),
             application: Arc::new(application.clone()),
-            release: waves::release(&bare),
+            release: waves::release(&bare)
+                .filter(|_| application.hands_off.waves_and_hooks.are_followed()),
             installation: installation.to_owned(),
             objects: Packed::new(stamp(&application.name, installation, bare)),
             locations,

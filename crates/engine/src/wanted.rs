@@ -49,9 +49,9 @@ impl Engine {
             let is_there = observed.is_some_and(|it| it.live.contains_key(&object.key()));
             !is_there && ran.is_some() && ran == runs_once(object).as_ref()
         };
-        let objects_to_be = objects
-            .iter()
-            .filter(|object| !is_done(object) && !is_passing(object));
+        let has_hooks = application.hands_off.waves_and_hooks.are_followed();
+        let is_hook = |object: &Object| has_hooks && is_passing(object);
+        let objects_to_be = objects.iter().filter(|it| !is_done(it) && !is_hook(it));
         let memory = self
             .targets
             .get(&TargetKey::new(&application.name, cluster));

@@ -177,6 +177,9 @@ pub struct HandsOff {
     pub differences: Vec<Difference>,
     /// Patterns of files that are no manifests, as in `.gitignore`, from the application's path.
     pub files: Vec<String>,
+    /// Whether the annotations for waves and hooks count.
+    #[serde(skip_serializing_if = "WavesAndHooks::are_followed")]
+    pub waves_and_hooks: WavesAndHooks,
 }
 
 impl HandsOff {
@@ -196,6 +199,25 @@ pub enum Drift {
     Correct,
     /// They are told, and stay until the next commit or a requested sync.
     Warn,
+}
+
+/// The effect of the annotations with which Argo CD and Helm order objects.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum WavesAndHooks {
+    /// Waves wait for each other, and hooks run once for each release.
+    #[default]
+    Follow,
+    /// All objects are applied at once, and stay.
+    Ignore,
+}
+
+impl WavesAndHooks {
+    /// Whether the annotations count.
+    #[must_use]
+    pub fn are_followed(&self) -> bool {
+        *self == Self::Follow
+    }
 }
 
 /// Fields of some objects that others write: Git gives them their first value.

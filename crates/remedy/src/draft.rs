@@ -70,9 +70,8 @@ pub(crate) fn draft<'a>(
         .flat_map(|&index| changed_paths(line.before(index).files, line.after[index].files))
         .collect();
     // A failed hook holds back the rest of its release. Restored alone, it would let the rest go out.
-    let is_ordered = line::release(&tip)
-        .or_else(|| line::release(&base))
-        .is_some();
+    let release = |rendered| line::release(case.application, rendered);
+    let is_ordered = release(&tip).or_else(|| release(&base)).is_some();
     let apart = match is_ordered {
         true => Vec::new(),
         false => apart(case, line, (&tip, &base), &failing, &paths),
@@ -111,7 +110,7 @@ pub(crate) fn draft<'a>(
             ),
         ));
     }
-    let mixes_releases = match (line::release(&after), line::release(&base)) {
+    let mixes_releases = match (release(&after), release(&base)) {
         // The suspect brought the first hook, and later commits may rely on it.
         (None, None) => is_ordered && !touched_objects(&base, &after).is_empty(),
         (after, base) => after != base,

@@ -160,13 +160,14 @@ pub(crate) fn render(application: &Application, files: &SourceTree) -> Result<Re
 }
 
 /// The digest for which hooks run once; none without hooks and waves.
-pub(crate) fn release(rendered: &Rendered) -> Option<String> {
+pub(crate) fn release(application: &Application, rendered: &Rendered) -> Option<String> {
     let objects: Vec<_> = rendered
         .objects
         .iter()
         .map(|it| it.object.clone())
         .collect();
     regraft_diff::waves::release(&objects)
+        .filter(|_| application.hands_off.waves_and_hooks.are_followed())
 }
 
 /// The first problem that keeps objects out.

@@ -1,9 +1,9 @@
-//! What an Application asks to be left alone: drift that is only told, and fields that others write.
+//! What an Application asks to be left alone: drift, fields that others write, files, and waves and hooks.
 
 use crate::fields::{Fields, Reader, excerpt};
 use crate::left_out::LeftOut;
 use crate::yaml::{Content, Position};
-use regraft_model::config::{Difference, Drift, HandsOff};
+use regraft_model::config::{Difference, Drift, HandsOff, WavesAndHooks};
 use regraft_model::field::{FieldPath, Step};
 
 /// `jsonPointers` is Argo CD's word for the same.
@@ -11,7 +11,14 @@ const DIFFERENCE_FIELDS: &[&str] = &["group", "kind", "name", "fields", "jsonPoi
 
 pub(crate) fn hands_off(reader: &mut Reader<'_>, fields: Fields<'_>) -> HandsOff {
     let drift = [("Correct", Drift::Correct), ("Warn", Drift::Warn)];
+    let marks = [
+        ("Follow", WavesAndHooks::Follow),
+        ("Ignore", WavesAndHooks::Ignore),
+    ];
     HandsOff {
+        waves_and_hooks: reader
+            .word(fields, "wavesAndHooks", &marks)
+            .unwrap_or_default(),
         drift: reader.word(fields, "drift", &drift).unwrap_or_default(),
         differences: differences(reader, fields),
         files: patterns(reader, fields),

@@ -356,7 +356,6 @@ impl Render {
             return made.or_default().push((rendered, maker));
         }
         self.problems.extend(stripped);
-        self.problems.extend(check_marks(&rendered));
         self.found.push(rendered);
     }
 
@@ -373,6 +372,10 @@ impl Render {
                 "split the application",
             ));
             self.found.truncate(MAX_OBJECTS);
+        }
+        if application.hands_off.waves_and_hooks.are_followed() {
+            self.problems
+                .extend(self.found.iter().filter_map(check_marks));
         }
         self.problems.extend(strays(application, &self.found));
         let mut scopes = KindScopes::default();

@@ -164,6 +164,13 @@ const APPLICATION: &[Field] = &[
         "what happens to changes that nobody committed: put back, or told until the next commit or `regraft sync`",
     ),
     field(
+        "wavesAndHooks",
+        "Follow or Ignore",
+        "Follow",
+        "Ignore",
+        "`Ignore` applies objects with the annotations for [waves and hooks](order.md#waves-and-hooks) like all others",
+    ),
+    field(
         "ignoreDifferences",
         "list",
         "[]",

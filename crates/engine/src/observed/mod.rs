@@ -342,7 +342,8 @@ impl ObservedCluster {
     /// Autoscalers that cannot be seen are known by what they did: what they scaled before is left to them.
     fn find_scaled(&mut self) {
         let autoscalers = self.live.scanned("autoscaling", "HorizontalPodAutoscaler");
-        self.scaled = scale_targets(autoscalers.chain(self.live.scanned("keda.sh", "ScaledObject")));
+        self.scaled =
+            scale_targets(autoscalers.chain(self.live.scanned("keda.sh", "ScaledObject")));
         if self.are_scalers_unseen() {
             self.scaled.extend(self.scaled_before.iter().cloned());
         }

@@ -12,6 +12,10 @@ struct Shop(Fleet);
 /// Each step returns the changes of the cluster within the next 40 seconds.
 impl Shop {
     fn new() -> Self {
+        Self::with("Follow")
+    }
+
+    fn with(waves_and_hooks: &str) -> Self {
         let mut fleet = Fleet::default();
         let objects = [
             configured("Policy", "default", "confirmFor: 10s, verifyFor: 20s"),
@@ -19,7 +23,9 @@ impl Shop {
             configured(
                 "Application",
                 "shop",
-                "path: shop, clusters: [eu], prune: true, mode: auto",
+                &format!(
+                    "path: shop, clusters: [eu], prune: true, mode: auto, wavesAndHooks: {waves_and_hooks}"
+                ),
             ),
         ];
         fleet.commit([(".regraft/fleet.yaml".to_owned(), objects.concat())]);
@@ -299,4 +305,27 @@ fn an_object_stays_until_its_successor_is_healthy() {
         shop.commit(&[in_wave(-1, &deployment("new", "2"))]),
         ["write Deployment new", "delete Deployment old"]
     );
+}
+
+#[test]
+fn ignored_waves_wait_for_nothing_and_ignored_hooks_run_once() {
+    let mut shop = Shop::with("Ignore");
+    let objects = |tag| {
+        [
+            job("check", "helm.sh/hook: test"),
+            in_wave(-1, &deployment("db", "missing")),
+            deployment("web", tag),
+        ]
+    };
+    let mut first = shop.commit(&objects("1"));
+    first.sort();
+    assert_eq!(
+        first,
+        [
+            "write Deployment db",
+            "write Deployment web",
+            "write Job check"
+        ]
+    );
+    assert_eq!(shop.commit(&objects("2")), ["write Deployment web"]);
 }
