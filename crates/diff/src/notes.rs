@@ -40,16 +40,30 @@ pub(crate) fn files_after(desired: &Desired<'_>, before: &Notes, settled: bool) 
 }
 
 /// Puts every missing object in doubt if the folder was built by another method before. A source that begins with a slash
-/// names a build method.
+/// names a build method. A nested folder that left Git as a whole raises no doubt.
 pub(crate) fn changed_build(desired: &Desired<'_>, notes: &Notes) -> Option<Doubt> {
     let mut before = notes.files.as_ref()?.gave.iter();
-    let method = before.find(|it| it.starts_with('/') && !desired.sources.contains(*it))?;
+    let is_still_there = |folder: &str| {
+        let mut now = desired.sources.iter();
+        now.any(|it| nested_folder(it) == Some(folder))
+    };
+    let method = before.find(|it| {
+        it.starts_with('/')
+            && !desired.sources.contains(*it)
+            && nested_folder(it).is_none_or(is_still_there)
+    })?;
     Some(Doubt {
-        path: String::new(),
+        path: nested_folder(method).unwrap_or_default().to_owned(),
         mark: method.clone(),
         why: "is no longer built in the same way".to_owned(),
         holds: Holds::Anything,
     })
+}
+
+/// The folder of `/built/METHOD/FOLDER`; none for the method of the application's own folder.
+fn nested_folder(source: &str) -> Option<&str> {
+    let (_, folder) = source.strip_prefix("/built/")?.split_once('/')?;
+    Some(folder)
 }
 
 /// What leaves open whether an object that Git does not name any more has left it.

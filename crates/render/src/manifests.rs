@@ -123,7 +123,7 @@ fn nothing_to_build(application: &Application, files: &Files<'_>) -> Rendered {
 fn render(application: &Application, tree: &SourceTree, judge: Judge) -> Rendered {
     if let Some(built) = &tree.built {
         return Rendered {
-            sources: method_of(tree),
+            sources: method_of(tree, &application.path),
             ..rendered(application, built, judge)
         };
     }

@@ -124,3 +124,25 @@ fn deletions_wait_for_a_person_after_a_change_of_the_build_method() {
         assert_eq!(pruned(&bench.settle()), ["ConfigMap shop/map-00"]);
     }
 }
+
+#[test]
+fn deletions_wait_if_a_nested_folder_stays_and_loses_its_kustomization() {
+    let sources = |nested: &str| BTreeSet::from(["/built/generated", nested].map(str::to_owned));
+    let changed = |nested: &str| {
+        let mut bench = Bench::new(many(10));
+        bench.settle();
+        bench.sources = sources("/built/kustomization/db");
+        bench.settle();
+        bench.objects.truncate(9);
+        bench.sources = sources(nested);
+        bench
+    };
+    let mut bench = changed("/built/generated/db");
+    bench.settle();
+    let held = bench.settle();
+    assert_eq!(reasons(&held), ["DeleteNeedsConfirmation"]);
+    let message = &held.blocked[0].message;
+    assert!(message.contains("/db` is no longer built"), "{message}");
+    let mut bench = changed("/built/generated/other");
+    assert_eq!(pruned(&bench.settle()), ["ConfigMap shop/map-09"]);
+}
