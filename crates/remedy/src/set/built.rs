@@ -35,9 +35,8 @@ pub(crate) fn set_built(
         .find(|it| it.object.key() == change.object);
     let guesses = [
         raise
-            .and_then(|it| removal(tip, change, it))
-            .into_iter()
-            .collect(),
+            .and_then(|it| removals(tip, change, it))
+            .unwrap_or_default(),
         mentions::guesses(application, tip, change),
         found
             .map(|it| overrides::guesses(application, tip, change, it))
@@ -84,7 +83,7 @@ fn edit(tip: &SourceTree, (path, splice): Guess<'_>) -> Option<Edit> {
 }
 
 /// Removes the text that a raise added. Left in place, it would hide later changes of the base.
-fn removal<'a>(tip: &SourceTree, change: &Adjustment, raise: &'a Plan) -> Option<Guess<'a>> {
+fn removals<'a>(tip: &SourceTree, change: &Adjustment, raise: &'a Plan) -> Option<Vec<Guess<'a>>> {
     let edit = raise.edits.first()?;
     let added = edit.parts.iter().find_map(|part| match part {
         Part::New { text } if text.contains(':') => Some(text),
@@ -95,16 +94,42 @@ fn removal<'a>(tip: &SourceTree, change: &Adjustment, raise: &'a Plan) -> Option
     let added = format!("{head}{}{tail}", bare(&change.from));
     let text = str::from_utf8(&tip.file(&edit.path)?.bytes).ok()?;
     let near = edit.parts.first()?.size();
-    let (start, _) = text
-        .match_indices(&added)
-        .min_by_key(|(at, _)| at.abs_diff(near))?;
-    Some((
-        &edit.path,
-        Splice {
-            at: start..start + added.len(),
-            text: String::new(),
-        },
-    ))
+    let mut guesses = Vec::new();
+    for lines in last_lines(&added) {
+        let found = text.match_indices(lines);
+        let found = found.filter(|(at, _)| !has_more_below(lines, &text[at + lines.len()..]));
+        if let Some((start, _)) = found.min_by_key(|(at, _)| at.abs_diff(near)) {
+            let (at, text) = (start..start + lines.len(), String::new());
+            guesses.push((edit.path.as_str(), Splice { at, text }));
+        }
+    }
+    Some(guesses)
+}
+
+/// Added text, then the same with ever fewer of its first lines: later entries may need the keys that it brought.
+fn last_lines(added: &str) -> Vec<&str> {
+    let begins_with_break = added.starts_with(['\r', '\n']);
+    let mut all = vec![added];
+    for (at, _) in added.match_indices('\n') {
+        let start = match begins_with_break {
+            true => added[..at].trim_end_matches('\r').len(),
+            false => at + 1,
+        };
+        if start > 0 && added[start..].contains(':') {
+            all.push(&added[start..]);
+        }
+    }
+    all
+}
+
+/// Whether the text after some lines belongs under their first key. Without that key, it would get another one.
+fn has_more_below(lines: &str, after: &str) -> bool {
+    let indentation = |text: &str| {
+        let mut all = text.lines().map(|line| (line.len(), line.trim_start()));
+        let first = all.find(|(_, rest)| !rest.is_empty() && !rest.starts_with('#'));
+        first.map(|(length, rest)| length - rest.len())
+    };
+    lines.contains('\n') && indentation(after) > indentation(lines)
 }
 
 /// Whether two builds differ in the wanted value and in nothing else.

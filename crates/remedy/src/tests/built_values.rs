@@ -266,3 +266,36 @@ fn taking_replicas_back_leaves_the_files_as_people_wrote_them() {
         assert_eq!(repository.tip()[path], written[path]);
     }
 }
+
+#[test]
+fn taking_replicas_back_removes_an_entry_that_got_a_neighbour() {
+    let mut overlays = Repository::overlays(&["outlet"]);
+    overlays
+        .add(BASE, "---\n")
+        .add(BASE, &deployment("api", "1"));
+    for (mut repository, path, own, neighbour) in [
+        (
+            overlays,
+            OVERLAY,
+            "  - name: web\n    count: 7\n",
+            "  - name: api\n    count: 2\n",
+        ),
+        (
+            Repository::releases(&["outlet"]),
+            FLEET,
+            "        pods: 7\n",
+            "        memory: 512Mi\n",
+        ),
+    ] {
+        let raise = repository.plan(&mut signalled(&repository, Surge, 7));
+        repository.push(&raise.edits);
+        repository.add(path, neighbour);
+        let mut incident = repaired("storefront-9000", "storefront", -9000, Some(-9000));
+        incident.plan = Some(raise);
+        let mut scenario = signalled(&repository, SurgeOver, 3);
+        scenario.others.push(incident);
+        let plan = repository.plan(&mut scenario);
+        let after = repository.edited(&plan.edits);
+        assert_eq!(after[path], *repository.change(path, own, "").file(path));
+    }
+}
