@@ -32,10 +32,18 @@ pub(super) fn guesses<'a>(
     found: &'a RenderedObject,
 ) -> Vec<Guess<'a>> {
     let own = |name: &str| Document::first(tip, &resolved(&application.path, name));
-    let Some(kustomization) = KUSTOMIZATIONS.into_iter().find_map(own) else {
+    let kustomization = KUSTOMIZATIONS.into_iter().find_map(own);
+    if kustomization.is_none() && own("Chart.yaml").is_some() {
         return among_values(application, tip, change);
-    };
+    }
     let origin = Document::at(tip, &found.location);
+    let in_place = origin
+        .as_ref()
+        .and_then(|it| it.set(change.field.steps(), &change.to));
+    let Some(kustomization) = kustomization else {
+        // A generated kustomization has no file to extend, and a remote chart has no manifest here.
+        return in_place.map_or_else(|| among_values(application, tip, change), |it| vec![it]);
+    };
     // A kustomization patches objects before it renames them.
     let name = origin
         .as_ref()
@@ -57,9 +65,6 @@ pub(super) fn guesses<'a>(
             )
         }
     };
-    let in_place = origin
-        .as_ref()
-        .and_then(|it| it.set(change.field.steps(), &change.to));
     let guesses = match is_within(&found.location.file, &application.path) {
         true => [in_place, entry],
         false => [entry, in_place],

@@ -155,6 +155,18 @@ fn a_variable_changes_in_the_application() {
 }
 
 #[test]
+fn a_manifest_below_a_generated_kustomization_gets_a_new_field() {
+    let path = "plain/web.yaml";
+    let mut repository = Repository::overlays(&[]);
+    repository
+        .add(path, &deployment("web", "${tag}"))
+        .change(FLEET, "apps/storefront", "plain")
+        .add(FLEET, "  postBuild:\n    substitute: {tag: one}\n");
+    let annotated = format!("      annotations:\n        {RESTART}\n      labels:");
+    check(&mut repository, Leak, path, "      labels:", &annotated);
+}
+
+#[test]
 fn a_chart_of_its_own_gets_the_values() {
     let mut repository = Repository::releases(&[]);
     check(&mut repository, Surge, VALUES, "pods: 3", "pods: 7");

@@ -3,7 +3,9 @@
 use super::scenario::{Scenario, at, blob, deployment, finding, put, web};
 use crate::line::{digests, inputs};
 use crate::{Decision, Revisions, TrialRequest, Trials, built_history, diff_hash, storm, try_out};
-use regraft_build::{Builder, Entry, Failure, Files, Found, Input, Limits, Program, tool_of};
+use regraft_build::{
+    Builder, Entry, Failure, Files, Found, Input, Limits, Program, Tool, Variables, tool_of,
+};
 use regraft_model::finding::AppliedInputs;
 use regraft_model::plan::assemble;
 use regraft_model::source::Built;
@@ -335,7 +337,9 @@ impl Revisions for Repository {
 
     fn source(&self, at: &Revision, of: &Application) -> Result<SourceTree, String> {
         let files = Memory(self.at(at));
-        let Some((tool, _)) = tool_of(&files, &of.path).unwrap() else {
+        let found = tool_of(&files, &of.path).unwrap().map(|(tool, _)| tool);
+        let generated = (of.build.variables != Variables::default()).then_some(Tool::Kustomize);
+        let Some(tool) = found.or(generated) else {
             return Ok(self.tree(at, |path| is_within(path, &of.path)));
         };
         let built = self
