@@ -103,9 +103,9 @@ pub enum CommitOutcome {
         /// The tip that was found.
         tip: Revision,
     },
-    /// The server takes no such push, as from a protected branch: asking again does not help.
+    /// The branch is protected, or regraft would not accept its own commit there: asking again does not help.
     Refused {
-        /// The server's words, without secrets.
+        /// The words of the server or of regraft, without secrets.
         reason: String,
     },
     /// The server declined the push and does not say that it always will, as a hook that fails: asking a few times may

@@ -78,7 +78,7 @@ impl Engine {
         };
         if refusal_of(incident).is_some() && !self.is_planted(Bug::RefusalForgotten) {
             let message = format!(
-                "the server takes no push to {}: the repair is proposed instead",
+                "regraft cannot push to {}: the repair is proposed instead",
                 plan.branch
             );
             return Some(replan(message));
@@ -277,7 +277,8 @@ impl Engine {
             }
             _ => return None,
         };
-        let told = format!("the server takes no push to {branch}: {reason}");
+        // The reason may be regraft's own, such as a missing signing key.
+        let told = format!("regraft cannot push to {branch}: {reason}");
         say(effects, Level::Warning, incident.id.as_str(), told.clone());
         let is_tracked = branch == incident.branch;
         match incident.phase {

@@ -81,6 +81,18 @@ fn a_protected_branch_is_asked_once_and_the_lock_is_given_back() {
 }
 
 #[test]
+fn the_server_is_not_blamed_for_a_push_that_regraft_refuses() {
+    let (mut desk, incident) = pushing();
+    let reason = "regraft verifies this branch and has no signing key".to_owned();
+    let expected = format!("regraft cannot push to main: {reason}");
+    answer(&mut desk, &incident, CommitOutcome::Refused { reason });
+    let steps = &desk.view().incidents[&incident].steps;
+    assert!(steps.iter().any(|it| it.message == expected), "{steps:?}");
+    let blames_server = steps.iter().any(|it| it.message.contains("the server"));
+    assert!(!blames_server, "{steps:?}");
+}
+
+#[test]
 fn a_hook_that_declines_is_asked_three_times() {
     let (mut desk, incident) = pushing();
     let mut pushes = 1;
