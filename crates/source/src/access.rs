@@ -37,6 +37,17 @@ pub(crate) fn access_to<'a>(all: &'a [Access], url: &str) -> Option<&'a Access> 
     covering.max_by_key(|it| it.url.len())
 }
 
+/// The entry whose keys count for a URL. A doubtful match withholds credentials, but it must not skip a verification.
+pub(crate) fn verifying<'a>(all: &'a [Access], url: &str) -> Option<&'a Access> {
+    let wanted = place(url);
+    let alike = all.iter().filter(|it| wanted.starts_with(&place(&it.url)));
+    let entries = [access_to(all, url), alike.max_by_key(|it| it.url.len())];
+    entries
+        .into_iter()
+        .flatten()
+        .find(|it| it.verifier.is_some())
+}
+
 /// Whether a URL is at or below another one, by whole path segments.
 pub(crate) fn covers(prefix: &str, url: &str) -> bool {
     let (prefix, url) = (normal(prefix), normal(url));
@@ -60,6 +71,26 @@ fn normal(url: &str) -> String {
     url.trim_end_matches('/').to_owned()
 }
 
+/// The scheme, the server and the folders of a URL as forges read them: without capitals, escapes, `..` and `.git`.
+fn place(url: &str) -> Vec<String> {
+    let url = normal(url);
+    let pairs = url::form_urlencoded::parse(url.as_bytes());
+    let decoded: String = pairs.flat_map(|(name, value)| [name, value]).collect();
+    let text = match decoded.contains("://") {
+        true => decoded,
+        false => format!("scp://{}", decoded.replacen(':', "/", 1)),
+    };
+    let mut parts = Vec::new();
+    for part in text.to_ascii_lowercase().split('/') {
+        match part {
+            "" | "." => {}
+            ".." => parts.truncate(parts.len().saturating_sub(1).max(2)),
+            name => parts.push(name.trim_end_matches(".git").to_owned()),
+        }
+    }
+    parts
+}
+
 /// The host and port of any URL.
 pub(crate) fn server_of(url: &str) -> &str {
     let server = match url.split_once("://") {
@@ -72,6 +103,24 @@ pub(crate) fn server_of(url: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_spellings_of_a_repository_have_one_place() {
+        for (one, other, expected) in [
+            ("https://a.example/b/c", "https://a.example/B/c.git/", true),
+            (
+                "https://a.example/b/c",
+                "https://a.example//%62/c%2Egit",
+                true,
+            ),
+            ("ssh://a.example/b/c", "ssh://a.example/../b/d/../c", true),
+            ("git@a.example:b/c", "git@a.example:/b/./c.git", true),
+            ("https://a.example/b/c", "https://a.example/b/c-d", false),
+            ("https://a.example/b", "https://a.example:8443/b", false),
+        ] {
+            assert_eq!(place(one) == place(other), expected, "{one} {other}");
+        }
+    }
 
     #[test]
     fn a_url_covers_only_its_own_scheme_host_port_and_folders() {

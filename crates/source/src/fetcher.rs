@@ -1,6 +1,6 @@
 //! Gives pinned content from the store, and downloads what the store lacks.
 
-use crate::access::{Access, access_to, server_of};
+use crate::access::{Access, server_of, verifying};
 use crate::chart::{self, archive::unpack, digest_of, is_digest};
 use crate::downloads::{Download, Downloads, Worker};
 use crate::error::Error;
@@ -128,7 +128,7 @@ impl Fetcher {
     }
 
     fn verifier(&self, url: &str) -> Option<&dyn Verifier> {
-        access_to(&self.config().access, url)?.verifier.as_deref()
+        verifying(&self.config().access, url)?.verifier.as_deref()
     }
 
     /// The name of a commit in the store. A verified URL shares no clone, because its tags and keys are its own.

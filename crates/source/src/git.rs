@@ -1,6 +1,6 @@
 //! Other Git repositories.
 
-use crate::access::{Access, access_to};
+use crate::access::{Access, access_to, verifying};
 use crate::error::Error;
 use crate::range::{best, none_fits};
 use regraft_model::sources::GitRef;
@@ -15,11 +15,11 @@ pub(crate) fn remote(
     hanging: &Hanging,
 ) -> Result<Remote, Error> {
     let mut config = Config::new("source", url, "main", folder);
+    config.verifier = verifying(access, url).and_then(|it| it.verifier.clone());
     match access_to(access, url) {
         Some(access) => {
             config.credentials = Credentials::load(&access.credentials)?;
             config.certificate_authority.clone_from(&access.ca);
-            config.verifier.clone_from(&access.verifier);
         }
         // Otherwise a commit could read any repository on this machine.
         None if url.starts_with("file://") => {

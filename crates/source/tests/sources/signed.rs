@@ -62,6 +62,23 @@ fn a_source_needs_a_trusted_signature_even_if_it_is_downloaded_already() {
 }
 
 #[test]
+fn another_spelling_of_the_path_does_not_skip_the_verification() {
+    let dir = tempfile::tempdir().unwrap();
+    let server = GitServer::http(dir.path(), HttpOptions { credentials: None }).unwrap();
+    let clone = server.work_clone(&Author::named("Ada")).unwrap();
+    clone.write("version", "1").unwrap();
+    clone.commit("One").unwrap();
+    clone.push().unwrap();
+    let url = server.url();
+    let mut world = World::new(&format!("source: {{url: '{url}'}}"));
+    world.lock(Pins::Keep).unwrap();
+    for (key, path) in [("ada", "fleet"), ("bob", "Fleet.git")] {
+        trust_new_key(&mut world, &url.replace("fleet.git", path), key);
+        fails(world.read("$source/version"), &["it is not signed"]);
+    }
+}
+
+#[test]
 fn a_chart_does_not_pass_as_verified() {
     let server = server(&["1.0.0"]);
     let mut world = World::new(&chart(&server.http_url(), "1.0.0"));
