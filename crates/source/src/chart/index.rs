@@ -41,6 +41,8 @@ impl Index {
         };
         let bytes = get.send(&url)?.body()?;
         let options = serde_saphyr::options! {
+            // Helm writes a commit id such as `83e1234` without quotes, and the parser reads it as an infinite number.
+            non_finite_float_policy: serde_saphyr::NonFiniteFloatPolicy::AsString,
             budget: serde_saphyr::budget! {
                 max_events: MAX_INDEX_BYTES,
                 max_nodes: MAX_INDEX_BYTES,

@@ -105,6 +105,19 @@ fn tags_may_come_in_pages_and_an_index_may_lead_to_a_registry() {
 }
 
 #[test]
+fn an_index_may_hold_a_commit_id_that_looks_like_a_huge_number() {
+    let server = server(&["1.0.0"]);
+    let index = "entries: {web: [{appVersion: 83e1234, version: 1.0.0, urls: [web-1.0.0.tgz]}]}";
+    server.answer(move |it| {
+        let is_index = it.path.ends_with("index.yaml");
+        is_index.then(|| Answer::Body(index.as_bytes().to_vec()))
+    });
+    let world = World::new(&chart(&server.http_url(), "1.0.0"));
+    world.lock(Pins::Keep).unwrap();
+    assert_eq!(world.read(VALUES).unwrap(), "1.0.0");
+}
+
+#[test]
 fn a_member_builds_one_application_while_the_registry_of_another_hangs() {
     let servers = [server(&["1.0.0"]), server(&["2.0.0"])];
     let [mut stuck, well] = servers.each_ref().map(|server| {
