@@ -49,8 +49,8 @@ func verifyPGP(trusted openpgp.EntityList, payload, armored []byte) (string, err
 	case !slices.Contains(strongHashes, made.Hash):
 		return "", fmt.Errorf("the signature uses the weak hash %v", made.Hash)
 	}
-	// The library asks only the first copy of a key. A later export may carry its revocation.
-	for _, key := range trusted.KeysById(*made.IssuerKeyId) {
+	// The library asks only the first copy of a key. A later export may carry its revocation, also without the subkey.
+	for _, key := range slices.Concat(trusted.KeysById(*made.IssuerKeyId), trusted.KeysById(signer.PrimaryKey.KeyId)) {
 		if now := time.Now(); key.Revoked(now) || key.Entity.Revoked(now) {
 			return "", fmt.Errorf("the PGP key %016X is revoked", *made.IssuerKeyId)
 		}

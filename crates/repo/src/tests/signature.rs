@@ -259,6 +259,8 @@ fn a_revoked_or_expired_key_a_weak_hash_and_a_signature_for_files_do_not_count()
     team.refuses(&revoked, "revoked");
     // People append a new export to the old one.
     team.refuses(&format!("{}{revoked}", key.public), "revoked");
+    let primary = team.run(&format!("./gpg -a --export {}!", key.id));
+    team.refuses(&format!("{}{primary}", key.public), "revoked");
 
     team.write("gpg.conf", "faked-system-time 20200101T000000!\n");
     let old = team.pgp_key("b", "ed25519");
