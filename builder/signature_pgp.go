@@ -40,7 +40,7 @@ func verifyPGP(trusted openpgp.EntityList, payload, armored []byte) (string, err
 	if err != nil {
 		return "", errors.New("the PGP signature is malformed")
 	}
-	made, signer, err := openpgp.VerifyDetachedSignature(trusted, bytes.NewReader(payload), bytes.NewReader(packets), nil)
+	made, signer, err := openpgp.VerifyDetachedSignature(newestFirst(trusted), bytes.NewReader(payload), bytes.NewReader(packets), nil)
 	switch {
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
 		return "", fmt.Errorf("the PGP key %016X is not trusted", issuer)
@@ -56,6 +56,28 @@ func verifyPGP(trusted openpgp.EntityList, payload, armored []byte) (string, err
 		}
 	}
 	return fmt.Sprintf("%X", signer.PrimaryKey.Fingerprint), nil
+}
+
+// newestFirst lets the latest export of a key decide when the key expires.
+func newestFirst(keys openpgp.EntityList) openpgp.EntityList {
+	sorted := slices.Clone(keys)
+	slices.SortStableFunc(sorted, func(one, other *openpgp.Entity) int { return lastChange(other).Compare(lastChange(one)) })
+	return sorted
+}
+
+// lastChange is the time at which the owner last signed the key or one of its subkeys.
+func lastChange(key *openpgp.Entity) (last time.Time) {
+	primary, _ := key.PrimarySelfSignature()
+	signatures := []*packet.Signature{primary}
+	for _, subkey := range key.Subkeys {
+		signatures = append(signatures, subkey.Sig)
+	}
+	for _, it := range signatures {
+		if it != nil && it.CreationTime.After(last) {
+			last = it.CreationTime
+		}
+	}
+	return last
 }
 
 // pgpSignature removes the armor, and finds the id of the key that claims to have signed.

@@ -274,6 +274,22 @@ fn a_revoked_or_expired_key_a_weak_hash_and_a_signature_for_files_do_not_count()
 }
 
 #[test]
+fn the_latest_export_of_a_pgp_key_decides_when_it_expires() {
+    let team = Team::new();
+    team.write("gpg.conf", "faked-system-time 20200101T000000!\n");
+    let key = team.pgp_key("a", "ed25519");
+    team.commit(Some(&key), "1");
+    team.write("gpg.conf", "");
+    let (id, expired) = (&key.id, &key.public);
+    let renewed = team.run(&format!(
+        "./gpg --quick-set-expire {id} 1y; ./gpg -a --export"
+    ));
+    for trusted in [format!("{expired}{renewed}"), format!("{renewed}{expired}")] {
+        team.member(&trusted, None).fetch(None).unwrap();
+    }
+}
+
+#[test]
 fn unusable_keys_are_named_without_their_content() {
     let team = Team::new();
     let key = team.ssh_key("a", "ed25519");
