@@ -18,6 +18,9 @@ import (
 
 const pgpArmor = "-----BEGIN PGP "
 
+// pgpClockSkew is how far a signer's clock may run ahead. The library calls a signature from the future expired.
+const pgpClockSkew = 5 * time.Minute
+
 // strongHashes leaves SHA-1 out, because its collisions can be computed.
 var strongHashes = []crypto.Hash{crypto.SHA224, crypto.SHA256, crypto.SHA384, crypto.SHA512, crypto.SHA3_256, crypto.SHA3_512}
 
@@ -40,7 +43,9 @@ func verifyPGP(trusted openpgp.EntityList, payload, armored []byte) (string, err
 	if err != nil {
 		return "", errors.New("the PGP signature is malformed")
 	}
-	made, signer, err := openpgp.VerifyDetachedSignature(newestFirst(trusted), bytes.NewReader(payload), bytes.NewReader(packets), nil)
+	now := time.Now().Add(pgpClockSkew)
+	config := &packet.Config{Time: func() time.Time { return now }}
+	made, signer, err := openpgp.VerifyDetachedSignature(newestFirst(trusted), bytes.NewReader(payload), bytes.NewReader(packets), config)
 	switch {
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
 		return "", fmt.Errorf("the PGP key %016X is not trusted", issuer)
@@ -51,7 +56,7 @@ func verifyPGP(trusted openpgp.EntityList, payload, armored []byte) (string, err
 	}
 	// The library asks only the first copy of a key. A later export may carry its revocation, also without the subkey.
 	for _, key := range slices.Concat(trusted.KeysById(*made.IssuerKeyId), trusted.KeysById(signer.PrimaryKey.KeyId)) {
-		if now := time.Now(); key.Revoked(now) || key.Entity.Revoked(now) {
+		if key.Revoked(now) || key.Entity.Revoked(now) {
 			return "", fmt.Errorf("the PGP key %016X is revoked", *made.IssuerKeyId)
 		}
 	}

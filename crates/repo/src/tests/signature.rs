@@ -274,6 +274,18 @@ fn a_revoked_or_expired_key_a_weak_hash_and_a_signature_for_files_do_not_count()
 }
 
 #[test]
+fn the_clock_of_a_pgp_signer_may_run_a_little_ahead() {
+    let team = Team::new();
+    let key = team.pgp_key("a", "ed25519");
+    team.run("echo faked-system-time $(($(date +%s) + 240)) > gpg.conf");
+    team.commit(Some(&key), "1");
+    team.member(&key.public, None).fetch(None).unwrap();
+    team.run("echo faked-system-time $(($(date +%s) + 86400)) > gpg.conf");
+    team.commit(Some(&key), "2");
+    team.refuses(&key.public, "is invalid");
+}
+
+#[test]
 fn the_latest_export_of_a_pgp_key_decides_when_it_expires() {
     let team = Team::new();
     team.write("gpg.conf", "faked-system-time 20200101T000000!\n");
