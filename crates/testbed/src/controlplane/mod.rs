@@ -60,6 +60,7 @@ pub struct ControlPlane {
     dir: PathBuf,
     binary: PathBuf,
     api: ApiClient,
+    audited_api: ApiClient,
     servers: Vec<Server>,
     relay: OnceLock<Relay>,
     // Held so that a killed control plane finds its ports free at its restart.
@@ -109,7 +110,7 @@ impl ControlPlane {
             scheduler: ports[4].number(),
             kwok: ports[5].number(),
         };
-        let api = write_files(&dir, &options.name, numbers)?;
+        let (api, audited_api) = write_files(&dir, &options.name, numbers)?;
         let apiserver = flags::apiserver(&binary, &dir, numbers);
         let apiserver = match options.nodes {
             // The API server reaches the pods of a real node by itself.
@@ -141,6 +142,7 @@ impl ControlPlane {
             dir,
             binary,
             api,
+            audited_api,
             servers,
             relay: OnceLock::new(),
             ports,
@@ -184,6 +186,12 @@ impl ControlPlane {
     #[must_use]
     pub fn api(&self) -> &ApiClient {
         &self.api
+    }
+
+    /// The same as the user `admin`, whose requests cost the server a line in the audit log, as regraft's do.
+    #[must_use]
+    pub fn audited_api(&self) -> &ApiClient {
+        &self.audited_api
     }
 
     /// Runs kubectl as the admin and gives what it prints.
@@ -386,7 +394,7 @@ pub(crate) fn is_ready(node: &Value) -> bool {
             .any(|condition| condition["type"] == "Ready" && condition["status"] == "True")
 }
 
-fn write_files(dir: &Path, name: &str, ports: Numbers) -> Result<ApiClient, Error> {
+fn write_files(dir: &Path, name: &str, ports: Numbers) -> Result<(ApiClient, ApiClient), Error> {
     let write = |file: &str, text: &str| {
         let path = dir.join(file);
         std::fs::write(&path, text).map_err(Error::file("write", &path))
@@ -428,11 +436,8 @@ fn write_files(dir: &Path, name: &str, ports: Numbers) -> Result<ApiClient, Erro
             &kubeconfig(name, ports.api, &authority, &identity),
         )?;
     }
-    ApiClient::new(
-        ports.api,
-        &authority,
-        &authority.client("testbed", masters)?,
-    )
+    let client = |user| ApiClient::new(ports.api, &authority, &authority.client(user, masters)?);
+    Ok((client("testbed")?, client("admin")?))
 }
 
 /// A kubeconfig that holds its certificates itself, so that it can be copied.

@@ -184,7 +184,7 @@ impl Bench {
         requests: alone::Requests,
     ) -> Result<Figure> {
         let meter = self.meter()?;
-        alone::send(self.cluster.api(), apps, requests)?;
+        alone::send(self.cluster.audited_api(), apps, requests)?;
         let figure = self.print(title, meter.watch.seconds(), &meter)?;
         self.wait_controllers(alone::NAMESPACE)?;
         Ok(figure)
