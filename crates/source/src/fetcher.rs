@@ -83,7 +83,7 @@ impl Fetcher {
 
     /// The names of a chart's files.
     pub(crate) fn names(&self, chart: &Download) -> Result<Arc<BTreeSet<String>>, Error> {
-        self.refuse_unverifiable(chart)?;
+        self.refuse_unverifiable(&chart.url)?;
         let known = locked(&self.0.listed).get(&chart.id).cloned();
         if let (Some(names), Some(_)) = (known, self.store().find(&chart.id)) {
             return Ok(names);
@@ -98,7 +98,7 @@ impl Fetcher {
     }
 
     pub(crate) fn archive(&self, chart: &Download) -> Result<Vec<u8>, Error> {
-        self.refuse_unverifiable(chart)?;
+        self.refuse_unverifiable(&chart.url)?;
         self.get(chart, || self.store().archive(&chart.id))
     }
 
@@ -127,6 +127,15 @@ impl Fetcher {
         git::remote(&self.config().access, url, folder, &hanging)
     }
 
+    /// Fails if the URL of a chart, or of its repository, needs a signature.
+    pub(crate) fn refuse_unverifiable(&self, url: &str) -> Result<(), Error> {
+        let why = "its entry has `verify`, and regraft can verify only Git sources";
+        match self.verifier(url) {
+            Some(_) => Err(Error::Refused(why.to_owned())),
+            None => Ok(()),
+        }
+    }
+
     fn verifier(&self, url: &str) -> Option<&dyn Verifier> {
         verifying(&self.config().access, url)?.verifier.as_deref()
     }
@@ -136,14 +145,6 @@ impl Fetcher {
         match self.verifier(url) {
             Some(_) => format!("{commit}-{}", digest_of(url.as_bytes())),
             None => commit.to_owned(),
-        }
-    }
-
-    fn refuse_unverifiable(&self, chart: &Download) -> Result<(), Error> {
-        let why = "its entry has `verify`, and regraft can verify only Git sources";
-        match self.verifier(&chart.url) {
-            Some(_) => Err(Error::Refused(why.to_owned())),
-            None => Ok(()),
         }
     }
 

@@ -10,7 +10,7 @@
 //! Guarantees: a source that is not here is never an empty folder, and [`Mounted::problems`] names it. A link in a source
 //! never leads out of that source.
 
-use crate::chart::folder::Folder;
+use crate::chart::{folder::Folder, oci};
 use crate::downloads::Download;
 use crate::error::{Error, problem, unreadable};
 use crate::fetcher::Fetcher;
@@ -309,6 +309,14 @@ impl<'a> Mounted<'a> {
 
     fn open<'m>(&self, mount: &'m Mount) -> Option<&'m dyn Files> {
         let open = || -> Result<Box<dyn Files>, Error> {
+            // The pin may name another server than the source does. The fetcher sees only the pin.
+            if let Source::Chart { url, name, .. } = &mount.source {
+                let named = match url.starts_with(oci::SCHEME) {
+                    true => format!("{url}/{name}"),
+                    false => url.clone(),
+                };
+                self.fetcher.refuse_unverifiable(&named)?;
+            }
             let chart = || Folder::open(self.fetcher, &mount.download);
             Ok(match (&mount.source, &mount.asker) {
                 (Source::Chart { .. }, Asker::Dependency(_)) => Box::new(chart()?.packed()),

@@ -2,6 +2,7 @@ use crate::world::{World, chart, fails, server};
 use regraft_build::signature::PublicKeys;
 use regraft_repo::Verifier;
 use regraft_source::{Access, Pins};
+use regraft_testbed::charts::Answer;
 use regraft_testbed::git::{Author, GitServer, HttpOptions};
 use std::path::PathBuf;
 use std::process::Command;
@@ -84,4 +85,22 @@ fn a_chart_does_not_pass_as_verified() {
     let mut world = World::new(&chart(&server.http_url(), "1.0.0"));
     trust_new_key(&mut world, &server.http_url(), "ada");
     fails(world.lock(Pins::Keep), &["can verify only Git sources"]);
+}
+
+#[test]
+fn a_chart_does_not_pass_as_verified_if_its_index_leads_to_another_server() {
+    let (pages, releases) = (server(&[]), server(&["1.0.0"]));
+    let index = format!(
+        "entries: {{web: [{{version: 1.0.0, urls: ['{}/web-1.0.0.tgz']}}]}}",
+        releases.http_url()
+    );
+    pages.answer(move |_| Some(Answer::Body(index.clone().into_bytes())));
+    let mut world = World::new(&chart(&pages.http_url(), "1.0.0"));
+    world.lock(Pins::Keep).unwrap();
+    let refusal = ["can verify only Git sources"];
+    for (key, url) in [("ada", pages.http_url()), ("bob", releases.http_url())] {
+        trust_new_key(&mut world, &url, key);
+        fails(world.read("$source/web/values.yaml"), &refusal);
+        fails(world.lock(Pins::Update), &refusal);
+    }
 }
