@@ -1,8 +1,9 @@
 //! Connects the key files of `regraft.yaml` with Git and the helper. Every use reads the files again, so keys rotate
 //! without a restart.
 
-use crate::failure;
+use crate::{clock, failure};
 use regraft_build::signature::{PublicKeys, sign};
+use regraft_model::time::Timestamp;
 use regraft_repo::{SecretSource, Signer, Verifier};
 use secrecy::{ExposeSecret as _, SecretString};
 use sha2::{Digest as _, Sha256};
@@ -13,6 +14,8 @@ use std::sync::{Mutex, PoisonError};
 
 /// Signatures that are remembered: more than the pinned commits of a large repository.
 const ACCEPTED_MAX: usize = 4096;
+/// Time for which signatures are remembered. A key expires without a change of its file.
+const ACCEPTED_MAX_MS: u64 = 60 * 60 * 1000;
 /// Bytes that are read of a private key. A PGP key brings its subkeys and certifications.
 const KEY_BYTES_MAX: u64 = 1024 * 1024;
 
@@ -29,6 +32,8 @@ pub(crate) struct TrustedKeys {
 struct Accepted {
     keys: Option<PublicKeys>,
     signed: BTreeSet<[[u8; 32]; 2]>,
+    /// When `signed` was last emptied.
+    since: Timestamp,
 }
 
 /// The place of regraft's own key. It never holds the key itself.
@@ -52,9 +57,7 @@ impl Verifier for TrustedKeys {
         let keys = PublicKeys::read(&self.files)?;
         let signed: [[u8; 32]; 2] = [payload, signature].map(|it| Sha256::digest(it).into());
         let mut accepted = self.accepted.lock().unwrap_or_else(PoisonError::into_inner);
-        if accepted.keys.as_ref() != Some(&keys) || accepted.signed.len() >= ACCEPTED_MAX {
-            accepted.signed.clear();
-        }
+        accepted.forget_stale(&keys, clock::now());
         if !accepted.signed.contains(&signed) {
             let key = keys.verify(payload, signature)?;
             tracing::debug!(key, "signature verified");
@@ -62,6 +65,18 @@ impl Verifier for TrustedKeys {
             accepted.signed.insert(signed);
         }
         Ok(())
+    }
+}
+
+impl Accepted {
+    /// Forgets all signatures if the keys have changed, or if the signatures are too many or too old.
+    fn forget_stale(&mut self, keys: &PublicKeys, now: Timestamp) {
+        // A clock that was set back must not extend the time.
+        let is_old = now.0.abs_diff(self.since.0) >= ACCEPTED_MAX_MS;
+        if is_old || self.keys.as_ref() != Some(keys) || self.signed.len() >= ACCEPTED_MAX {
+            self.signed.clear();
+            self.since = now;
+        }
     }
 }
 
@@ -84,5 +99,30 @@ impl Signer for SigningKey {
         let passphrase = self.passphrase.as_ref().map(load).transpose()?;
         let passphrase = passphrase.as_ref().map_or("", |it| it.expose_secret());
         sign(key.expose_secret(), passphrase, payload)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_accepted_signature_is_forgotten_after_an_hour() {
+        let keys = PublicKeys::read(&[]).unwrap();
+        let mut accepted = Accepted {
+            keys: Some(keys.clone()),
+            ..Accepted::default()
+        };
+        for (minute, is_kept) in [
+            (59, true),
+            (60, false),
+            (119, true),
+            (120, false),
+            (0, false),
+        ] {
+            accepted.signed.insert([[0; 32]; 2]);
+            accepted.forget_stale(&keys, Timestamp(minute * 60_000));
+            assert_eq!(accepted.signed.len(), usize::from(is_kept), "{minute}");
+        }
     }
 }
