@@ -15,19 +15,22 @@ const MAX_INDEX_BYTES: usize = 128 * 1024 * 1024;
 
 pub(crate) struct Index {
     url: Url,
-    charts: BTreeMap<String, Vec<Entry>>,
+    charts: Charts,
 }
+
+/// Entries by chart. One null must not fail the whole index. The parser reads a null list as an empty one.
+type Charts = BTreeMap<String, Vec<Option<Entry>>>;
 
 #[derive(Deserialize)]
 struct File {
-    entries: BTreeMap<String, Vec<Entry>>,
+    entries: Charts,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Entry {
-    version: String,
-    urls: Vec<String>,
+    version: Option<String>,
+    urls: Vec<Option<String>>,
 }
 
 impl Index {
@@ -55,10 +58,15 @@ impl Index {
                 url,
                 charts: file.entries,
             }),
-            Err(_) => Err(Error::Invalid(format!(
-                "{} is not an index of charts",
-                shown(&url)
-            ))),
+            Err(error) => {
+                // The parser's message quotes the answer, which may hold a credential.
+                let line = error.location().map(|it| format!(" (line {})", it.line()));
+                Err(Error::Invalid(format!(
+                    "{} is not an index of charts{}",
+                    shown(&url),
+                    line.unwrap_or_default()
+                )))
+            }
         }
     }
 
@@ -72,9 +80,8 @@ impl Index {
             let hint = did_you_mean(name, self.charts.keys().map(String::as_str));
             Error::Missing(format!("the repository has no such chart{hint}"))
         })?;
-        let entries = entries.iter().rev();
-        let urls = entries.filter_map(|it| Some((it.version.as_str(), it.urls.first()?)));
-        let urls: BTreeMap<&str, &String> = urls.collect();
+        let entries = entries.iter().rev().flatten();
+        let urls: BTreeMap<&str, &str> = entries.filter_map(Entry::version_and_url).collect();
         let versions: Vec<&str> = urls.keys().copied().collect();
         let version = best(wanted, &versions);
         let version = version.ok_or_else(|| Error::Missing(none_fits(wanted, &versions)))?;
@@ -94,6 +101,14 @@ impl Index {
                 .map(|_| digest_without_query(access, &url))
                 .transpose()?,
         })
+    }
+}
+
+impl Entry {
+    fn version_and_url(&self) -> Option<(&str, &str)> {
+        let version = self.version.as_deref().filter(|it| !it.is_empty())?;
+        let url = self.urls.iter().find_map(Option::as_deref)?;
+        Some((version, url))
     }
 }
 

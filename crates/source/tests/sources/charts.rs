@@ -118,6 +118,39 @@ fn an_index_may_hold_a_commit_id_that_looks_like_a_huge_number() {
 }
 
 #[test]
+fn an_index_may_hold_entries_without_a_version_or_a_url() {
+    let server = server(&["1.0.0"]);
+    let index = "entries:
+  gone: null
+  web:
+  - null
+  - {version: null, urls: [web.tgz]}
+  - {version: 3.0.0, urls: null}
+  - {version: 2.0.0, urls: [null]}
+  - {version: 1.0.0, urls: [web-1.0.0.tgz]}
+";
+    server.answer(move |it| {
+        let is_index = it.path.ends_with("index.yaml");
+        is_index.then(|| Answer::Body(index.as_bytes().to_vec()))
+    });
+    let world = World::new(&chart(&server.http_url(), "*"));
+    world.lock(Pins::Keep).unwrap();
+    assert_eq!(world.read(VALUES).unwrap(), "1.0.0");
+}
+
+#[test]
+fn an_index_that_is_broken_is_named_with_its_line_but_not_quoted() {
+    let server = server(&[]);
+    let index = "entries:\n  web:\n  - version: 1.0.0\n    urls: s3cret\n";
+    server.answer(move |_| Some(Answer::Body(index.as_bytes().to_vec())));
+    let world = World::new(&chart(&server.http_url(), "*"));
+    fails(
+        world.lock(Pins::Keep),
+        &["is not an index of charts (line 4)"],
+    );
+}
+
+#[test]
 fn a_member_builds_one_application_while_the_registry_of_another_hangs() {
     let servers = [server(&["1.0.0"]), server(&["2.0.0"])];
     let [mut stuck, well] = servers.each_ref().map(|server| {
