@@ -22,6 +22,10 @@ const CHART_LAYERS: [&str; 2] = [
 const MAX_JSON_BYTES: u64 = 4 * 1024 * 1024;
 /// Pages of tags; a page has 50 to 1,000.
 const MAX_PAGES: usize = 200;
+/// Tags of one chart: all pages at their largest usual size.
+const MAX_TAGS: usize = 200_000;
+/// Bytes of a tag. The distribution protocol allows no more, so no manifest has a longer one.
+const MAX_TAG_BYTES: usize = 128;
 
 /// All versions of one chart.
 pub(crate) struct Repository<'a> {
@@ -123,10 +127,14 @@ impl<'a> Repository<'a> {
             let next = next.map(|it| joined(&answer.url, it)).transpose()?;
             let listed = json(&answer.body()?)?;
             let tags = listed["tags"].as_array().into_iter().flatten();
-            versions.extend(
-                tags.filter_map(Value::as_str)
-                    .map(|it| it.replace('_', "+")),
-            );
+            let tags = tags.filter_map(Value::as_str);
+            for tag in tags.filter(|it| it.len() <= MAX_TAG_BYTES) {
+                if versions.len() >= MAX_TAGS {
+                    let message = format!("the registry lists more than {MAX_TAGS} tags");
+                    return Err(Error::Invalid(message));
+                }
+                versions.push(tag.replace('_', "+"));
+            }
             match next {
                 Some(next) => page = next.into(),
                 None => return Ok(versions),

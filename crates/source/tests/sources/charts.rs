@@ -151,6 +151,25 @@ fn an_index_that_is_broken_is_named_with_its_line_but_not_quoted() {
 }
 
 #[test]
+fn the_number_and_the_length_of_tags_are_bounded() {
+    let server = server(&["1.0.0"]);
+    let world = World::new(&chart(&server.oci_url(), "*"));
+    let lock_with = |tags: &[&str]| {
+        let page = serde_json::json!({ "tags": tags }).to_string();
+        server.answer(move |it| {
+            let is_list = it.path.ends_with("tags/list");
+            is_list.then(|| Answer::Body(page.clone().into_bytes()))
+        });
+        world.lock(Pins::Update)
+    };
+    let long = format!("2.0.0_{}", "a".repeat(123));
+    lock_with(&["1.0.0", long.as_str()]).unwrap();
+    assert_eq!(world.read(VALUES).unwrap(), "1.0.0");
+    let many = ["1.0.0"].repeat(200_001);
+    fails(lock_with(many.as_slice()), &["more than 200000 tags"]);
+}
+
+#[test]
 fn a_member_builds_one_application_while_the_registry_of_another_hangs() {
     let servers = [server(&["1.0.0"]), server(&["2.0.0"])];
     let [mut stuck, well] = servers.each_ref().map(|server| {
