@@ -17,11 +17,15 @@ pub(crate) enum Error {
     #[error("{0}")]
     Unreachable(String),
     #[error("{0}")]
+    RateLimited(String),
+    #[error("{0}")]
     Refused(String),
     #[error("{0}")]
     Missing(String),
     #[error("{0}")]
     Invalid(String),
+    #[error("the index names an unusable URL for version {version}: {why}")]
+    UnusableEntry { version: String, why: String },
     #[error("{0}")]
     Unverified(String),
     #[error("{what} exceeds {} MiB", limit_bytes >> 20)]
@@ -40,9 +44,15 @@ impl Error {
             Self::Unreachable(_) => {
                 "check that this machine reaches the server and trusts its certificate"
             }
+            Self::RateLimited(_) => {
+                "wait for the rate limit to end, or add credentials under `sources` in regraft.yaml"
+            }
             Self::Refused(_) => "check the URL, and its entry under `sources` in regraft.yaml",
             Self::Missing(_) | Self::Invalid(_) => {
                 "correct the URL, name or version, and run `regraft lock --update`"
+            }
+            Self::UnusableEntry { .. } => {
+                "ask the owner of the repository to correct its index, or choose another version"
             }
             Self::Unverified(_) => {
                 "pin a signed tag or commit, or correct `verify` under `sources` in regraft.yaml"

@@ -115,6 +115,7 @@ impl Answer {
             200 => Ok(self.body),
             401 | 403 => Err(Error::Refused(message)),
             404 | 410 => Err(Error::Missing(message)),
+            429 => Err(Error::RateLimited(message)),
             _ => Err(Error::Unreachable(message)),
         }
     }

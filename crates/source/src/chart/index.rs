@@ -86,13 +86,18 @@ impl Index {
         let version = best(wanted, &versions);
         let version = version.ok_or_else(|| Error::Missing(none_fits(wanted, &versions)))?;
         let url = urls[version];
+        let unusable = |error: Error| Error::UnusableEntry {
+            version: version.to_owned(),
+            why: error.to_string(),
+        };
         // Some repositories have moved their charts into a registry.
         if url.starts_with(oci::SCHEME) {
             let tagged = url.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
             let (url, tag) = tagged.unwrap_or((url, version));
-            return oci::Repository::new(access, url)?.release(tag);
+            let mut repository = oci::Repository::new(access, url).map_err(unusable)?;
+            return repository.release(tag);
         }
-        let url = joined(&self.url, url)?;
+        let url = joined(&self.url, url).map_err(unusable)?;
         Ok(Release {
             version: version.to_owned(),
             url: shown(&url),

@@ -170,6 +170,36 @@ fn the_number_and_the_length_of_tags_are_bounded() {
 }
 
 #[test]
+fn a_rate_limit_is_not_blamed_on_the_network() {
+    let server = server(&[]);
+    server.answer(|_| Some(Answer::Full(429, "Retry-After: 60".to_owned(), Vec::new())));
+    for url in PROTOCOLS {
+        let world = World::new(&chart(&url(&server), "1.0.0"));
+        fails(
+            world.lock(Pins::Keep),
+            &["answers 429", "wait for the rate limit"],
+        );
+    }
+}
+
+#[test]
+fn an_index_is_blamed_for_its_unusable_url() {
+    let server = server(&[]);
+    let world = World::new(&chart(&server.http_url(), "1.0.0"));
+    for url in ["local://web.tgz?sig=s3cret", "oci://web"] {
+        let index = format!("entries: {{web: [{{version: 1.0.0, urls: ['{url}']}}]}}");
+        server.answer(move |_| Some(Answer::Body(index.clone().into_bytes())));
+        fails(
+            world.lock(Pins::Keep),
+            &[
+                "the index names an unusable URL for version 1.0.0",
+                "correct its index",
+            ],
+        );
+    }
+}
+
+#[test]
 fn a_member_builds_one_application_while_the_registry_of_another_hangs() {
     let servers = [server(&["1.0.0"]), server(&["2.0.0"])];
     let [mut stuck, well] = servers.each_ref().map(|server| {
