@@ -46,7 +46,7 @@ pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undo
 pub use regraft_model::git::{INCIDENT_TRAILER, PLAN_TRAILER};
 /// Ranking has a crate of its own; this name was here first.
 pub use regraft_signals::rank;
-pub use revisions::{Revisions, built_history, try_out};
+pub use revisions::{Reads, Revisions, built_history, try_out};
 pub use set::{Obstacle, Refusal, set};
 pub use splice::blob_id;
 pub use storm::{Storm, storm, storm_beside};

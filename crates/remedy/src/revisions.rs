@@ -4,6 +4,7 @@
 //! paths, so a file is absent from one only if Git does not have it there.
 
 use crate::line::is_broken;
+use crate::set::{KUSTOMIZATIONS, resolved};
 use crate::trial::{Reader, Trial, TrialRequest};
 use regraft_model::git::{History, HistoryError};
 use regraft_model::source::links::is_within;
@@ -22,14 +23,26 @@ const MAX_OBJECTS: usize = 50_000;
 const MAX_TEXT_BYTES: usize = 16 * 1024 * 1024;
 /// Largest file whose text a history keeps, in bytes. People write no larger ones.
 const MAX_FILE_BYTES: usize = 1024 * 1024;
+/// Most paths followed from an application that does not build. Beyond them, it may read any file.
+const MAX_FOLLOWED_PATHS: usize = 256;
+
+/// What an application reads at one revision.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Reads {
+    /// The id of its inputs.
+    pub id: TreeId,
+    /// The paths of the files among them.
+    pub paths: BTreeSet<String>,
+    /// Whether its build failed. It may then have stopped before it reached all of its files.
+    pub is_partial: bool,
+}
 
 /// Reads and builds revisions of one repository. An error is a chain of causes without secrets; a later call may succeed.
 pub trait Revisions {
     /// The files of `.regraft/`.
     fn configuration(&self, at: &Revision) -> Result<SourceTree, String>;
-    /// The id of an application's inputs, and the paths of the files among them.
-    fn inputs(&self, at: &Revision, of: &Application)
-    -> Result<(TreeId, BTreeSet<String>), String>;
+    /// An application's inputs.
+    fn inputs(&self, at: &Revision, of: &Application) -> Result<Reads, String>;
     /// An application as members read it; without files if its folder is missing.
     fn source(&self, at: &Revision, of: &Application) -> Result<SourceTree, String>;
     /// Blob and mode of each path that is a file, without its bytes.
@@ -68,7 +81,7 @@ pub fn built_history(
         .at(revisions, &to)
         .map_err(unreadable)?;
     let oldest = newest.at(revisions, from).map_err(unreadable)?;
-    let (_, mut paths) = revisions
+    let Reads { mut paths, .. } = revisions
         .inputs(from, &oldest.application)
         .map_err(unreadable)?;
     let mut configured = Arc::clone(&oldest);
@@ -78,10 +91,10 @@ pub fn built_history(
             .at(revisions, &commit.revision)
             .map_err(unreadable)?;
         let inputs = revisions.inputs(&commit.revision, &next.application);
-        let (id, reads) = inputs.map_err(unreadable)?;
-        paths.extend(reads);
+        let reads = inputs.map_err(unreadable)?;
+        paths.extend(reads.paths);
         configured = next;
-        steps.push((commit, id));
+        steps.push((commit, reads.id));
     }
     // The Application's file is never restored whole, even if a chart at the root reads it.
     for definition in [&oldest, &newest].into_iter().flat_map(|it| &it.definition) {
@@ -149,25 +162,28 @@ pub fn try_out(
     // Most wrong guesses of a value's place end here, and cost one build.
     let is_useless = is_broken(&files)
         || (files.built.is_some() && files.built == revisions.source(parent, application)?.built);
-    let mut readers = Vec::new();
+    let (mut readers, mut possible_readers) = (Vec::new(), Vec::new());
     for other in request.others.iter().filter(|_| !is_useless) {
-        let (id, reads) = revisions.inputs(parent, other)?;
+        let reads = revisions.inputs(parent, other)?;
         let is_concerned = request
             .edits
             .iter()
-            .any(|edit| concerns(edit, other, &reads));
-        if is_concerned && revisions.inputs(edited, other)?.0 != id {
+            .any(|edit| concerns(edit, other, &reads.paths));
+        if is_concerned && revisions.inputs(edited, other)?.id != reads.id {
             let (before, after) = (
                 revisions.source(parent, other)?,
                 revisions.source(edited, other)?,
             );
             readers.push(Reader::of(other, &before, &after));
+        } else if reads.is_partial && may_read(revisions, request, other) {
+            possible_readers.push(other.name.clone());
         }
     }
     Ok(Trial {
         files,
         reconfigures,
         readers,
+        possible_readers,
     })
 }
 
@@ -183,6 +199,52 @@ fn concerns(edit: &Edit, application: &Application, reads: &BTreeSet<String>) ->
         Some(_) => reads.contains(&edit.path),
         None => is_within(&edit.path, &application.path) || reads.iter().any(is_beside),
     }
+}
+
+/// Whether an application that does not build may read an edited file. Only the repaired application's build options are
+/// safe from it, and files in the repaired application's folder to which it names no path.
+fn may_read(revisions: &impl Revisions, request: &TrialRequest, other: &Application) -> bool {
+    let own = &request.application;
+    let mut paths = request.edits.iter().map(|edit| edit.path.as_str());
+    paths.any(|path| {
+        path != own.location.file
+            && (!is_within(path, &own.path)
+                || is_within(&other.path, &own.path)
+                || leads_to(revisions, &request.parent, other, path).unwrap_or(true))
+    })
+}
+
+/// Whether an application's folder, its values files, or the `..` paths in its kustomizations and charts lead to a file.
+/// It searches text, because these files may not parse.
+fn leads_to(
+    revisions: &impl Revisions,
+    at: &Revision,
+    application: &Application,
+    file: &str,
+) -> Result<bool, String> {
+    let values = application.build.helm.values_files.iter();
+    let mut open: Vec<String> = values.map(|it| resolved(&application.path, it)).collect();
+    open.push(application.path.clone());
+    let mut seen = BTreeSet::new();
+    while let Some(path) = open.pop() {
+        if is_within(file, &path) || seen.len() > MAX_FOLLOWED_PATHS {
+            return Ok(true);
+        }
+        if !seen.insert(path.clone()) {
+            continue;
+        }
+        let names = KUSTOMIZATIONS.into_iter().chain(["Chart.yaml"]);
+        let names: BTreeSet<String> = names.map(|name| resolved(&path, name)).collect();
+        for found in revisions.listed(at, &names)?.keys() {
+            let bytes = revisions.bytes(at, found)?;
+            let text = String::from_utf8_lossy(&bytes);
+            let words = text.split(|c: char| c.is_whitespace() || "\"'[]{},:=".contains(c));
+            // A chart names a dependency as `file://../web`.
+            let upwards = words.filter(|word| word.contains(".."));
+            open.extend(upwards.map(|word| resolved(&path, word.trim_start_matches('/'))));
+        }
+    }
+    Ok(false)
 }
 
 /// A configuration without line numbers and without one application's build options, and the number of its errors.

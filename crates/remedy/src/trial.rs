@@ -35,6 +35,8 @@ pub struct Trial {
     pub(crate) reconfigures: bool,
     /// The other applications that read an edited file.
     pub(crate) readers: Vec<Reader>,
+    /// The other applications that do not build, and may read an edited file.
+    pub(crate) possible_readers: Vec<ApplicationName>,
 }
 
 /// The effect of edits on another application.

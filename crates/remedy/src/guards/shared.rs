@@ -7,6 +7,7 @@ use crate::case::Case;
 use crate::edit::diff_hash;
 use crate::trial::Reader;
 use regraft_model::finding::{Change, SyncState, TargetStatus};
+use regraft_model::plan::Answer;
 use regraft_model::{ApplicationName, Edit, Guard, GuardResult, Incident, Mode, Phase, TargetKey};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,11 +34,23 @@ enum Standing {
 
 /// regraft pushes an edit of shared files only if it repairs every reader. One incident does that for all of them.
 pub(super) fn shared_files(case: &Case<'_>, edits: &[Edit]) -> GuardResult {
-    let guard = Guard::SharedFiles;
     let Ok(trial) = case.trial(edits) else {
         return shared_folders(case, edits);
     };
-    let readers = &trial.readers;
+    let known = known_readers(case, &trial.readers, edits);
+    if known.answer != Answer::Passed || trial.possible_readers.is_empty() {
+        return known;
+    }
+    let names = named(trial.possible_readers.iter());
+    propose(
+        Guard::SharedFiles,
+        format!("the files it changes may also be read by {names}, which regraft cannot build"),
+    )
+}
+
+/// The answer for the applications whose builds read an edited file.
+fn known_readers(case: &Case<'_>, readers: &[Reader], edits: &[Edit]) -> GuardResult {
+    let guard = Guard::SharedFiles;
     if let Some((name, problem)) = readers
         .iter()
         .find_map(|it| Some((&it.name, it.breaks.as_ref()?)))
@@ -53,7 +66,8 @@ pub(super) fn shared_files(case: &Case<'_>, edits: &[Edit]) -> GuardResult {
     };
     let read_by = "the files it changes are also read by";
     if case.incident.class.signal().is_some() {
-        return propose(guard, format!("{read_by} {}", named(readers.iter())));
+        let names = named(readers.iter().map(|it| &it.name));
+        return propose(guard, format!("{read_by} {names}"));
     }
     if let Some(first) = goes_first(case, readers, edits) {
         let message = format!(
@@ -66,7 +80,7 @@ pub(super) fn shared_files(case: &Case<'_>, edits: &[Edit]) -> GuardResult {
         standings
             .iter()
             .filter(|(it, _)| *it == decisive)
-            .map(|(_, it)| *it),
+            .map(|(_, it)| &it.name),
     );
     let told = |how: &str| format!("{read_by} {names}: {how}");
     match decisive {
@@ -249,8 +263,8 @@ fn goes_first<'a>(case: &Case<'a>, readers: &[Reader], edits: &[Edit]) -> Option
         .min_by_key(|it| place(it))
 }
 
-fn named<'r>(readers: impl Iterator<Item = &'r Reader>) -> String {
-    let names: Vec<_> = readers.map(|it| it.name.as_str()).collect();
+fn named<'r>(readers: impl Iterator<Item = &'r ApplicationName>) -> String {
+    let names: Vec<_> = readers.map(|it| it.as_str()).collect();
     match names.len().saturating_sub(MAX_NAMED) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names[..MAX_NAMED].join(", ")),

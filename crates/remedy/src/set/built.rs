@@ -3,7 +3,7 @@
 //! No tool says where a value comes from. So regraft guesses places, the likeliest first, and a trial build decides.
 //!
 //! Guarantees: the build differs in exactly this field. No generated or encrypted file changes. A file that another
-//! application reads is the last choice.
+//! application reads, or may read, is the last choice.
 
 use super::splice::Splice;
 use super::{field_mut, generated, mentions, overrides};
@@ -54,7 +54,7 @@ pub(crate) fn set_built(
         if trial.reconfigures || !after.is_ok_and(|after| is_exact(change, &before, &after)) {
             continue;
         }
-        if trial.readers.is_empty() {
+        if trial.readers.is_empty() && trial.possible_readers.is_empty() {
             return Ok(edit);
         }
         shared.get_or_insert(edit);

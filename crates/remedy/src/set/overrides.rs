@@ -14,7 +14,8 @@ use regraft_render::{
 };
 use serde_json::{Value, json};
 
-const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+pub(crate) const KUSTOMIZATIONS: [&str; 3] =
+    ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /// One document of a file at the tip.
 struct Document<'a> {
@@ -182,7 +183,7 @@ fn collect<'v>(
 }
 
 /// The path from the repository's root of a name in a folder.
-fn resolved(folder: &str, name: &str) -> String {
+pub(crate) fn resolved(folder: &str, name: &str) -> String {
     let folder = if name.starts_with('/') { "" } else { folder };
     let mut parts = Vec::new();
     for part in folder.split('/').chain(name.split('/')) {

@@ -93,6 +93,19 @@ fn the_overlay_overrides_a_shared_base() {
 }
 
 #[test]
+fn the_overlay_overrides_a_base_that_a_broken_application_may_read() {
+    let mut repository = Repository::overlays(&["outlet"]);
+    repository.change("apps/outlet/kustomization.yaml", "resources", "resuorces");
+    check(
+        &mut repository,
+        Surge,
+        OVERLAY,
+        "",
+        "replicas:\n  - name: web\n    count: 7\n",
+    );
+}
+
+#[test]
 fn an_override_finds_an_object_that_the_base_or_the_overlay_renames() {
     for kustomization in [OVERLAY, "base/kustomization.yaml"] {
         let mut repository = Repository::overlays(&["outlet"]);

@@ -1,8 +1,10 @@
 //! A repository in memory whose applications the real kustomize and Helm build.
 
 use super::scenario::{Scenario, at, blob, deployment, finding, put, web};
-use crate::line::{digests, inputs};
-use crate::{Decision, Revisions, TrialRequest, Trials, built_history, diff_hash, storm, try_out};
+use crate::line::{digests, inputs, is_broken};
+use crate::{
+    Decision, Reads, Revisions, TrialRequest, Trials, built_history, diff_hash, storm, try_out,
+};
 use regraft_build::{
     Builder, Entry, Failure, Files, Found, Input, Limits, Program, Tool, Variables, tool_of,
 };
@@ -326,13 +328,12 @@ impl Revisions for Repository {
         Ok(self.tree(at, |path| is_within(path, ".regraft")))
     }
 
-    fn inputs(
-        &self,
-        at: &Revision,
-        of: &Application,
-    ) -> Result<(TreeId, BTreeSet<String>), String> {
-        self.source(at, of)
-            .map(|it| (it.id, it.files.into_keys().collect()))
+    fn inputs(&self, at: &Revision, of: &Application) -> Result<Reads, String> {
+        self.source(at, of).map(|it| Reads {
+            is_partial: is_broken(&it),
+            id: it.id,
+            paths: it.files.into_keys().collect(),
+        })
     }
 
     fn source(&self, at: &Revision, of: &Application) -> Result<SourceTree, String> {

@@ -1,6 +1,6 @@
 //! A bad commit to a base that several applications read.
 
-use super::repository::{BASE, Repository};
+use super::repository::{BASE, OVERLAY, Repository};
 use super::scenario::{Scenario, at, deployment, incident};
 use crate::{Decision, identity};
 use regraft_model::finding::{Change, TargetStatus};
@@ -218,4 +218,25 @@ fn plain_manifests_that_a_kustomization_reads_are_shared() {
         "propose",
         "outlet: healthy with them",
     );
+}
+
+#[test]
+fn a_broken_application_makes_a_proposal_of_edits_that_it_may_read() {
+    let unknown = "may also be read by outlet, which regraft cannot build";
+    for (names, edited, expected, why) in [
+        ("../../base", BASE, "propose", unknown),
+        ("../../bsae", BASE, "propose", unknown),
+        ("../storefront", OVERLAY, "propose", unknown),
+        ("../../base", OVERLAY, "push", "reads the files it changes"),
+    ] {
+        let mut repository = Repository::overlays(&["outlet"]);
+        *repository.file("apps/outlet/kustomization.yaml") = format!("resuorces: [{names}]\n");
+        repository.commit();
+        match edited {
+            BASE => repository.change(BASE, "web:1", "web:2"),
+            _ => repository.add(OVERLAY, "images: [{name: shop/web, newTag: bad}]\n"),
+        };
+        let mut scenario = repository.failing(&[]);
+        check(&mut repository, &mut scenario, expected, why);
+    }
 }

@@ -5,9 +5,10 @@ use crate::failure;
 use crate::serve::metrics::{GitOperation, GitResult};
 use regraft_model::config::{Application, CONFIG_FOLDER};
 use regraft_model::git::{History, HistoryError};
+use regraft_model::problem::Severity;
 use regraft_model::source::{Revision, SourceFile, SourceTree, TreeId};
 use regraft_model::sources::is_unavailable;
-use regraft_remedy::{Revisions, Trial, TrialRequest, built_history, try_out};
+use regraft_remedy::{Reads, Revisions, Trial, TrialRequest, built_history, try_out};
 use regraft_repo::Error;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,29 +64,28 @@ impl Revisions for Worker {
         or_empty(at, self.repository.read(at, CONFIG_FOLDER))
     }
 
-    fn inputs(
-        &self,
-        at: &Revision,
-        of: &Application,
-    ) -> Result<(TreeId, BTreeSet<String>), String> {
+    fn inputs(&self, at: &Revision, of: &Application) -> Result<Reads, String> {
         if let Some(made) = chained(self.build(at, of))? {
-            return Ok((
-                made.id.clone(),
-                made.reads().map(|(path, _)| path.clone()).collect(),
-            ));
+            let problems = &made.built.problems;
+            return Ok(Reads {
+                id: made.id.clone(),
+                paths: made.reads().map(|(path, _)| path.clone()).collect(),
+                is_partial: problems
+                    .iter()
+                    .any(|it| it.severity == Severity::Error || is_unavailable(it)),
+            });
         }
         let tree = match self.repository.read(at, &of.path) {
             // No member applies such a folder, and it must not hold up the repairs of others.
             Err(Error::TooLarge { .. }) => SourceTree::default(),
             read => or_empty(at, read)?,
         };
-        Ok((
-            tree.id,
-            tree.files
-                .into_keys()
-                .chain(tree.beyond.files.into_keys())
-                .collect(),
-        ))
+        let paths = tree.files.into_keys().chain(tree.beyond.files.into_keys());
+        Ok(Reads {
+            id: tree.id,
+            paths: paths.collect(),
+            is_partial: false,
+        })
     }
 
     fn source(&self, at: &Revision, of: &Application) -> Result<SourceTree, String> {
