@@ -33,10 +33,12 @@ pub(crate) fn set_built(
         .objects
         .iter()
         .find(|it| it.object.key() == change.object);
+    let removals = raise
+        .and_then(|it| removals(tip, change, it))
+        .unwrap_or_default();
+    hidden_change(case, change, &removals)?;
     let guesses = [
-        raise
-            .and_then(|it| removals(tip, change, it))
-            .unwrap_or_default(),
+        removals,
         mentions::guesses(application, tip, change),
         found
             .map(|it| overrides::guesses(application, tip, change, it))
@@ -68,6 +70,40 @@ pub(crate) fn set_built(
         );
         Stop::escalate("CannotEdit", message)
     })
+}
+
+/// Stops if the build without regraft's override has another value than the one to go back to. A person has changed the
+/// value below the override then, and the old number would hide that change.
+fn hidden_change(case: &Case<'_>, change: &Adjustment, removals: &[Guess<'_>]) -> Result<(), Stop> {
+    let edits = removals
+        .iter()
+        .filter_map(|it| edit(&case.history.tip, it.clone()));
+    let mut hidden = None;
+    for edit in edits.take(MAX_GUESSES) {
+        let trial = case.trial(std::slice::from_ref(&edit))?;
+        let after = line::render(case.application, &trial.files).ok();
+        let mut objects = after.iter().flat_map(|it| &it.objects);
+        let found = objects.find(|it| it.object.key() == change.object);
+        let Some(found) = found.filter(|_| !trial.reconfigures) else {
+            continue;
+        };
+        let value = change.value_in(&found.object);
+        if value == change.to {
+            return Ok(());
+        }
+        hidden.get_or_insert((edit.path, value));
+    }
+    let Some((path, value)) = hidden else {
+        return Ok(());
+    };
+    let Adjustment {
+        object, field, to, ..
+    } = change;
+    let message = format!(
+        "{path}: without regraft's override, `{field}` of {object} is now {value} instead of {to}; \
+         remove the override to use that value"
+    );
+    Err(Stop::escalate("CannotEdit", message))
 }
 
 /// The edit of a guess, unless a program writes its file.

@@ -14,7 +14,7 @@ use std::ops::Range;
 const STEP: usize = 2;
 
 /// New text in place of some bytes.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Splice {
     pub(super) at: Range<usize>,
     pub(super) text: String,

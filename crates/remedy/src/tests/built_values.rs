@@ -324,3 +324,28 @@ fn taking_replicas_back_removes_an_entry_that_got_a_neighbour() {
         assert_eq!(after[path], *repository.change(path, own, "").file(path));
     }
 }
+
+#[test]
+fn taking_replicas_back_does_not_hide_a_later_change_of_the_base() {
+    for replicas in [5, 7] {
+        let mut repository = Repository::overlays(&["outlet"]);
+        let raise = repository.plan(&mut signalled(&repository, Surge, 7));
+        repository.push(&raise.edits);
+        repository
+            .commit()
+            .change(BASE, "replicas: 3", &format!("replicas: {replicas}"));
+        let mut incident = repaired("storefront-9000", "storefront", -9000, Some(-9000));
+        incident.plan = Some(raise);
+        let mut scenario = signalled(&repository, SurgeOver, 3);
+        scenario.others.push(incident);
+        let told = repository.escalation(&mut scenario);
+        assert!(
+            told.starts_with(&format!("CannotEdit: {OVERLAY}")),
+            "{told}"
+        );
+        assert!(
+            told.contains(&format!("is now {replicas} instead of 3")),
+            "{told}"
+        );
+    }
+}
