@@ -2,7 +2,7 @@
 //!
 //! No tool says where a value comes from. So regraft guesses places, the likeliest first, and a trial build decides.
 //!
-//! Guarantees: the build differs in exactly this field. No generated or encrypted file changes. A file that another
+//! Guarantees: the build differs in exactly this field. No generated, encrypted or vendored file changes. A file that another
 //! application reads, or may read, is the last choice.
 
 use super::splice::Splice;
@@ -108,7 +108,7 @@ fn hidden_change(case: &Case<'_>, change: &Adjustment, removals: &[Guess<'_>]) -
 
 /// The edit of a guess, unless a program writes its file.
 fn edit(tip: &SourceTree, (path, splice): Guess<'_>) -> Option<Edit> {
-    let file = tip.file(path)?;
+    let file = tip.file(path).filter(|_| !is_vendored(tip, path))?;
     let text = str::from_utf8(&file.bytes).ok()?;
     let line = u32::try_from(text.get(..splice.at.start)?.lines().count() + 1).ok()?;
     let is_generated = generated::is_encrypted(text)
@@ -116,6 +116,12 @@ fn edit(tip: &SourceTree, (path, splice): Guess<'_>) -> Option<Edit> {
     splice
         .edit(path, file)
         .filter(|it| !is_generated && it.before != it.after)
+}
+
+/// Whether a file belongs to a subchart in another chart's `charts/`. The next update of that subchart would drop an edit.
+fn is_vendored(tip: &SourceTree, path: &str) -> bool {
+    path.match_indices("/charts/")
+        .any(|(at, _)| tip.file(&format!("{}/Chart.yaml", &path[..at])).is_some())
 }
 
 /// Removes the text that a raise added. Left in place, it would hide later changes of the base.

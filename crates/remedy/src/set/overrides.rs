@@ -124,9 +124,14 @@ fn among_values<'a>(
         .last()
         .and_then(Step::field)
         .unwrap_or_default();
+    let subcharts = subchart_values(application, tip);
     let mut keys = Vec::new();
     for file in &files {
         collect(&file.value, &mut Vec::new(), (change, &field), &mut keys);
+    }
+    for (names, file) in &subcharts {
+        let mut key = names.clone();
+        collect(&file.value, &mut key, (change, &field), &mut keys);
     }
     let component = short_name(change);
     keys.sort_by_key(|key| (!key.contains(&component), key.len()));
@@ -159,6 +164,22 @@ fn among_values<'a>(
         }
     }
     guesses
+}
+
+/// The default values of each unpacked subchart, with the key under which the application's chart overrides them.
+fn subchart_values<'a>(
+    application: &Application,
+    tip: &'a SourceTree,
+) -> Vec<(Vec<&'a str>, Document<'a>)> {
+    let charts = resolved(&application.path, "charts") + "/";
+    let found = tip.files.keys().filter_map(|path| {
+        let folder = path
+            .strip_prefix(charts.as_str())?
+            .strip_suffix("/values.yaml")?;
+        let names: Vec<&str> = folder.split("/charts/").collect();
+        Some((names, Document::first(tip, path)?))
+    });
+    found.collect()
 }
 
 /// Collects the keys that hold the old value under a likely name, or that may take a new annotation.

@@ -194,6 +194,28 @@ fn a_chart_of_its_own_gets_the_values() {
 }
 
 #[test]
+fn the_parent_chart_overrides_a_vendored_subchart() {
+    let mut repository = Repository::releases(&[]);
+    for path in [VALUES, TEMPLATE] {
+        let text = std::mem::take(repository.file(path));
+        repository.add(&path.replace("chart/", "chart/charts/redis/"), &text);
+    }
+    repository
+        .add(
+            "chart/charts/redis/Chart.yaml",
+            "apiVersion: v2\nname: redis\nversion: 1.0.0\n",
+        )
+        .add(VALUES, "team: shop\n");
+    check(
+        &mut repository,
+        Surge,
+        VALUES,
+        "",
+        "redis:\n  server:\n    pods: 7\n",
+    );
+}
+
+#[test]
 fn a_values_file_or_inline_values_override_a_shared_chart() {
     let mut repository = Repository::releases(&["outlet"]);
     check(
