@@ -64,6 +64,23 @@ fn a_file_that_was_there_before_the_bad_commit_used_it_stays() {
 }
 
 #[test]
+fn a_whole_file_goes_back_and_the_message_names_the_healthy_workload_in_it() {
+    let mut repository = Repository::overlays(&[]);
+    repository
+        .add(OVERLAY, "- api.yaml\n")
+        .add(API, &deployment("api", "1"));
+    let verified = repository.tip().clone();
+    repository.commit().add(
+        OVERLAY,
+        "images:\n- {name: shop/web, newTag: bad}\n- {name: shop/api, newTag: good}\n",
+    );
+    let plan = pushed(&mut repository);
+    assert_eq!(repository.edited(&plan.edits), verified);
+    let told = "Other objects that change: Deployment.apps shop/api.";
+    assert!(plan.message.contains(told), "{}", plan.message);
+}
+
+#[test]
 fn a_generated_config_map_goes_back_without_a_person() {
     let mut repository = Repository::overlays(&[]);
     repository.add(
