@@ -71,8 +71,8 @@ impl Reader {
         Self {
             name: application.name.clone(),
             tree: before.id.clone(),
-            ordered: line::release(&old)
-                .or_else(|| line::release(&new))
+            ordered: line::release(application, &old)
+                .or_else(|| line::release(application, &new))
                 .map(|_| after.id.clone()),
             breaks: line::error(&new).filter(|_| line::error(&old).is_none()),
             inputs: line::digests(&inputs),

@@ -8,7 +8,7 @@ use regraft_model::source::Built;
 use regraft_model::{
     Application, Location, Object, Problem, Revision, Severity, SourceFile, SourceTree, TreeId,
 };
-use regraft_remedy::{Revisions, Trial, TrialRequest, built_history, try_out};
+use regraft_remedy::{Reads, Revisions, Trial, TrialRequest, built_history, try_out};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -144,19 +144,16 @@ impl Revisions for Store {
         Ok(self.source(self.known(at)?, ".regraft"))
     }
 
-    fn inputs(
-        &self,
-        at: &Revision,
-        of: &Application,
-    ) -> Result<(TreeId, BTreeSet<String>), String> {
+    fn inputs(&self, at: &Revision, of: &Application) -> Result<Reads, String> {
         let tree = self.source(self.known(at)?, &of.path);
-        Ok((
-            tree.id,
-            tree.files
-                .into_keys()
-                .chain(tree.beyond.files.into_keys())
-                .collect(),
-        ))
+        let mut problems = tree.built.iter().flat_map(|it| &it.problems);
+        let is_partial = problems.any(|it| it.severity == Severity::Error);
+        let paths = tree.files.into_keys().chain(tree.beyond.files.into_keys());
+        Ok(Reads {
+            id: tree.id,
+            paths: paths.collect(),
+            is_partial,
+        })
     }
 
     fn source(&self, at: &Revision, of: &Application) -> Result<SourceTree, String> {
