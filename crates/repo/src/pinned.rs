@@ -127,7 +127,7 @@ pub fn pinned_tree(
     let view = View {
         repository: &NAME,
         folder: Path::new("of a source"),
-        git,
+        git: git.into(),
         folders: Default::default(),
         _held: None,
     };

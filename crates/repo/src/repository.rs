@@ -4,6 +4,7 @@ use crate::config::Config;
 use crate::connection::{Connection, Download, Heads};
 use crate::credentials::Credentials;
 use crate::error::{Error, Operation};
+use crate::handles::KeptOpen;
 use crate::store::Store;
 use crate::tree::Tree;
 use crate::view::View;
@@ -62,6 +63,11 @@ impl Repository {
     /// The configuration it was opened with.
     pub fn config(&self) -> &Config {
         &self.connection.config
+    }
+
+    /// Makes a run of many reads faster, also through copies of this.
+    pub fn keep_open(&self) -> KeptOpen {
+        self.store.handles.keep_open()
     }
 
     /// Uses other credentials from now on: tokens are rotated.
@@ -273,7 +279,7 @@ impl Repository {
         })
     }
 
-    /// Reads through a handle of its own, which gives its memory back afterwards, and remembers damage.
+    /// Reads through a handle that no other thread uses, and remembers damage.
     pub(crate) fn with_view<T>(
         &self,
         read: impl FnOnce(&View<'_>) -> Result<T, Error>,

@@ -8,6 +8,7 @@
 use crate::connection::said;
 use crate::error::Error;
 use crate::folders::Folders;
+use crate::handles::{Handle, Handles};
 use crate::view::MAX_DIRECTORIES;
 use git2::{ObjectType, Oid, RepositoryInitOptions};
 use std::ffi::OsString;
@@ -25,6 +26,7 @@ pub(crate) struct Store {
     folder: PathBuf,
     damaged: AtomicBool,
     pub(crate) folders: Arc<Folders>,
+    pub(crate) handles: Arc<Handles>,
     /// Held by those who read, and by who puts another clone in its place.
     in_use: RwLock<()>,
 }
@@ -38,6 +40,7 @@ impl Store {
             folder: folder.to_owned(),
             damaged: AtomicBool::new(false),
             folders: Arc::default(),
+            handles: Arc::default(),
             in_use: RwLock::new(()),
         };
         store.clean_up().map_err(|error| store.unusable(error))?;
@@ -72,14 +75,15 @@ impl Store {
     }
 
     /// The clone, unless it is known to be damaged.
-    pub(crate) fn git(&self) -> Result<git2::Repository, Error> {
+    pub(crate) fn git(&self) -> Result<Handle, Error> {
         if self.damaged.load(Ordering::Acquire) {
             return Err(Error::Corrupt {
                 folder: self.folder.clone(),
                 detail: "it waits to be cloned again".to_owned(),
             });
         }
-        open_bare(&self.folder).map_err(|error| self.corrupt(&error))
+        self.handles
+            .take(|| open_bare(&self.folder).map_err(|error| self.corrupt(&error)))
     }
 
     /// Keeps the clone in its place.
@@ -98,6 +102,7 @@ impl Store {
     /// Puts the fresh clone in the present one's place.
     pub(crate) fn swap(&self) -> Result<(), Error> {
         let _alone = self.in_use.write().unwrap_or_else(PoisonError::into_inner);
+        self.handles.close();
         let old = self.beside("old");
         remove(&old)
             .and_then(|()| std::fs::rename(&self.folder, &old))

@@ -3,6 +3,7 @@
 use crate::connection::said;
 use crate::error::Error;
 use crate::folders::Folders;
+use crate::handles::Handle;
 use crate::links::{Links, MODE_LINK};
 use git2::{
     DiffFile, DiffFormat, DiffLineType, DiffOptions, ErrorClass, ErrorCode, ObjectType, Oid,
@@ -34,7 +35,7 @@ const HIDDEN: &str = "(hidden: the file holds a Secret, or cannot be read; see i
 pub(crate) struct View<'a> {
     pub(crate) repository: &'a RepositoryName,
     pub(crate) folder: &'a Path,
-    pub(crate) git: git2::Repository,
+    pub(crate) git: Handle,
     pub(crate) folders: Arc<Folders>,
     /// Keeps the folder in its place.
     pub(crate) _held: Option<RwLockReadGuard<'a, ()>>,

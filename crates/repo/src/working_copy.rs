@@ -184,7 +184,7 @@ impl WorkingCopy {
         Ok(View {
             repository: &self.name,
             folder: &self.root,
-            git: git2::Repository::from_odb(objects).map_err(failed)?,
+            git: git2::Repository::from_odb(objects).map_err(failed)?.into(),
             folders: Default::default(),
             _held: None,
         })

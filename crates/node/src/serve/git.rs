@@ -84,7 +84,10 @@ pub(super) fn start(
     let (reads, reading) = mpsc::sync_channel(QUEUE_WORK);
     thread(format!("read-{}", config.name), move || {
         while let Some(work) = reader.next_read(&reading) {
-            reader.perform(work);
+            let _open = reader.repository.keep_open();
+            for work in std::iter::once(work).chain(reading.try_iter()) {
+                reader.perform(work);
+            }
         }
     })?;
     thread(format!("git-{}", config.name), move || {

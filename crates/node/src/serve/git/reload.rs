@@ -20,12 +20,9 @@ pub(super) struct Incomplete {
 }
 
 impl Worker {
-    /// Waits for the next work of the thread that reads; none when the member stops. Queued work goes first.
+    /// Waits for the next work of the thread that reads; none when the member stops.
     pub(super) fn next_read(&self, queue: &Receiver<Work>) -> Option<Work> {
         loop {
-            if let Ok(work) = queue.try_recv() {
-                return Some(work);
-            }
             let progress = self.builds.fetcher.progress();
             if let Some(due) = self.incomplete().take_if(|it| it.progress != progress) {
                 let (revision, recorded) = (due.revision, due.recorded);
