@@ -40,11 +40,20 @@ const SETS: &[&str] = &["finalizers"];
 /// `null` and empty collections want nothing: the server does not keep them.
 pub fn differences(desired: &Value, live: &Value) -> Vec<String> {
     let mut paths = Vec::new();
-    walk(desired, Some(live), "", "", &mut paths);
+    walk(desired, Some(live), "", &String::new, &mut paths);
     paths
 }
 
-fn walk(desired: &Value, live: Option<&Value>, field: &str, path: &str, paths: &mut Vec<String>) {
+/// Writes a path. Nearly all fields are equal, and need none.
+type Path<'a> = &'a dyn Fn() -> String;
+
+fn walk(
+    desired: &Value,
+    live: Option<&Value>,
+    field: &str,
+    path: Path<'_>,
+    paths: &mut Vec<String>,
+) {
     if paths.len() >= MAX_PATHS {
         return;
     }
@@ -53,7 +62,7 @@ fn walk(desired: &Value, live: Option<&Value>, field: &str, path: &str, paths: &
         (Value::Null, Some(_)) => {}
         (Value::Object(wanted), Some(Value::Object(found))) => {
             for (key, value) in wanted {
-                walk(value, found.get(key), key, &join(path, key), paths);
+                walk(value, found.get(key), key, &|| join(&path(), key), paths);
             }
         }
         (Value::Array(wanted), Some(Value::Array(found))) => {
@@ -61,32 +70,38 @@ fn walk(desired: &Value, live: Option<&Value>, field: &str, path: &str, paths: &
         }
         (Value::Number(wanted), Some(Value::Number(found))) => {
             if wanted != found && wanted.as_f64() != found.as_f64() {
-                paths.push(path.to_owned());
+                paths.push(path());
             }
         }
         (wanted, Some(found)) if wanted == found => {}
-        _ => paths.push(path.to_owned()),
+        _ => paths.push(path()),
     }
 }
 
 /// Reports the leaves of something that is not there at all.
-fn missing(desired: &Value, path: &str, paths: &mut Vec<String>) {
+fn missing(desired: &Value, path: Path<'_>, paths: &mut Vec<String>) {
     match desired {
         Value::Null => {}
         Value::Object(wanted) => {
             for (key, value) in wanted {
-                walk(value, None, key, &join(path, key), paths);
+                walk(value, None, key, &|| join(&path(), key), paths);
             }
         }
         Value::Array(wanted) if wanted.is_empty() => {}
-        _ => paths.push(path.to_owned()),
+        _ => paths.push(path()),
     }
 }
 
-fn walk_list(wanted: &[Value], found: &[Value], field: &str, path: &str, paths: &mut Vec<String>) {
+fn walk_list(
+    wanted: &[Value],
+    found: &[Value],
+    field: &str,
+    path: Path<'_>,
+    paths: &mut Vec<String>,
+) {
     if SETS.contains(&field) {
         if wanted.iter().any(|item| !found.contains(item)) {
-            paths.push(path.to_owned());
+            paths.push(path());
         }
         return;
     }
@@ -96,18 +111,24 @@ fn walk_list(wanted: &[Value], found: &[Value], field: &str, path: &str, paths: 
                 .iter()
                 .find(|other| keys.iter().all(|key| item.get(key) == other.get(key)));
             match same {
-                Some(_) => walk(item, same, "", &element(path, item, keys), paths),
-                None => paths.push(element(path, item, keys)),
+                Some(_) => walk(item, same, "", &|| element(&path(), item, keys), paths),
+                None => paths.push(element(&path(), item, keys)),
             }
         }
         return;
     }
     if wanted.len() != found.len() {
-        paths.push(path.to_owned());
+        paths.push(path());
         return;
     }
     for (index, (item, other)) in wanted.iter().zip(found).enumerate() {
-        walk(item, Some(other), "", &format!("{path}[{index}]"), paths);
+        walk(
+            item,
+            Some(other),
+            "",
+            &|| format!("{}[{index}]", path()),
+            paths,
+        );
     }
 }
 

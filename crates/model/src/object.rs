@@ -77,9 +77,13 @@ impl Object {
             })
     }
 
+    fn metadata(&self, field: &str) -> &str {
+        self.0["metadata"][field].as_str().unwrap_or_default()
+    }
+
     /// `apps/v1`.
     pub fn api_version(&self) -> &str {
-        self.text("/apiVersion")
+        self.0["apiVersion"].as_str().unwrap_or_default()
     }
 
     /// The group of `apiVersion`, empty for the core group.
@@ -91,27 +95,27 @@ impl Object {
 
     /// The kind.
     pub fn kind(&self) -> &str {
-        self.text("/kind")
+        self.0["kind"].as_str().unwrap_or_default()
     }
 
     /// `metadata.name`.
     pub fn name(&self) -> &str {
-        self.text("/metadata/name")
+        self.metadata("name")
     }
 
     /// `metadata.namespace`, empty when absent.
     pub fn namespace(&self) -> &str {
-        self.text("/metadata/namespace")
+        self.metadata("namespace")
     }
 
     /// `metadata.uid`.
     pub fn uid(&self) -> &str {
-        self.text("/metadata/uid")
+        self.metadata("uid")
     }
 
     /// `metadata.resourceVersion`.
     pub fn resource_version(&self) -> &str {
-        self.text("/metadata/resourceVersion")
+        self.metadata("resourceVersion")
     }
 
     /// `metadata.labels[key]`.
