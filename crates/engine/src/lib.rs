@@ -25,7 +25,6 @@ mod measured;
 mod neighbours;
 mod objects;
 mod observed;
-mod packed;
 #[cfg(feature = "planted")]
 pub mod planted;
 #[cfg(not(feature = "planted"))]
@@ -500,7 +499,7 @@ impl Engine {
     }
 
     fn fleets(&self) -> impl Iterator<Item = &Fleet> {
-        self.effective.values().map(|effective| &effective.fleet)
+        self.effective.values().map(|effective| &*effective.fleet)
     }
 
     /// The credentials that repositories name for a cluster, each with the first repository that does.

@@ -9,7 +9,7 @@ use regraft_render::manifests;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Uses of applications between two sweeps.
-const SWEEP_AFTER: usize = 64;
+const SWEEP_AFTER: usize = 32;
 
 /// Rendered applications.
 #[derive(Debug, Default)]

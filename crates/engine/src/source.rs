@@ -1,6 +1,5 @@
 //! What Git says now: heads, the configuration that holds, and each application's rendered objects.
 
-use crate::packed::Packed;
 use regraft_detect::selector;
 use regraft_diff::health::Rules;
 use regraft_diff::{stamp, waves};
@@ -10,6 +9,7 @@ use regraft_model::git::Snapshot;
 use regraft_model::id::{ApplicationName, ClusterName, RepositoryName};
 use regraft_model::inventory::Doubt;
 use regraft_model::object::{Object, ObjectKey};
+use regraft_model::packed::Packed;
 use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::time::Timestamp;
@@ -24,7 +24,7 @@ pub(crate) struct Tracked {
     /// The snapshot of the newest revision that could be read.
     pub(crate) snapshot: Option<Snapshot>,
     /// What its configuration says, valid or not.
-    pub(crate) parsed: Fleet,
+    pub(crate) parsed: Arc<Fleet>,
     /// What is wrong with its configuration.
     pub(crate) problems: Vec<Problem>,
     /// Why the remote or a revision cannot be read: what is known of Git may be old. One application's files that
@@ -51,7 +51,8 @@ impl Tracked {
         if known.is_none_or(|it| {
             (&it.files, &it.beyond, &it.unread) != (&new.files, &new.beyond, &new.unread)
         }) {
-            (self.parsed, self.problems) = configuration(repository, new);
+            let (parsed, problems) = configuration(repository, new);
+            (self.parsed, self.problems) = (Arc::new(parsed), problems);
         }
         self.unreadable = None;
         self.snapshot = Some(snapshot);
@@ -78,7 +79,7 @@ impl Tracked {
     pub(crate) fn effective(&self, recorded: Option<&Configuration>, basis: Basis) -> Effective {
         let mut effective = Effective {
             basis,
-            fleet: self.parsed.clone(),
+            fleet: Arc::clone(&self.parsed),
             kept: BTreeMap::new(),
             rules: Rules::default(),
         };
@@ -95,23 +96,20 @@ impl Tracked {
             Some(problem) => problem.to_string(),
             None => "the configuration could not be read yet".to_owned(),
         };
+        let fleet = Arc::make_mut(&mut effective.fleet);
         for (name, check) in &recorded.health_checks {
-            let checks = &mut effective.fleet.health_checks;
+            let checks = &mut fleet.health_checks;
             checks.entry(name.clone()).or_insert_with(|| check.clone());
         }
         for (name, cluster) in &recorded.clusters {
-            effective
-                .fleet
-                .clusters
+            let clusters = &mut fleet.clusters;
+            clusters
                 .entry(name.clone())
                 .or_insert_with(|| cluster.clone());
         }
         for (name, application) in &recorded.applications {
-            if !effective.fleet.applications.contains_key(name) {
-                effective
-                    .fleet
-                    .applications
-                    .insert(name.clone(), application.clone());
+            if !fleet.applications.contains_key(name) {
+                fleet.applications.insert(name.clone(), application.clone());
                 effective.kept.insert(name.clone(), why.clone());
             }
         }
@@ -127,7 +125,7 @@ pub(crate) struct Effective {
     /// What it was derived from.
     pub(crate) basis: Basis,
     /// What it says.
-    pub(crate) fleet: Fleet,
+    pub(crate) fleet: Arc<Fleet>,
     /// Applications kept in their last valid form, and why: their healing is stopped.
     pub(crate) kept: BTreeMap<ApplicationName, String>,
     /// How it wants objects to be judged.

@@ -25,6 +25,7 @@ pub mod inventory;
 pub mod measure;
 pub mod object;
 pub mod order;
+pub mod packed;
 pub mod plan;
 pub mod problem;
 pub mod signal;

@@ -1,13 +1,13 @@
 //! The live objects of one cluster. Most of them wait packed; a few are read as a whole again and again, and stay parsed.
 
-use crate::packed::Packed;
 use regraft_diff::LiveObjects;
 use regraft_model::object::{Object, ObjectKey};
+use regraft_model::packed::Packed;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
-/// Objects that are parsed between two sweeps: some 4 MiB.
-const SWEEP_AFTER: usize = 512;
+/// Objects that are parsed between two sweeps: some 2 MiB.
+const SWEEP_AFTER: usize = 256;
 
 /// Live objects by their keys.
 #[derive(Debug, Default)]

@@ -30,13 +30,15 @@ pub(crate) const LIKELY_CAUSE: Seconds = Seconds(24 * 3600);
 #[derive(Debug, Default)]
 pub(crate) struct Bystanders {
     tree: TreeId,
-    before: BTreeMap<ObjectKey, Health>,
-    now: BTreeMap<ObjectKey, Health>,
+    /// Both are sorted. A map would take five times the memory for a small application.
+    before: Vec<(ObjectKey, Health)>,
+    now: Vec<(ObjectKey, Health)>,
 }
 
 impl Bystanders {
     fn look(&mut self, tree: &TreeId, now: BTreeMap<ObjectKey, Health>) {
-        let last = std::mem::replace(&mut self.now, now);
+        let last = std::mem::replace(&mut self.now, now.into_iter().collect());
+        self.now.shrink_to_fit();
         if self.tree != *tree {
             (self.tree, self.before) = (tree.clone(), last);
         }
@@ -44,7 +46,10 @@ impl Bystanders {
 
     /// Whether something is broken that was well before.
     fn are_worse(&self) -> bool {
-        let was_well = |key: &ObjectKey| self.before.get(key) == Some(&Health::Healthy);
+        let was_well = |key: &ObjectKey| {
+            let found = self.before.binary_search_by_key(&key, |(key, _)| key);
+            found.is_ok_and(|at| self.before[at].1 == Health::Healthy)
+        };
         let mut broken = self
             .now
             .iter()

@@ -18,7 +18,8 @@ const TRIED_AGAIN: Seconds = Seconds(330);
 /// The workloads of a target.
 #[derive(Debug, Default)]
 pub(crate) struct Workloads {
-    known: BTreeMap<ObjectKey, Known>,
+    /// Boxed: a node of the map has room for eleven, and most applications have one.
+    known: BTreeMap<ObjectKey, Box<Known>>,
 }
 
 /// One workload since its inputs changed.
@@ -124,12 +125,14 @@ impl Workloads {
     }
 
     fn follow(&mut self, seen: &Seen<'_>) -> &mut Known {
-        let fresh = || Known {
-            inputs: seen.wanted.inputs.clone(),
-            before: None,
-            runs: Runs::of(seen.view),
-            changed_at: seen.now,
-            well_since: None,
+        let fresh = || {
+            Box::new(Known {
+                inputs: seen.wanted.inputs.clone(),
+                before: None,
+                runs: Runs::of(seen.view),
+                changed_at: seen.now,
+                well_since: None,
+            })
         };
         let known = self.known.entry(seen.key.clone()).or_insert_with(fresh);
         if known.inputs != seen.wanted.inputs {

@@ -14,6 +14,7 @@ use regraft_model::apply::{
     ApplyFailure, ApplyOutcome, ApplyRequest, ClusterEvent, KindVersion, Retry, StagedObject,
 };
 use regraft_model::id::{ClusterName, TargetKey};
+use regraft_model::packed::Packed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -21,7 +22,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Events of one cluster that wait; then its watches wait.
-const QUEUE_EVENTS: usize = 256;
+const QUEUE_EVENTS: usize = 64;
 /// Told where there is nothing to talk to.
 const NO_CONNECTION: &str = "this member has no connection to the cluster";
 /// Applies of one cluster at the same time; the cluster bounds its requests itself.
@@ -394,9 +395,16 @@ fn cut(link: Option<Link>) {
     }
 }
 
-async fn carry_out(cluster: &Cluster, permits: &Semaphore, request: ApplyRequest) -> ApplyOutcome {
-    // The semaphore is never closed.
-    let _permit = permits.acquire().await;
+async fn carry_out(
+    cluster: &Cluster,
+    permits: &Semaphore,
+    mut request: ApplyRequest,
+) -> ApplyOutcome {
+    let _permit = match permits.try_acquire() {
+        Ok(permit) => Ok(permit),
+        // The semaphore is never closed.
+        Err(_) => packed_during(&mut request, permits.acquire()).await,
+    };
     let late = failed(
         &request,
         "TimedOut",
@@ -406,6 +414,19 @@ async fn carry_out(cluster: &Cluster, permits: &Semaphore, request: ApplyRequest
     tokio::time::timeout(APPLY_BOUND, Box::pin(cluster.apply(request)))
         .await
         .unwrap_or(late)
+}
+
+/// Keeps the objects of a request packed during a wait: one commit may bring a thousand requests.
+async fn packed_during<T>(request: &mut ApplyRequest, wait: impl Future<Output = T>) -> T {
+    let staged = request.stages.iter_mut().flat_map(|it| &mut it.objects);
+    let mut places: Vec<_> = staged.map(|it| &mut it.object).collect();
+    let mut packed = Packed::new(places.iter_mut().map(|it| std::mem::take(*it)).collect());
+    packed.pack();
+    let waited = wait.await;
+    for (place, object) in places.into_iter().zip(packed.unpack()) {
+        *place = object;
+    }
+    waited
 }
 
 fn not_connected(request: &ApplyRequest) -> Event {

@@ -9,11 +9,11 @@ use regraft_model::id::{ClusterName, TargetKey};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-/// Events that wait. Who brings more waits itself (watches) or drops what is brought again (ticks).
-const QUEUE_EVENTS: usize = 1024;
+/// Events that wait; then their senders wait. One may hold all objects of an application.
+const QUEUE_EVENTS: usize = 128;
 
 /// Events that are decided on together when they wait: one look at what changed serves all of them.
-const BATCH_EVENTS: usize = 256;
+const BATCH_EVENTS: usize = 128;
 
 /// Where events go.
 #[derive(Clone)]
@@ -55,17 +55,18 @@ pub(super) fn channel() -> (Engine, Inputs) {
     (Engine(sender), Inputs(receiver))
 }
 
-/// Starts the loop. `ended` is cancelled when it ends, also by a panic. `perform` must not block; what it
+/// Starts the loop with its `first` events. `ended` is cancelled when it ends, also by a panic. `perform` must not block; what it
 /// returns is an answer at once.
 pub(super) fn start(
     engine: regraft_engine::Engine,
+    first: Vec<Event>,
     inputs: Inputs,
     ended: CancellationToken,
     perform: impl FnMut(Effect) -> Option<Event> + Send + 'static,
 ) -> Result<(), Failure> {
     clock::start_thread("engine", move || {
         let _ended = ended.drop_guard();
-        run(engine, inputs, perform);
+        run(engine, first, inputs, perform);
     })
     .map(drop)
     .map_err(|error| {
@@ -87,11 +88,6 @@ impl Engine {
     /// Hands an event over from a thread that may block.
     pub(super) fn tell_blocking(&self, event: Event) {
         let _ = self.0.blocking_send(Input::Event(Box::new(event)));
-    }
-
-    /// Hands an event over that may be lost when the loop is busy.
-    pub(super) fn tell_if_idle(&self, event: Event) {
-        let _ = self.0.try_send(Input::Event(Box::new(event)));
     }
 
     /// Ends the loop, and with it everything that effects go to.
@@ -148,10 +144,10 @@ impl Engine {
 
 fn run(
     mut engine: regraft_engine::Engine,
+    mut events: Vec<Event>,
     Inputs(mut inputs): Inputs,
     mut perform: impl FnMut(Effect) -> Option<Event>,
 ) {
-    let mut events = Vec::new();
     while let Some(input) = inputs.blocking_recv() {
         let mut next = Some(input);
         while let Some(Input::Event(event)) = next {

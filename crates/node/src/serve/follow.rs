@@ -120,7 +120,7 @@ pub(super) async fn ticks(member: Arc<Member>) {
     let mut period = clock::ticker(TICK_PERIOD);
     loop {
         period.tick().await;
-        member.engine.tell_if_idle(Event::Tick);
+        member.engine.tell(Event::Tick).await;
     }
 }
 

@@ -6,7 +6,7 @@
 //!
 //! Nothing depends on these files but how soon metrics say something after a start: without them their history is read again.
 
-use super::engine::{Engine, Kept};
+use super::engine::Kept;
 use super::member::Member;
 use crate::clock;
 use regraft_engine::Event;
@@ -28,16 +28,17 @@ const KEPT_FOR: Duration = Duration::from_secs(14 * 24 * 3600);
 const BYTES_MAX: u64 = 1 << 30;
 const CHECKSUM_BYTES: usize = 4;
 
-/// Hands back what is kept. To be called before anything else is told to the engine.
-pub(super) fn give_back(data_dir: &Path, engine: &Engine) {
+/// What is kept, as the engine's first events.
+pub(super) fn read_back(data_dir: &Path) -> Vec<Event> {
+    let mut events = Vec::new();
     let folder = data_dir.join(FOLDER);
     let files = match std::fs::read_dir(&folder) {
         Ok(files) => files,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return events,
         Err(error) => {
             let folder = folder.display();
             tracing::warn!(%error, %folder, "what this member learned of metrics cannot be read: it reads their history again");
-            return;
+            return events;
         }
     };
     for path in files.flatten().map(|file| file.path()) {
@@ -52,12 +53,13 @@ pub(super) fn give_back(data_dir: &Path, engine: &Engine) {
             continue;
         }
         match read(&path) {
-            Ok(bytes) => engine.tell_if_idle(Event::Kept { cluster, bytes }),
+            Ok(bytes) => events.push(Event::Kept { cluster, bytes }),
             Err(error) => {
                 tracing::warn!(%error, %cluster, "what this member learned of metrics cannot be read: it reads their history again");
             }
         }
     }
+    events
 }
 
 /// Writes it now and then.

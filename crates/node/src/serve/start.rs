@@ -234,11 +234,11 @@ fn build(
     };
     engine::start(
         regraft_engine::Engine::new(settings(&config, installation)),
+        keep::read_back(&config.data_dir),
         inputs,
         ended.clone(),
         move |effect| runner.perform(effect),
     )?;
-    keep::give_back(&config.data_dir, &engine);
     let people = People::new(replica.clone(), config.member, boot);
     Ok(Arc::new(Member {
         people,

@@ -2,7 +2,7 @@
 //!
 //! Guarantees: a reader always gets exactly the objects that were put in. Packing changes only memory and time.
 
-use regraft_model::Object;
+use crate::Object;
 use serde_json::Value;
 use std::cell::{Cell, OnceCell};
 use std::ops::Deref;
@@ -12,7 +12,7 @@ const MAX_DEPTH: usize = 100;
 
 /// Objects that are parsed when somebody reads them.
 #[derive(Debug)]
-pub(crate) struct Packed {
+pub struct Packed {
     /// Empty until they are packed for the first time.
     text: Box<[u8]>,
     parsed: OnceCell<Vec<Object>>,
@@ -21,7 +21,8 @@ pub(crate) struct Packed {
 }
 
 impl Packed {
-    pub(crate) fn new(objects: Vec<Object>) -> Self {
+    /// They stay parsed for a start.
+    pub fn new(objects: Vec<Object>) -> Self {
         Self {
             text: Box::default(),
             parsed: objects.into(),
@@ -29,24 +30,39 @@ impl Packed {
         }
     }
 
-    pub(crate) fn is_parsed(&self) -> bool {
+    /// Whether they take the memory of parsed objects.
+    pub fn is_parsed(&self) -> bool {
         self.parsed.get().is_some()
     }
 
     /// Packs the objects, unless somebody read them since the last sweep.
-    pub(crate) fn sweep(&mut self) {
+    pub fn sweep(&mut self) {
+        if !self.is_used.take() {
+            self.pack();
+        }
+    }
+
+    /// Packs the objects now.
+    pub fn pack(&mut self) {
         let Some(objects) = self.parsed.get() else {
             return;
         };
-        if self.is_used.take() {
-            return;
-        }
         if self.text.is_empty() && objects.iter().all(|it| survives(&it.0, MAX_DEPTH)) {
-            self.text = serde_json::to_vec(objects).unwrap_or_default().into();
+            // A copy has no spare capacity.
+            self.text = serde_json::to_vec(objects).unwrap_or_default()[..].into();
         }
         if !self.text.is_empty() {
             self.parsed.take();
         }
+    }
+
+    /// Gives the objects back.
+    pub fn unpack(mut self) -> Vec<Object> {
+        self.parsed.take().unwrap_or_else(|| self.parse())
+    }
+
+    fn parse(&self) -> Vec<Object> {
+        serde_json::from_slice(&self.text).expect("only values that survive as text are packed")
     }
 }
 
@@ -55,9 +71,7 @@ impl Deref for Packed {
 
     fn deref(&self) -> &[Object] {
         self.is_used.set(true);
-        self.parsed.get_or_init(|| {
-            serde_json::from_slice(&self.text).expect("only values that survive as text are packed")
-        })
+        self.parsed.get_or_init(|| self.parse())
     }
 }
 
@@ -87,6 +101,8 @@ mod tests {
         packed.sweep();
         let is_packed = !packed.is_parsed();
         assert_eq!(*packed, *objects);
+        packed.pack();
+        assert_eq!(packed.unpack(), objects);
         is_packed
     }
 
