@@ -28,7 +28,17 @@ pub(crate) fn build(
     prepared: &Prepared,
     profile: Profile,
 ) -> Result<PathBuf> {
-    let mut build = vec!["build", "--workspace", "--bins", "--locked"];
+    build_only(workspace, prepared, profile, "--bins")
+}
+
+/// The same for some binaries, as cargo selects them. The features stay those of the whole workspace.
+pub(crate) fn build_only(
+    workspace: &Workspace,
+    prepared: &Prepared,
+    profile: Profile,
+    binaries: &str,
+) -> Result<PathBuf> {
+    let mut build = vec!["build", "--workspace", binaries, "--locked"];
     let folder = match profile {
         Profile::Dev => "debug",
         Profile::Release => {

@@ -226,7 +226,7 @@ fn act(cli: &Cli) -> Result<()> {
                 false => Profile::Dev,
             };
             let prepared = bootstrap::prepare(&workspace, Parts::Build)?;
-            let binaries = drive::build(&workspace, &prepared, profile)?;
+            let binaries = drive::build_only(&workspace, &prepared, profile, "--bin=regraft")?;
             say::line(&format!("{} is built", binaries.join("regraft").display()));
             let beside = binaries.join("regraft-builder");
             match bootstrap::builder(&workspace).and_then(|it| copy(&it, &beside)) {

@@ -22,6 +22,10 @@ mod serve;
 
 use std::process::ExitCode;
 
+/// Parsed JSON is many small allocations, and other threads free them. That took a fifth of a member's time with glibc.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     cli::answer();
     match cli::run(cli::parse()) {
