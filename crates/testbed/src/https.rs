@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::pki::{Authority, Identity};
 
 /// As many as look or write at the same time.
-const IDLE_CONNECTIONS: usize = 16;
+const IDLE_CONNECTIONS: usize = 32;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// A request that takes longer is a hanging server.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);

@@ -6,12 +6,10 @@ use anyhow::{Result, bail, ensure};
 use regraft_testbed::ApiClient;
 use serde_json::json;
 
-use crate::fleet;
+use crate::fleet::{self, NAMESPACE};
 
-/// The namespace of these objects.
-pub(crate) const NAMESPACE: &str = "alone";
-/// Requests under way at a time; regraft has as many in each stage.
-const IN_FLIGHT: usize = 16;
+/// Requests under way at a time; regraft has as many for each cluster.
+const IN_FLIGHT: usize = 32;
 /// The objects of an application, in the order of its manifests.
 const RESOURCES: [(&str, &str); 4] = [
     ("api/v1", "serviceaccounts"),
@@ -60,6 +58,7 @@ pub(crate) fn new_image(api: &ApiClient, name: &str) -> Result<()> {
 
 /// A dry run of the changed objects, then their apply.
 fn apply(api: &ApiClient, name: &str, manifests: &str, is_changed: fn(&str) -> bool) -> Result<()> {
+    let manifests = manifests.replace("\nmetadata:\n", &marked(name));
     for effect in ["&dryRun=All", ""] {
         let objects = RESOURCES.iter().zip(manifests.split("---\n"));
         for ((group, resource), manifest) in objects.filter(|((_, it), _)| is_changed(it)) {
@@ -80,4 +79,16 @@ fn apply(api: &ApiClient, name: &str, manifests: &str, is_changed: fn(&str) -> b
         }
     }
     Ok(())
+}
+
+/// The start of `metadata` with the marks that regraft sends along.
+fn marked(name: &str) -> String {
+    format!(
+        "
+metadata:
+  labels: {{regraft.dev/application: {name}}}
+  annotations: {{regraft.dev/installation: a{0:015}, regraft.dev/applied-digest: a{0:031}}}
+",
+        0
+    )
 }

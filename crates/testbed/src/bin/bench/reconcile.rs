@@ -52,7 +52,6 @@ struct Figure {
 
 /// What is counted from one moment to another.
 struct Meter {
-    watch: Stopwatch,
     mark: regraft_testbed::AuditMark,
     member: Usage,
     api: Usage,
@@ -77,6 +76,7 @@ pub(crate) fn reconcile(dir: &Path, shape: Shape, rounds: u32) -> Result<()> {
     for round in 1..=rounds {
         let dir = dir.join(format!("round-{round}"));
         std::fs::create_dir(&dir)?;
+        measured.extend(server_alone(&dir.join("alone"), apps)?);
         let mut bench = Bench::start(&dir, apps)?;
         measured.extend(bench.round(shape)?);
         if round == rounds {
@@ -87,10 +87,78 @@ pub(crate) fn reconcile(dir: &Path, shape: Shape, rounds: u32) -> Result<()> {
     Ok(())
 }
 
+/// The time that the API server takes for the requests of the first two steps when nobody has to decide on them. It has a
+/// control plane of its own, so that it starts from the same state as regraft.
+fn server_alone(dir: &Path, apps: u32) -> Result<Vec<Figure>> {
+    let cluster = start_cluster(dir)?;
+    let steps: [(_, alone::Requests); 2] = [
+        (SERVER_ALONE, alone::first_apply),
+        (IMAGES_ALONE, alone::new_image),
+    ];
+    let mut figures = Vec::new();
+    for (title, requests) in steps {
+        let (before, watch) = (api_usage(&cluster)?, Stopwatch::start());
+        alone::send(cluster.audited_api(), apps, requests)?;
+        let (seconds, api_cpu_s) = (watch.seconds(), api_usage(&cluster)?.cpu_s - before.cpu_s);
+        println!("{title:<28} {seconds:>8.2} {api_cpu_s:>33.2}");
+        figures.push(Figure {
+            title,
+            seconds,
+            member_cpu_s: 0.0,
+            api_cpu_s,
+        });
+        wait_controllers(&cluster, step_bound(apps))?;
+    }
+    Ok(figures)
+}
+
+fn start_cluster(dir: &Path) -> Result<ControlPlane> {
+    let cluster = ControlPlane::start(dir, &StartOptions::named(CLUSTER))
+        .context("start the control plane")?;
+    cluster.api().create(
+        "/api/v1/namespaces",
+        &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}),
+    )?;
+    Ok(cluster)
+}
+
+fn step_bound(apps: u32) -> Duration {
+    STEP_BOUND * (1 + apps / STEP_BOUND_APPS)
+}
+
+fn api_usage(cluster: &ControlPlane) -> Result<Usage> {
+    let mut servers = cluster.usage().into_iter();
+    let api = servers.find(|(name, _)| *name == "apiserver");
+    Ok(api.context("the API server ended")?.1)
+}
+
+/// Waits until the cluster's own controllers have seen all Deployments: they are slow on purpose, and would work beside the
+/// next step.
+fn wait_controllers(cluster: &ControlPlane, bound: Duration) -> Result<()> {
+    let list = format!("/apis/apps/v1/namespaces/{NAMESPACE}/deployments");
+    let what = "the controllers have seen everything";
+    Ok(wait::until_every(
+        Duration::from_secs(2),
+        what,
+        bound,
+        || {
+            let found = cluster
+                .api()
+                .get(&list)
+                .map_err(|error| format!("{error:?}"))?;
+            let deployments = found["items"].as_array().into_iter().flatten();
+            let waiting = deployments
+                .filter(|it| it["status"]["observedGeneration"] != it["metadata"]["generation"]);
+            match waiting.count() {
+                0 => Ok(()),
+                waiting => Err(format!("{waiting} Deployments are not")),
+            }
+        },
+    )?)
+}
+
 impl Bench {
-    fn round(&mut self, Shape { apps, plain, .. }: Shape) -> Result<[Figure; 6]> {
-        let alone = self.server_alone(SERVER_ALONE, apps, alone::first_apply)?;
-        let images_alone = self.server_alone(IMAGES_ALONE, apps, alone::new_image)?;
+    fn round(&mut self, Shape { apps, plain, .. }: Shape) -> Result<[Figure; 4]> {
         if !plain {
             fleet::write_kustomizations(&self.person, apps)?;
         }
@@ -115,18 +183,11 @@ impl Bench {
         let by_hand = self.step(BY_HAND, Bench::edit_by_hand, |bench| {
             bench.wait_images(1, 3)
         })?;
-        Ok([alone, images_alone, first, every, one, by_hand])
+        Ok([first, every, one, by_hand])
     }
 
     fn start(dir: &Path, apps: u32) -> Result<Self> {
-        let cluster = ControlPlane::start(dir, &StartOptions::named(CLUSTER))
-            .context("start the control plane")?;
-        for name in [NAMESPACE, alone::NAMESPACE] {
-            cluster.api().create(
-                "/api/v1/namespaces",
-                &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),
-            )?;
-        }
+        let cluster = start_cluster(dir)?;
         let git = GitServer::http(dir, HttpOptions::default())?;
         let person = git.work_clone(&Author::named("Bench Example"))?;
         fleet::write_start(&person)?;
@@ -157,7 +218,7 @@ impl Bench {
             git,
             person,
             regraft,
-            bound: STEP_BOUND * (1 + apps / STEP_BOUND_APPS),
+            bound: step_bound(apps),
         })
     }
 
@@ -172,46 +233,8 @@ impl Bench {
         self.settle()?;
         let seconds = self.cluster.regraft_requests(meter.mark)?.last_write_s;
         let figure = self.print(title, seconds, &meter)?;
-        self.wait_controllers(NAMESPACE)?;
+        wait_controllers(&self.cluster, self.bound)?;
         Ok(figure)
-    }
-
-    /// The time that the API server takes for the requests of a step when nobody has to decide on them.
-    fn server_alone(
-        &mut self,
-        title: &'static str,
-        apps: u32,
-        requests: alone::Requests,
-    ) -> Result<Figure> {
-        let meter = self.meter()?;
-        alone::send(self.cluster.audited_api(), apps, requests)?;
-        let figure = self.print(title, meter.watch.seconds(), &meter)?;
-        self.wait_controllers(alone::NAMESPACE)?;
-        Ok(figure)
-    }
-
-    /// Waits until the cluster's own controllers have seen all Deployments of a namespace: they are slow on purpose, and
-    /// would work beside the next step.
-    fn wait_controllers(&mut self, namespace: &str) -> Result<()> {
-        let api = self.cluster.api();
-        let list = format!("/apis/apps/v1/namespaces/{namespace}/deployments");
-        wait::until_every(
-            Duration::from_secs(2),
-            "the controllers have seen everything",
-            self.bound,
-            || {
-                let found = api.get(&list).map_err(|error| format!("{error:?}"))?;
-                let deployments = found["items"].as_array().into_iter().flatten();
-                let waiting = deployments.filter(|it| {
-                    it["status"]["observedGeneration"] != it["metadata"]["generation"]
-                });
-                match waiting.count() {
-                    0 => Ok(()),
-                    waiting => Err(format!("{waiting} Deployments are not")),
-                }
-            },
-        )?;
-        Ok(())
     }
 
     fn push(&mut self, message: &str) -> Result<Meter> {
@@ -367,7 +390,6 @@ impl Bench {
     fn meter(&mut self) -> Result<Meter> {
         let (member, api) = self.usage()?;
         Ok(Meter {
-            watch: Stopwatch::start(),
             mark: self.cluster.audit_mark(),
             member,
             api,
@@ -380,12 +402,7 @@ impl Bench {
             .member(1)?
             .usage()
             .context("the member ended")?;
-        let servers = self.cluster.usage();
-        let api = servers
-            .iter()
-            .find(|(name, _)| *name == "apiserver")
-            .context("the API server ended")?;
-        Ok((member, api.1))
+        Ok((member, api_usage(&self.cluster)?))
     }
 
     /// Requests, and processor time of member and API server, since the meter's moment.
