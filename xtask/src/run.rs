@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, anyhow, bail};
 
 use crate::clock;
 use crate::progress::Progress;
@@ -41,6 +41,34 @@ pub(crate) fn captured(command: &mut Command) -> Result<String> {
         );
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Runs only while nothing else wants a processor. Gives all that the program wrote, and how it ended.
+pub(crate) fn at_low_priority(command: &Command) -> (String, Result<()>) {
+    let mut nice = Command::new("nice");
+    nice.args(["-n", "19"])
+        .arg(command.get_program())
+        .args(command.get_args());
+    nice.envs(
+        command
+            .get_envs()
+            .filter_map(|(key, value)| Some((key, value?))),
+    );
+    if let Some(folder) = command.get_current_dir() {
+        nice.current_dir(folder);
+    }
+    let output = match nice.stdin(Stdio::null()).output() {
+        Ok(output) => output,
+        Err(error) => return (String::new(), Err(error).context("start nice")),
+    };
+    let told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    match output.status.success() {
+        true => (told, Ok(())),
+        false => (
+            told,
+            Err(anyhow!("{} ended with {}", text(command), output.status)),
+        ),
+    }
 }
 
 /// Runs with all output in `log` while `progress` tells how far it is.

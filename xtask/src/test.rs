@@ -1,8 +1,9 @@
 //! `cargo xtask test`: everything that proves this tree, on a bare machine, leaving nothing behind.
 
+use std::path::Path;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 
 use crate::bootstrap::{self, Parts, Prepared};
 use crate::cargo;
@@ -21,6 +22,11 @@ const SEEDS: u64 = 300;
 /// Every kind of fault once; a long run is `cargo xtask torture --minutes 60`.
 const TORTURE: [&str; 2] = ["--minutes=2", "--seed=5"];
 
+const TEST: [&str; 4] = ["test", "--workspace", "--locked", "--no-fail-fast"];
+
+/// Part of the names of the tests that run in simulated time.
+const SIMULATED: &str = "simulation::";
+
 pub(crate) fn test(workspace: &Workspace) -> Result<()> {
     let watch = Stopwatch::start();
     let prepared = bootstrap::prepare(workspace, Parts::All)?;
@@ -36,31 +42,42 @@ fn steps(workspace: &Workspace, prepared: &Prepared, watch: Stopwatch) -> Result
     step("verify and build");
     verify::verify(workspace, prepared)?;
     let binaries = drive::build(workspace, prepared, Profile::Dev)?;
-    step("test");
-    run::shown(&mut cargo::command(
-        workspace,
-        prepared,
-        &["test", "--workspace", "--locked", "--no-fail-fast"],
-    ))?;
-    let mut builder = Command::new("go");
-    builder.current_dir(workspace.root.join("builder"));
-    run::shown(builder.env("CGO_ENABLED", "0").args(["test", "."]))?;
+    step("test and torture; simulations run beside them");
+    let (real, simulated) = std::thread::scope(|scope| {
+        let simulations = scope.spawn(|| simulations(workspace, prepared, &binaries));
+        let real = in_real_time(workspace, prepared, &binaries);
+        step("simulate");
+        (real, simulations.join())
+    });
+    let simulated = simulated.map_err(|_| anyhow!("the thread of the simulations ended"))?;
+    for (told, _) in &simulated {
+        say::line(told);
+    }
+    real?;
+    simulated.into_iter().try_for_each(|(_, ended)| ended)
+}
+
+/// These mostly wait for servers, and must not wait for a processor.
+fn in_real_time(workspace: &Workspace, prepared: &Prepared, binaries: &Path) -> Result<()> {
+    let test = |args: &[&str]| run::shown(cargo::command(workspace, prepared, &TEST).args(args));
+    test(&["--", "--skip", SIMULATED])?;
+    let mut builder = bootstrap::go(&workspace.root.join("builder"));
+    run::shown(builder.args(["test", "."]))?;
     // Again, to be read: the shares of other projects' verdicts that ours agree with.
-    step("health suites");
-    let suites = [
-        "test",
-        "--workspace",
-        "--locked",
-        "--test",
-        "health_suites",
-        "--",
-        "--nocapture",
-    ];
-    run::shown(&mut cargo::command(workspace, prepared, &suites))?;
-    step("simulate");
-    let mut sim = Command::new(binaries.join("sim"));
-    run::shown(sim.args(["--seeds", &SEEDS.to_string()]))?;
-    step("torture");
+    test(&["--test", "health_suites", "--", "--nocapture"])?;
     let args = TORTURE.map(str::to_owned);
-    trial::torture_built(workspace, prepared, &binaries, &args)
+    trial::torture_built(workspace, prepared, binaries, &args)
+}
+
+/// These read no clock, so they take only the processor time that is left. Gives the output and the end of each.
+fn simulations(
+    workspace: &Workspace,
+    prepared: &Prepared,
+    binaries: &Path,
+) -> [(String, Result<()>); 2] {
+    let mut tests = cargo::command(workspace, prepared, &TEST);
+    tests.args(["--tests", "--quiet", "--", SIMULATED]);
+    let mut seeds = Command::new(binaries.join("sim"));
+    seeds.args(["--seeds", &SEEDS.to_string()]);
+    [tests, seeds].map(|command| run::at_low_priority(&command))
 }

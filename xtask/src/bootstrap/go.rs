@@ -122,15 +122,7 @@ fn compile(
     cache::fresh(&temporary)?;
     let mut command = go(module);
     command
-        .args([
-            "build",
-            "-v",
-            "-mod=readonly",
-            "-trimpath",
-            "-ldflags",
-            flags,
-            "-o",
-        ])
+        .args(["build", "-v", "-mod=readonly", "-ldflags", flags, "-o"])
         .arg(temporary.join(program.name))
         .arg(program.package);
     // `-v` names every package that had to be compiled.
@@ -146,11 +138,12 @@ fn compile(
     Ok(())
 }
 
-fn go(module: &Path) -> Command {
+/// `go` in a module. Build, linters and tests get the same settings, so they share the compiled packages.
+pub(crate) fn go(module: &Path) -> Command {
     let mut command = Command::new("go");
     command
         .current_dir(module)
         .env("CGO_ENABLED", "0")
-        .env_remove("GOFLAGS");
+        .env("GOFLAGS", "-trimpath");
     command
 }

@@ -24,6 +24,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, bail};
 use clap::ValueEnum;
 
+pub(crate) use self::go::go;
 use crate::cargo;
 use crate::workspace::Workspace;
 

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Result, bail};
 
-use crate::bootstrap::tools;
+use crate::bootstrap::{self, tools};
 use crate::run;
 use crate::workspace::Workspace;
 
@@ -38,6 +38,6 @@ pub(super) fn problems(workspace: &Workspace) -> Result<Vec<String>> {
 }
 
 fn lint_problem(module: &Path, lint: &[&str]) -> Option<String> {
-    let linted = run::shown(Command::new("go").current_dir(module).args(lint));
+    let linted = run::shown(bootstrap::go(module).args(lint));
     linted.err().map(|error| format!("{error:#}: see above"))
 }

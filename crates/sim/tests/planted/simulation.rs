@@ -1,10 +1,4 @@
-//! The harness is proved: each known bug, put back, breaks the promise that guards against it within 200 worlds.
-
-#![allow(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test stops at the first thing that is not as it should be"
-)]
+//! One test for each planted bug.
 
 use regraft_model::InvariantId;
 use regraft_sim::{OnBroken, Options, PlantedBug, Violation, run_many};
