@@ -55,7 +55,7 @@ func (o *overlay) check(k *kustomization, name reference) []problem {
 	}
 	switch {
 	case isOutside(at):
-		return wrong("Outside", "is not in this repository", "copy it into the repository, and name the copy")
+		return wrong("Outside", "is not in this repository", "copy it into the repository, and name the copy; in a folder without Git, run `git init` at the top")
 	case found.Lost != "":
 		return wrong("Lost", found.Lost, "correct the link, or commit the file itself")
 	case found.At == "":

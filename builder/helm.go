@@ -238,13 +238,7 @@ func (h *helmBuild) objects(rendered map[string]string) ([]object, []problem) {
 	var objects []object
 	var problems []problem
 	if !h.options.SkipCRDs {
-		crds := h.chart.CRDObjects()
-		slices.SortStableFunc(crds, func(a, b chart.CRD) int { return cmp.Compare(a.Filename, b.Filename) })
-		for _, crd := range crds {
-			found, wrong := h.documents(crd.Filename, string(crd.File.Data))
-			objects = append(objects, found...)
-			problems = append(problems, wrong...)
-		}
+		objects, problems = h.definitions()
 	}
 	// Helm sorts whole files; the head of each document goes as a file of its own, so that it is known again.
 	documents, byName := map[string]string{}, map[string]object{}
@@ -275,6 +269,32 @@ func (h *helmBuild) objects(rendered map[string]string) ([]object, []problem) {
 		}
 	}
 	return objects, nil
+}
+
+// definitions reads all `crds/`. A chart and its subcharts may bring the same kind, which Helm allows: the topmost one wins.
+func (h *helmBuild) definitions() (objects []object, problems []problem) {
+	crds := h.chart.CRDObjects()
+	depth := func(it chart.CRD) int { return strings.Count(it.Filename, "/charts/") }
+	slices.SortStableFunc(crds, func(a, b chart.CRD) int {
+		return cmp.Or(cmp.Compare(depth(a), depth(b)), cmp.Compare(a.Filename, b.Filename))
+	})
+	seen := map[string]bool{}
+	for _, crd := range crds {
+		found, wrong := h.documents(crd.Filename, string(crd.File.Data))
+		problems = append(problems, wrong...)
+		for _, it := range found {
+			var named struct {
+				Kind     string
+				Metadata struct{ Name string }
+			}
+			isDefinition := json.Unmarshal(it.Object, &named) == nil && named.Kind == "CustomResourceDefinition"
+			if name := named.Metadata.Name; !isDefinition || !seen[name] {
+				seen[name] = seen[name] || isDefinition
+				objects = append(objects, it)
+			}
+		}
+	}
+	return objects, problems
 }
 
 // isForInstalls tells the hooks that run when a release comes or changes. Others would undo it at once, or test it.

@@ -61,6 +61,24 @@ app/templates/web.yaml:2:1 {"apiVersion":"apps/v1","kind":"Deployment","metadata
 `)
 }
 
+func TestTheTopmostChartWinsADefinitionThatComesTwice(t *testing.T) {
+	check(t, helmed(t, `
+-- app/Chart.yaml --
+{apiVersion: v2, name: shop, version: 1.0.0}
+-- app/crds/box.yaml --
+{kind: CustomResourceDefinition, metadata: {name: boxes}, spec: new}
+-- app/charts/db/Chart.yaml --
+{apiVersion: v2, name: db, version: 1.0.0}
+-- app/charts/db/crds/a.yaml --
+{kind: CustomResourceDefinition, metadata: {name: boxes}, spec: old}
+-- app/charts/db/crds/b.yaml --
+{kind: CustomResourceDefinition, metadata: {name: tables}}
+`, helmOptions{}), `
+app/crds/box.yaml:1:1 {"kind":"CustomResourceDefinition","metadata":{"name":"boxes"},"spec":"new"}
+app/charts/db/crds/b.yaml:1:1 {"kind":"CustomResourceDefinition","metadata":{"name":"tables"}}
+`)
+}
+
 func TestInlineValuesWinOverFilesAndFilesOverTheChart(t *testing.T) {
 	options := helmOptions{Release: "eu", Namespace: "shop", ValuesFiles: []string{"/prod.yaml"}, SkipCRDs: true}
 	if found := helmed(t, chartOfShop, options); !strings.Contains(found, `"replicas":3`) || strings.Contains(found, "boxes") {

@@ -146,7 +146,7 @@ resources: [../app]
 		"resources: [broken.yaml]":                            "app/broken.yaml:3:1: InvalidYaml: did not find expected ',' or '}'; next: correct the file",
 		"resources: [a.yaml":                                  "app/kustomization.yaml:2:1: InvalidYaml: did not find expected ',' or ']'; next: correct the file",
 		"resources: [a.yaml, a.yaml]":                         "app/kustomization.yaml:0:0: BuildFailed: ConfigMap `a` is there twice; next: remove one of the two",
-		"resources: [../../../etc]":                           "app/kustomization.yaml:1:13: Outside: `resources` names `../../../etc`, which is not in this repository; next: copy it into the repository, and name the copy",
+		"resources: [../../../etc]":                           "app/kustomization.yaml:1:13: Outside: `resources` names `../../../etc`, which is not in this repository; next: copy it into the repository, and name the copy; in a folder without Git, run `git init` at the top",
 		"resources: [a.yaml]\nimage: x":                       "app/kustomization.yaml:2:1: InvalidKustomization: `image` is not a field of a kustomization; next: correct the kustomization",
 		"resources: [../other]":                               "other/kustomization.yaml:1:13: Cycle: leads back to `app`, which the build comes from; next: remove it here or there",
 		"resources: [a.yaml]\ntransformers: [container.yaml]": "app/container.yaml:1:1: Plugin: `Painter` is a plugin or a container for kustomize, which regraft does not run; next: commit what it makes, and name that",
