@@ -24,7 +24,7 @@ use std::process::ExitCode;
 
 /// Parsed JSON is many small allocations, and other threads free them. That took a fifth of a member's time with glibc.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
     cli::answer();

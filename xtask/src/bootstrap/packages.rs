@@ -11,6 +11,8 @@ use crate::say;
 pub(super) const NEEDED: &[&str] = &[
     "g++",
     "git",
+    // jemalloc builds with it.
+    "make",
     "pkg-config",
     "libssl-dev",
     "zlib1g-dev",
