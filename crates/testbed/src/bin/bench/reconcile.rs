@@ -23,6 +23,8 @@ const STEP_BOUND_APPS: u32 = 200;
 const READY_BOUND: Duration = Duration::from_secs(60);
 /// Pause between two looks at the cluster.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// A member fetches at most once a second. Without this pause, a step would wait for the one before it.
+const FETCH_PAUSE: Duration = Duration::from_secs(1);
 /// The default of a member.
 const POLL_INTERVAL_S: u64 = 30;
 
@@ -238,11 +240,17 @@ impl Bench {
     }
 
     fn push(&mut self, message: &str) -> Result<Meter> {
+        let watch = Stopwatch::start();
         self.person.publish(message)?;
         ensure!(
             self.git.repository().head()? == self.person.head()?,
             "the push did not arrive"
         );
+        wait::until("the member may fetch again", READY_BOUND, || {
+            (watch.elapsed() >= FETCH_PAUSE)
+                .then_some(())
+                .ok_or_else(String::new)
+        })?;
         let meter = self.meter()?;
         self.regraft.announce_push(1)?;
         Ok(meter)
