@@ -56,8 +56,13 @@ func isKustomization(file string) bool {
 func readKustomization(file string, content []byte) (*kustomization, []problem) {
 	k := &kustomization{file: file}
 	var document yaml.Node
-	if k.broken = yaml.Unmarshal(content, &document); k.broken != nil || len(document.Content) == 0 {
+	if k.broken = yaml.Unmarshal(content, &document); k.broken != nil {
 		return k, nil
+	}
+	if len(document.Content) == 0 {
+		return k, []problem{{
+			Place: place{File: file}, Reason: "InvalidKustomization", Message: "is empty", Action: "list its manifests under `resources`",
+		}}
 	}
 	k.root = document.Content[0]
 	var problems []problem

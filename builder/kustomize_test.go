@@ -145,6 +145,7 @@ resources: [../app]
 		"resources: [empty]":                                  "app/kustomization.yaml:1:13: MissingFile: `resources` names `empty`, which has no `kustomization.yaml`; next: add one, or name its files",
 		"resources: [broken.yaml]":                            "app/broken.yaml:3:1: InvalidYaml: did not find expected ',' or '}'; next: correct the file",
 		"resources: [a.yaml":                                  "app/kustomization.yaml:2:1: InvalidYaml: did not find expected ',' or ']'; next: correct the file",
+		"# Nothing yet.":                                      "app/kustomization.yaml:0:0: InvalidKustomization: is empty; next: list its manifests under `resources`",
 		"resources: [a.yaml, a.yaml]":                         "app/kustomization.yaml:0:0: BuildFailed: ConfigMap `a` is there twice; next: remove one of the two",
 		"resources: [../../../etc]":                           "app/kustomization.yaml:1:13: Outside: `resources` names `../../../etc`, which is not in this repository; next: copy it into the repository, and name the copy; in a folder without Git, run `git init` at the top",
 		"resources: [a.yaml]\nimage: x":                       "app/kustomization.yaml:2:1: InvalidKustomization: `image` is not a field of a kustomization; next: correct the kustomization",
