@@ -175,6 +175,25 @@ fn too_many_packs_make_the_clone_anew() {
 }
 
 #[test]
+fn handles_that_stay_open_see_new_commits_and_outlive_no_clone() {
+    let world = World::new();
+    let first = world.change("a", b"1");
+    let mut repository = world.repository();
+    let _open = repository.keep_open();
+    repository.fetch(None).unwrap();
+    let second = world.change("a", b"2");
+    assert!(!repository.has(&second).unwrap());
+    repository.fetch(Some(&first)).unwrap();
+    assert!(repository.has(&second).unwrap());
+
+    // A handle of the old clone would still find this commit in the pack that it has mapped.
+    world.there(&["update-ref", "refs/heads/main", &first.0]);
+    repository.store.mark_damaged();
+    repository.fetch(None).unwrap();
+    assert!(!repository.has(&second).unwrap());
+}
+
+#[test]
 fn a_clone_that_cannot_be_made_says_where() {
     let world = World::new();
     std::fs::write(world.folder.path().join("clones"), b"a file").unwrap();
