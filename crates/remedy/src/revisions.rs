@@ -4,7 +4,7 @@
 //! paths, so a file is absent from one only if Git does not have it there.
 
 use crate::line::is_broken;
-use crate::set::{KUSTOMIZATIONS, resolved};
+use crate::set::resolved;
 use crate::trial::{Reader, Trial, TrialRequest};
 use regraft_model::git::{History, HistoryError};
 use regraft_model::source::links::is_within;
@@ -13,7 +13,7 @@ use regraft_model::{
     Application, BlobId, Commit, Edit, Fleet, Location, Revision, Severity, SourceFile, SourceTree,
     TreeId,
 };
-use regraft_render::configuration;
+use regraft_render::{KUSTOMIZATIONS, configuration};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 pub(crate) const BUILT_MARK: &str = "/built";
 /// Marks a folder whose kustomization regraft generates.
 const GENERATED_MARK: &str = "/built/generated";
-const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+/// The names of a kustomization, in the order in which they count.
+pub const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /// Records the method of a build among the folders of its tree. Inventories store the name, so it must not change.
 pub fn note_build_method(tree: &mut SourceTree, method: &str) {

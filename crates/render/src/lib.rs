@@ -42,7 +42,7 @@ mod strip;
 mod texts;
 mod yaml;
 
-pub use build_method::note_build_method;
+pub use build_method::{KUSTOMIZATIONS, note_build_method};
 pub use closest::{closest, did_you_mean};
 pub use config::configuration;
 pub use encrypted::is_encrypted;

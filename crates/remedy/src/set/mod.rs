@@ -18,7 +18,7 @@ mod splice;
 
 use crate::edit::restored;
 pub(crate) use built::set_built;
-pub(crate) use overrides::{KUSTOMIZATIONS, resolved};
+pub(crate) use overrides::resolved;
 use place::{NoPlace, find};
 pub use refusal::{Obstacle, Refusal};
 use regraft_model::field::Step;

@@ -10,12 +10,9 @@ use regraft_model::plan::Adjustment;
 use regraft_model::source::links::is_within;
 use regraft_model::{Application, Location, SourceTree};
 use regraft_render::{
-    Form, Layout, RenderedObject, Style, Written, is_json, spelled, values, written,
+    Form, KUSTOMIZATIONS, Layout, RenderedObject, Style, Written, is_json, spelled, values, written,
 };
 use serde_json::{Value, json};
-
-pub(crate) const KUSTOMIZATIONS: [&str; 3] =
-    ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /// One document of a file at the tip.
 struct Document<'a> {

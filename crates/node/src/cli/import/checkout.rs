@@ -10,8 +10,7 @@ use serde_json::Value;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const KUSTOMIZATIONS: [&str; 3] =
-    ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+pub(super) use regraft_render::KUSTOMIZATIONS;
 
 /// An object, and the file that it comes from.
 #[derive(Clone, PartialEq)]
