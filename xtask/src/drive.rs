@@ -28,17 +28,19 @@ pub(crate) fn build(
     prepared: &Prepared,
     profile: Profile,
 ) -> Result<PathBuf> {
-    build_only(workspace, prepared, profile, "--bins")
+    build_only(workspace, prepared, profile, &[])
 }
 
-/// The same for some binaries, as cargo selects them. The features stay those of the whole workspace.
+/// The same for the named binaries; for all if none is named. The features stay those of the whole workspace.
 pub(crate) fn build_only(
     workspace: &Workspace,
     prepared: &Prepared,
     profile: Profile,
-    binaries: &str,
+    binaries: &[&str],
 ) -> Result<PathBuf> {
-    let mut build = vec!["build", "--workspace", binaries, "--locked"];
+    let mut build = vec!["build", "--workspace", "--locked"];
+    build.extend(binaries.iter().flat_map(|name| ["--bin", name]));
+    build.extend(binaries.is_empty().then_some("--bins"));
     let folder = match profile {
         Profile::Dev => "debug",
         Profile::Release => {
@@ -59,7 +61,7 @@ pub(crate) fn drive(
     args: &[String],
 ) -> Result<()> {
     let prepared = bootstrap::prepare(workspace, parts)?;
-    let binaries = build(workspace, &prepared, profile)?;
+    let binaries = build_only(workspace, &prepared, profile, &["regraft", driver])?;
     let mut command = Command::new(binaries.join(driver));
     command
         .args(args)

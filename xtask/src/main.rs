@@ -210,7 +210,7 @@ fn act(cli: &Cli) -> Result<()> {
                     .iter()
                     .map(|file| format!("--report={}", file.display())),
             );
-            drive::drive(&workspace, "demo", Profile::Dev, Parts::All, &args)
+            drive::drive(&workspace, "demo", Profile::Dev, Parts::Demo, &args)
         }
         Command::Incidents { args } => {
             let is_told_only = args.iter().any(|arg| arg == "--list" || arg == "--help");
@@ -226,7 +226,7 @@ fn act(cli: &Cli) -> Result<()> {
                 false => Profile::Dev,
             };
             let prepared = bootstrap::prepare(&workspace, Parts::Build)?;
-            let binaries = drive::build_only(&workspace, &prepared, profile, "--bin=regraft")?;
+            let binaries = drive::build_only(&workspace, &prepared, profile, &["regraft"])?;
             say::line(&format!("{} is built", binaries.join("regraft").display()));
             let beside = binaries.join("regraft-builder");
             match bootstrap::builder(&workspace).and_then(|it| copy(&it, &beside)) {

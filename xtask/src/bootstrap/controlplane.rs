@@ -8,13 +8,14 @@ use anyhow::Result;
 use super::go::{self, Program, Versioned};
 use crate::workspace::Workspace;
 
+/// One module has them and the kubelet, so they share the compiled packages of Kubernetes.
 const PROGRAMS: [Program; 2] = [
     Program {
         name: "kwok",
-        module: "tests/kwok",
+        module: "tests/controlplane",
         package: "sigs.k8s.io/kwok/cmd/kwok",
         title: "KWOK (once per machine)",
-        usual_time: Duration::from_secs(80),
+        usual_time: Duration::from_secs(60),
         variable: "REGRAFT_KWOK",
         versioned: Versioned::ByItself,
     },

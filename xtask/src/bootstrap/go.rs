@@ -106,15 +106,10 @@ fn compile(
 ) -> Result<()> {
     let mut progress = Progress::start(program.title, program.usual_time);
     let log = workspace.cache.join(format!("logs/{}.log", program.name));
-    run::watched(
-        go(module).args(["mod", "download"]),
-        &log,
-        &mut progress,
-        || None,
-    )?;
-    let packages = run::captured(go(module).args(["list", "-deps", program.package]))?
-        .lines()
-        .count();
+    // It downloads the modules of this program, and no others.
+    let list = ["list", "-deps", program.package];
+    run::watched(go(module).args(list), &log, &mut progress, || None)?;
+    let packages = run::captured(go(module).args(list))?.lines().count();
     let temporary = workspace.cache.join(format!("{}/new", program.name));
     let folder = binary
         .parent()
@@ -144,6 +139,12 @@ pub(crate) fn go(module: &Path) -> Command {
     command
         .current_dir(module)
         .env("CGO_ENABLED", "0")
-        .env("GOFLAGS", "-trimpath");
+        // Nothing of this checkout gets into a binary. The linker drops debug information, so nobody writes it.
+        .env(
+            "GOFLAGS",
+            "-trimpath -buildvcs=false -gcflags=all=-dwarf=false",
+        )
+        // The compiler collects garbage less often: some hundred MiB more, a fifth less time.
+        .env("GOGC", "400");
     command
 }

@@ -35,6 +35,8 @@ pub(crate) enum Parts {
     All,
     /// What compiling needs: RocksDB
     Build,
+    /// What the demo needs: RocksDB, control plane, KWOK, Prometheus
+    Demo,
     /// The real servers: control plane, KWOK, sshd, Prometheus
     Servers,
     /// Everything, and a real node: what `incidents` needs
@@ -57,10 +59,12 @@ pub(crate) fn prepare(workspace: &Workspace, parts: Parts) -> Result<Prepared> {
         write_env(workspace, &environment)?;
     }
     if parts != Parts::Build {
-        environment.extend(builder::build(workspace)?);
         environment.extend(controlplane::build(workspace)?);
-        environment.extend(sshd::find(workspace)?);
         environment.extend(prometheus::find(workspace)?);
+        if parts != Parts::Demo {
+            environment.extend(builder::build(workspace)?);
+            environment.extend(sshd::find(workspace)?);
+        }
         if parts == Parts::Node {
             environment.extend(node::build(workspace)?);
         }

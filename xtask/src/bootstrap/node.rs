@@ -22,7 +22,7 @@ const PROGRAMS: [Program; 2] = [
     },
     Program {
         name: "kubelet",
-        module: "tests/realnode",
+        module: "tests/controlplane",
         package: "k8s.io/kubernetes/cmd/kubelet",
         title: "Kubernetes node agent (once per machine)",
         // Most of it is compiled for the control plane already.

@@ -170,6 +170,10 @@ impl Sources {
     fn compiler(&self) -> Command {
         let mut command = cxx();
         command.args(FLAGS).args(MORE_FLAGS);
+        // Its messages name their source files; a shipped binary must not name this machine's folders.
+        if let Some(packages) = self.includes.first().and_then(|it| it.ancestors().nth(3)) {
+            command.arg(format!("-ffile-prefix-map={}=", packages.display()));
+        }
         for include in &self.includes {
             command.arg("-I").arg(include);
         }

@@ -1,0 +1,3 @@
+//! Packs.
+
+fn main() {}
