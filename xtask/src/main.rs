@@ -13,6 +13,7 @@
 //! that has nothing yet. It never writes outside the cache folder, the target
 //! folder and, for `fix`, `codegen` and `fuzz --keep`, the sources.
 
+mod accept;
 mod bootstrap;
 mod cargo;
 mod clock;
@@ -70,6 +71,11 @@ enum Command {
         /// Arguments of the catalogue: names of incidents or groups, --list, --rounds N, -o json; see --help after --
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
+    },
+    /// Try what is shipped as users run it
+    Accept {
+        #[command(subcommand)]
+        what: accept::What,
     },
     /// Build the `regraft` binary with the cached RocksDB, and `regraft-builder` beside it, and say where they are
     Build {
@@ -220,6 +226,7 @@ fn act(cli: &Cli) -> Result<()> {
             };
             drive::drive(&workspace, "incidents", Profile::Dev, parts, args)
         }
+        Command::Accept { what } => accept::accept(&workspace, what),
         Command::Build { release } => {
             let profile = match release {
                 true => Profile::Release,

@@ -12,6 +12,7 @@ mod node;
 mod packages;
 mod prometheus;
 pub(crate) mod python;
+pub(crate) mod released;
 mod rocksdb;
 mod sshd;
 pub(crate) mod tools;

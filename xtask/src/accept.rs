@@ -1,0 +1,40 @@
+//! `cargo xtask accept`: what is shipped, tried as users run it. The drivers are binaries of `crates/accept`.
+
+use std::process::Command;
+
+use anyhow::Result;
+use clap::Subcommand;
+
+use crate::bootstrap::{self, Parts};
+use crate::drive::{self, Profile};
+use crate::workspace::Workspace;
+
+/// What is tried.
+#[derive(Subcommand)]
+pub(crate) enum What {
+    /// Upgrade three members of the released version to this one under load, roll back, and restore
+    Upgrade {
+        /// Arguments of the driver, such as -o json
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
+}
+
+pub(crate) fn accept(workspace: &Workspace, what: &What) -> Result<()> {
+    match what {
+        What::Upgrade { args } => upgrade(workspace, args),
+    }
+}
+
+fn upgrade(workspace: &Workspace, args: &[String]) -> Result<()> {
+    const DRIVER: &str = "upgrade";
+    let mut prepared = bootstrap::prepare(workspace, Parts::Demo)?;
+    let released = bootstrap::released::build(workspace, &prepared)?;
+    prepared.environment.push(released);
+    let binaries = drive::build_only(workspace, &prepared, Profile::Dev, &["regraft", DRIVER])?;
+    let mut command = Command::new(binaries.join(DRIVER));
+    command
+        .args(args)
+        .env("REGRAFT_BINARY", binaries.join("regraft"));
+    drive::run_alone(workspace, &prepared, DRIVER, command, args)
+}

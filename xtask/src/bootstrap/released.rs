@@ -1,0 +1,86 @@
+//! `regraft` of the released commit, built once per machine: upgrades start from it.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail};
+
+use super::{Prepared, cache};
+use crate::cargo;
+use crate::progress::Progress;
+use crate::run;
+use crate::workspace::Workspace;
+
+/// The released commit. It locks the same RocksDB as this checkout, so it links the cached one.
+const COMMIT: &str = "70a775f62509c201683f2dc697e7863e07bad4d3";
+const USUAL_TIME: Duration = Duration::from_secs(4 * 60);
+/// Without optimisation and debug information, the build takes a fraction of its usual time.
+const SETTINGS: [&str; 4] = [
+    "profile.dev.opt-level=0",
+    "profile.dev.debug=false",
+    "profile.dev.incremental=false",
+    "profile.dev.package.\"*\".opt-level=0",
+];
+
+/// Gives the variable by which the driver finds the program.
+pub(crate) fn build(workspace: &Workspace, prepared: &Prepared) -> Result<(String, PathBuf)> {
+    let parts = workspace.cache.join("released");
+    let folder = parts.join(COMMIT);
+    let program = folder.join("regraft");
+    if !program.exists() {
+        let _lock = cache::lock(&workspace.cache, "released")?;
+        // Another run may have built it while this one waited for the lock.
+        if !program.exists() {
+            let temporary = parts.join("new");
+            cache::fresh(&temporary)?;
+            export(workspace, &temporary)?;
+            let built = compile(workspace, prepared, &temporary)?;
+            cache::fresh(&folder)?;
+            std::fs::rename(built, &program)
+                .with_context(|| format!("put {} in place", program.display()))?;
+            cache::remove(&temporary)?;
+        }
+    }
+    Ok(("REGRAFT_RELEASED".to_owned(), program))
+}
+
+/// Writes the files of the commit into `folder`.
+fn export(workspace: &Workspace, folder: &Path) -> Result<()> {
+    let git = || {
+        let mut git = Command::new("git");
+        git.current_dir(&workspace.root);
+        git
+    };
+    if let Err(error) = run::captured(git().args(["cat-file", "-t", COMMIT])) {
+        bail!(
+            "this checkout lacks the released commit: in a shallow clone, run `git fetch --unshallow`; \
+             in a copy without history, clone the repository ({error:#})"
+        );
+    }
+    let archive = folder.join("source.tar");
+    run::captured(git().args(["archive", COMMIT, "--output"]).arg(&archive))?;
+    let mut tar = Command::new("tar");
+    tar.current_dir(folder).args(["--extract", "--file"]);
+    run::captured(tar.arg(&archive)).map(drop)
+}
+
+/// Builds in a target folder below `source`; gives the program.
+fn compile(workspace: &Workspace, prepared: &Prepared, source: &Path) -> Result<PathBuf> {
+    let mut progress = Progress::start("The released version (once per machine)", USUAL_TIME);
+    let target = source.join("target");
+    let mut build = Command::new("nice");
+    build
+        .current_dir(source)
+        .args(["cargo", "build", "--locked", "--bin", "regraft"])
+        .args(SETTINGS.iter().flat_map(|setting| ["--config", setting]))
+        .envs(prepared.environment.iter().map(|(key, value)| (key, value)))
+        .env("CARGO_TARGET_DIR", &target);
+    for (variable, _) in cargo::LINTING {
+        build.env_remove(variable);
+    }
+    let log = workspace.cache.join("logs/released.log");
+    run::watched(&mut build, &log, &mut progress, || None)?;
+    progress.finish();
+    Ok(target.join("debug/regraft"))
+}
