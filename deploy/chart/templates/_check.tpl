@@ -1,0 +1,127 @@
+{{/* Refuses values that cannot work together. values.schema.json checks each value alone. */}}
+{{- define "regraft.check" -}}
+{{- if eq .Values.role "agent" -}}
+  {{- include "regraft.checkAgent" . -}}
+{{- else -}}
+  {{- if or .Values.agent.addresses .Values.agent.secretName -}}
+    {{- fail "`agent` is set, but `role` is member. Set role=agent to install an agent, or remove `agent`." -}}
+  {{- end -}}
+  {{- include "regraft.checkRepositories" . -}}
+  {{- include "regraft.checkClusters" . -}}
+  {{- include "regraft.checkCertificates" . -}}
+  {{- include "regraft.checkListeners" . -}}
+{{- end -}}
+{{- if not (regexMatch "^[a-z][a-z0-9-]*$" (include "regraft.fullname" .)) -}}
+  {{- fail "The release's name cannot name a Service. Set fullnameOverride to a name that starts with a letter and has no dot." -}}
+{{- end -}}
+{{- if not (or .Values.serviceAccount.create .Values.serviceAccount.name) -}}
+  {{- fail "serviceAccount.create is false. Name your own account in serviceAccount.name." -}}
+{{- end -}}
+{{- if and .Values.rbac.apply.readOnly .Values.rbac.apply.namespaces -}}
+  {{- fail "rbac.apply.readOnly grants no writes, but rbac.apply.namespaces asks for some. Remove one of them." -}}
+{{- end -}}
+{{- if and .Values.networkPolicy.enabled .Values.networkPolicy.egress.enabled (not .Values.networkPolicy.egress.rules) -}}
+  {{- fail "networkPolicy.egress would block every API server and Git server. Allow them in networkPolicy.egress.rules." -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "regraft.checkAgent" -}}
+{{- if not .Values.agent.addresses -}}
+  {{- fail "An agent must know the members. Set agent.addresses to HOST:PORT of their Service for agents." -}}
+{{- end -}}
+{{- if not .Values.agent.secretName -}}
+  {{- fail "An agent needs a certificate. Set agent.secretName to a Secret with tls.crt, tls.key and ca.crt." -}}
+{{- end -}}
+{{- range $value, $given := dict
+  "repositories" .Values.repositories "clusters" .Values.clusters "extraConfig" .Values.extraConfig
+  "awaitRestore" .Values.awaitRestore "store.enabled" .Values.store.enabled "receive.senders" .Values.receive.senders
+  "serviceMonitor.enabled" .Values.serviceMonitor.enabled
+-}}
+  {{- if $given }}{{ fail (printf "An agent has no use for %s. Set it in the release of the members." $value) }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "regraft.checkRepositories" -}}
+{{- $names := list -}}
+{{- range .Values.repositories -}}
+  {{- if has .name $names }}{{ fail (printf "Two repositories have the name %s. Rename one." .name) }}{{ end -}}
+  {{- $names = append $names .name -}}
+  {{- if regexMatch "^https?://[^/]*@|^[a-z]+://[^/]*:[^/]*@" .url -}}
+    {{- fail (printf "The URL of repository %s holds credentials. Put them into a Secret, and set credentials.secretName." .name) -}}
+  {{- end -}}
+  {{- $hasKey := hasKey (include "regraft.credentials" . | fromJson) "sshKeyFile" -}}
+  {{- $isSsh := include "regraft.isSsh" .url -}}
+  {{- if and $isSsh (not $hasKey) -}}
+    {{- fail (printf "Repository %s has an SSH URL. Give it credentials of type ssh: a Secret with identity and known_hosts." .name) -}}
+  {{- else if and $hasKey (not $isSsh) -}}
+    {{- fail (printf "Repository %s has credentials of type ssh, but no SSH URL. Change one of them." .name) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "regraft.checkClusters" -}}
+{{- $names := .Values.inCluster.enabled | ternary (list .Values.inCluster.name) list -}}
+{{- range .Values.clusters -}}
+  {{- if has .name $names -}}
+    {{- fail (printf "Two clusters have the name %s. Rename one; inCluster.name counts too." .name) -}}
+  {{- end -}}
+  {{- $names = append $names .name -}}
+  {{- if eq (empty .agent) (empty .kubeconfig) -}}
+    {{- fail (printf "Cluster %s needs either kubeconfig.secretName or `agent: true`. Set exactly one." .name) -}}
+  {{- end -}}
+  {{- if and .agent .context -}}
+    {{- fail (printf "Cluster %s has an agent, and so no kubeconfig. Remove its context." .name) -}}
+  {{- end -}}
+  {{- if and .agent (not (regexMatch "^[a-z0-9-]{1,40}$" .name)) -}}
+    {{- fail (printf "The name of cluster %s cannot stand in its agent's certificate. Use at most 40 characters and no dot." .name) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "regraft.checkCertificates" -}}
+{{- $given := .Values.certificates -}}
+{{- if and (eq $given.mode "existing") (ne (len $given.existing.secretNames) (int .Values.replicas)) -}}
+  {{- fail (printf "Each member needs its own certificate. Name %d in certificates.existing.secretNames." (int .Values.replicas)) -}}
+{{- end -}}
+{{- if and $given.existing.secretNames (ne $given.mode "existing") -}}
+  {{- fail "certificates.existing.secretNames has no effect. Set certificates.mode=existing, or remove it." -}}
+{{- end -}}
+{{- if and $given.certManager.issuerRef (ne $given.mode "cert-manager") -}}
+  {{- fail "certificates.certManager.issuerRef has no effect. Set certificates.mode=cert-manager, or remove it." -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "regraft.checkListeners" -}}
+{{- $ports := include "regraft.ports" . | fromJson -}}
+{{- if and .Values.extraConfig.receive (not $ports.receive) -}}
+  {{- fail "extraConfig.receive has no effect without a sender. Add one to receive.senders." -}}
+{{- end -}}
+{{- if .Values.networkPolicy.enabled -}}
+  {{- $used := set (pick $ports "store" "webhook" "agents" "receive") "metrics" .Values.serviceMonitor.enabled -}}
+  {{- range $name, $isUsed := $used -}}
+    {{- if and $isUsed (not (get $.Values.networkPolicy.from $name)) -}}
+      {{- fail (printf "The NetworkPolicy would block the port for %s. Set networkPolicy.from.%s to a list of peers, or to `anywhere`." $name $name) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Refuses values that do not fit the data on the volumes. It reads the annotations of the claims, not `spec.replicas`: people may
+scale to 0, and claims outlive a release.
+*/}}
+{{- define "regraft.checkLive" -}}
+{{- $name := include "regraft.fullname" . -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $claims := dig "spec" "volumeClaimTemplates" list $set -}}
+{{- $claims = append $claims (lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name)) -}}
+{{- range $claims -}}
+  {{- $marks := dig "metadata" "annotations" dict . -}}
+  {{- range list (list "replicas" "regraft.dev/replicas") (list "clusterId" "regraft.dev/cluster-id") -}}
+    {{- $was := get $marks (last .) -}}
+    {{- if and $was (ne $was (get $.Values (first .) | toString)) -}}
+      {{- fail (printf "The volumes of %s were made with %s=%s, and that cannot change. Keep it. Or take a backup, uninstall, delete the claims, install with awaitRestore=true and restore: see docs/kubernetes.md#backup-and-restore." $name (first .) $was) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,160 @@
+{{/* The files in /etc/regraft. docs/reference.md describes a member's file. */}}
+
+{{- define "regraft.files" -}}
+in-cluster.kubeconfig: |
+  apiVersion: v1
+  kind: Config
+  current-context: in-cluster
+  contexts:
+    - name: in-cluster
+      context: { cluster: in-cluster, user: in-cluster }
+  clusters:
+    - name: in-cluster
+      cluster:
+        server: {{ .Values.inCluster.server | quote }}
+        certificate-authority: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
+  users:
+    - name: in-cluster
+      user:
+        tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+{{- if eq .Values.role "member" }}
+{{- range until (int .Values.replicas) }}
+{{ include "regraft.fullname" $ }}-{{ . }}.yaml: |
+  {{- include "regraft.memberFile" (list $ .) | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* Takes (list ROOT ORDINAL). */}}
+{{- define "regraft.memberFile" -}}
+{{- $root := first . -}}
+{{- $values := $root.Values -}}
+{{- $name := include "regraft.fullname" $root -}}
+{{- $id := add1 (last .) -}}
+{{- $ports := include "regraft.ports" $root | fromJson -}}
+{{- $host := include "regraft.listenHost" $root -}}
+
+{{- $listen := dict "socket" "/run/regraft/admin.sock" -}}
+{{- range $listener, $port := omit $ports "receive" -}}
+  {{- $_ := set $listen $listener (printf "%s:%v" $host $port) -}}
+{{- end -}}
+
+{{- /* The data lies below the volume's root, which may hold lost+found. */ -}}
+{{- $file := dict
+  "member" (dict "id" $id "name" (printf "%s-%d" $name (last .)))
+  "cluster" $values.clusterId
+  "dataDir" "/var/lib/regraft/data"
+  "listen" $listen
+  "log" (deepCopy $values.log)
+  "repositories" (include "regraft.repositories" $root | fromJsonArray)
+  "clusters" (include "regraft.clusters" $root | fromJsonArray)
+-}}
+
+{{- if $ports.raft -}}
+  {{- $peers := list -}}
+  {{- range until (int $values.replicas) -}}
+    {{- $peer := include "regraft.memberHost" (list $root .) -}}
+    {{- $raft := printf "%s:%v" $peer $ports.raft -}}
+    {{- $peers = append $peers (dict "id" (add1 .) "raft" $raft "admin" (printf "%s:%v" $peer $ports.admin)) -}}
+  {{- end -}}
+  {{- $_ := set $file "peers" $peers -}}
+  {{- $_ := set $file.member "rejoin" true -}}
+{{- end -}}
+
+{{- $pair := dict -}}
+{{- if include "regraft.makesCertificates" $root -}}
+  {{- $folder := "/run/regraft/certs" -}}
+  {{- $pair = dict "cert" (printf "%s/member-%d.pem" $folder $id) "key" (printf "%s/member-%d-key.pem" $folder $id) -}}
+  {{- $_ := set $file "certificates" (dict
+    "secret" (printf "%s/%s-ca" $root.Release.Namespace $name)
+    "kubeconfig" "in-cluster.kubeconfig"
+    "dir" $folder
+    "hosts" (include "regraft.hosts" . | fromJsonArray)
+  ) -}}
+{{- else -}}
+  {{- $folder := printf "/secrets/%s" (include "regraft.tlsSecretName" .) -}}
+  {{- $pair = dict "cert" (printf "%s/tls.crt" $folder) "key" (printf "%s/tls.key" $folder) -}}
+  {{- $_ := set $file "tls" (merge (dict "ca" (printf "%s/ca.crt" $folder)) $pair) -}}
+{{- end -}}
+
+{{- if $ports.receive -}}
+  {{- $senders := list -}}
+  {{- range $values.receive.senders -}}
+    {{- $token := printf "/secrets/%s/%s" .secretName (.key | default "token") -}}
+    {{- $senders = append $senders (dict "cluster" .cluster "tokenFile" $token) -}}
+  {{- end -}}
+  {{- $_ := set $file "receive" (dict "listen" (printf "%s:%v" $host $ports.receive) "tls" $pair "senders" $senders) -}}
+{{- end -}}
+
+{{- mustMergeOverwrite $file (deepCopy $values.extraConfig) | toYaml -}}
+{{- end -}}
+
+{{/* `repositories` of a member's file, as a JSON list. */}}
+{{- define "regraft.repositories" -}}
+{{- $all := list -}}
+{{- range $given := .Values.repositories -}}
+  {{- $one := pick $given "name" "url" "pollInterval" "author" "verify" "sign" -}}
+  {{- $_ := set $one "branch" ($given.branch | default "main") -}}
+  {{- $credentials := include "regraft.credentials" $given | fromJson -}}
+  {{- with $given.caSecretName }}{{ $_ := set $credentials "caFile" (printf "/secrets/%s/ca.crt" .) }}{{ end -}}
+  {{- with $credentials }}{{ $_ := set $one "credentials" . }}{{ end -}}
+  {{- with $given.webhook -}}
+    {{- $_ := set $one "webhook" (dict "secretFile" (printf "/secrets/%s/%s" .secretName (.key | default "token"))) -}}
+  {{- end -}}
+  {{- $all = append $all $one -}}
+{{- end -}}
+{{- toJson $all -}}
+{{- end -}}
+
+{{/* The files of a repository's Secret, which has Flux's keys, as a JSON map. Takes the repository. */}}
+{{- define "regraft.credentials" -}}
+{{- $files := dict -}}
+{{- with .credentials -}}
+  {{- $folder := printf "/secrets/%s/" .secretName -}}
+  {{- $type := .type | default (include "regraft.isSsh" $.url | empty | ternary "password" "ssh") -}}
+  {{- if eq $type "password" -}}
+    {{- $files = merge (dict "passwordFile" (print $folder "password")) (pick . "username") -}}
+  {{- else if eq $type "token" -}}
+    {{- $files = dict "tokenFile" (print $folder "bearerToken") -}}
+  {{- else -}}
+    {{- $files = dict "sshKeyFile" (print $folder "identity") "knownHostsFile" (print $folder "known_hosts") -}}
+    {{- if .passphrase }}{{ $_ := set $files "passphraseFile" (print $folder "password") }}{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- toJson $files -}}
+{{- end -}}
+
+{{/* Not empty for ssh://HOST/PATH and USER@HOST:PATH. Takes the URL. */}}
+{{- define "regraft.isSsh" -}}
+{{- if or (hasPrefix "ssh://" .) (and (not (contains "://" .)) (regexMatch "^[^/]+:" .)) }}true{{ end -}}
+{{- end -}}
+
+{{/* `clusters` of a member's file, as a JSON list. */}}
+{{- define "regraft.clusters" -}}
+{{- $all := list -}}
+{{- if .Values.inCluster.enabled -}}
+  {{- $all = append $all (dict "name" .Values.inCluster.name "kubeconfig" "in-cluster.kubeconfig") -}}
+{{- end -}}
+{{- range .Values.clusters -}}
+  {{- $one := pick . "name" "context" "namespace" -}}
+  {{- if .agent }}{{ $_ := set $one "agent" true }}{{ end -}}
+  {{- with .kubeconfig }}{{ $_ := set $one "kubeconfig" (printf "/secrets/%s/%s" .secretName (.key | default "value")) }}{{ end -}}
+  {{- $all = append $all $one -}}
+{{- end -}}
+{{- toJson $all -}}
+{{- end -}}
+
+{{/* The Secrets to mount below /secrets, as a JSON list. */}}
+{{- define "regraft.secretNames" -}}
+{{- $names := concat (list .Values.agent.secretName) .Values.extraSecrets -}}
+{{- range .Values.repositories -}}
+  {{- $names = concat $names (list (dig "credentials" "secretName" "" .) .caSecretName (dig "webhook" "secretName" "" .)) -}}
+{{- end -}}
+{{- range .Values.clusters }}{{ $names = append $names (dig "kubeconfig" "secretName" "" .) }}{{ end -}}
+{{- range .Values.receive.senders }}{{ $names = append $names .secretName }}{{ end -}}
+{{- if and (eq .Values.role "member") (not (include "regraft.makesCertificates" .)) -}}
+  {{- /* All pods share one template, and a subPath would miss renewals. So each pod mounts every member's Secret. */ -}}
+  {{- range until (int .Values.replicas) }}{{ $names = append $names (include "regraft.tlsSecretName" (list $ .)) }}{{ end -}}
+{{- end -}}
+{{- compact $names | uniq | sortAlpha | toJson -}}
+{{- end -}}

@@ -1,0 +1,151 @@
+{{/*
+The role of one feature, and its bindings. Takes a dict: root, feature, rules (a YAML list), and one of
+  namespace    a Role in this namespace
+  namespaces   a ClusterRole, bound in each of these; if there are none, in the whole cluster
+The names include the release's namespace, because they lie outside of it.
+*/}}
+{{- define "regraft.grant" }}
+{{- $name := printf "%s:%s:%s" .root.Release.Namespace (include "regraft.fullname" .root) .feature }}
+{{- $kind := empty .namespace | ternary "ClusterRole" "Role" }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $kind }}
+metadata:
+  name: {{ $name }}
+  {{- with .namespace }}
+  namespace: {{ quote . }}
+  {{- end }}
+  labels:
+    {{- include "regraft.labels" .root | nindent 4 }}
+rules:
+  {{- trim .rules | nindent 2 }}
+{{- range $namespace := .namespaces | default (list .namespace) }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ empty $namespace | ternary "ClusterRoleBinding" "RoleBinding" }}
+metadata:
+  name: {{ $name }}
+  {{- with $namespace }}
+  namespace: {{ quote . }}
+  {{- end }}
+  labels:
+    {{- include "regraft.labels" $.root | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: {{ $kind }}
+  name: {{ $name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ include "regraft.serviceAccountName" $.root }}
+    namespace: {{ $.root.Release.Namespace | quote }}
+{{- end }}
+{{- end -}}
+
+{{- define "regraft.rules.certificates" }}
+- apiGroups: [""]
+  resources: [secrets]
+  resourceNames: [{{ include "regraft.fullname" . }}-ca]
+  verbs: [get, update]
+{{- end -}}
+
+{{/* The UID of kube-system identifies the cluster. CRDs tell regraft when the kinds change. */}}
+{{- define "regraft.rules.connect" }}
+- apiGroups: [""]
+  resources: [namespaces]
+  resourceNames: [kube-system, regraft-system]
+  verbs: [get, list]
+- apiGroups: [apiextensions.k8s.io]
+  resources: [customresourcedefinitions]
+  verbs: [list, watch]
+{{- end -}}
+
+{{- define "regraft.rules.inventories" }}
+- apiGroups: [""]
+  resources: [configmaps]
+  verbs: [get, list, create, update, delete]
+{{- end -}}
+
+{{- define "regraft.rules.healing" }}
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [get, list, watch]
+- apiGroups: [apps]
+  resources: [replicasets]
+  verbs: [get, list, watch]
+- apiGroups: [""]
+  resources: [events, nodes]
+  verbs: [list, watch]
+{{- end -}}
+
+{{- define "regraft.rules.replace-pods" }}
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [delete]
+{{- end -}}
+
+{{- define "regraft.rules.scaling" }}
+- apiGroups: [autoscaling]
+  resources: [horizontalpodautoscalers]
+  verbs: [list, watch]
+- apiGroups: [keda.sh]
+  resources: [scaledobjects]
+  verbs: [list, watch]
+{{- end -}}
+
+{{- define "regraft.rules.metrics" }}
+- apiGroups: [""]
+  resources: [services]
+  verbs: [list]
+- apiGroups: [metrics.k8s.io]
+  resources: [pods]
+  verbs: [list]
+{{- end -}}
+
+{{- define "regraft.rules.query-metrics" }}
+- apiGroups: [""]
+  resources: [services/proxy]
+  verbs: [get]
+{{- end -}}
+
+{{/* The kinds of `preset: workloads`, by API group. None of them grants a right or reveals a Secret through the API. */}}
+{{- define "regraft.workloadKinds" }}
+"": [configmaps, persistentvolumeclaims, serviceaccounts, services]
+apps: [daemonsets, deployments, statefulsets]
+autoscaling: [horizontalpodautoscalers]
+batch: [cronjobs, jobs]
+networking.k8s.io: [ingresses, networkpolicies]
+policy: [poddisruptionbudgets]
+{{- end -}}
+
+{{/* The rules for the kinds in Git, as a JSON list. Takes `rbac.apply`. */}}
+{{- define "regraft.applyRules" -}}
+{{- /* `update` is for a dry run that shows the object without the fields that people added. */ -}}
+{{- $verbs := list "get" "list" "watch" "create" "patch" "update" "delete" -}}
+{{- $rules := list -}}
+{{- if eq .preset "all" -}}
+  {{- $rules = list (dict "apiGroups" (list "*") "resources" (list "*") "verbs" (list "*")) -}}
+{{- else if eq .preset "workloads" -}}
+  {{- range $group, $resources := include "regraft.workloadKinds" . | fromYaml -}}
+    {{- $rules = append $rules (dict "apiGroups" (list $group) "resources" $resources "verbs" $verbs) -}}
+  {{- end -}}
+  {{- /* Bound in a namespace, this rule would let regraft remove that namespace's Pod Security labels. */ -}}
+  {{- if not .namespaces -}}
+    {{- $rules = append $rules (dict "apiGroups" (list "") "resources" (list "namespaces") "verbs" $verbs) -}}
+  {{- end -}}
+{{- end -}}
+{{- if .secrets }}{{ $rules = append $rules (dict "apiGroups" (list "") "resources" (list "secrets") "verbs" $verbs) }}{{ end -}}
+{{- concat $rules .rules | toJson -}}
+{{- end -}}
+
+{{/* Only the reading verbs of rules, as a JSON list. Takes the rules. */}}
+{{- define "regraft.readRules" -}}
+{{- $rules := list -}}
+{{- range $rule := . -}}
+  {{- $verbs := list -}}
+  {{- range list "get" "list" "watch" -}}
+    {{- if or (has . $rule.verbs) (has "*" $rule.verbs) }}{{ $verbs = append $verbs . }}{{ end -}}
+  {{- end -}}
+  {{- if $verbs }}{{ $rules = append $rules (set (omit $rule "verbs") "verbs" $verbs) }}{{ end -}}
+{{- end -}}
+{{- toJson $rules -}}
+{{- end -}}

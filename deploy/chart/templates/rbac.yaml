@@ -1,0 +1,42 @@
+{{- $rbac := .Values.rbac }}
+{{- if and $rbac.create (include "regraft.makesCertificates" .) }}
+  {{- $rules := include "regraft.rules.certificates" . }}
+  {{- include "regraft.grant" (dict "root" . "feature" "certificates" "rules" $rules "namespace" .Release.Namespace) }}
+{{- end }}
+
+{{- if and $rbac.create (include "regraft.managesOwnCluster" .) }}
+  {{- /* Each feature with fixed rules, and where they hold. */}}
+  {{- $features := dict "connect" (dict) "inventories" (dict "namespace" "regraft-system") }}
+  {{- if $rbac.healing }}{{ $_ := set $features "healing" (dict) }}{{ end }}
+  {{- if and $rbac.healing (not $rbac.apply.readOnly) }}
+    {{- $_ := set $features "replace-pods" (dict "namespaces" $rbac.apply.namespaces) }}
+  {{- end }}
+  {{- if $rbac.scaling }}{{ $_ := set $features "scaling" (dict) }}{{ end }}
+  {{- if $rbac.metrics.enabled }}{{ $_ := set $features "metrics" (dict) }}{{ end }}
+  {{- with $rbac.metrics.namespaces }}{{ $_ := set $features "query-metrics" (dict "namespaces" .) }}{{ end }}
+  {{- range $feature, $place := $features }}
+    {{- $grant := dict "feature" $feature "rules" (include (print "regraft.rules." $feature) $) }}
+    {{- include "regraft.grant" (set (merge $grant $place) "root" $) }}
+  {{- end }}
+
+  {{- with include "regraft.applyRules" $rbac.apply | fromJsonArray }}
+    {{- if not $rbac.apply.readOnly }}
+      {{- include "regraft.grant" (dict "root" $ "feature" "apply" "rules" (toYaml .) "namespaces" $rbac.apply.namespaces) }}
+    {{- end }}
+    {{- /* regraft watches a kind in all namespaces, wherever it writes. */}}
+    {{- if or $rbac.apply.readOnly $rbac.apply.namespaces }}
+      {{- with include "regraft.readRules" . | fromJsonArray }}
+        {{- include "regraft.grant" (dict "root" $ "feature" "read" "rules" (toYaml .)) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+
+  {{- $accounts := dict }}
+  {{- range $rbac.impersonate }}
+    {{- $_ := set $accounts (dir .) (append (get $accounts (dir .) | default list) (base .)) }}
+  {{- end }}
+  {{- range $namespace, $names := $accounts }}
+    {{- $rule := dict "apiGroups" (list "") "resources" (list "serviceaccounts") "resourceNames" $names "verbs" (list "impersonate") }}
+    {{- include "regraft.grant" (dict "root" $ "feature" "impersonate" "rules" (toYaml (list $rule)) "namespace" $namespace) }}
+  {{- end }}
+{{- end }}

@@ -1,0 +1,249 @@
+# values.schema.json describes and checks every value. docs/kubernetes.md is the manual.
+# No value holds a secret: values only name Secrets in the namespace of the release.
+
+# member: regraft itself. agent: lets members elsewhere manage this cluster, which they cannot reach.
+role: member
+
+# 3, or 1. You cannot change `replicas` or `clusterId` while the volumes exist.
+replicas: 3
+# `cluster` in the members' configuration. It is part of their certificates and their data.
+clusterId: regraft
+
+image:
+  # Push the image archive to your registry, and name it here.
+  repository: regraft
+  # Empty: the chart's appVersion.
+  tag: ""
+  # sha256:...
+  digest: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The branches that the members track.
+repositories: []
+#  - name: fleet
+#    url: https://git.example.com/fleet.git
+#    branch: main
+#    pollInterval: 30s
+#    credentials:
+#      secretName: fleet-git
+#      type: password          # the key `password`; token: `bearerToken`; ssh: `identity` and `known_hosts`
+#      username: git
+#    caSecretName: fleet-git   # the key `ca.crt`
+#    webhook:
+#      secretName: fleet-hook  # the key `token`
+#    verify: { keyFiles: [/secrets/signing/allowed_signers] }   # see extraSecrets
+#    sign: { keyFile: /secrets/signing/key }
+
+# The cluster that the pods run in.
+inCluster:
+  # Whether the members manage it. An agent always does.
+  enabled: true
+  # The name of its Cluster object in `.regraft/`.
+  name: in-cluster
+  server: https://kubernetes.default.svc
+
+# Other clusters.
+clusters: []
+#  - name: east
+#    kubeconfig: { secretName: east-kubeconfig, key: value }
+#  - name: edge
+#    agent: true
+
+# Only for `role: agent`.
+agent:
+  # HOST:PORT of the members' Service for agents.
+  addresses: []
+  # A Secret with tls.crt, tls.key and ca.crt.
+  secretName: ""
+
+certificates:
+  # self: the members make and renew them. cert-manager: it does. existing: you do.
+  mode: self
+  # More DNS names and IP addresses by which agents, senders and people reach the members.
+  extraHosts: []
+  certManager:
+    # Empty: the chart creates an authority for this release alone.
+    issuerRef: {}
+    duration: 2160h
+    # Members warn 30 days before a certificate expires, so renew earlier.
+    renewBefore: 1080h
+  existing:
+    # One Secret for each member, with tls.crt, tls.key and ca.crt.
+    secretNames: []
+
+# Rights in the cluster that the pods run in.
+rbac:
+  create: true
+  apply:
+    # workloads: namespaces, workloads, Services, ConfigMaps and the like; no Secrets, roles, CRDs or webhooks.
+    # all: everything, like cluster-admin. none: only `rules`.
+    preset: workloads
+    # Adds Secrets. regraft can then read those of all namespaces.
+    secrets: false
+    # Adds your own rules.
+    rules: []
+    # Limits writes to these namespaces, which must exist. Empty: all namespaces.
+    namespaces: []
+    # Grants no writes, because every application has a `serviceAccountName`.
+    readOnly: false
+  # Watches pods, ReplicaSets, events and nodes. Deletes pods that a repair leaves behind.
+  healing: true
+  # Watches HorizontalPodAutoscalers and KEDA's ScaledObjects.
+  scaling: true
+  metrics:
+    # Finds the metrics service, and reads metrics.k8s.io.
+    enabled: true
+    # Queries the metrics service in these namespaces, which must exist.
+    namespaces: []
+  # Service accounts that applications may write as: NAMESPACE/NAME. The namespaces must exist.
+  impersonate: []
+
+serviceAccount:
+  create: true
+  # Empty: the name of the StatefulSet or Deployment.
+  name: ""
+  annotations: {}
+
+persistence:
+  size: 8Gi
+  # Empty: the default class. "-": no class.
+  storageClass: ""
+
+# A member with an empty volume waits for `regraft restore`. Turn it off after the restore.
+awaitRestore: false
+
+log:
+  format: json
+  level: info
+
+# Merged into each member's file: sources, decryption, metrics and receive.tls.
+extraConfig: {}
+#  decryption:
+#    - keyFile: /secrets/sops/age.agekey
+# Secrets to mount at /secrets/NAME/KEY.
+extraSecrets: []
+
+# The command line (7201), and the store.
+service:
+  type: ClusterIP
+  annotations: {}
+# Records, locks and sessions for your own programs (7401).
+store:
+  enabled: false
+# Listens on 7501 if a repository has `webhook`.
+webhook:
+  service:
+    type: ClusterIP
+    annotations: {}
+# Listens on 7601 if a cluster has `agent: true`.
+agents:
+  service:
+    type: ClusterIP
+    annotations: {}
+# Listens on 4318 if there are senders of metrics. Each member gets a Service, because a sender names every member.
+receive:
+  senders: []
+  #  - cluster: east
+  #    secretName: east-metrics   # the key `token`
+  service:
+    type: ClusterIP
+    annotations: {}
+
+networkPolicy:
+  enabled: true
+  # Members always reach each other. Each other port takes a list of NetworkPolicy peers, or the word `anywhere`.
+  from:
+    admin: []
+    metrics: []
+    store: []
+    webhook: []
+    agents: []
+    receive: []
+  egress:
+    # Allows only DNS, the other members and `rules`. Name the API servers and Git servers there.
+    enabled: false
+    rules: []
+
+serviceMonitor:
+  enabled: false
+  labels: {}
+  interval: ""
+  scrapeTimeout: ""
+  relabelings: []
+  metricRelabelings: []
+
+podDisruptionBudget:
+  enabled: true
+
+clusterDomain: cluster.local
+# Listens on IPv6 as well as IPv4.
+ipv6: false
+
+resources:
+  requests:
+    cpu: 100m
+    memory: 128Mi
+  limits:
+    # Leaves room for two builds of 768 MiB each.
+    memory: 2Gi
+
+# soft: members prefer different nodes, so a cluster of one node works. hard: they require them.
+podAntiAffinity: soft
+# The same for zones.
+zoneSpread: soft
+# A `podAntiAffinity` in here replaces the chart's.
+affinity: {}
+# Replaces `zoneSpread`.
+topologySpreadConstraints: []
+nodeSelector:
+  kubernetes.io/os: linux
+tolerations: []
+priorityClassName: ""
+
+# Gives the other members time to learn a restarted member's new address before the next one stops.
+minReadySeconds: 10
+terminationGracePeriodSeconds: 30
+
+# Allows ten minutes to recover a large state.
+startupProbe:
+  periodSeconds: 1
+  timeoutSeconds: 3
+  failureThreshold: 600
+readinessProbe:
+  periodSeconds: 2
+  timeoutSeconds: 3
+  failureThreshold: 3
+livenessProbe:
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 6
+
+# These meet the Pod Security Standard `restricted`. On OpenShift, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+nameOverride: ""
+fullnameOverride: ""
+commonLabels: {}
+podLabels: {}
+podAnnotations: {}
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+# More objects for the release, such as an Ingress for webhooks. Helm renders them as templates.
+extraObjects: []
+
+# Leaves out Helm's labels and the checksum of the configuration, for manifests that people edit.
+plainManifests: false
