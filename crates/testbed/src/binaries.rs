@@ -23,6 +23,10 @@ pub enum Binary {
     Containerd,
     /// The server in the containers of tests; it makes their images, too.
     Shop,
+    /// The DNS server of a cluster of real nodes.
+    CoreDns,
+    /// The command line of Helm.
+    Helm,
     /// The product.
     Regraft,
     /// What it builds kustomize and Helm folders with.
@@ -44,6 +48,8 @@ impl Binary {
             Self::Kubelet => ("kubelet", "REGRAFT_KUBELET"),
             Self::Containerd => ("containerd", "REGRAFT_CONTAINERD"),
             Self::Shop => ("shop", "REGRAFT_SHOP"),
+            Self::CoreDns => ("coredns", "REGRAFT_COREDNS"),
+            Self::Helm => ("helm", "REGRAFT_HELM"),
             Self::Regraft => ("regraft", "REGRAFT_BINARY"),
             Self::Builder => ("regraft-builder", "REGRAFT_BUILDER"),
         };
@@ -65,6 +71,8 @@ impl Binary {
             Self::Kubelet => cache().join("current/kubelet"),
             Self::Containerd => cache().join("current/containerd"),
             Self::Shop => cache().join("current/shop"),
+            Self::CoreDns => cache().join("current/coredns"),
+            Self::Helm => cache().join("current/helm"),
             Self::Regraft => target().join("regraft"),
             Self::Builder => cache().join("current/regraft-builder"),
         }

@@ -8,6 +8,7 @@ mod cache;
 mod cargo_fuzz;
 mod controlplane;
 mod go;
+mod helm;
 mod node;
 mod packages;
 mod prometheus;
@@ -64,6 +65,7 @@ pub(crate) fn prepare(workspace: &Workspace, parts: Parts) -> Result<Prepared> {
         environment.extend(prometheus::find(workspace)?);
         if parts != Parts::Demo {
             environment.extend(builder::build(workspace)?);
+            environment.extend(helm::build(workspace)?);
             environment.extend(sshd::find(workspace)?);
         }
         if parts == Parts::Node {

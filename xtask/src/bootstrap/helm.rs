@@ -1,0 +1,25 @@
+//! The command line of Helm, which renders and installs the chart in tests.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::go::{self, Program, Versioned};
+use crate::workspace::Workspace;
+
+/// Its module has the versions of `builder/go.mod`, so the two share their compiled packages.
+const PROGRAM: Program = Program {
+    name: "helm",
+    module: "tests/helm",
+    package: "helm.sh/helm/v4/cmd/helm",
+    title: "Helm (once per machine)",
+    usual_time: Duration::from_secs(90),
+    variable: "REGRAFT_HELM",
+    versioned: Versioned::ByItself,
+};
+
+/// Gives the variable by which the testbed finds it.
+pub(super) fn build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+    go::build(workspace, &[PROGRAM])
+}
