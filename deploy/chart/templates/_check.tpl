@@ -72,9 +72,6 @@
   {{- if and .agent .context -}}
     {{- fail (printf "Cluster %s has an agent, and so no kubeconfig. Remove its context." .name) -}}
   {{- end -}}
-  {{- if and .agent (not (regexMatch "^[a-z0-9-]{1,40}$" .name)) -}}
-    {{- fail (printf "The name of cluster %s cannot stand in its agent's certificate. Use at most 40 characters and no dot." .name) -}}
-  {{- end -}}
 {{- end -}}
 {{- end -}}
 

@@ -69,7 +69,7 @@ metadata:
   {{- include "regraft.metadata" (list $ (printf "-agent-%s" .name)) | nindent 2 }}
 spec:
   secretName: {{ $name }}-agent-{{ .name }}-tls
-  commonName: {{ .name }}.agent.regraft
+  commonName: regraft agent
   dnsNames: [{{ .name }}.agent.regraft]
   usages: [digital signature, client auth]
   # 825 days, as with `regraft certs agent`: somebody must copy each renewal to the agent's cluster.

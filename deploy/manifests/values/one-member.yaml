@@ -1,0 +1,5 @@
+replicas: 1
+repositories:
+  - name: fleet
+    url: https://git.example.com/fleet.git
+    credentials: { secretName: fleet-git }
