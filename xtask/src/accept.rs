@@ -7,11 +7,21 @@ use clap::Subcommand;
 
 use crate::bootstrap::{self, Parts};
 use crate::drive::{self, Profile};
+use crate::package;
 use crate::workspace::Workspace;
 
 /// What is tried.
 #[derive(Subcommand)]
 pub(crate) enum What {
+    /// Install the Debian package in a fresh Debian with systemd, and run its service
+    Debian {
+        /// Which build is packed
+        #[arg(long, value_enum, default_value_t)]
+        profile: Profile,
+        /// Arguments of the driver, such as -o json
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
     /// Upgrade three members of the released version to this one under load, roll back, and restore
     Upgrade {
         /// Arguments of the driver, such as -o json
@@ -22,6 +32,7 @@ pub(crate) enum What {
 
 pub(crate) fn accept(workspace: &Workspace, what: &What) -> Result<()> {
     match what {
+        What::Debian { profile, args } => debian(workspace, *profile, args),
         What::Upgrade { args } => upgrade(workspace, args),
     }
 }
@@ -36,5 +47,21 @@ fn upgrade(workspace: &Workspace, args: &[String]) -> Result<()> {
     command
         .args(args)
         .env("REGRAFT_BINARY", binaries.join("regraft"));
+    drive::run_alone(workspace, &prepared, DRIVER, command, args)
+}
+
+fn debian(workspace: &Workspace, profile: Profile, args: &[String]) -> Result<()> {
+    const DRIVER: &str = "debian";
+    let prepared = bootstrap::prepare(workspace, Parts::Demo)?;
+    let root = bootstrap::debian::root(workspace)?;
+    let options = package::Options {
+        profile,
+        name: None,
+    };
+    let dist = package::package(workspace, &options)?;
+    let binaries = drive::build_only(workspace, &prepared, Profile::Dev, &[DRIVER])?;
+    let mut command = Command::new(binaries.join(DRIVER));
+    command.arg("--root").arg(root).arg("--dist").arg(dist);
+    command.args(args);
     drive::run_alone(workspace, &prepared, DRIVER, command, args)
 }

@@ -24,6 +24,7 @@ mod forests;
 mod fuzz;
 mod leftovers;
 mod metadata;
+mod package;
 mod progress;
 mod quality;
 mod run;
@@ -83,6 +84,8 @@ enum Command {
         #[arg(long)]
         release: bool,
     },
+    /// Build what is shipped into target/dist: image, SBOM, tarball, Debian package and chart
+    Package(package::Options),
     /// Run every check, test and a bounded simulation; what continuous integration runs
     Test,
     /// Check habits: purity, lints, generated code, licences, formatting, no warning of rustc or clippy; no source changes
@@ -244,6 +247,7 @@ fn act(cli: &Cli) -> Result<()> {
             }
             Ok(())
         }
+        Command::Package(options) => package::package(&workspace, options).map(drop),
         Command::Test => test::test(&workspace),
         Command::Verify => {
             verify::verify(&workspace, &bootstrap::prepare(&workspace, Parts::Build)?)

@@ -7,6 +7,7 @@ mod builder;
 mod cache;
 mod cargo_fuzz;
 mod controlplane;
+pub(crate) mod debian;
 mod go;
 mod helm;
 mod node;
