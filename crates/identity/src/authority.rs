@@ -56,17 +56,21 @@ pub struct Authority {
     dir: PathBuf,
 }
 
-impl Authority {
-    /// Makes a new authority in `dir`: `ca.pem` and `ca-key.pem`.
+/// An authority as text.
+#[derive(Clone, PartialEq, Eq)]
+pub struct AuthorityPem {
+    /// Its certificate, and behind it any others that are trusted, too.
+    pub cert: String,
+    /// The key of the first certificate.
+    pub key: String,
+}
+
+impl AuthorityPem {
+    /// Makes a new one.
     ///
     /// # Errors
-    /// When the cluster id cannot be used or a file exists or cannot be written.
-    pub fn create(
-        dir: &Path,
-        cluster_id: &str,
-        now_ms: i64,
-        overwrite: Overwrite,
-    ) -> Result<Self, Error> {
+    /// When the cluster id cannot be used.
+    pub fn generate(cluster_id: &str, now_ms: i64) -> Result<Self, Error> {
         check_cluster_id(cluster_id)?;
         let subject = format!("the authority of cluster {cluster_id}");
         let failed = |source| Error::MakeCertificate {
@@ -86,8 +90,56 @@ impl Authority {
             .push(DnType::CommonName, "regraft authority");
         set_validity(&mut params, now_ms, AUTHORITY_VALID_DAYS);
         let certificate = params.self_signed(&key).map_err(failed)?;
+        Ok(Self {
+            cert: certificate.pem(),
+            key: key.serialize_pem(),
+        })
+    }
+
+    /// With a wrong key, all members would sign themselves certificates that nobody trusts.
+    fn check(&self, cluster_id: &str) -> Result<(), String> {
+        let (cluster, public_key) = read_authority(&self.cert)?;
+        if cluster != cluster_id {
+            return Err(format!(
+                "it is the authority of cluster {cluster}, not of {cluster_id}"
+            ));
+        }
+        match KeyPair::from_pem(&self.key) {
+            Ok(key) if key.public_key_raw() == public_key => Ok(()),
+            _ => Err("ca-key.pem is not the key of its first certificate".to_owned()),
+        }
+    }
+}
+
+impl Authority {
+    /// Makes a new authority in `dir`: `ca.pem` and `ca-key.pem`.
+    ///
+    /// # Errors
+    /// When the cluster id cannot be used or a file exists or cannot be written.
+    pub fn create(
+        dir: &Path,
+        cluster_id: &str,
+        now_ms: i64,
+        overwrite: Overwrite,
+    ) -> Result<Self, Error> {
+        let pem = AuthorityPem::generate(cluster_id, now_ms)?;
         let files = authority_files(dir);
-        write_pair(&files, &certificate.pem(), &key.serialize_pem(), overwrite)?;
+        write_pair(&files, &pem.cert, &pem.key, overwrite)?;
+        Self::load(dir)
+    }
+
+    /// Puts an authority into `dir` that is kept elsewhere.
+    ///
+    /// # Errors
+    /// When it is no authority of this cluster, or the key is not its key: then nothing is written.
+    pub fn install(dir: &Path, pem: &AuthorityPem, cluster_id: &str) -> Result<Self, Error> {
+        let files = authority_files(dir);
+        pem.check(cluster_id)
+            .map_err(|reason| Error::ReadCertificate {
+                path: "its ca.pem".into(),
+                reason,
+            })?;
+        write_pair(&files, &pem.cert, &pem.key, Overwrite::Force)?;
         Self::load(dir)
     }
 
@@ -105,8 +157,8 @@ impl Authority {
         };
         let key = KeyPair::from_pem(&key_pem)
             .map_err(|error| unusable(&files.key, format!("it is not a private key: {error}")))?;
-        let cluster_id =
-            authority_cluster(&cert_pem).map_err(|reason| unusable(&files.cert, reason))?;
+        let (cluster_id, _) =
+            read_authority(&cert_pem).map_err(|reason| unusable(&files.cert, reason))?;
         let issuer = Issuer::from_ca_cert_pem(&cert_pem, key)
             .map_err(|error| unusable(&files.cert, format!("it is not an authority: {error}")))?;
         Ok(Self {
@@ -157,7 +209,14 @@ impl Authority {
             ExtendedKeyUsagePurpose::ClientAuth,
         ];
         let stem = format!("member-{node_id}");
-        self.sign(&identity, names, &usages, &stem, now_ms, overwrite)
+        self.sign(
+            &identity.to_string(),
+            names,
+            &usages,
+            &stem,
+            now_ms,
+            overwrite,
+        )
     }
 
     /// Makes `client-<name>.pem` and its key.
@@ -183,12 +242,33 @@ impl Authority {
         let names = vec![identity.dns_name()];
         let usages = [ExtendedKeyUsagePurpose::ClientAuth];
         let stem = format!("client-{name}");
-        self.sign(&identity, names, &usages, &stem, now_ms, overwrite)
+        self.sign(
+            &identity.to_string(),
+            names,
+            &usages,
+            &stem,
+            now_ms,
+            overwrite,
+        )
+    }
+
+    /// Makes `agent-<cluster>.pem` and its key, for the agent of one Kubernetes cluster.
+    ///
+    /// # Errors
+    /// When the name cannot be used or a file exists or cannot be written.
+    pub fn agent(&self, cluster: &str, now_ms: i64, overwrite: Overwrite) -> Result<Files, Error> {
+        let names = vec![crate::agent::dns_name(cluster)?];
+        let usages = [ExtendedKeyUsagePurpose::ClientAuth];
+        let (subject, stem) = (
+            format!("the agent of {cluster}"),
+            format!("agent-{cluster}"),
+        );
+        self.sign(&subject, names, &usages, &stem, now_ms, overwrite)
     }
 
     fn sign(
         &self,
-        identity: &Identity,
+        subject: &str,
         names: Vec<String>,
         usages: &[ExtendedKeyUsagePurpose],
         stem: &str,
@@ -196,10 +276,11 @@ impl Authority {
         overwrite: Overwrite,
     ) -> Result<Files, Error> {
         let failed = |source| Error::MakeCertificate {
-            subject: identity.to_string(),
+            subject: subject.to_owned(),
             source,
         };
         let key = KeyPair::generate().map_err(failed)?;
+        let common_name = names.first().cloned().unwrap_or_default();
         let mut params = CertificateParams::new(names).map_err(failed)?;
         params.is_ca = IsCa::ExplicitNoCa;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -208,7 +289,7 @@ impl Authority {
         params.distinguished_name = rcgen::DistinguishedName::new();
         params
             .distinguished_name
-            .push(DnType::CommonName, identity.dns_name());
+            .push(DnType::CommonName, common_name);
         set_validity(&mut params, now_ms, CERTIFICATE_VALID_DAYS);
         let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
         let files = Files {
@@ -236,18 +317,20 @@ fn authority_files(dir: &Path) -> Files {
     }
 }
 
-fn authority_cluster(cert_pem: &str) -> Result<String, String> {
+/// The cluster and the public key of the first certificate.
+fn read_authority(cert_pem: &str) -> Result<(String, Vec<u8>), String> {
     let (_, pem) = x509_parser::pem::parse_x509_pem(cert_pem.as_bytes())
         .map_err(|error| format!("it is not a certificate: {error}"))?;
     let certificate = pem
         .parse_x509()
         .map_err(|error| format!("it is not a certificate: {error}"))?;
+    let public_key = certificate.public_key().subject_public_key.data.to_vec();
     certificate
         .subject()
         .iter_organization()
         .filter_map(|attribute| attribute.as_str().ok())
         .find(|id| is_label(id))
-        .map(str::to_owned)
+        .map(|id| (id.to_owned(), public_key))
         .ok_or_else(|| "it is not an authority made by regraft".to_owned())
 }
 
@@ -360,6 +443,38 @@ mod tests {
                 }
             );
         }
+    }
+
+    #[test]
+    fn an_agent_certificate_names_its_cluster_and_neither_member_nor_client() {
+        let dir = tempfile::tempdir().unwrap();
+        let authority = Authority::create(dir.path(), "shop", NOW_MS, Overwrite::Refuse).unwrap();
+        let agent = |name| authority.agent(name, NOW_MS, Overwrite::Refuse);
+        let files = agent("edge.eu").unwrap();
+        let certificate = CertificateDer::from_pem_file(&files.cert).unwrap();
+        assert_eq!(crate::agent::cluster_of(&certificate).unwrap(), "edge.eu");
+        assert!(identity_of(&files.cert).is_err());
+        for wrong in ["", "../x", "Edge", "a..b"] {
+            assert!(agent(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn only_a_whole_authority_of_this_cluster_is_installed() {
+        let dir = tempfile::tempdir().unwrap();
+        let new = |cluster| AuthorityPem::generate(cluster, NOW_MS).unwrap();
+        let (ours, next) = (new("shop"), new("shop"));
+        let install = |cert: &str, key: &str| {
+            let (cert, key) = (cert.to_owned(), key.to_owned());
+            let installed = Authority::install(dir.path(), &AuthorityPem { cert, key }, "shop");
+            installed.map(drop).map_err(|error| error.to_string())
+        };
+        let both = format!("{}{}", ours.cert, next.cert);
+        install(&both, &ours.key).unwrap();
+        insta::assert_snapshot!(install(&both, &next.key).unwrap_err(), @"its ca.pem cannot be used: ca-key.pem is not the key of its first certificate");
+        let bank = new("bank");
+        insta::assert_snapshot!(install(&bank.cert, &bank.key).unwrap_err(), @"its ca.pem cannot be used: it is the authority of cluster bank, not of shop");
+        assert_eq!(read_text(&dir.path().join("ca-key.pem")).unwrap(), ours.key);
     }
 
     #[test]

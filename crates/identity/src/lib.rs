@@ -12,13 +12,15 @@
 //! Never: decides what somebody may do, or judges certificates by another clock than the machine's.
 #![forbid(unsafe_code)]
 
+mod agent;
 mod authority;
 mod error;
 mod listener;
 mod name;
 mod tls;
 
-pub use authority::{Authority, Files, Overwrite};
+pub use agent::AgentTls;
+pub use authority::{Authority, AuthorityPem, Files, Overwrite};
 pub use error::Error;
 pub use listener::{Connection, Guard, Shaking, Verified, accept, incoming};
 pub use name::{ClientRole, Identity, check_cluster_id, check_member_id};

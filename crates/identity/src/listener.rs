@@ -204,6 +204,14 @@ impl<S: Send + 'static, G: Guard, F: Fn(TcpStream) -> Shaking<S, G>> Accepting<S
     }
 }
 
+impl Connection {
+    /// The Kubernetes cluster whose agent connected; none if it is no agent.
+    #[must_use]
+    pub fn agent(&self) -> Option<String> {
+        crate::agent::cluster_of(self.guard.accepted.certificate()?)
+    }
+}
+
 impl Guard for Verified {
     type Peer = Peer;
 

@@ -64,19 +64,8 @@ impl Identity {
     /// # Errors
     /// A reason, when it names nobody or more than one.
     pub fn of_certificate(certificate: &CertificateDer<'_>) -> Result<Self, String> {
-        let (_, parsed) = x509_parser::parse_x509_certificate(certificate.as_ref())
-            .map_err(|error| format!("it is not an X.509 certificate: {error}"))?;
-        let names = parsed
-            .subject_alternative_name()
-            .map_err(|error| format!("its alternative names cannot be read: {error}"))?;
-        let mut found: Vec<Self> = names
-            .iter()
-            .flat_map(|extension| &extension.value.general_names)
-            .filter_map(|name| match name {
-                x509_parser::extensions::GeneralName::DNSName(name) => Self::parse(name),
-                _ => None,
-            })
-            .collect();
+        let names = dns_names(certificate)?;
+        let mut found: Vec<Self> = names.iter().filter_map(|name| Self::parse(name)).collect();
         found.dedup();
         match (found.pop(), found.pop()) {
             (Some(identity), None) => Ok(identity),
@@ -168,6 +157,21 @@ pub fn check_member_id(id: u64) -> Result<(), Error> {
         return Ok(());
     }
     Err(Error::InvalidNodeId { id })
+}
+
+/// The DNS names in a certificate, or why they cannot be read.
+pub(crate) fn dns_names(certificate: &CertificateDer<'_>) -> Result<Vec<String>, String> {
+    let (_, parsed) = x509_parser::parse_x509_certificate(certificate.as_ref())
+        .map_err(|error| format!("it is not an X.509 certificate: {error}"))?;
+    let names = parsed
+        .subject_alternative_name()
+        .map_err(|error| format!("its alternative names cannot be read: {error}"))?;
+    let names = names.iter().flat_map(|it| &it.value.general_names);
+    let of_dns = names.filter_map(|name| match name {
+        x509_parser::extensions::GeneralName::DNSName(name) => Some((*name).to_owned()),
+        _ => None,
+    });
+    Ok(of_dns.collect())
 }
 
 pub(crate) fn is_label(text: &str) -> bool {

@@ -216,6 +216,13 @@ impl fmt::Debug for Tls {
     }
 }
 
+impl Accepted {
+    /// The certificate that the other side showed.
+    pub(crate) fn certificate(&self) -> Option<&CertificateDer<'static>> {
+        self.chain.first()
+    }
+}
+
 impl Peer {
     /// The peer at the other end of an accepted connection.
     pub(crate) fn of(connection: &rustls::ServerConnection) -> Self {
@@ -238,8 +245,7 @@ pub fn provider() -> Arc<CryptoProvider> {
 fn read(paths: &TlsPaths) -> Result<(Material, Identity), Error> {
     let roots = read_roots(&paths.ca)?;
     let chain = read_chain(&paths.cert)?;
-    let key = PrivateKeyDer::from_pem_file(&paths.key)
-        .map_err(|error| unreadable(&paths.key, "private key", error))?;
+    let key = read_key(&paths.key)?;
     let leaf = chain.first().ok_or_else(|| Error::ReadCertificate {
         path: paths.cert.clone(),
         reason: "it holds no certificate".to_owned(),
@@ -264,6 +270,15 @@ fn read(paths: &TlsPaths) -> Result<(Material, Identity), Error> {
         expires_ms,
     };
     Ok((material, identity))
+}
+
+/// The own chain, and the configuration of a side that only connects.
+pub(crate) fn read_client(
+    paths: &TlsPaths,
+) -> Result<(Vec<CertificateDer<'static>>, rustls::ClientConfig), Error> {
+    let (roots, chain) = (read_roots(&paths.ca)?, read_chain(&paths.cert)?);
+    let config = client_config(paths, roots, chain.clone(), read_key(&paths.key)?)?;
+    Ok((chain, config))
 }
 
 fn server_config(
@@ -333,6 +348,10 @@ fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
     CertificateDer::pem_file_iter(path)
         .and_then(Iterator::collect)
         .map_err(|error| unreadable(path, "certificate", error))
+}
+
+fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, Error> {
+    PrivateKeyDer::from_pem_file(path).map_err(|error| unreadable(path, "private key", error))
 }
 
 fn unreadable(path: &Path, what: &str, error: rustls_pki_types::pem::Error) -> Error {
