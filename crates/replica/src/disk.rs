@@ -97,6 +97,13 @@ impl Disk {
         Ok(disk)
     }
 
+    /// Claims a new folder for the first member of a line, which its disk names.
+    pub(crate) fn begin_line(dir: &Path, cluster_id: &str, node_id: u64) -> Result<Self, Error> {
+        let disk = Self::claim(dir, cluster_id, node_id)?;
+        let line = disk.disk_id.clone();
+        disk.join_line(dir, line)
+    }
+
     /// Marks the folder as filled.
     pub(crate) fn end_restore(mut self, dir: &Path) -> Result<(), Error> {
         self.restoring = false;
@@ -176,9 +183,35 @@ fn holds_files(part: &Path) -> bool {
     entries.any(|entry| entry.file_name() != LOST_AND_FOUND)
 }
 
+/// What a data folder's marker says.
+pub(crate) enum Folder {
+    /// There is none.
+    Empty,
+    /// A restore fills the folder, or was cut off.
+    Restoring,
+    /// The folder is of the member with this id.
+    Of(u64),
+}
+
+pub(crate) fn folder(dir: &Path) -> Result<Folder, Error> {
+    Ok(match Disk::read(dir)? {
+        None => Folder::Empty,
+        Some(disk) if disk.restoring => Folder::Restoring,
+        Some(disk) => Folder::Of(disk.node_id),
+    })
+}
+
+/// Whether a member ran on this data folder, or a restore has filled it to the end.
+///
+/// # Errors
+/// When its marker cannot be read.
+pub fn has_data(dir: &Path) -> Result<bool, Error> {
+    Ok(matches!(folder(dir)?, Folder::Of(_)))
+}
+
 /// Whether a restore into the folder was cut off.
 pub(crate) fn is_half_restored(dir: &Path) -> Result<bool, Error> {
-    Ok(Disk::read(dir)?.is_some_and(|disk| disk.restoring))
+    Ok(matches!(folder(dir)?, Folder::Restoring))
 }
 
 /// Has the folder be nobody's.

@@ -44,6 +44,7 @@ mod planted;
 mod replica;
 mod restore;
 mod room;
+mod seat;
 mod service;
 #[cfg(test)]
 mod simulation;
@@ -53,12 +54,14 @@ mod types;
 
 pub use changes::{Change, ChangesError, Subscription};
 pub use config::{Clock, Config, LogDisk, PeerAddress, Timings};
+pub use disk::has_data;
 pub use error::{BackupError, BarrierError, Error, ProposeError};
 pub use local::{COMMAND_BYTES_MAX, Proposed};
 pub use machine::{Machine, StateMachine};
 pub use members::{MemberChange, MembersError};
 pub use regraft_identity::{Connection, Peer, Tls, TlsPaths, incoming};
 pub use replica::{Listing, Replica, WeakReplica};
+pub use seat::{SEATS_END, seat_of, take_seat};
 pub use service::{StoreLimits, serve_store};
 pub use status::{Role, Status};
 

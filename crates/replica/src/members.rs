@@ -220,18 +220,18 @@ async fn enter(local: &Local, actor: &str, note: NoteMembers) {
 }
 
 /// What the leader knows of its members.
-struct Known {
+pub(crate) struct Known {
     me: u64,
-    voters: BTreeSet<u64>,
-    addresses: BTreeMap<u64, String>,
+    pub(crate) voters: BTreeSet<u64>,
+    pub(crate) addresses: BTreeMap<u64, String>,
     /// Entries that each one lacks; only of those that have ever answered.
     behind: BTreeMap<u64, u64>,
     /// Who answered lately, this one among them.
-    answering: BTreeSet<u64>,
+    pub(crate) answering: BTreeSet<u64>,
 }
 
 impl Known {
-    fn of(metrics: &RaftMetrics<Types>) -> Self {
+    pub(crate) fn of(metrics: &RaftMetrics<Types>) -> Self {
         let membership = metrics.membership_config.membership();
         let mut answering: BTreeSet<u64> = metrics
             .heartbeat
@@ -273,7 +273,11 @@ impl Known {
         if check_member_id(id).is_err() {
             return refuse("member ids start at 1", "take an id that was never used");
         }
-        if let Some((other, _)) = self.addresses.iter().find(|(_, had)| *had == address) {
+        let is_same_seat = |other: u64| peers.ids.certified(other) == peers.ids.certified(id);
+        let mut others = self.addresses.iter();
+        if let Some((other, _)) =
+            others.find(|(other, had)| *had == address && !is_same_seat(**other))
+        {
             return refuse(
                 format!("{address} is the address of member {other}"),
                 "give the new member an address of its own",

@@ -11,6 +11,7 @@ use crate::log::{self, KnownDisks, LogStore, MakeDurable, Opened};
 use crate::network::Peers;
 use crate::network::client::PeerClients;
 use crate::room::Room;
+use crate::seat::Ids;
 use crate::state::StateStore;
 use crate::state::engine::Applier;
 use crate::state::snapshot::Snapshots;
@@ -44,9 +45,9 @@ pub(crate) struct Storage {
     pub(crate) closed: [Closed; 2],
 }
 
-pub(crate) fn check_certificate(config: &Config, tls: &Tls) -> Result<(), Error> {
+pub(crate) fn check_certificate(config: &Config, ids: Ids, tls: &Tls) -> Result<(), Error> {
     let me = Identity::Member {
-        node_id: config.node_id,
+        node_id: ids.certified(config.node_id),
         cluster_id: config.cluster_id.clone(),
     };
     if *tls.identity() == me {

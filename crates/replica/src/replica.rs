@@ -19,6 +19,7 @@ use crate::opening::{
     start_engine,
 };
 use crate::room;
+use crate::seat::{self, Ids};
 use crate::state::StateStore;
 use crate::state::engine::Applier;
 use crate::state::snapshot::Snapshots;
@@ -48,6 +49,7 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 /// Where a member runs, and how it and others reach each other.
 pub(crate) struct Surroundings<I> {
     pub(crate) home: Home,
+    pub(crate) ids: Ids,
     /// None: it is alone.
     pub(crate) transport: Option<Transport>,
     /// The connections of others.
@@ -106,9 +108,23 @@ impl Replica {
     /// # Errors
     /// When the configuration, a certificate, the data folder or the listener cannot be used.
     pub async fn start(config: Config) -> Result<Self, Error> {
+        Self::start_with(config, Ids::Own).await
+    }
+
+    /// The same for members that rejoin by themselves, with the configuration that [`take_seat`](crate::take_seat) gave.
+    ///
+    /// # Errors
+    /// As [`Replica::start`].
+    pub async fn start_seated(config: Config) -> Result<Self, Error> {
+        Self::start_with(config, Ids::Seated).await
+    }
+
+    async fn start_with(config: Config, ids: Ids) -> Result<Self, Error> {
         config.check()?;
         let home = Home::start()?;
-        let starting = home.runtime.spawn(Self::start_at(home.clone(), config));
+        let starting = home
+            .runtime
+            .spawn(Self::start_at(home.clone(), config, ids));
         let started = starting.await.map_err(|error| Error::Raft {
             operation: "starting",
             reason: error.to_string(),
@@ -116,10 +132,10 @@ impl Replica {
         started.flatten().inspect_err(|_| home.end())
     }
 
-    async fn start_at(home: Home, config: Config) -> Result<Self, Error> {
+    async fn start_at(home: Home, config: Config, ids: Ids) -> Result<Self, Error> {
         let tls = config.tls.clone().map(Tls::load).transpose()?.map(Arc::new);
         if let Some(tls) = &tls {
-            check_certificate(&config, tls)?;
+            check_certificate(&config, ids, tls)?;
         }
         let stop = CancellationToken::new();
         let incoming = match &tls {
@@ -144,6 +160,7 @@ impl Replica {
         };
         let surroundings = Surroundings {
             home,
+            ids,
             transport: tls.map(Transport::Tls),
             incoming,
             stop,
@@ -168,6 +185,7 @@ impl Replica {
     {
         let Surroundings {
             home,
+            ids,
             transport,
             incoming,
             stop,
@@ -176,6 +194,7 @@ impl Replica {
         check_format(&config, &storage)?;
         let peers = Arc::new(Peers::new(
             &config,
+            ids,
             own_disk(&config, &storage),
             transport,
             home.runtime.clone(),
@@ -385,6 +404,11 @@ impl Replica {
         &self.0.config.cluster_id
     }
 
+    /// The id under which programs know a member: that of its seat, if members rejoin.
+    pub(crate) fn configured_id(&self, member: u64) -> u64 {
+        self.0.peers.ids.certified(member)
+    }
+
     /// Runs a task beside the member's own, and tells when it has ended.
     pub(crate) fn spawn<T: Send + 'static>(
         &self,
@@ -513,6 +537,10 @@ impl Inner {
         self.tasks
             .spawn_on(members::follow(local, stop), &self.home.runtime);
         let (local, peers) = (Arc::clone(&self.local), Arc::clone(&self.peers));
+        if peers.ids == Ids::Seated {
+            let following = seat::follow(Arc::clone(&local), Arc::clone(&peers), self.stop.clone());
+            self.tasks.spawn_on(following, &self.home.runtime);
+        }
         let machine = Arc::clone(&self.config.machine);
         let following = format::follow(local, peers, machine, self.stop.clone());
         self.tasks.spawn_on(following, &self.home.runtime);

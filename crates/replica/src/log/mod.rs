@@ -388,6 +388,12 @@ impl KnownDisks {
         known.get(&member).is_some_and(|known| known != disk)
     }
 
+    /// All members that were ever heard of.
+    pub(crate) fn members(&self) -> Vec<u64> {
+        let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        known.keys().copied().collect()
+    }
+
     /// Whether no other member was ever heard of.
     pub(crate) fn is_empty(&self) -> bool {
         let known = self.known.lock();

@@ -19,6 +19,7 @@ use crate::config::Config;
 use crate::error::{and_causes, with_causes};
 use crate::line::OwnDisk;
 use crate::log::KnownDisks;
+use crate::seat::Ids;
 use hyper_util::rt::TokioIo;
 use prost::Message as _;
 use regraft_identity::{Identity, Peer, Tls};
@@ -78,10 +79,11 @@ pub(crate) enum Transport {
 pub(crate) struct Peers {
     pub(crate) me: u64,
     pub(crate) cluster_id: String,
+    pub(crate) ids: Ids,
     own: OwnDisk,
     transport: Option<Transport>,
     runtime: Handle,
-    /// As the own configuration says them.
+    /// As the own configuration says them, by the ids in the certificates.
     addresses: BTreeMap<u64, String>,
     /// As the membership says them.
     members: Mutex<BTreeMap<u64, String>>,
@@ -97,6 +99,7 @@ pub(crate) struct Peers {
 impl Peers {
     pub(crate) fn new(
         config: &Config,
+        ids: Ids,
         own: OwnDisk,
         transport: Option<Transport>,
         runtime: Handle,
@@ -106,11 +109,12 @@ impl Peers {
         Self {
             me: config.node_id,
             cluster_id: config.cluster_id.clone(),
+            ids,
             own,
             transport,
             runtime,
             addresses: addresses
-                .map(|(id, peer)| (*id, peer.address.clone()))
+                .map(|(id, peer)| (ids.certified(*id), peer.address.clone()))
                 .collect(),
             members: Mutex::default(),
             clients: Mutex::default(),
@@ -124,6 +128,16 @@ impl Peers {
     /// This member's disk.
     pub(crate) fn disk_id(&self) -> Vec<u8> {
         self.own.id()
+    }
+
+    /// The members whose disks this one knows.
+    pub(crate) fn met(&self) -> Vec<u64> {
+        self.disks.members()
+    }
+
+    /// The addresses in the own configuration, by the ids in the certificates.
+    pub(crate) fn configured(&self) -> &BTreeMap<u64, String> {
+        &self.addresses
     }
 
     pub(crate) fn tls(&self) -> Option<&Arc<Tls>> {
@@ -236,7 +250,7 @@ impl Peers {
         }
         let address = self
             .addresses
-            .get(&target)
+            .get(&self.ids.certified(target))
             .map(String::as_str)
             .or(member_address)
             .or(learned.as_deref())
@@ -277,7 +291,7 @@ impl Peers {
         Ok(match transport {
             Transport::Tls(tls) => {
                 let expected = Identity::Member {
-                    node_id: target,
+                    node_id: self.ids.certified(target),
                     cluster_id: self.cluster_id.clone(),
                 };
                 let (tls, address) = (Arc::clone(tls), address.to_owned());
@@ -358,7 +372,7 @@ impl Peers {
 
     fn refusal(&self, peer: Option<&Peer>, caller: &wire::Caller) -> Option<String> {
         let claimed = Identity::Member {
-            node_id: caller.node_id,
+            node_id: self.ids.certified(caller.node_id),
             cluster_id: caller.cluster_id.clone(),
         };
         if caller.cluster_id != self.cluster_id {
@@ -481,6 +495,6 @@ fn bytes_of(metadata: &MetadataMap, name: &'static str) -> Result<Vec<u8>, Statu
 }
 
 /// A status with its causes, for people.
-fn text_of(status: &Status) -> String {
+pub(crate) fn text_of(status: &Status) -> String {
     and_causes(status.message().to_owned(), status.source())
 }

@@ -9,6 +9,7 @@ use crate::home;
 use crate::local::{Local, ReadIndexError};
 use crate::members::{self, MemberChange, MembersError};
 use crate::room;
+use crate::seat::{Answering, Ids};
 use crate::state::snapshot::{SnapshotData, Snapshots};
 use crate::types::{
     Lacks, Snapshot, entry_from_wire, log_id_from_wire, log_id_to_wire, vote_from_wire,
@@ -22,6 +23,7 @@ use openraft::raft::{
 use regraft_identity::Peer;
 use regraft_wire::raft::v1 as wire;
 use regraft_wire::raft::v1::raft_server::{Raft as RaftRpc, RaftServer};
+use regraft_wire::raft::v1::seats_server::SeatsServer;
 use std::future::Future;
 use std::io;
 use std::sync::Arc;
@@ -59,6 +61,12 @@ pub(crate) fn serve<C>(
 where
     C: AsyncRead + AsyncWrite + Connected<ConnectInfo = Peer> + Unpin + Send + 'static,
 {
+    let seats = (service.peers.ids == Ids::Seated).then(|| {
+        SeatsServer::new(Answering {
+            cluster_id: service.peers.cluster_id.clone(),
+            running: Some((Arc::clone(&service.local), Arc::clone(&service.peers))),
+        })
+    });
     let service = RaftServer::new(service)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -69,6 +77,7 @@ where
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_MAX)
         .add_service(service)
+        .add_optional_service(seats)
         .serve_with_incoming_shutdown(incoming, stop.clone().cancelled_owned());
     async move {
         let stopped = async {

@@ -108,8 +108,10 @@ impl Store for StoreService {
         let status = self.replica.status();
         Ok(Response::new(wire::StatusResponse {
             cluster_id: self.replica.cluster_id().to_owned(),
-            node_id: status.node_id,
-            leader: status.leader.unwrap_or_default(),
+            node_id: self.replica.configured_id(status.node_id),
+            leader: self
+                .replica
+                .configured_id(status.leader.unwrap_or_default()),
             revision: status.applied,
         }))
     }
@@ -350,6 +352,7 @@ impl StoreService {
     fn status_of(&self, code: Code, error: &impl Display) -> Status {
         let mut status = Status::new(code, error.to_string());
         if let Some(leader) = self.replica.status().leader {
+            let leader = self.replica.configured_id(leader);
             status.metadata_mut().insert(LEADER, leader.into());
         }
         status

@@ -214,6 +214,7 @@ impl Host {
                 self.network.open_door(self.id, door);
                 let surroundings = Surroundings {
                     home: Home::here(),
+                    ids: crate::seat::Ids::Own,
                     transport: Some(Transport::Pipes(self.network.pipes_of(self.id))),
                     incoming: Some(tokio_stream::wrappers::UnboundedReceiverStream::new(
                         incoming,
