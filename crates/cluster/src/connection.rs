@@ -15,6 +15,7 @@ use crate::error::Error;
 use crate::inventory::Stored;
 use crate::patience::Patience;
 use crate::reach::Reach;
+use crate::route::Source;
 use crate::stuck::Stuck;
 use crate::task::pause;
 use crate::traffic::{Breaker, Meter, Traffic, Verb};
@@ -104,7 +105,7 @@ pub(crate) struct Connection {
 impl Connection {
     /// Connects and asks the server who it is and what it serves.
     pub(crate) async fn open(
-        config: &Config,
+        source: &Source,
         traffic: &Arc<Traffic>,
     ) -> Result<(Connection, Identity), Error> {
         let breaker = Arc::new(Breaker::default());
@@ -112,11 +113,11 @@ impl Connection {
             traffic: Arc::clone(traffic),
             breaker: Arc::clone(&breaker),
         };
-        let (client, credentials) = credentials::client(&config.kubeconfig, &meter).await?;
+        let (client, credentials) = credentials::client(source, &meter).await?;
         let mut connection = Connection {
             client,
             credentials,
-            reach: Reach::new(config.kubeconfig.namespace.as_ref()),
+            reach: source.reach(),
             discovery: Discovery::default(),
             digests: Digests::default(),
             stored: Stored::default(),

@@ -1,6 +1,6 @@
 //! What this member proves itself with to one API server, and how it comes by something newer.
 //!
-//! Expected flow: requests and watches go out through [`client`], which takes the newest [`Access`] for each; an answer
+//! Expected flow: requests and watches go out through [`client`], which takes the newest [`Route`] for each; an answer
 //! of 401 has [`Credentials::keep`] ask the server whether it still takes them. When it does not, the kubeconfig, the
 //! files it names and its plugin are read again. They are also read again once a file changed, and before what a plugin
 //! gave ends. Guarantees: the connection and its watches go on with other credentials; one whose server takes none that
@@ -8,43 +8,27 @@
 //! refuses them everywhere, also for the small question that is asked here; a 401 of one path alone is that path's.
 //! Errors: told as the reason of the loss.
 
-use crate::connection::KubeconfigSource;
 use crate::error::{Error, chain};
-use crate::kubeconfig::{from_file, read_token};
-use crate::plugin;
-use crate::proof::Proof;
-use crate::reach::Reach;
-use crate::request;
+use crate::route::{Reception, Route, Source};
 use crate::task::{locked, pause};
 use crate::traffic::{Breaker, Meter};
 use http::StatusCode;
-use k8s_openapi::jiff::{SignedDuration, Timestamp};
+use k8s_openapi::jiff::Timestamp;
 use kube::Client;
 use kube::client::{Body, ClientBuilder};
-use serde_json::Value;
-use std::os::unix::fs::MetadataExt as _;
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tower::BoxError;
 
 /// How often it is looked whether files changed, and whether what a plugin gave ends.
 const LOOK_EVERY: Duration = Duration::from_secs(15);
-/// A plugin is asked anew so long before what it gave ends: a few looks, and the plugin's own time.
-const RENEW_BEFORE: SignedDuration = SignedDuration::from_secs(90);
-/// Time for the server to say whether it takes credentials.
-const ASK_WITHIN: Duration = Duration::from_secs(5);
-/// Time to open a TCP and TLS connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A connection on which nothing was read for so long is dead: longer than the 290 s of a watch.
-const READ_TIMEOUT: Duration = Duration::from_secs(310);
 
 /// The credentials of one connection.
 pub(crate) struct Credentials {
-    source: KubeconfigSource,
-    newest: Mutex<Arc<Access>>,
+    source: Source,
+    newest: Mutex<Arc<Route>>,
     /// Answers of 401 so far.
     refusals: AtomicU64,
     refused: Notify,
@@ -54,40 +38,14 @@ pub(crate) struct Credentials {
     is_kept: AtomicBool,
 }
 
-/// A way to the server.
-#[derive(Clone)]
-struct Access {
-    /// Counts up with each other one.
-    number: u64,
-    client: Client,
-    reach: Reach,
-    proof: Proof,
-    /// Whether the kubeconfig has `as` or `as-groups`.
-    impersonates: bool,
-    /// What it was read from, as it was then.
-    files: Vec<(PathBuf, Option<Stamp>)>,
-}
-
-/// Tells one content of a file from another: when it was written, its size, its number on the disk.
-type Stamp = (Option<SystemTime>, u64, u64);
-
-/// What a server makes of credentials.
-enum Reception {
-    /// It takes them. With the UID of its `kube-system`.
-    Taken(String),
-    Refused,
-    /// It says neither.
-    Unknown(String),
-}
-
 /// A client that always uses the newest credentials, and they.
 pub(crate) async fn client(
-    source: &KubeconfigSource,
+    source: &Source,
     meter: &Meter,
 ) -> Result<(Client, Arc<Credentials>), Error> {
     let credentials = Arc::new(Credentials {
         source: source.clone(),
-        newest: Mutex::new(Arc::new(Access::open(source, 0).await?)),
+        newest: Mutex::new(Arc::new(Route::open(source, 0).await?)),
         refusals: AtomicU64::new(0),
         refused: Notify::new(),
         judged: watch::channel(0).0,
@@ -168,14 +126,14 @@ impl Credentials {
 
     /// Something was answered with 401. Errors: why the connection is lost.
     async fn judge(&self, uid: &str) -> Result<(), String> {
-        let access = self.newest();
-        if !matches!(access.ask().await, Reception::Refused) {
+        let route = self.newest();
+        if !matches!(route.ask().await, Reception::Refused) {
             // It is that path's own, or the server does not answer: the breaker's business.
             return Ok(());
         }
-        let refused = access.proof.refused(Timestamp::now());
+        let refused = route.proof.refused(Timestamp::now());
         tracing::info!(reason = refused, "credentials are read again");
-        let next = Access::open(&self.source, access.number + 1)
+        let next = Route::open(&self.source, route.number + 1)
             .await
             .map_err(|error| format!("{refused}; reading it again failed: {}", chain(&error)))?;
         match next.ask().await {
@@ -188,14 +146,12 @@ impl Credentials {
 
     /// Reads them again where that may give others. Errors: why the connection is lost.
     async fn look(&self, uid: &str, now: Timestamp) -> Result<(), String> {
-        let access = self.newest();
-        let files = stamped(&self.source);
-        let ends = access.proof.given_until();
-        if files == access.files && ends.is_none_or(|ends| ends.duration_since(now) > RENEW_BEFORE)
-        {
+        let route = self.newest();
+        let files = self.source.stamps();
+        if files == route.files && !route.ends_soon(now) {
             return Ok(());
         }
-        let failed = match Access::open(&self.source, access.number + 1).await {
+        let failed = match Route::open(&self.source, route.number + 1).await {
             Ok(next) => match next.ask().await {
                 Reception::Taken(other) => return self.take(next, uid, &other),
                 Reception::Refused => next.proof.refused(now),
@@ -208,15 +164,15 @@ impl Credentials {
             "no new credentials; the old ones are used, and it is tried again by itself"
         );
         // Files are read again once they change again.
-        let seen = Access {
+        let seen = Route {
             files,
-            ..Access::clone(&access)
+            ..Route::clone(&route)
         };
         *locked(&self.newest) = Arc::new(seen);
         Ok(())
     }
 
-    fn take(&self, next: Access, uid: &str, other: &str) -> Result<(), String> {
+    fn take(&self, next: Route, uid: &str, other: &str) -> Result<(), String> {
         if uid != other {
             return Err(format!(
                 "its kubeconfig leads to another cluster now: the UID of kube-system was {uid}, now it is {other}"
@@ -226,87 +182,9 @@ impl Credentials {
         Ok(())
     }
 
-    fn newest(&self) -> Arc<Access> {
+    fn newest(&self) -> Arc<Route> {
         Arc::clone(&locked(&self.newest))
     }
-}
-
-impl Access {
-    async fn open(source: &KubeconfigSource, number: u64) -> Result<Access, Error> {
-        // Before they are read: what changes meanwhile is read again.
-        let files = stamped(source);
-        let mut config = from_file(source).await?;
-        let given = plugin::replace(&mut config.auth_info).await?;
-        let proof = Proof::of(&config.auth_info, given, &source.path);
-        read_token(&mut config.auth_info)?;
-        let user = &config.auth_info;
-        let impersonates = user.impersonate.is_some() || user.impersonate_groups.is_some();
-        config.connect_timeout = Some(CONNECT_TIMEOUT);
-        config.read_timeout = Some(READ_TIMEOUT);
-        config.reset_reader_on_write = true;
-        // Refusals are told as they are: the caller knows what can wait.
-        config.default_retry = false;
-        // On loopback compressing costs both sides more than it saves.
-        config.disable_compression |= matches!(
-            config.cluster_url.host(),
-            Some("127.0.0.1" | "localhost" | "[::1]")
-        );
-        config.headers.push((
-            http::header::USER_AGENT,
-            http::HeaderValue::from_static(concat!("regraft/", env!("CARGO_PKG_VERSION"))),
-        ));
-        let builder = ClientBuilder::try_from(config).map_err(|error| Error::Client {
-            reason: chain(&error),
-        })?;
-        Ok(Access {
-            number,
-            client: builder.build(),
-            reach: Reach::new(source.namespace.as_ref()),
-            proof,
-            impersonates,
-            files,
-        })
-    }
-
-    /// Asks the server who it is, to learn whether it answers.
-    async fn ask(&self) -> Reception {
-        let asking = async {
-            let sign = self.reach.sign();
-            let request = request::get(&self.reach.sign_path(), &sign)?;
-            let failed = |error| Error::request("list", sign.clone(), error);
-            let answer = self.client.send(request).await.map_err(failed)?;
-            let status = answer.status();
-            let bytes = answer.into_body().collect_bytes().await.map_err(failed)?;
-            Ok::<_, Error>((status, bytes))
-        };
-        let (status, bytes) = match tokio::time::timeout(ASK_WITHIN, asking).await {
-            Err(_elapsed) => {
-                return Reception::Unknown("the API server does not answer".to_owned());
-            }
-            Ok(Err(error)) => return Reception::Unknown(error.to_string()),
-            Ok(Ok(answer)) => answer,
-        };
-        if status == StatusCode::UNAUTHORIZED {
-            return Reception::Refused;
-        }
-        let list: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        let uid = list
-            .pointer("/items/0/metadata/uid")
-            .and_then(Value::as_str);
-        match uid {
-            Some(uid) => Reception::Taken(uid.to_owned()),
-            None => Reception::Unknown(format!("the API server answers {status}")),
-        }
-    }
-}
-
-fn stamped(source: &KubeconfigSource) -> Vec<(PathBuf, Option<Stamp>)> {
-    let stamp = |file: &PathBuf| {
-        let known = std::fs::metadata(file).ok()?;
-        Some((known.modified().ok(), known.size(), known.ino()))
-    };
-    let files = source.files().into_iter();
-    files.map(|file| (file.clone(), stamp(&file))).collect()
 }
 
 #[cfg(test)]
@@ -317,7 +195,7 @@ mod tests {
     use crate::traffic::Verb;
     use crate::{Cluster, request::Effect};
     use regraft_model::apply::{ClusterEvent, KindVersion};
-    use serde_json::json;
+    use serde_json::{Value, json};
     use std::io::{Read as _, Write as _};
     use std::path::Path;
     use tokio::sync::mpsc;

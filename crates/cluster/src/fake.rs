@@ -117,7 +117,8 @@ impl Server {
 
     pub(crate) async fn connect(&self) -> Connection {
         let traffic = Arc::new(Traffic::default());
-        Connection::open(&self.config, &traffic).await.unwrap().0
+        let source = crate::route::Source::Kubeconfig(self.config.kubeconfig.clone());
+        Connection::open(&source, &traffic).await.unwrap().0
     }
 
     /// Closes all watches, as a server does every few minutes.

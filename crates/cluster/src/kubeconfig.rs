@@ -20,6 +20,18 @@ impl KubeconfigSource {
         Ok(cluster.server.clone().unwrap_or_default())
     }
 
+    /// The file's `current-context`, and the names of all its contexts.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be read, or is no kubeconfig.
+    pub fn contexts(&self) -> Result<(Option<String>, Vec<String>), Error> {
+        let kubeconfig = read(&self.path)?;
+        let current = kubeconfig.current_context.filter(|it| !it.is_empty());
+        let names = kubeconfig.contexts.into_iter().map(|it| it.name);
+        Ok((current, names.collect()))
+    }
+
     /// The files that a client of it is made from, the kubeconfig itself first. People and programs replace them in
     /// place.
     pub(crate) fn files(&self) -> Vec<PathBuf> {

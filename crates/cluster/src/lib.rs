@@ -1,6 +1,7 @@
 //! One Kubernetes cluster behind its own bulkhead: discovery, watches in, staged applies out.
 //!
 //! ```text
+//!  agent or
 //! kubeconfig -> Session -> Connection (client, kinds, digests)
 //!                  |           |
 //!     ClusterEvent <- watches  +- apply: inventory -> dry run -> write -> wait -> replace -> prune -> inventory
@@ -14,6 +15,7 @@
 mod access;
 mod adopt;
 mod advice;
+mod agent;
 mod apply;
 mod attempt;
 mod classify;
@@ -42,7 +44,9 @@ mod reach;
 mod release;
 mod replace;
 mod request;
+mod route;
 mod session;
+mod shared;
 mod siblings;
 mod stuck;
 mod task;
@@ -52,12 +56,15 @@ mod wait;
 
 mod watched;
 
+pub use agent::{Agents, Relay};
 pub use connection::{Config, KubeconfigSource};
 pub use error::Error;
 pub use preview::Preview;
+pub use shared::SharedSecret;
 pub use traffic::Stats;
 
 use crate::connection::Connection;
+use crate::route::Source;
 use crate::session::Session;
 use crate::task::{Tasks, locked};
 use crate::traffic::Traffic;
@@ -86,13 +93,32 @@ pub struct Cluster {
 impl Cluster {
     /// Starts connecting in the background, for ever. Must be called inside a tokio runtime.
     pub fn start(config: Config, events: Events) -> Cluster {
+        Self::start_from(config.name, Source::Kubeconfig(config.kubeconfig), events)
+    }
+
+    /// The same through the agent named `agent`, which may see only `namespace` if one is given.
+    pub fn start_through(
+        name: ClusterName,
+        (agents, agent): (&Agents, &str),
+        namespace: Option<String>,
+        events: Events,
+    ) -> Cluster {
+        let source = Source::Agent {
+            agents: agents.clone(),
+            name: agent.to_owned(),
+            namespace,
+        };
+        Self::start_from(name, source, events)
+    }
+
+    fn start_from(name: ClusterName, source: Source, events: Events) -> Cluster {
         let link = Arc::new(Link::default());
         let traffic = Arc::new(Traffic::default());
         let tasks = Arc::new(Tasks::default());
         let (kinds, wanted) = watch::channel(BTreeSet::new());
-        let name = config.name.clone();
         let session = Session {
-            config,
+            name: name.clone(),
+            source,
             link: Arc::clone(&link),
             traffic: Arc::clone(&traffic),
             events,

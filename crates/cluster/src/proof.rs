@@ -24,6 +24,8 @@ enum What {
     Kept(&'static str, PathBuf),
     /// The kubeconfig names none.
     Nothing(PathBuf),
+    /// The cluster's agent adds its own.
+    OfAgent,
 }
 
 impl Proof {
@@ -58,6 +60,12 @@ impl Proof {
         Self { what, ends }
     }
 
+    /// Of a member that goes through an agent.
+    pub(crate) fn of_agent() -> Self {
+        let what = What::OfAgent;
+        Self { what, ends: None }
+    }
+
     /// Until when what a plugin gave is good; what is in files is renewed by others.
     pub(crate) fn given_until(&self) -> Option<Timestamp> {
         let is_given = matches!(self.what, What::Given(_));
@@ -79,6 +87,11 @@ impl Proof {
                 "the API server refuses the {what} in {}{ended}: put a valid one there; regraft reads it again by itself",
                 file.display()
             ),
+            What::OfAgent => {
+                "the API server refuses the agent's credentials: correct the agent's kubeconfig; \
+                              the agent reads it again by itself"
+                    .to_owned()
+            }
             What::Nothing(kubeconfig) => format!(
                 "the API server wants credentials, and {} names none: add them; regraft reads it again by itself",
                 kubeconfig.display()

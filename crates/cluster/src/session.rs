@@ -5,10 +5,11 @@
 //! another reason by now; the connection is taken away from writers before it is told as lost. Assumptions: the reader
 //! takes events. Errors: told in `Lost`.
 
-use crate::connection::{Config, Connection, Identity};
+use crate::connection::{Connection, Identity};
 use crate::error::{Error, chain};
 use crate::follow::{KindWatch, Selection};
 use crate::inventory;
+use crate::route::Source;
 use crate::task::{Backoff, pause};
 use crate::traffic::{Loss, Traffic};
 use crate::{Events, Link};
@@ -18,6 +19,7 @@ use kube::Api;
 use kube::core::PartialObjectMeta;
 use kube::runtime::watcher::{self, Event, watcher};
 use regraft_model::apply::{ClusterEvent, Inventory, KindVersion};
+use regraft_model::id::ClusterName;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
@@ -49,7 +51,8 @@ const CRD_RETRY_MOST: Duration = Duration::from_secs(10);
 
 /// The life of one cluster.
 pub(crate) struct Session {
-    pub(crate) config: Config,
+    pub(crate) name: ClusterName,
+    pub(crate) source: Source,
     pub(crate) link: Arc<Link>,
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) events: Events,
@@ -125,7 +128,7 @@ impl Session {
 
     async fn open(&self) -> Result<(Connection, Identity, BTreeMap<String, Inventory>), Error> {
         let opening = async {
-            let (connection, identity) = Connection::open(&self.config, &self.traffic).await?;
+            let (connection, identity) = Connection::open(&self.source, &self.traffic).await?;
             let inventories = inventory::read_all(&connection).await?;
             Ok((connection, identity, inventories))
         };
@@ -221,7 +224,7 @@ impl Session {
         selection: Selection,
     ) -> KindWatch {
         KindWatch {
-            cluster: self.config.name.clone(),
+            cluster: self.name.clone(),
             connection: Arc::clone(connection),
             kind,
             selection,
@@ -231,7 +234,7 @@ impl Session {
 
     async fn tell(&self, event: ClusterEvent) -> Result<(), Closed> {
         self.events
-            .send((self.config.name.clone(), event))
+            .send((self.name.clone(), event))
             .await
             .map_err(|_| Closed)
     }
@@ -331,7 +334,8 @@ mod tests {
         let (events, mut told) = mpsc::channel(4);
         let (_kinds, wanted) = watch::channel(BTreeSet::new());
         let session = Session {
-            config: server.config(),
+            name: server.config().name,
+            source: Source::Kubeconfig(server.config().kubeconfig),
             link: Arc::default(),
             traffic: Arc::default(),
             events,
