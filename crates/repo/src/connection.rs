@@ -47,6 +47,8 @@ pub(crate) struct Listed {
     pub(crate) wanted: Heads,
     /// Those for proposals, by whomever; nothing of them is downloaded.
     pub(crate) proposals: Heads,
+    /// The branch that its `HEAD` names.
+    pub(crate) default_branch: Option<String>,
 }
 
 /// A remote with everything needed to talk to it.
@@ -135,6 +137,11 @@ impl Connection {
             .map_err(|error| self.failure(&error, &notes))?;
         let mut listed = Listed::default();
         for head in list {
+            if head.name() == "HEAD" {
+                let target = head.symref_target();
+                let branch = target.and_then(|it| it.strip_prefix("refs/heads/"));
+                listed.default_branch = branch.map(str::to_owned);
+            }
             let Some(name) = head.name().strip_prefix("refs/heads/") else {
                 continue;
             };

@@ -102,6 +102,19 @@ impl Repository {
         })
     }
 
+    /// The branch that the remote's `HEAD` names, or else `main` or `master` if it has one. Nothing is downloaded.
+    ///
+    /// # Errors
+    /// [`Error::Remote`].
+    pub fn default_branch(&self) -> Result<Option<BranchName>, Error> {
+        let listed = self
+            .connection
+            .heads(self.store.folder(), &["main", "master"], Download::Nothing)
+            .map_err(|failure| self.remote(Operation::List, failure))?;
+        let usual = listed.wanted.into_keys().next();
+        Ok(listed.default_branch.or(usual).map(BranchName::from))
+    }
+
     /// The branches for proposals that the remote had when it was last asked, whoever made them, and where they were.
     pub fn proposals(&self) -> BTreeMap<BranchName, Revision> {
         let listed = self.proposals.iter();

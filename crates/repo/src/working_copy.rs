@@ -58,6 +58,14 @@ pub struct Origin {
 }
 
 impl Origin {
+    /// The top folder and the origin of the Git working copy that holds a folder. A bare repository has neither.
+    #[must_use]
+    pub fn around(folder: &Path) -> Option<(PathBuf, Self)> {
+        let git = git2::Repository::discover(folder).ok()?;
+        let top = git.workdir()?.components().collect();
+        Some((top, Self::of(&git)))
+    }
+
     fn of(git: &git2::Repository) -> Self {
         let names = git.remotes().ok();
         let names = names.iter().flat_map(|it| it.iter_bytes());
