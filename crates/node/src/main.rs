@@ -4,12 +4,14 @@
 //! cli ─┬─ serve ─> replica (Raft) ─ changes ─> engine ─ effects ─> runner ─> git, clusters, proposals
 //!      │              ^                           ^                               │
 //!      │              └──────── proposals ────────┴──────────── events ───────────┘
+//!      ├─ agent ─ dials in ─> a member's requests ─> the API server of its own cluster
 //!      └─ everything else ─ gRPC ─> admin of any member
 //! ```
 //!
 //! Deciding happens in `regraft-engine`; this crate reads the clock, starts tasks and performs what the engine
 //! asks for. It never decides what is applied, planned or committed.
 
+mod agent;
 mod build;
 mod cli;
 mod client;
@@ -18,7 +20,9 @@ mod config;
 mod failure;
 mod keys;
 mod log;
+mod reload;
 mod serve;
+mod signals;
 
 use std::process::ExitCode;
 

@@ -16,6 +16,7 @@ use regraft_replica::backup::{self, BackupInfo};
 use regraft_wire::admin::v1 as wire;
 use std::fs::{File, OpenOptions, Permissions, TryLockError};
 use std::io::{IsTerminal as _, Read, Write as _};
+use std::os::fd::AsFd as _;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -23,6 +24,8 @@ use tokio::sync::mpsc;
 
 /// The whole state is in it, so only its owner reads it.
 const FILE_MODE: u32 = 0o600;
+/// The name of standard output and input.
+pub(super) const STREAM: &str = "-";
 const PARTIAL_SUFFIX: &str = ".partial";
 /// Parts that wait for the disk.
 const PARTS_MAX: usize = 4;
@@ -33,7 +36,7 @@ const PROGRESS_BYTES: u64 = 4 << 20;
 
 #[derive(Args)]
 pub(crate) struct BackupArgs {
-    /// Where the backup goes, or is
+    /// Where the backup goes, or is; `-` is standard output, or with --verify standard input
     file: PathBuf,
     /// Check that a backup is whole, and say what it is of; no backup is taken, and no member is asked
     #[arg(long, conflicts_with = "force")]
@@ -48,8 +51,15 @@ pub(crate) struct BackupArgs {
 
 pub(super) fn run(connection: &super::Connection, args: &BackupArgs) -> Result<(), Failure> {
     if args.verify {
-        let info = backup::verify(&args.file).map_err(|error| unusable(&error))?;
+        let read = match args.file == Path::new(STREAM) {
+            true => backup::read(&args.file, std::io::stdin(), &mut |_, _| Ok(())),
+            false => backup::verify(&args.file),
+        };
+        let info = read.map_err(|error| unusable(&error))?;
         return print(&told(&args.file, &info, args.output)?);
+    }
+    if args.file == Path::new(STREAM) {
+        return connection::ask(connection, async |client| stream(client, args).await);
     }
     refuse_existing(args)?;
     connection::ask(connection, async |client| take(client, args).await)
@@ -117,32 +127,11 @@ pub(super) fn document(file: &Path, info: &BackupInfo) -> BackupDocument {
 
 async fn take(mut client: Client, args: &BackupArgs) -> Result<(), Failure> {
     let started = clock::instant();
-    let answer = client.backup(wire::BackupRequest {}).await;
-    let mut parts = answer
-        .map_err(|status| Failure::of_status(&status))?
-        .into_inner();
+    let parts = ask(&mut client).await?;
     let partial = Partial::open(&args.file)?;
-    let (arriving, receiver) = mpsc::channel(PARTS_MAX);
-    let checking = {
-        let (file, out) = (args.file.clone(), partial.file.try_clone());
-        let file_failed = |error| cannot_write(&args.file, &error);
-        let input = Arriving {
-            parts: receiver,
-            part: Vec::new(),
-            read: 0,
-            out: out.map_err(file_failed)?,
-        };
-        tokio::task::spawn_blocking(move || backup::read(&file, input, &mut |_, _| Ok(())))
-    };
-    let mut progress = Progress::new();
-    let received = receive(&mut parts, arriving, &mut progress).await;
-    progress.end();
-    let checked = checking
-        .await
-        .map_err(|error| Failure::of(Exit::Failed, "BackupFailed", &error, "please report this"))?;
-    // A stream that broke is cut short, too; why it broke says more.
-    received?;
-    let info = checked.map_err(|error| not_whole(&args.file, &error))?;
+    let out = partial.file.try_clone();
+    let out = out.map_err(|error| cannot_write(&args.file, &error))?;
+    let info = write(parts, out, args).await?;
     refuse_existing(args)?;
     partial.finish(&args.file)?;
     let text = told(&args.file, &info, args.output)?;
@@ -153,6 +142,59 @@ async fn take(mut client: Client, args: &BackupArgs) -> Result<(), Failure> {
         )),
         Format::Json | Format::Yaml => print(&text),
     }
+}
+
+/// Only the exit code says whether the output is whole. The summary goes to standard error.
+async fn stream(mut client: Client, args: &BackupArgs) -> Result<(), Failure> {
+    let out = std::io::stdout();
+    if out.is_terminal() {
+        let action = "redirect it: `regraft backup - > FILE`; with `kubectl exec`, leave out -t";
+        return Err(Failure::new(
+            Exit::Usage,
+            "NotAFile",
+            "a backup is no text for a terminal",
+            action,
+        ));
+    }
+    let out = out.as_fd().try_clone_to_owned();
+    let out = out.map_err(|error| cannot_write(&args.file, &error))?;
+    let info = write(ask(&mut client).await?, out.into(), args).await?;
+    complain(&told(&args.file, &info, args.output)?);
+    Ok(())
+}
+
+async fn ask(client: &mut Client) -> Result<tonic::Streaming<wire::BackupPart>, Failure> {
+    let answer = client.backup(wire::BackupRequest {}).await;
+    Ok(answer
+        .map_err(|status| Failure::of_status(&status))?
+        .into_inner())
+}
+
+/// Writes the parts into `out`, and checks them on the way.
+async fn write(
+    mut parts: tonic::Streaming<wire::BackupPart>,
+    out: File,
+    args: &BackupArgs,
+) -> Result<BackupInfo, Failure> {
+    let (arriving, receiver) = mpsc::channel(PARTS_MAX);
+    let input = Arriving {
+        parts: receiver,
+        part: Vec::new(),
+        read: 0,
+        out,
+    };
+    let file = args.file.clone();
+    let checking =
+        tokio::task::spawn_blocking(move || backup::read(&file, input, &mut |_, _| Ok(())));
+    let mut progress = Progress::new();
+    let received = receive(&mut parts, arriving, &mut progress).await;
+    progress.end();
+    let checked = checking
+        .await
+        .map_err(|error| Failure::of(Exit::Failed, "BackupFailed", &error, "please report this"))?;
+    // A stream that broke is cut short, too; why it broke says more.
+    received?;
+    checked.map_err(|error| not_whole(&args.file, &error))
 }
 
 /// Hands the parts to who checks and writes them, until the last or until that one wants no more.

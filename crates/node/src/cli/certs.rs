@@ -1,4 +1,4 @@
-//! `regraft certs`: the authority of a cluster, and the certificates of members and clients.
+//! `regraft certs`: the authority of a cluster, and the certificates of members, agents and clients.
 
 use super::{Exit, Failure, print};
 use crate::clock;
@@ -27,6 +27,13 @@ pub(crate) enum Certs {
         /// Further names or addresses under which it is reached; loopback is always among them
         #[arg(long = "host", value_name = "HOST")]
         hosts: Vec<String>,
+        #[command(flatten)]
+        folder: Folder,
+    },
+    /// Make the certificate of a cluster's agent: agent-CLUSTER.pem and agent-CLUSTER-key.pem
+    Agent {
+        /// The name under `clusters` in the members' configuration
+        cluster: String,
         #[command(flatten)]
         folder: Folder,
     },
@@ -70,6 +77,11 @@ pub(super) fn run(command: Certs) -> Result<(), Failure> {
                 .member(id, &hosts, now_ms, folder.overwrite())
                 .map_err(failed)?;
             told(&files, &format!("member {id}"))
+        }
+        Certs::Agent { cluster, folder } => {
+            let authority = Authority::load(&folder.dir).map_err(failed)?;
+            let files = authority.agent(&cluster, now_ms, folder.overwrite());
+            told(&files.map_err(failed)?, &format!("the agent of {cluster}"))
         }
         Certs::Client { name, role, folder } => {
             let authority = Authority::load(&folder.dir).map_err(failed)?;

@@ -119,9 +119,11 @@ fn target(connection: &Connection) -> Result<Target, Failure> {
         .map_err(|problems| Failure::problems(&problems))?;
     let address = match (&connection.address, &configured) {
         (Some(address), _) => address.clone(),
-        (None, Some(config)) => match &config.admin {
-            AdminAddress::Unix(path) => return Ok(Target::Unix(path.clone())),
-            AdminAddress::Tcp(address) => address.to_string(),
+        (None, Some(config)) => match (&config.admin, &config.socket, &connection.cert) {
+            (AdminAddress::Unix(path), ..) | (_, Some(path), None) => {
+                return Ok(Target::Unix(path.clone()));
+            }
+            (AdminAddress::Tcp(address), ..) => address.to_string(),
         },
         (None, None) => SOCKET_DEFAULT.to_owned(),
     };
@@ -133,9 +135,33 @@ fn target(connection: &Connection) -> Result<Target, Failure> {
     if address.starts_with(['/', '.']) {
         return Ok(Target::Unix(PathBuf::from(address)));
     }
+    let address = host_and_port(&address)?;
+    let ca = connection.ca.clone().or_else(|| Some(configured?.tls?.ca));
+    match (ca, &connection.cert, &connection.key) {
+        (Some(ca), Some(cert), Some(key)) => {
+            let paths = TlsPaths {
+                ca,
+                cert: cert.clone(),
+                key: key.clone(),
+            };
+            Ok(Target::Tcp(address, paths))
+        }
+        _ => Err(Failure::new(
+            Exit::Usage,
+            "NoCertificate",
+            format!(
+                "{address} asks for a client certificate, and --ca, --cert or --key is missing"
+            ),
+            "make one with `regraft certs client NAME`, and give all three (or REGRAFT_CA, REGRAFT_CERT, REGRAFT_KEY)",
+        )),
+    }
+}
+
+/// `HOST:PORT`, also from a URL.
+pub(super) fn host_and_port(address: &str) -> Result<String, Failure> {
     let address = address
         .strip_prefix("https://")
-        .unwrap_or(&address)
+        .unwrap_or(address)
         .trim_end_matches('/');
     if !address
         .rsplit_once(':')
@@ -148,25 +174,7 @@ fn target(connection: &Connection) -> Result<Target, Failure> {
             "write HOST:PORT, or unix:/path/admin.sock",
         ));
     }
-    let ca = connection.ca.clone().or_else(|| Some(configured?.tls?.ca));
-    match (ca, &connection.cert, &connection.key) {
-        (Some(ca), Some(cert), Some(key)) => {
-            let paths = TlsPaths {
-                ca,
-                cert: cert.clone(),
-                key: key.clone(),
-            };
-            Ok(Target::Tcp(address.to_owned(), paths))
-        }
-        _ => Err(Failure::new(
-            Exit::Usage,
-            "NoCertificate",
-            format!(
-                "{address} asks for a client certificate, and --ca, --cert or --key is missing"
-            ),
-            "make one with `regraft certs client NAME`, and give all three (or REGRAFT_CA, REGRAFT_CERT, REGRAFT_KEY)",
-        )),
-    }
+    Ok(address.to_owned())
 }
 
 /// Why no conversation over a member's socket begins.

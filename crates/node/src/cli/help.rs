@@ -9,7 +9,9 @@ const CONNECTION: &str = "connection";
 const SEE_CONNECTION: &str = "`regraft help connection` says how a member is reached.";
 
 /// Commands that ask nobody.
-const ALONE: [&str; 7] = [
+const ALONE: [&str; 9] = [
+    "up",
+    "agent",
     "certs",
     "import",
     "reference",

@@ -2,7 +2,7 @@
 
 use super::act::{agreed, not_confirmed, told};
 use super::sync::seconds;
-use super::{Exit, Failure, complain, read};
+use super::{Exit, Failure, complain, print, read};
 use crate::client::Client;
 use crate::clock;
 use clap::{Args, Subcommand};
@@ -14,6 +14,8 @@ use tonic::Code;
 
 /// How often a new member is tried for its vote.
 const AGAIN_PERIOD: Duration = Duration::from_millis(500);
+/// A follower that has missed heartbeats for so long is not asked to lead.
+const SILENT_MS: u64 = 400;
 const TIMEOUT_DEFAULT: &str = "10m";
 
 #[derive(Subcommand)]
@@ -33,6 +35,8 @@ pub(crate) enum Members {
         /// Its id
         id: u64,
     },
+    /// If the asked member leads, have another lead; before you stop it
+    StepDown,
 }
 
 #[derive(Args)]
@@ -65,7 +69,25 @@ pub(super) async fn run(mut client: Client, command: &Members) -> Result<(), Fai
             told(client.change_members(request(Change::Remove(*id))).await)
         }
         Members::Lead { id } => told(client.change_members(request(Change::Lead(*id))).await),
+        Members::StepDown => match successor(&read::known_members(&mut client).await?) {
+            Ok(id) => told(client.change_members(request(Change::Lead(id))).await),
+            Err(reason) => print(&format!("{reason}: nothing was changed\n")),
+        },
     }
+}
+
+/// The follower that lacks least, if the answering member leads.
+fn successor(members: &[MemberDocument]) -> Result<u64, &'static str> {
+    let leads = |it: &MemberDocument| it.answering && it.role == MemberRole::Leader;
+    if !members.iter().any(leads) {
+        return Err("this member does not lead");
+    }
+    let followers = members.iter().filter(|it| it.role == MemberRole::Follower);
+    // A member that stopped a moment ago still counts as a follower.
+    let is_silent = |it: &MemberDocument| it.last_contact_ms.is_none_or(|ms| ms > SILENT_MS);
+    let answering = followers.filter(|it| !is_silent(it));
+    let best = answering.min_by_key(|it| it.behind.unwrap_or(u64::MAX));
+    best.map(|it| it.id.0).ok_or("no other member can lead")
 }
 
 async fn add(mut client: Client, args: &AddArgs) -> Result<(), Failure> {

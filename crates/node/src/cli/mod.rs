@@ -1,12 +1,13 @@
 //! The commands of `regraft`: arguments in, words or documents out.
 //!
 //! ```text
-//! arguments ─┬─ serve ──────────────────> crate::serve
+//! arguments ─┬─ serve, agent ───────────> crate::serve, crate::agent
 //!            ├─ certs, health, validate, render, lock, import, restore, completion  on this machine alone
 //!            └─ everything else ─ gRPC ──> any member ─> Document (JSON) ─> table, json, yaml
 //! ```
 
 mod act;
+mod agent;
 mod backup;
 mod baselines;
 mod certs;
@@ -40,9 +41,11 @@ mod take_over;
 #[cfg(test)]
 mod tests;
 mod tip;
+mod up;
 mod validate;
 
 use crate::failure::{self, Exit, Failure};
+use crate::serve::EmptyFolder;
 use clap::{Args, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -108,8 +111,17 @@ impl Connection {
 #[derive(Subcommand)]
 enum Command {
     /// Run a member
-    Serve,
-    /// Make the certificates of members and clients
+    Serve {
+        /// On an empty data folder, wait until `regraft restore` has filled it
+        #[arg(long)]
+        await_restore: bool,
+    },
+    /// Start a single member on your kubeconfig and a repository, in one line
+    Up(Box<up::UpArgs>),
+    /// Dial the members from a cluster that they cannot reach, and carry out their requests there
+    #[command(after_help = agent::HELP)]
+    Agent(agent::AgentArgs),
+    /// Make the certificates of members, agents and clients
     #[command(subcommand)]
     Certs(certs::Certs),
     /// Show the member, its trio, and what everything waits for
@@ -215,18 +227,24 @@ pub(crate) fn parse() -> Cli {
 pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
     let connection = cli.connection.or_environment(|name| std::env::var_os(name));
     match cli.command {
-        Command::Serve => {
+        Command::Serve { await_restore } => {
             let path = connection.config.ok_or_else(|| {
                 Failure::new(
                     Exit::Usage,
                     "NoConfiguration",
                     "the member has no configuration",
-                    "name one with --config FILE, or in REGRAFT_CONFIG; README, \"Your own cluster\", has one to copy",
+                    "name one with --config FILE, or in REGRAFT_CONFIG; `regraft up` writes one",
                 )
             })?;
-            crate::serve::run(&path)
+            let empty = match await_restore {
+                true => EmptyFolder::AwaitRestore,
+                false => EmptyFolder::Start,
+            };
+            crate::serve::run(&path, empty)
         }
+        Command::Agent(args) => agent::run(connection, args),
         Command::Certs(command) => certs::run(command),
+        Command::Up(args) => up::run(&args),
         Command::Validate(args) => validate::run(&args, connection.config.as_deref()),
         Command::Render(args) => render::run(&args, connection.config.as_deref()),
         Command::Lock(args) => lock::run(&args, connection.config.as_deref()),

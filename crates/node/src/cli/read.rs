@@ -247,6 +247,12 @@ pub(super) async fn members(client: &mut Client) -> Result<Vec<MemberDocument>, 
     read(&list(client, Kind::Members, None, freshness).await?)
 }
 
+/// The members as the asked one knows them, also without a leader.
+pub(super) async fn known_members(client: &mut Client) -> Result<Vec<MemberDocument>, Failure> {
+    let freshness = Freshness { stale: true };
+    read(&list(client, Kind::Members, None, freshness).await?)
+}
+
 async fn list(
     client: &mut Client,
     kind: Kind,

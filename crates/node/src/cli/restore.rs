@@ -8,10 +8,11 @@ use regraft_api::RestoreDocument;
 use regraft_replica::Error;
 use regraft_replica::backup::{ClusterName, Restored, restore};
 use std::path::{Path, PathBuf};
+use tempfile::NamedTempFile;
 
 #[derive(Args)]
 pub(crate) struct RestoreArgs {
-    /// The backup; --config names the configuration of the new member
+    /// The backup, or `-` for standard input; --config names the configuration of the new member
     file: PathBuf,
     /// Go on under the cluster's name in the configuration, though the backup is of another one
     #[arg(long)]
@@ -36,9 +37,25 @@ pub(super) fn run(config: Option<&Path>, args: &RestoreArgs) -> Result<(), Failu
         true => ClusterName::New,
         false => ClusterName::Same,
     };
-    let restored = restore(&args.file, &replica_config(&config), name);
+    let spooled = (args.file == Path::new(backup::STREAM))
+        .then(spool)
+        .transpose()?;
+    let file = spooled.as_ref().map_or(&*args.file, NamedTempFile::path);
+    let restored = restore(file, &replica_config(&config), name);
     let restored = restored.map_err(|error| refused(&error, &config))?;
     print(&told(&args.file, &config, &restored, args.output)?)
+}
+
+/// Standard input as a file: a backup is read twice.
+fn spool() -> Result<NamedTempFile, Failure> {
+    let spooled = NamedTempFile::with_prefix("standard-input-").and_then(|mut file| {
+        std::io::copy(&mut std::io::stdin(), &mut file)?;
+        Ok(file)
+    });
+    spooled.map_err(|error| {
+        let action = "name a writable folder with room for the backup in TMPDIR";
+        Failure::of(Exit::Failed, "CannotWrite", &error, action)
+    })
 }
 
 fn refused(error: &Error, config: &MemberConfig) -> Failure {

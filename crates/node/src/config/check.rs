@@ -2,14 +2,15 @@
 
 use super::parse::location;
 use super::schema;
-use super::{AdminAddress, MemberConfig, Peer, Purpose, Tls};
+use super::{AdminAddress, MemberConfig, Peer, Purpose};
 use regraft_identity::check_cluster_id;
 use regraft_model::id::MemberId;
 use regraft_model::problem::{Problem, Severity};
+use regraft_replica::SEATS_END;
 use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const RAFT_DEFAULT: &str = "127.0.0.1:7101";
 const HTTP_DEFAULT: &str = "127.0.0.1:7301";
@@ -86,6 +87,7 @@ impl Check<'_> {
                 "give this member a number that was never used before",
             );
         }
+        self.seats(&schema);
         self.cluster_id(&schema.cluster);
         let data_dir = self.data_dir(&schema.data_dir);
         let raft = self.listener(schema.listen.raft.as_ref(), RAFT_DEFAULT);
@@ -95,21 +97,25 @@ impl Check<'_> {
         let store = store.map(|text| self.listener(Some(text), ""));
         let webhook = schema.listen.webhook.as_ref();
         let webhook = webhook.and_then(|text| self.listener(Some(text), ""));
+        let agents = schema.listen.agents.as_ref();
+        let agents = agents.and_then(|text| self.listener(Some(text), ""));
+        let socket = schema.listen.socket.as_ref().map(|it| self.unix(it));
         self.webhooks_arrive(&schema);
         let received = schema.receive.as_ref().map(|it| &it.listen);
         self.ports(&schema.listen, received);
-        let tls = schema.tls.as_ref().map(|tls| self.tls(tls));
+        let (tls, certificates) = self.tls(&schema);
         self.needs_tls(&schema, raft, admin.as_ref());
         let members = self.members(MemberId(id), &schema.peers, raft, admin.as_ref());
         let repositories = self.repositories(schema.repositories);
         let sources = self.access(&schema.sources);
         let decryption = self.decryption(&schema.decryption, &repositories);
-        let clusters = self.clusters(schema.clusters);
+        let clusters = self.clusters(schema.clusters, &schema.listen);
         let metrics = self.metrics(schema.metrics);
         let receive = schema.receive.map(|receive| self.receive(receive));
         let log_level = self.level(schema.log.level.as_ref());
         Some(MemberConfig {
             member: MemberId(id),
+            rejoin: schema.member.rejoin,
             name: schema.member.name.unwrap_or_else(|| format!("member-{id}")),
             cluster: schema.cluster.value,
             data_dir,
@@ -121,8 +127,11 @@ impl Check<'_> {
             },
             http: http?,
             webhook,
+            socket,
+            agents,
             members,
             tls,
+            certificates,
             repositories,
             sources,
             decryption,
@@ -228,14 +237,20 @@ impl Check<'_> {
             self.socket(&schema.data_dir, &path, action);
             return Some(AdminAddress::Unix(path));
         };
-        let Some(path) = text.value.strip_prefix("unix:") else {
-            return self.listener(Some(text), "").map(AdminAddress::Tcp);
-        };
+        match text.value.starts_with("unix:") {
+            true => Some(AdminAddress::Unix(self.unix(text))),
+            false => self.listener(Some(text), "").map(AdminAddress::Tcp),
+        }
+    }
+
+    /// The path of a socket, with or without `unix:`.
+    fn unix(&mut self, text: &Spanned<String>) -> PathBuf {
+        let path = text.value.strip_prefix("unix:").unwrap_or(&text.value);
         let path = path.strip_prefix("//").unwrap_or(path);
         self.whole_path(text, path);
         let path = self.path(path);
         self.socket(text, &path, "choose a shorter path");
-        Some(AdminAddress::Unix(path))
+        path
     }
 
     /// Must fit into the address of a Unix socket.
@@ -257,6 +272,7 @@ impl Check<'_> {
             ("store", listen.store.as_ref()),
             ("http", listen.http.as_ref()),
             ("webhook", listen.webhook.as_ref()),
+            ("agents", listen.agents.as_ref()),
             ("receive", receive),
         ] {
             let Some(text) = text else { continue };
@@ -281,11 +297,14 @@ impl Check<'_> {
         }
     }
 
-    fn tls(&mut self, tls: &schema::Tls) -> Tls {
-        Tls {
-            ca: self.file("authority's certificate", &tls.ca),
-            cert: self.file("certificate", &tls.cert),
-            key: self.secret_file("key", &tls.key),
+    fn seats(&mut self, schema: &schema::File) {
+        let peers = schema.peers.iter().map(|peer| &peer.id);
+        for id in peers.chain([&schema.member.id]) {
+            if schema.member.rejoin && id.value >= SEATS_END {
+                let message = format!("with `rejoin`, ids are seats below {SEATS_END}");
+                let action = "keep the first id here: the member finds its later ids by itself";
+                self.wrong(id, "BadId", message, action);
+            }
         }
     }
 
@@ -295,7 +314,7 @@ impl Check<'_> {
         raft: Option<SocketAddr>,
         admin: Option<&AdminAddress>,
     ) {
-        if schema.tls.is_some() {
+        if schema.tls.is_some() || schema.certificates.is_some() {
             return;
         }
         const ACTION: &str = "make certificates with `regraft certs init` and `regraft certs member`, and name them under `tls`";
@@ -317,7 +336,7 @@ impl Check<'_> {
                 ACTION,
             );
         }
-        if let Some(text) = &schema.listen.store {
+        for text in schema.listen.store.iter().chain(&schema.listen.agents) {
             self.wrong(
                 text,
                 "TlsMissing",

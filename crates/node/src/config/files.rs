@@ -5,13 +5,14 @@ use super::parse::location;
 use regraft_model::problem::{Problem, Severity};
 use serde_saphyr::Spanned;
 use std::io::ErrorKind;
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 /// Mode of a data folder that is made here: clones of private repositories are in it.
 const DATA_DIR_MODE: u32 = 0o700;
 /// Bits of a file's mode that let its group and others read it.
-const OTHERS_READ_BITS: u32 = 0o044;
+const GROUP_READ_BIT: u32 = 0o040;
+const OTHERS_READ_BIT: u32 = 0o004;
 /// File that is written into a data folder, and removed again, to see that this works.
 const PROBE: &str = ".writable";
 
@@ -71,8 +72,14 @@ impl Check<'_> {
         if !self.looks_at_machine() {
             return full;
         }
-        let mode = std::fs::metadata(&full).map_or(0, |metadata| metadata.permissions().mode());
-        if mode & OTHERS_READ_BITS != 0 {
+        let found = std::fs::metadata(&full).map(|it| (it.mode(), it.uid()));
+        let (mode, owner) = found.unwrap_or_default();
+        // Kubernetes and packages give the file to root, and let the member read it through its group.
+        let watched = match owner == rustix::process::geteuid().as_raw() {
+            true => GROUP_READ_BIT | OTHERS_READ_BIT,
+            false => OTHERS_READ_BIT,
+        };
+        if mode & watched != 0 {
             self.warnings.push(Problem {
                 location: location(self.file, &path.referenced),
                 severity: Severity::Warning,

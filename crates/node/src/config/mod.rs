@@ -8,7 +8,9 @@
 //! Secrets are never in it: it names files and environment variables that hold them.
 
 mod access;
+mod certificates;
 mod check;
+mod clusters;
 mod decryption;
 mod files;
 mod mend;
@@ -22,14 +24,15 @@ mod sources;
 mod tests;
 mod trust;
 
-use regraft_cluster::KubeconfigSource;
-use regraft_model::id::{BranchName, ClusterName, MemberId, RepositoryName};
+use regraft_model::id::{BranchName, MemberId, RepositoryName};
 use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::time::Seconds;
 use regraft_repo::CredentialsSource;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+pub(crate) use certificates::Certificates;
+pub(crate) use clusters::{ClusterAccess, Way};
 pub(crate) use decryption::DecryptionKey;
 pub(crate) use metrics::MetricsService;
 pub(crate) use receive::{Receive, Sender};
@@ -47,7 +50,10 @@ pub(crate) enum Purpose {
 /// A valid configuration.
 #[derive(Clone, Debug)]
 pub(crate) struct MemberConfig {
+    /// With `rejoin`, the seat until the member has started.
     pub(crate) member: MemberId,
+    /// Whether ids are seats, so that a member without data comes back under a new one.
+    pub(crate) rejoin: bool,
     /// For people; `member-<id>` when absent.
     pub(crate) name: String,
     /// Id of the replicated cluster.
@@ -60,13 +66,19 @@ pub(crate) struct MemberConfig {
     pub(crate) http: SocketAddr,
     /// Where forges report pushes; nowhere when absent.
     pub(crate) webhook: Option<SocketAddr>,
+    /// A socket for people besides `admin`.
+    pub(crate) socket: Option<PathBuf>,
+    /// Where agents dial in; nowhere when absent.
+    pub(crate) agents: Option<SocketAddr>,
     /// Every member, this one included, ordered by id.
     pub(crate) members: Vec<Peer>,
     pub(crate) tls: Option<Tls>,
+    /// How the member makes the files of `tls`; others make them when absent.
+    pub(crate) certificates: Option<Certificates>,
     pub(crate) repositories: Vec<Repository>,
     pub(crate) sources: Vec<regraft_source::Access>,
     pub(crate) decryption: Vec<DecryptionKey>,
-    pub(crate) clusters: Vec<Kubeconfig>,
+    pub(crate) clusters: Vec<ClusterAccess>,
     pub(crate) metrics: Vec<MetricsService>,
     /// Where metrics are received; nowhere when absent.
     pub(crate) receive: Option<Receive>,
@@ -114,27 +126,6 @@ pub(crate) struct Repository {
     /// Name and mail of our commits' author.
     pub(crate) author: Option<(String, String)>,
     pub(crate) trust: trust::Trust,
-}
-
-/// Credentials of a cluster, by the name that `Cluster` objects give.
-#[derive(Clone, Debug)]
-pub(crate) struct Kubeconfig {
-    pub(crate) name: ClusterName,
-    pub(crate) file: PathBuf,
-    pub(crate) context: Option<String>,
-    /// The only namespace that its user may see.
-    pub(crate) namespace: Option<String>,
-}
-
-impl Kubeconfig {
-    /// Where the client finds it.
-    pub(crate) fn source(&self) -> KubeconfigSource {
-        KubeconfigSource {
-            path: self.file.clone(),
-            context: self.context.clone(),
-            namespace: self.namespace.clone(),
-        }
-    }
 }
 
 /// How often a remote is asked for its tip when nothing else is said.

@@ -54,6 +54,13 @@ pub(crate) const PARTS: &[Part] = &[
                 "certificates; a trio needs them",
             ),
             field(
+                "certificates",
+                "map",
+                "none",
+                "{secret: regraft/regraft-authority, kubeconfig: own.kubeconfig, dir: certs}",
+                "instead of `tls`: the member makes and renews its own certificate",
+            ),
+            field(
                 "repositories",
                 "list",
                 "none",
@@ -122,6 +129,13 @@ pub(crate) const PARTS: &[Part] = &[
                 "regraft-1",
                 "a name for people",
             ),
+            field(
+                "rejoin",
+                "true or false",
+                "false",
+                "true",
+                "after the loss of its disk, the member [comes back by itself](operations.md#members-that-rejoin) under a new id; set it on all members",
+            ),
         ],
     },
     Part {
@@ -163,6 +177,20 @@ pub(crate) const PARTS: &[Part] = &[
                 "0.0.0.0:7501",
                 "`/webhook/REPOSITORY` for forges, in plain HTTP",
             ),
+            field(
+                "socket",
+                "path",
+                "none",
+                "/run/regraft/admin.sock",
+                "a Unix socket besides `admin`, on which the member's own user has the role admin",
+            ),
+            field(
+                "agents",
+                "address",
+                "none",
+                "0.0.0.0:7601",
+                "where [agents](operations.md#clusters-that-dial-in) dial in",
+            ),
         ],
     },
     Part {
@@ -188,7 +216,7 @@ pub(crate) const PARTS: &[Part] = &[
     },
     Part {
         place: "tls",
-        does: "Files of mutual TLS, made by `regraft certs`. SIGHUP has the member read them again.",
+        does: "Files of mutual TLS, made by `regraft certs`. The member reads them again when they change, and at SIGHUP.",
         fields: &[
             field(
                 "ca",
@@ -199,6 +227,40 @@ pub(crate) const PARTS: &[Part] = &[
             ),
             field("cert", "file", "", "certs/member-1.pem", "its certificate"),
             field("key", "file", "", "certs/member-1-key.pem", "its key"),
+        ],
+    },
+    Part {
+        place: "certificates",
+        does: "The members share an authority in a Secret, and each signs its own certificate.",
+        fields: &[
+            field(
+                "secret",
+                "NAMESPACE/NAME",
+                "",
+                "regraft/regraft-authority",
+                "a Secret that exists; if it is empty, the first member writes `ca.pem` and `ca-key.pem` into it",
+            ),
+            field(
+                "kubeconfig",
+                "file",
+                "",
+                "own.kubeconfig",
+                "credentials that may `get` and `update` this Secret",
+            ),
+            field(
+                "dir",
+                "folder",
+                "",
+                "/run/regraft/certs",
+                "where the member keeps the files, the authority's key among them",
+            ),
+            field(
+                "hosts",
+                "list",
+                "loopback only",
+                "[regraft-1.example.com]",
+                "names under which members, agents and people reach it",
+            ),
         ],
     },
     Part {
@@ -353,9 +415,16 @@ pub(crate) const PARTS: &[Part] = &[
             field(
                 "kubeconfig",
                 "file",
-                "",
+                "none",
                 "east.kubeconfig",
                 "its kubeconfig; `proxy-url`, credential plugins and token files work",
+            ),
+            field(
+                "agent",
+                "true or false",
+                "false",
+                "true",
+                "instead of `kubeconfig`: the member reaches it through the agent of this name",
             ),
             field(
                 "context",
@@ -597,13 +666,14 @@ mod tests {
             known::<schema::Listen>(),
             known::<schema::Peer>(),
             known::<schema::Tls>(),
+            known::<schema::Certificates>(),
             known::<schema::Repository>(),
             known::<schema::Credentials>(),
             known::<schema::Author>(),
             known::<schema::Verify>(),
             known::<schema::Sign>(),
             known::<schema::Webhook>(),
-            known::<schema::Kubeconfig>(),
+            known::<schema::Cluster>(),
             known::<schema::Metrics>(),
             known::<schema::Receive>(),
             known::<schema::ReceiveTls>(),

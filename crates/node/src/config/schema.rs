@@ -16,10 +16,11 @@ pub(super) struct File {
     #[serde(default)]
     pub(super) peers: Vec<Peer>,
     pub(super) tls: Option<Tls>,
+    pub(super) certificates: Option<Certificates>,
     #[serde(default)]
     pub(super) repositories: Vec<Repository>,
     #[serde(default)]
-    pub(super) clusters: Vec<Kubeconfig>,
+    pub(super) clusters: Vec<Cluster>,
     #[serde(default)]
     pub(super) metrics: Vec<Metrics>,
     pub(super) receive: Option<Receive>,
@@ -43,6 +44,8 @@ pub(super) struct Decryption {
 pub(super) struct Member {
     pub(super) id: Spanned<u64>,
     pub(super) name: Option<String>,
+    #[serde(default)]
+    pub(super) rejoin: bool,
 }
 
 #[derive(Deserialize, Default)]
@@ -53,6 +56,8 @@ pub(super) struct Listen {
     pub(super) store: Option<Spanned<String>>,
     pub(super) http: Option<Spanned<String>>,
     pub(super) webhook: Option<Spanned<String>>,
+    pub(super) socket: Option<Spanned<String>>,
+    pub(super) agents: Option<Spanned<String>>,
 }
 
 #[derive(Deserialize)]
@@ -69,6 +74,16 @@ pub(super) struct Tls {
     pub(super) ca: Spanned<String>,
     pub(super) cert: Spanned<String>,
     pub(super) key: Spanned<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Certificates {
+    pub(super) secret: Spanned<String>,
+    pub(super) kubeconfig: Spanned<String>,
+    pub(super) dir: Spanned<String>,
+    #[serde(default)]
+    pub(super) hosts: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -175,9 +190,11 @@ impl Credentials {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct Kubeconfig {
+pub(super) struct Cluster {
     pub(super) name: Spanned<String>,
-    pub(super) kubeconfig: Spanned<String>,
+    pub(super) kubeconfig: Option<Spanned<String>>,
+    #[serde(default)]
+    pub(super) agent: bool,
     pub(super) context: Option<String>,
     pub(super) namespace: Option<Spanned<String>>,
 }
@@ -232,7 +249,7 @@ pub(super) struct Log {
 }
 
 /// How log lines look.
-#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq, clap::ValueEnum)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum LogFormat {
     /// For eyes.

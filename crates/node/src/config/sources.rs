@@ -3,7 +3,7 @@
 use super::check::Check;
 use super::parse::location;
 use super::schema;
-use super::{Kubeconfig, POLL_DEFAULT_S, POLL_MIN_S, Repository};
+use super::{POLL_DEFAULT_S, POLL_MIN_S, Repository};
 use crate::failure;
 use regraft_model::problem::Location;
 use regraft_model::time::Seconds;
@@ -229,40 +229,6 @@ impl Check<'_> {
             }
             (None, None) => None,
         }
-    }
-
-    pub(super) fn clusters(&mut self, clusters: Vec<schema::Kubeconfig>) -> Vec<Kubeconfig> {
-        let mut names = BTreeMap::new();
-        clusters
-            .into_iter()
-            .map(|cluster| {
-                self.name("cluster", &cluster.name);
-                self.unique(&mut names, &cluster.name, "clusters");
-                if let Some(namespace) = &cluster.namespace {
-                    self.name("namespace", namespace);
-                }
-                let before = self.problems();
-                let kubeconfig = Kubeconfig {
-                    file: self.file("kubeconfig", &cluster.kubeconfig),
-                    name: cluster.name.value.into(),
-                    context: cluster.context,
-                    namespace: cluster.namespace.map(|namespace| namespace.value),
-                };
-                // What cannot be read is told already.
-                if self.looks_at_machine()
-                    && self.problems() == before
-                    && let Err(error) = kubeconfig.source().server()
-                {
-                    self.wrong(
-                        &cluster.kubeconfig,
-                        "BadKubeconfig",
-                        error.to_string(),
-                        "correct it (`kubectl config view --kubeconfig FILE` shows it), or name another `context`",
-                    );
-                }
-                kubeconfig
-            })
-            .collect()
     }
 
     pub(super) fn unique(

@@ -4,10 +4,10 @@
 use super::engine::Engine;
 use super::hand::{Busy, Hand};
 use crate::clock;
-use crate::config::Kubeconfig;
+use crate::config::{ClusterAccess, Way};
 use bytes::Bytes;
 use regraft_api::{ConnectionState, Standing};
-use regraft_cluster::{Cluster, Preview, Stats};
+use regraft_cluster::{Agents, Cluster, Preview, Stats};
 use regraft_engine::Event;
 use regraft_model::access::Access;
 use regraft_model::apply::{
@@ -38,7 +38,8 @@ const APPLY_BOUND: Duration = Duration::from_secs(300);
 
 /// All clusters of this member.
 pub(super) struct Clusters {
-    kubeconfigs: BTreeMap<ClusterName, Kubeconfig>,
+    configured: BTreeMap<ClusterName, ClusterAccess>,
+    agents: Agents,
     engine: Engine,
     runtime: tokio::runtime::Handle,
     links: Arc<Mutex<BTreeMap<ClusterName, Link>>>,
@@ -57,7 +58,7 @@ struct Link {
     running: BTreeMap<TargetKey, Running>,
 }
 
-/// Where a cluster is looked for.
+/// Where a cluster is looked for; empty if its agent dials in.
 #[derive(Clone, Debug, Default)]
 struct Place {
     server: String,
@@ -82,9 +83,10 @@ struct Running {
 
 impl Clusters {
     /// Must be called inside the runtime.
-    pub(super) fn new(kubeconfigs: &[Kubeconfig], engine: Engine) -> Self {
+    pub(super) fn new(configured: &[ClusterAccess], engine: Engine) -> Self {
         Self {
-            kubeconfigs: kubeconfigs
+            agents: Agents::default(),
+            configured: configured
                 .iter()
                 .map(|it| (it.name.clone(), it.clone()))
                 .collect(),
@@ -92,6 +94,11 @@ impl Clusters {
             runtime: tokio::runtime::Handle::current(),
             links: Arc::default(),
         }
+    }
+
+    /// The agents that have dialled in.
+    pub(super) fn agents(&self) -> &Agents {
+        &self.agents
     }
 
     /// Connects a cluster if need be, and watches exactly these kinds.
@@ -113,25 +120,25 @@ impl Clusters {
             link.watch(kinds);
             return None;
         }
-        let kubeconfig = self
-            .kubeconfigs
+        let access = self
+            .configured
             .get(&ClusterName::from(credentials.as_str()));
         let mut link = Link {
             credentials: credentials.clone(),
-            place: kubeconfig.map(place_of).unwrap_or_default(),
+            place: access.map(place_of).unwrap_or_default(),
             connection: None,
             standing: Standing::default(),
             unseen: BTreeMap::new(),
             permits: Arc::new(Semaphore::new(APPLIES_MAX)),
             running: BTreeMap::new(),
         };
-        let connection = kubeconfig
+        let connection = access
             .ok_or_else(|| {
                 format!(
                     "this member's configuration has no cluster credentials named `{credentials}`"
                 )
             })
-            .and_then(|kubeconfig| self.connect(&name, kubeconfig, kinds));
+            .and_then(|access| self.connect(&name, access, kinds));
         let lost = match connection {
             Ok(connection) => {
                 link.connection = Some(connection);
@@ -323,20 +330,25 @@ impl Clusters {
     fn connect(
         &self,
         name: &ClusterName,
-        kubeconfig: &Kubeconfig,
+        access: &ClusterAccess,
         kinds: BTreeSet<KindVersion>,
     ) -> Result<Connection, String> {
         let hand = Hand::start(name, self.runtime.clone())
             .map_err(|error| format!("no thread for the cluster: {error}"))?;
         let (sender, mut events) = mpsc::channel(QUEUE_EVENTS);
-        let config = regraft_cluster::Config {
-            name: name.clone(),
-            kubeconfig: kubeconfig.source(),
+        let name = name.clone();
+        let cluster = match access.way.clone() {
+            Way::Kubeconfig(kubeconfig) => {
+                Cluster::start(regraft_cluster::Config { name, kubeconfig }, sender)
+            }
+            Way::Agent(namespace) => {
+                let agent = (&self.agents, access.name.as_str());
+                Cluster::start_through(name, agent, namespace, sender)
+            }
         };
-        let cluster = Cluster::start(config, sender);
         cluster.set_kinds(kinds);
         let (links, engine) = (Arc::clone(&self.links), self.engine.clone());
-        let server = place_of(kubeconfig).server;
+        let server = place_of(access).server;
         let current = CancellationToken::new();
         let is_cut = current.clone();
         clock::start(async move {
@@ -359,11 +371,14 @@ impl Clusters {
     }
 }
 
-fn place_of(kubeconfig: &Kubeconfig) -> Place {
-    Place {
-        // Why it cannot be told is told when it is connected.
-        server: kubeconfig.source().server().unwrap_or_default(),
-        kubeconfig: kubeconfig.file.display().to_string(),
+fn place_of(access: &ClusterAccess) -> Place {
+    match &access.way {
+        Way::Kubeconfig(source) => Place {
+            // Why it cannot be told is told when it is connected.
+            server: source.server().unwrap_or_default(),
+            kubeconfig: source.path.display().to_string(),
+        },
+        Way::Agent(_) => Place::default(),
     }
 }
 
@@ -377,8 +392,11 @@ fn named(server: &str, reason: &str) -> String {
 }
 
 /// What a person does about a lost cluster.
-fn after_loss(reason: &str) -> &'static str {
+fn after_loss(place: &Place, reason: &str) -> &'static str {
     match OF_FILES.iter().any(|it| reason.starts_with(it)) {
+        _ if place.kubeconfig.is_empty() => {
+            "read the log of `regraft agent` in that cluster; it dials again by itself"
+        }
         true => {
             "correct the kubeconfig, or install what it names on this machine; it is tried again by itself"
         }
@@ -517,7 +535,7 @@ impl Link {
                 server = self.place.server,
                 kubeconfig = self.place.kubeconfig,
                 %reason,
-                next = after_loss(reason),
+                next = after_loss(&self.place, reason),
                 "cluster is lost"
             );
         }
@@ -558,6 +576,10 @@ mod tests {
         );
         let plugin = "credential plugin aws: cannot run: No such file or directory (os error 2)";
         assert_eq!(told(plugin), plugin);
-        assert!(after_loss(plugin).starts_with("correct the kubeconfig"));
+        let place = Place {
+            server: server.to_owned(),
+            kubeconfig: "east".to_owned(),
+        };
+        assert!(after_loss(&place, plugin).starts_with("correct the kubeconfig"));
     }
 }

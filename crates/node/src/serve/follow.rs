@@ -2,13 +2,11 @@
 
 use super::member::Member;
 use crate::clock;
-use crate::failure;
 use regraft_engine::{Event, Proof, Role};
 use regraft_model::id::MemberId;
 use regraft_replica::{Change, Replica, Status};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::signal::unix::{SignalKind, signal};
 
 /// Period of ticks.
 const TICK_PERIOD: Duration = Duration::from_millis(250);
@@ -16,10 +14,6 @@ const TICK_PERIOD: Duration = Duration::from_millis(250);
 const CONFIRM_PERIOD: Duration = Duration::from_secs(1);
 /// Pause before the state is listed again after it could not be read.
 const LIST_AGAIN_PERIOD: Duration = Duration::from_millis(500);
-
-const DAY_MS: i64 = 86_400_000;
-/// Certificates that run out within so many days are warned of, at a start and at each SIGHUP.
-const EXPIRY_WARNED_DAYS: i64 = 30;
 
 /// Lists the state, then follows every change; lists again whenever changes were missed.
 pub(super) async fn changes(member: Arc<Member>) {
@@ -121,57 +115,6 @@ pub(super) async fn ticks(member: Arc<Member>) {
     loop {
         period.tick().await;
         member.engine.tell(Event::Tick).await;
-    }
-}
-
-/// Reads the certificates again at every SIGHUP: of the listener for members, of the one for people, and of our own
-/// connections.
-pub(super) async fn hangups(member: Arc<Member>) {
-    let mut hangups = match signal(SignalKind::hangup()) {
-        Ok(hangups) => hangups,
-        Err(error) => {
-            tracing::warn!(%error, "SIGHUP cannot be heard: new certificates need a restart of this member");
-            return;
-        }
-    };
-    warn_of_expiry(&member);
-    while hangups.recv().await.is_some() {
-        match member.replica.reload_certificates() {
-            Ok(()) => {
-                tracing::info!(
-                    "SIGHUP: connections are judged by the certificates as they are now"
-                );
-                warn_of_expiry(&member);
-            }
-            Err(error) => tracing::warn!(
-                error = failure::chain(&error),
-                next = "correct the files under `tls`, and send SIGHUP again",
-                "the certificates cannot be used: the old ones stay"
-            ),
-        }
-    }
-}
-
-fn warn_of_expiry(member: &Member) {
-    let Some(tls) = member.replica.tls() else {
-        return;
-    };
-    let days_left = tls
-        .expires_ms()
-        .saturating_sub(clock::now().0)
-        .div_euclid(DAY_MS);
-    if days_left < 0 {
-        tracing::error!(
-            days = -days_left,
-            next = "replace the files under `tls`, and send SIGHUP: see Certificates in docs/operations.md",
-            "a certificate ran out: nobody takes it"
-        );
-    } else if days_left < EXPIRY_WARNED_DAYS {
-        tracing::warn!(
-            days_left,
-            next = "replace the files under `tls`, and send SIGHUP: see Certificates in docs/operations.md",
-            "a certificate runs out"
-        );
     }
 }
 

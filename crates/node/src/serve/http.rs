@@ -9,9 +9,13 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
 use regraft_api::{ConnectionState, ReportDocument};
+use regraft_replica::seat_of;
 use serde_json::{Value, json};
+use std::convert::Infallible;
+use std::os::fd::AsFd as _;
 use std::sync::Arc;
 use tokio::net::TcpListener;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// Type of Prometheus' text format.
@@ -31,6 +35,31 @@ pub(super) async fn serve(
     axum::serve(listener, router)
         .with_graceful_shutdown(stop.cancelled_owned())
         .await
+}
+
+/// Answers probes until it is dropped, while the member waits for its start.
+pub(super) async fn serve_waiting(
+    listener: &TcpListener,
+    reason: watch::Receiver<String>,
+) -> Infallible {
+    // A connection that stayed open would never reach the member itself.
+    let close = [(header::CONNECTION, "close")];
+    let alive = (close.clone(), "ok\n");
+    let waiting = move || {
+        let body = json!({"ready": false, "waitsFor": [*reason.borrow()]});
+        std::future::ready((StatusCode::SERVICE_UNAVAILABLE, close.clone(), Json(body)))
+    };
+    let router = Router::new()
+        .route("/healthz", get(alive))
+        .fallback(waiting);
+    let serving = async {
+        let same = listener.as_fd().try_clone_to_owned()?;
+        axum::serve(TcpListener::from_std(same.into())?, router).await
+    };
+    if let Err(error) = serving.await {
+        tracing::warn!(%error, "probes get no answer until this member has started");
+    }
+    std::future::pending().await
 }
 
 async fn metrics(State(member): State<Arc<Member>>) -> Response {
@@ -71,6 +100,17 @@ async fn readyz(State(member): State<Arc<Member>>) -> (StatusCode, Json<Value>) 
     }
     if !fresh {
         waits_for.push("proof that the state here is the majority's".to_owned());
+    }
+    // A rollout or a drain that went on now would take one of the two other votes away.
+    let is_of_seat = |id: &&u64| seat_of(**id) == seat_of(status.node_id);
+    if member.config.rejoin
+        && status
+            .voters
+            .iter()
+            .filter(is_of_seat)
+            .ne([&status.node_id])
+    {
+        waits_for.push("its vote".to_owned());
     }
     waits_for.extend(
         connecting

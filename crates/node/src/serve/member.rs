@@ -5,11 +5,11 @@ use super::engine::Engine;
 use super::git::Git;
 use super::metrics::Metrics;
 use super::propose::People;
-use crate::config::MemberConfig;
+use crate::config::{MemberConfig, Peer};
 use regraft_engine::Proof;
-use regraft_model::id::RepositoryName;
+use regraft_model::id::{MemberId, RepositoryName};
 use regraft_model::time::Timestamp;
-use regraft_replica::Replica;
+use regraft_replica::{Replica, seat_of};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -30,6 +30,25 @@ pub(super) struct Member {
 }
 
 impl Member {
+    /// The configured members. A seat stands for the members that sit there now.
+    pub(super) fn peers(&self) -> Vec<Peer> {
+        let mut ids = self.replica.status().members;
+        ids.entry(self.config.member.0).or_default();
+        let at = |seat: &Peer| {
+            let sits = |id: &&u64| self.config.rejoin && seat_of(**id) == seat.id.0;
+            let sitting = ids.keys().filter(sits).map(|id| Peer {
+                id: MemberId(*id),
+                ..seat.clone()
+            });
+            let sitting: Vec<Peer> = sitting.collect();
+            match sitting.is_empty() {
+                true => vec![seat.clone()],
+                false => sitting,
+            }
+        };
+        self.config.members.iter().flat_map(at).collect()
+    }
+
     /// When this member last had proof that its state is the majority's.
     pub(super) fn confirmed_at(&self) -> Option<Timestamp> {
         self.confirmed.borrow().map(|proof| proof.at)

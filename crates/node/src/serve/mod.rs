@@ -12,7 +12,9 @@
 //! bounded; the engine never waits for one: what does not fit is answered as failed and asked for again.
 
 mod admin;
+mod agents;
 mod announce;
+mod certificates;
 mod clusters;
 mod documents;
 mod engine;
@@ -25,16 +27,19 @@ mod keep;
 mod member;
 mod meter;
 mod metrics;
+mod prepare;
 mod propose;
 mod recall;
 mod receive;
+mod refusal;
 mod runner;
 mod secret;
 mod start;
 mod state;
 mod webhook;
 
-pub(crate) use start::replica_config;
+pub(crate) use prepare::replica_config;
+pub(crate) use start::bind;
 
 use crate::failure::{Exit, Failure};
 use crate::{config, log};
@@ -50,8 +55,16 @@ const STACK_BYTES: usize = 1024 * 1024;
 /// What libgit2 takes for its home, below the data folder.
 const GIT_HOME: &str = "git/.home";
 
+/// What a member does on an empty data folder.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum EmptyFolder {
+    Start,
+    /// It waits until `regraft restore` has filled it.
+    AwaitRestore,
+}
+
 /// Runs a member until it is told to stop.
-pub(crate) fn run(path: &Path) -> Result<(), Failure> {
+pub(crate) fn run(path: &Path, empty: EmptyFolder) -> Result<(), Failure> {
     if let Some(folder) = config::data_dir(path) {
         // Before anything else uses Git, and before there are threads.
         regraft_repo::ask_for_known_types(&folder.join(GIT_HOME));
@@ -68,10 +81,12 @@ pub(crate) fn run(path: &Path) -> Result<(), Failure> {
             warning.message
         );
     }
-    if let Err(error) = regraft_repo::keep_settings() {
-        tracing::warn!(%error, "the Git settings of this user do not hold");
-    }
-    let runtime = tokio::runtime::Builder::new_multi_thread()
+    runtime()?.block_on(start::serve(config, empty))
+}
+
+/// The runtime of a member or an agent.
+pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
+    tokio::runtime::Builder::new_multi_thread()
         .worker_threads(WORKER_THREADS)
         .max_blocking_threads(BLOCKING_THREADS_MAX)
         .thread_stack_size(STACK_BYTES)
@@ -85,6 +100,5 @@ pub(crate) fn run(path: &Path) -> Result<(), Failure> {
                 &error,
                 "are there too many threads or open files?",
             )
-        })?;
-    runtime.block_on(start::serve(config))
+        })
 }

@@ -1,32 +1,34 @@
 //! Starts a member's parts in order, waits for its end, and stops them in reverse.
 
 use super::admin::{Listener, Place};
+use super::certificates::{self, Signer};
 use super::clusters::Clusters;
 use super::gate::Gate;
 use super::member::Member;
 use super::meter::Meter;
 use super::metrics::Metrics;
+use super::prepare::{Prepared, prepare};
 use super::propose::{People, Proposer};
 use super::recall::Recall;
 use super::receive::{self, Receiver};
+use super::refusal::{AFTER_HALT, not_started};
 use super::runner::Runner;
-use super::{admin, announce, engine, follow, git, http, keep, webhook};
+use super::{EmptyFolder, admin, agents, announce, engine, follow, git, http, keep, webhook};
 use crate::build::Builds;
 use crate::clock;
-use crate::config::MemberConfig;
+use crate::config::{AdminAddress, MemberConfig};
 use crate::failure::{Exit, Failure};
 use crate::log::PAGE;
+use crate::signals::Signals;
 use data_encoding::HEXLOWER;
 use regraft_engine::TrackedRepository;
-use regraft_replica::{
-    PeerAddress, Replica, StateMachine, StoreLimits, Timings, TlsPaths, serve_store,
-};
+use regraft_model::id::MemberId;
+use regraft_replica::{Replica, StoreLimits, serve_store};
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -37,36 +39,54 @@ const TOLD_ONCE_WITHIN: Duration = Duration::from_millis(500);
 const STOP_BOUND: Duration = Duration::from_secs(3);
 /// Random bytes of a boot and of an installation.
 const RANDOM_BYTES: usize = 8;
-/// What a person does about a member that halted.
-const AFTER_HALT: &str = "do not delete anything: read the log, and see docs/operations.md";
-const TERMINATE: &str = "SIGTERM";
-const INTERRUPT: &str = "SIGINT";
 
 /// Runs a member until a signal, or until it must not go on.
 ///
 /// What can be refused without the databases is refused before they are opened; whatever happens later, they are
 /// closed before this returns.
-pub(super) async fn serve(config: MemberConfig) -> Result<(), Failure> {
+pub(super) async fn serve(mut config: MemberConfig, empty: EmptyFolder) -> Result<(), Failure> {
     let mut signals = Signals::new()?;
     let boot = random()?;
     let installation = random()?;
     let http_listener = bind(config.http, "listen.http").await?;
     let store_listener = bind_if_set(config.store, "listen.store").await?;
     let webhook_listener = bind_if_set(config.webhook, "listen.webhook").await?;
+    let agents_listener = bind_if_set(config.agents, "listen.agents").await?;
     let receiver = Arc::new(Receiver::new(config.receive.as_ref())?);
     let receive_listener = match &config.receive {
         Some(receive) => Some(bind(receive.listen, "receive.listen").await?),
         None => None,
     };
-    let place = Place::reserve(&config.admin).await?;
-    let replica = start_replica(&config).await?;
+    let mut places = vec![Place::reserve(&config.admin).await?];
+    let socket = config
+        .socket
+        .clone()
+        .filter(|it| config.admin != AdminAddress::Unix(it.clone()));
+    places.extend(socket.map(Place::Unix));
+    let Prepared { replica, signer } = tokio::select! {
+        prepared = prepare(&config, empty, &http_listener) => prepared?,
+        _ = signals.next() => return Ok(()),
+    };
+    // Only now: it writes into the data folder, which has to be empty for a restore.
+    if let Err(error) = regraft_repo::keep_settings() {
+        tracing::warn!(%error, "the Git settings of this user do not hold");
+    }
+    config.member = MemberId(replica.node_id);
+    let started = match config.rejoin {
+        true => Replica::start_seated(replica).await,
+        false => Replica::start(replica).await,
+    };
+    let replica = started.map_err(|error| not_started(&error))?;
     let stop = CancellationToken::new();
     let ended = CancellationToken::new();
-    let begun = place.open(replica.tls()).and_then(|admin_listener| {
-        let ids = (boot.as_str(), installation);
-        let member = build(config, &replica, ids, &receiver, &stop, &ended)?;
-        Ok((member, admin_listener))
-    });
+    let opened = places.into_iter().map(|place| place.open(replica.tls()));
+    let begun = opened
+        .collect::<Result<Vec<_>, _>>()
+        .and_then(|admin_listener| {
+            let ids = (boot.as_str(), installation);
+            let member = build(config, &replica, ids, &receiver, &stop, &ended)?;
+            Ok((member, admin_listener))
+        });
     let (member, admin_listener) = match begun {
         Ok(begun) => begun,
         Err(failure) => {
@@ -81,10 +101,21 @@ pub(super) async fn serve(config: MemberConfig) -> Result<(), Failure> {
         admin: admin_listener,
         store: store_listener,
         webhook: webhook_listener,
+        agents: agents_listener,
         receive: receive_listener.map(|it| (it, receiver)),
     };
-    let tasks = begin(&member, listeners, &stop);
-    let outcome = wait(&member.replica, &mut signals, &ended).await;
+    let tasks = begin(&member, listeners, signer, &stop);
+    run(member, &tasks, signals, (&stop, &ended)).await
+}
+
+/// Waits for the end, and stops.
+async fn run(
+    member: Arc<Member>,
+    tasks: &TaskTracker,
+    mut signals: Signals,
+    (stop, ended): (&CancellationToken, &CancellationToken),
+) -> Result<(), Failure> {
+    let outcome = wait(&member.replica, &mut signals, ended).await;
     let told = clock::instant();
     // Some tools send it to the process and to its group: that is once.
     let told_twice = async {
@@ -96,7 +127,7 @@ pub(super) async fn serve(config: MemberConfig) -> Result<(), Failure> {
         }
     };
     tokio::select! {
-        () = shut_down(member, &stop, &ended, &tasks) => outcome,
+        () = shut_down(member, stop, ended, tasks) => outcome,
         name = told_twice => {
             tracing::warn!(signal = name, "told twice to stop: this member ends at once, without closing its databases; they are recovered at the next start");
             signals.end_at_once(name)
@@ -107,9 +138,10 @@ pub(super) async fn serve(config: MemberConfig) -> Result<(), Failure> {
 /// Where others come in, besides other members.
 struct Listeners {
     http: TcpListener,
-    admin: Listener,
+    admin: Vec<Listener>,
     store: Option<TcpListener>,
     webhook: Option<TcpListener>,
+    agents: Option<TcpListener>,
     receive: Option<(TcpListener, Arc<Receiver>)>,
 }
 
@@ -123,7 +155,7 @@ async fn bind_if_set(
     }
 }
 
-async fn bind(address: SocketAddr, field: &str) -> Result<TcpListener, Failure> {
+pub(crate) async fn bind(address: SocketAddr, field: &str) -> Result<TcpListener, Failure> {
     TcpListener::bind(address).await.map_err(|error| {
         Failure::new(
             Exit::Failed,
@@ -135,7 +167,12 @@ async fn bind(address: SocketAddr, field: &str) -> Result<TcpListener, Failure> 
 }
 
 /// Starts everything that listens and follows.
-fn begin(member: &Arc<Member>, listeners: Listeners, stop: &CancellationToken) -> TaskTracker {
+fn begin(
+    member: &Arc<Member>,
+    listeners: Listeners,
+    signer: Option<Signer>,
+    stop: &CancellationToken,
+) -> TaskTracker {
     let tasks = TaskTracker::new();
     tracing::info!(
         member = %member.config.member,
@@ -149,22 +186,23 @@ fn begin(member: &Arc<Member>, listeners: Listeners, stop: &CancellationToken) -
     follow_until(&tasks, stop, follow::confirmations(Arc::clone(member)));
     follow_until(&tasks, stop, follow::role(Arc::clone(member)));
     follow_until(&tasks, stop, follow::ticks(Arc::clone(member)));
-    follow_until(&tasks, stop, follow::hangups(Arc::clone(member)));
+    follow_until(&tasks, stop, certificates::follow(Arc::clone(member)));
+    if let Some(mut signer) = signer {
+        follow_until(&tasks, stop, async move { match signer.keep().await {} });
+    }
     follow_until(&tasks, stop, announce::announce(Arc::clone(member)));
     follow_until(&tasks, stop, keep::keep(Arc::clone(member)));
     let serving = http::serve(Arc::clone(member), listeners.http, stop.clone());
-    tasks.spawn(async move {
-        if let Err(error) = serving.await {
-            tracing::error!(%error, "http ended");
-        }
-    });
-    let serving = admin::serve(Arc::clone(member), listeners.admin, stop.clone());
-    tasks.spawn(async move {
-        if let Err(error) = serving.await {
-            tracing::error!(%error, "admin ended");
-        }
-    });
-    // The configuration has certificates wherever it has this listener.
+    listen(&tasks, "http", serving);
+    for listener in listeners.admin {
+        let serving = admin::serve(Arc::clone(member), listener, stop.clone());
+        listen(&tasks, "admin", serving);
+    }
+    // The configuration has certificates wherever it has these listeners.
+    if let (Some(listener), Some(tls)) = (listeners.agents, member.replica.tls()) {
+        let serving = agents::serve(Arc::clone(member), listener, tls, stop.clone());
+        follow_until(&tasks, stop, serving);
+    }
     if let (Some(listener), Some(tls)) = (listeners.store, member.replica.tls()) {
         let serving = serve_store(
             member.replica.clone(),
@@ -173,25 +211,29 @@ fn begin(member: &Arc<Member>, listeners: Listeners, stop: &CancellationToken) -
             StoreLimits::default(),
             stop.clone(),
         );
-        tasks.spawn(async move {
-            if let Err(error) = serving.await {
-                tracing::error!(%error, "store ended");
-            }
-        });
+        listen(&tasks, "store", serving);
     }
     if let Some(listener) = listeners.webhook {
         tasks.spawn(webhook::serve(Arc::clone(member), listener, stop.clone()));
     }
     if let Some((listener, receiver)) = listeners.receive {
-        follow_until(&tasks, stop, receive::hangups(Arc::clone(&receiver)));
+        follow_until(&tasks, stop, receive::follow_files(Arc::clone(&receiver)));
         let serving = receive::serve(receiver, listener, stop.clone());
-        tasks.spawn(async move {
-            if let Err(error) = serving.await {
-                tracing::error!(%error, "the receiver of metrics ended");
-            }
-        });
+        listen(&tasks, "the receiver of metrics", serving);
     }
     tasks
+}
+
+fn listen<E: std::fmt::Display>(
+    tasks: &TaskTracker,
+    name: &'static str,
+    serving: impl Future<Output = Result<(), E>> + Send + 'static,
+) {
+    tasks.spawn(async move {
+        if let Err(error) = serving.await {
+            tracing::error!(%error, "{name} ended");
+        }
+    });
 }
 
 fn build(
@@ -268,92 +310,6 @@ fn settings(config: &MemberConfig, installation: String) -> regraft_engine::Sett
     }
 }
 
-/// A member's part of the replicated state, as its configuration says.
-pub(crate) fn replica_config(config: &MemberConfig) -> regraft_replica::Config {
-    let peers = config.members.iter().map(|peer| {
-        let address = PeerAddress {
-            address: peer.raft.clone(),
-            name: format!("member-{}", peer.id),
-        };
-        (peer.id.0, address)
-    });
-    regraft_replica::Config {
-        node_id: config.member.0,
-        cluster_id: config.cluster.clone(),
-        data_dir: config.data_dir.clone(),
-        raft_listen: config.raft,
-        peers: peers.collect(),
-        tls: config.tls.as_ref().map(|tls| TlsPaths {
-            ca: tls.ca.clone(),
-            cert: tls.cert.clone(),
-            key: tls.key.clone(),
-        }),
-        timings: Timings::default(),
-        clock: Arc::new(|| clock::now().0),
-        machine: Arc::new(StateMachine),
-        log_disk: None,
-    }
-}
-
-async fn start_replica(config: &MemberConfig) -> Result<Replica, Failure> {
-    let started = Replica::start(replica_config(config));
-    started.await.map_err(|error| {
-        use regraft_replica::Error;
-        let (exit, reason, action) = match &error {
-            Error::ForeignDisk { .. } => (
-                Exit::Usage,
-                "ForeignData",
-                "name this member's own `dataDir`, or correct `member.id` and `cluster`",
-            ),
-            Error::HalfRestored { .. } => (
-                Exit::Usage,
-                "HalfRestored",
-                "give the same `regraft restore` again: it begins anew",
-            ),
-            Error::WrongCertificate { .. } => (
-                Exit::Usage,
-                "BadCertificate",
-                "correct `member.id` and `cluster`, or make this member's certificate with `regraft certs member ID`",
-            ),
-            Error::ReadCertificate { .. } | Error::Tls { .. } => (
-                Exit::Usage,
-                "BadCertificate",
-                "make this member's certificate with `regraft certs member ID`",
-            ),
-            Error::DatabaseInUse { .. } => (
-                Exit::Failed,
-                "DataInUse",
-                "does another member run on this `dataDir`?",
-            ),
-            Error::DiskFull { .. } => (
-                Exit::Failed,
-                "DiskFull",
-                "make room on the disk of `dataDir`, and start this member again",
-            ),
-            Error::OpenDatabase { .. } => (
-                Exit::Failed,
-                "CannotOpen",
-                "see to the disk of `dataDir`, and that this member may write there; then start it again",
-            ),
-            Error::Listen { .. } => (
-                Exit::Failed,
-                "CannotListen",
-                "does another process listen there, or this member already? change `listen.raft`",
-            ),
-            Error::NewerDisk { .. } => (
-                Exit::Halted,
-                "NewerData",
-                "start the version that ran on this folder before, or a newer one",
-            ),
-            Error::Halted { .. } | Error::DamagedDatabase { .. } => {
-                (Exit::Halted, "Halted", AFTER_HALT)
-            }
-            _ => (Exit::Failed, "CannotStart", "the log says more"),
-        };
-        Failure::of(exit, reason, &error, action)
-    })
-}
-
 async fn wait(
     replica: &Replica,
     signals: &mut Signals,
@@ -420,50 +376,6 @@ fn follow_until(
             () = task => {}
         }
     });
-}
-
-/// What tells a member to stop.
-struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-}
-
-impl Signals {
-    fn new() -> Result<Self, Failure> {
-        let listen = |kind| {
-            signal(kind).map_err(|error| {
-                Failure::of(Exit::Failed, "NoSignals", &error, "the log says more")
-            })
-        };
-        Ok(Self {
-            terminate: listen(SignalKind::terminate())?,
-            interrupt: listen(SignalKind::interrupt())?,
-        })
-    }
-
-    async fn next(&mut self) -> &'static str {
-        tokio::select! {
-            _ = self.terminate.recv() => TERMINATE,
-            _ = self.interrupt.recv() => INTERRUPT,
-        }
-    }
-
-    /// Ends the process as the signal does by itself: nothing is waited for, and nothing is torn down under threads
-    /// that still run.
-    fn end_at_once(&self, name: &str) -> Result<(), Failure> {
-        let number = match name {
-            TERMINATE => SignalKind::terminate(),
-            _ => SignalKind::interrupt(),
-        };
-        signal_hook::low_level::emulate_default_handler(number.as_raw_value()).map_err(|error| {
-            Failure::of(
-                Exit::Failed,
-                "CannotEnd",
-                &error,
-                "end the process with SIGKILL",
-            )
-        })
-    }
 }
 
 /// Hex of random bytes of the operating system.

@@ -1,4 +1,4 @@
-//! Members as real processes without a cluster to look after, and the command line as a person uses it.
+//! Members as real processes, and the command line as a person uses it.
 
 #![expect(
     clippy::unwrap_used,
@@ -6,12 +6,15 @@
     reason = "a test stops at the first thing that is not as it should be"
 )]
 
+mod agent;
 mod backup;
+mod certificates;
 mod data;
 mod health;
 mod lock;
 mod received;
 mod refusals;
+mod rejoin;
 mod released;
 mod replace;
 mod signed;

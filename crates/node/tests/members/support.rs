@@ -116,10 +116,10 @@ impl Single {
 pub(crate) struct Trio {
     pub(crate) folder: tempfile::TempDir,
     pub(crate) members: Vec<Member>,
-    http: Vec<Port>,
+    pub(crate) http: Vec<Port>,
     pub(crate) admin: Vec<Port>,
     pub(crate) webhook: Vec<Port>,
-    raft: Vec<Port>,
+    pub(crate) raft: Vec<Port>,
 }
 
 impl Trio {
@@ -129,6 +129,11 @@ impl Trio {
 
     /// With more lines of configuration.
     pub(crate) fn start_with(more: &str) -> Self {
+        Self::start_edited(|_, config| config + more)
+    }
+
+    /// With each member's configuration as `edit` gives it back.
+    pub(crate) fn start_edited(edit: impl Fn(usize, String) -> String) -> Self {
         let folder = tempfile::tempdir().unwrap();
         make_certificates(&folder.path().join("certs"));
         let reserve = || -> Vec<Port> { (0..3).map(|_| Port::reserve().unwrap()).collect() };
@@ -139,12 +144,13 @@ impl Trio {
             let config = format!(
                 "member: {{id: {id}}}\ncluster: trio\ndataDir: data-{id}\n\
                  listen: {{raft: '127.0.0.1:{}', admin: '127.0.0.1:{}', http: '127.0.0.1:{}', webhook: '127.0.0.1:{}'}}\n\
-                 peers:\n{peers}tls: {{ca: certs/ca.pem, cert: certs/member-{id}.pem, key: certs/member-{id}-key.pem}}\n{more}",
+                 peers:\n{peers}tls: {{ca: certs/ca.pem, cert: certs/member-{id}.pem, key: certs/member-{id}-key.pem}}\n",
                 raft[index].number(),
                 admin[index].number(),
                 http[index].number(),
                 webhook[index].number(),
             );
+            let config = edit(id, config);
             let options = MemberOptions { name: format!("member-{id}"), config, environment: Vec::new() };
             Member::start(folder.path(), &options).unwrap()
         });
@@ -172,14 +178,7 @@ impl Trio {
     pub(crate) fn hang_up(&self, id: usize, word: &str) {
         let member = &self.members[id - 1];
         member.signal(Signal::Hangup);
-        wait::until("the member answers the hangup", READY_BOUND, || {
-            let log = std::fs::read_to_string(member.log()).unwrap();
-            match log.contains(word) {
-                true => Ok(()),
-                false => Err(member.log_tail()),
-            }
-        })
-        .unwrap();
+        wait_logged(member.log(), word);
     }
 
     /// Asks member `id` as `alice`.
@@ -253,6 +252,16 @@ pub(crate) fn make_certificates(folder: &Path) {
         let answer = regraft(&arguments);
         assert_eq!(answer.code, 0, "{}", answer.err);
     }
+}
+
+/// Waits until a log has these words.
+#[track_caller]
+pub(crate) fn wait_logged(log: &Path, words: &str) {
+    let logged = wait::until(words, READY_BOUND, || {
+        let log = std::fs::read_to_string(log).unwrap();
+        log.contains(words).then_some(()).ok_or(log)
+    });
+    logged.unwrap_or_else(|error| panic!("{error}"));
 }
 
 /// The status and body of a page.

@@ -171,12 +171,10 @@ fn new_certificates_count_after_a_hangup_and_broken_ones_never() {
     // All of it anew, as after a lost key.
     std::fs::remove_dir_all(&certs).unwrap();
     make_certificates(&certs);
-    let early = trio.regraft(1, &["status"]);
-    assert_eq!(early.code, 5, "{}{}", early.out, early.err);
     for id in 1..=3 {
         trio.hang_up(
             id,
-            "connections are judged by the certificates as they are now",
+            "SIGHUP: connections are judged by the certificates as they are now",
         );
     }
     // One that starts knows only the new ones: to be ready it has to reach the others, and they it.
@@ -185,4 +183,24 @@ fn new_certificates_count_after_a_hangup_and_broken_ones_never() {
     trio.wait_ready(3);
     let answer = trio.regraft(3, &["suspend", "--all"]);
     assert_eq!(answer.code, 0, "{}", answer.err);
+}
+
+#[test]
+fn only_a_leader_steps_down_and_the_socket_needs_no_certificate() {
+    let trio = Trio::start_edited(|id, config| {
+        config.replace("listen: {", &format!("listen: {{socket: {id}.sock, "))
+    });
+    let step_down = |id: usize| {
+        let config = trio.members[id - 1].config().to_str().unwrap();
+        let answer = crate::support::regraft(&["--config", config, "members", "step-down"]);
+        assert_eq!(answer.code, 0, "{}", answer.err);
+        answer.out
+    };
+    let leader = trio.leader(1).unwrap();
+    let told = step_down(leader % 3 + 1);
+    assert_eq!(told, "this member does not lead: nothing was changed\n");
+    let told = step_down(leader);
+    let next = trio.leader(leader).unwrap();
+    assert_ne!(next, leader);
+    assert_eq!(told, format!("member {next} leads\n"));
 }

@@ -22,6 +22,7 @@ mod review;
 mod rollout;
 mod secrets;
 mod sources;
+mod up;
 mod upgraded;
 
 use regraft_testbed::fleet::list;

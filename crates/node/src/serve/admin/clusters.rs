@@ -20,7 +20,7 @@ pub(super) async fn clusters(
     if !by_all || request.consistency == i32::from(wire::Consistency::Stale) {
         return rows;
     }
-    for peer in &member.config.members {
+    for peer in &member.peers() {
         let own = |row: &ClusterDocument| works(view, member.config.member, &row.name);
         let is_theirs = |row: &ClusterDocument| {
             row.member == member.config.member && !own(row) && works(view, peer.id, &row.name)

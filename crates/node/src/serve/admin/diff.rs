@@ -41,7 +41,7 @@ pub(super) async fn diff(
     let name = request.application.as_str();
     let application = read::application(member, &view, name).await?;
     let mut targets: Vec<DiffDocument> = Vec::new();
-    let mut elsewhere: Vec<(ClusterName, &Peer)> = Vec::new();
+    let mut elsewhere: Vec<(ClusterName, Peer)> = Vec::new();
     for cluster in &application.clusters {
         let peer = peers::peer_of(member, &view, application, cluster)
             .filter(|_| request.reach == i32::from(wire::Reach::All));
@@ -56,7 +56,7 @@ pub(super) async fn diff(
         }
     }
     for (cluster, peer) in elsewhere {
-        let answer = ask(member, peer, name, &cluster).await;
+        let answer = ask(member, &peer, name, &cluster).await;
         targets.push(answer.unwrap_or_else(|error| {
             incomparable(application, &cluster, Incomparable::unreachable(error))
         }));

@@ -101,9 +101,9 @@ async fn connect(member: &Member) -> Result<Option<Client>, String> {
     if leader == member.config.member.0 {
         return Ok(None);
     }
-    let peer = member.config.members.iter().find(|it| it.id.0 == leader);
+    let peer = member.peers().into_iter().find(|it| it.id.0 == leader);
     let peer = peer.ok_or_else(|| format!("member {leader} is not in `peers`"))?;
-    peers::connect(member, peer).await.map(Some)
+    peers::connect(member, &peer).await.map(Some)
 }
 
 async fn in_time<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {

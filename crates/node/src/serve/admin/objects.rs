@@ -27,7 +27,7 @@ pub(super) async fn objects(
             (None, _) => Err("no member works on it yet".to_owned()),
             (Some(id), _) if id == member.config.member => here(member, key).await,
             (Some(_), Some(peer)) if request.reach == i32::from(wire::Reach::All) => {
-                let answer = ask(member, peer, name, cluster).await;
+                let answer = ask(member, &peer, name, cluster).await;
                 answer.map_err(|why| {
                     format!("member {} knows them, and cannot be asked: {why}", peer.id)
                 })

@@ -11,18 +11,17 @@ use regraft_wire::admin::v1::Document;
 use serde::de::DeserializeOwned;
 
 /// The other member that works on the target.
-pub(super) fn peer_of<'a>(
-    member: &'a Member,
+pub(super) fn peer_of(
+    member: &Member,
     view: &View,
     application: &Application,
     cluster: &ClusterName,
-) -> Option<&'a Peer> {
+) -> Option<Peer> {
     let key = TargetKey::new(&application.name, cluster);
     let assigned = view.assignments.get(&key)?.member;
     member
-        .config
-        .members
-        .iter()
+        .peers()
+        .into_iter()
         .find(|peer| peer.id == assigned && assigned != member.config.member)
 }
 

@@ -34,7 +34,7 @@ pub(super) async fn services(
     let by_all = request.reach == i32::from(wire::Reach::All);
     let mut others = BTreeMap::new();
     if by_all {
-        for peer in &member.config.members {
+        for peer in &member.peers() {
             let works = |target: &&&TargetKey| holder(&view, target) == Some(peer.id);
             if peer.id != member.config.member && targets.iter().any(|it| works(&it)) {
                 others.insert(peer.id, ask(member, peer, &request).await);

@@ -13,9 +13,8 @@ const NO_MEMBER: &str =
 /// Every member of the configuration, and those of the trio besides.
 pub(in crate::serve) fn members(member: &Member, asked: Asked) -> Vec<MemberDocument> {
     let status = member.replica.status();
-    let mut ids: Vec<u64> = member
-        .config
-        .members
+    let peers = member.peers();
+    let mut ids: Vec<u64> = peers
         .iter()
         .map(|peer| peer.id.0)
         .chain(status.members.keys().copied())
@@ -25,7 +24,7 @@ pub(in crate::serve) fn members(member: &Member, asked: Asked) -> Vec<MemberDocu
     let proof = proof(member, asked);
     ids.into_iter()
         .map(|id| {
-            let peer = member.config.members.iter().find(|peer| peer.id.0 == id);
+            let peer = peers.iter().find(|peer| peer.id.0 == id);
             let (is_member, contact) = (is_member(&status, id), contact(&status, proof, id));
             MemberDocument {
                 id: MemberId(id),

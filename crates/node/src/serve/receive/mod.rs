@@ -21,6 +21,7 @@ mod tls;
 use crate::clock;
 use crate::config;
 use crate::failure::{Exit, Failure};
+use crate::reload::Reloads;
 use axum::body::Body;
 use axum::http::{HeaderMap, header};
 use bytes::Bytes;
@@ -35,7 +36,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tls::ServerTls;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Semaphore;
 
 pub(super) use listen::serve;
@@ -142,18 +142,17 @@ impl Receiver {
     }
 }
 
-/// Reads tokens and certificate again at every SIGHUP.
-pub(super) async fn hangups(receiver: Arc<Receiver>) {
-    // Who cannot hear it is told by the certificates of the member.
-    let Ok(mut hangups) = signal(SignalKind::hangup()) else {
-        return;
-    };
-    while hangups.recv().await.is_some() {
+/// Reads the certificate and the tokens again when their files change, and at SIGHUP.
+pub(super) async fn follow_files(receiver: Arc<Receiver>) {
+    let certificate = receiver.tls.iter().flat_map(ServerTls::files);
+    let mut reloads = Reloads::of(certificate.chain(receiver.senders.files()).collect());
+    loop {
+        reloads.next().await;
         let reloaded = receiver.tls.as_ref().map_or(Ok(()), ServerTls::reload);
         if let Err(error) = reloaded.and_then(|()| receiver.senders.reload()) {
             tracing::warn!(
                 error,
-                next = "correct the files under `receive`, and send SIGHUP again",
+                next = "correct the files under `receive`; the member reads them again by itself",
                 "the certificate or a token of the receiver cannot be used: the old ones stay"
             );
         }

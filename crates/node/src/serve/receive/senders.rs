@@ -4,9 +4,11 @@ use crate::config::Sender;
 use crate::failure::chain;
 use axum::http::{HeaderMap, header};
 use regraft_model::id::ClusterName;
+use regraft_repo::SecretSource;
 use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{PoisonError, RwLock};
 
 const SCHEME: &str = "bearer ";
@@ -33,6 +35,14 @@ impl Senders {
         let known = read(&self.configured)?;
         *self.known.write().unwrap_or_else(PoisonError::into_inner) = known;
         Ok(())
+    }
+
+    /// The files that hold tokens.
+    pub(super) fn files(&self) -> impl Iterator<Item = PathBuf> {
+        self.configured.iter().filter_map(|it| match &it.token {
+            SecretSource::File(file) => Some(file.clone()),
+            SecretSource::Env(_) => None,
+        })
     }
 
     /// Who sent a request, and the cluster that it speaks for.

@@ -28,6 +28,10 @@ impl ServerTls {
         Ok(())
     }
 
+    pub(super) fn files(&self) -> [PathBuf; 2] {
+        self.files.clone().into()
+    }
+
     pub(super) fn current(&self) -> Arc<ServerConfig> {
         let current = self.current.read().unwrap_or_else(PoisonError::into_inner);
         Arc::clone(&current)

@@ -1,0 +1,87 @@
+//! The arguments of `regraft agent`.
+
+use super::connection::host_and_port;
+use super::{Connection, Exit, Failure};
+use crate::agent::Agent;
+use crate::config::LogFormat;
+use crate::{log, serve};
+use clap::Args;
+use regraft_cluster::{KubeconfigSource, Relay};
+use regraft_identity::{AgentTls, TlsPaths};
+use regraft_model::text::redact;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+/// How the agent finds the members.
+pub(super) const HELP: &str = "\
+--address names the `listen.agents` of the members: one load-balanced HOST:PORT, or several with commas between them.
+--ca, --cert and --key name the files of `regraft certs agent CLUSTER`:
+
+  regraft agent --address regraft.example.com:7601 --kubeconfig edge.kubeconfig \\
+    --ca ca.pem --cert agent-edge.pem --key agent-edge-key.pem";
+
+#[derive(Args)]
+pub(crate) struct AgentArgs {
+    /// Credentials of the agent's own cluster; members can do there what these allow
+    #[arg(long, value_name = "FILE")]
+    kubeconfig: PathBuf,
+    /// Context in the kubeconfig [default: its current one]
+    #[arg(long, value_name = "NAME")]
+    context: Option<String>,
+    /// Serve /healthz and /readyz here
+    #[arg(long, value_name = "IP:PORT")]
+    http: Option<SocketAddr>,
+    /// How log lines look
+    #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
+    log_format: LogFormat,
+}
+
+pub(super) fn run(connection: Connection, args: AgentArgs) -> Result<(), Failure> {
+    let Connection {
+        address: Some(addresses),
+        ca: Some(ca),
+        cert: Some(cert),
+        key: Some(key),
+        ..
+    } = connection
+    else {
+        let message = "an agent needs --address, --ca, --cert and --key";
+        return Err(Failure::new(
+            Exit::Usage,
+            "MissingOption",
+            message,
+            "see `regraft agent --help`",
+        ));
+    };
+    let addresses = addresses.split(',').map(|it| host_and_port(it.trim()));
+    let addresses: Vec<String> = addresses.collect::<Result<_, _>>()?;
+    let tls = TlsPaths { ca, cert, key };
+    let own = AgentTls::load(&tls).map_err(|error| {
+        let action = "make the agent's certificate with `regraft certs agent CLUSTER`";
+        Failure::of(Exit::Usage, "BadCertificate", &error, action)
+    })?;
+    let kubeconfig = KubeconfigSource {
+        path: args.kubeconfig,
+        context: args.context,
+        namespace: None,
+    };
+    let relay = Relay::new(kubeconfig).map_err(|error| {
+        let action = "correct it, or name another --context";
+        Failure::of(Exit::Usage, "BadKubeconfig", &error, action)
+    })?;
+    log::init(args.log_format, "info")?;
+    let version = env!("CARGO_PKG_VERSION");
+    tracing::info!(
+        cluster = own.cluster(),
+        server = redact(relay.server()),
+        version,
+        "agent started"
+    );
+    let agent = Agent {
+        addresses,
+        tls,
+        relay,
+        http: args.http,
+    };
+    serve::runtime()?.block_on(agent.run())
+}

@@ -1,0 +1,150 @@
+//! A later run: the stored configuration decides, and the command line must not contradict it.
+
+use super::folder::Folder;
+use super::person::Person;
+use super::{UpArgs, print, url, usage, whole};
+use crate::config::{self, AdminAddress, ClusterAccess, MemberConfig, Purpose};
+use crate::failure::{Exit, Failure};
+use regraft_model::text::redact;
+use regraft_repo::Address;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+
+pub(super) fn check(args: &UpArgs, folder: &Folder) -> Result<(), Failure> {
+    let file = folder.config();
+    let stored = config::read(&file, Purpose::Ask).map_err(|it| Failure::problems(&it))?;
+    if let Some(difference) = difference(args, &stored)? {
+        return Err(usage(
+            "OtherConfiguration",
+            format!("{} {difference}", file.display()),
+            "leave the argument out, edit that file, or set up another member with --dir DIR",
+        ));
+    }
+    if let AdminAddress::Unix(socket) = &stored.admin
+        && UnixStream::connect(socket).is_ok()
+    {
+        return Err(Failure::new(
+            Exit::Failed,
+            "AlreadyRunning",
+            format!("the member of {} is running already", file.display()),
+            "name that file in REGRAFT_CONFIG, and run `regraft status`",
+        ));
+    }
+    let mut lines = vec![format!("Reusing {}", file.display())];
+    for it in &stored.repositories {
+        lines.push(format!("Repository  {}, branch {}", it.url, it.branch));
+    }
+    for it in stored.clusters.iter().filter_map(ClusterAccess::kubeconfig) {
+        let context = it.context.as_deref().unwrap_or("the current one");
+        // The member reports a broken kubeconfig itself, with its place in the file.
+        let server = redact(&it.server().unwrap_or_default());
+        lines.push(format!("Context     {context}, server {server}"));
+    }
+    print(&(lines.join("\n") + "\n\n"))
+}
+
+/// The first argument that the configuration does not match. A person may have added repositories and clusters.
+fn difference(args: &UpArgs, stored: &MemberConfig) -> Result<Option<String>, Failure> {
+    let mut repositories: Vec<_> = stored.repositories.iter().collect();
+    if let Some(text) = args.repository.as_deref() {
+        let address = url::find(Some(text), &Person::ABSENT)?;
+        repositories.retain(|it| url::is_same(&it.url, address.url()));
+        if repositories.is_empty() {
+            return Ok(Some(format!("is for another repository than {address}")));
+        }
+    }
+    if let Some(branch) = args.branch.as_deref()
+        && !repositories.iter().any(|it| it.branch.as_str() == branch)
+    {
+        return Ok(Some(format!("is for another branch than `{branch}`")));
+    }
+    let given = &args.credentials;
+    let has_them = |it: &&config::Repository| {
+        let address = Address::parse(&it.url).ok();
+        let named = address.and_then(|address| given.first(&address, &Person::ABSENT).ok());
+        let has_ca = given.ca().is_none_or(|ca| it.ca == Some(ca));
+        has_ca && (!given.has_any() || named.as_ref() == Some(&it.credentials))
+    };
+    if !repositories.is_empty() && !repositories.iter().any(has_them) {
+        return Ok(Some("names other credentials".to_owned()));
+    }
+    Ok(difference_of_clusters(args, stored))
+}
+
+fn difference_of_clusters(args: &UpArgs, stored: &MemberConfig) -> Option<String> {
+    let all = stored.clusters.iter();
+    let mut clusters: Vec<_> = all
+        .filter_map(|it| Some((&it.name, it.kubeconfig()?)))
+        .collect();
+    if let Some(context) = args.context.as_deref() {
+        clusters.retain(|(_, it)| it.context.as_deref() == Some(context));
+        if clusters.is_empty() {
+            return Some(format!("is for another context than `{context}`"));
+        }
+    }
+    if let Some(file) = args.kubeconfig.as_deref() {
+        let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        clusters.retain(|(_, it)| real(&it.path) == real(&whole(file)));
+        if clusters.is_empty() {
+            return Some(format!("is for another kubeconfig than {}", file.display()));
+        }
+    }
+    let cluster = args.cluster.as_deref()?;
+    // A Cluster may name its credentials differently; then only the member carries its name.
+    let is_stored =
+        stored.name == cluster || clusters.iter().any(|(name, _)| name.as_str() == cluster);
+    (!is_stored).then(|| format!("has no cluster `{cluster}` for this context"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::tests::folder_of;
+    use crate::cli::{Cli, Command};
+    use clap::Parser as _;
+
+    const STORED: &str = "\
+member: {id: 1}
+cluster: home
+dataDir: data
+repositories: [{name: fleet, url: 'https://a.example/fleet.git', branch: main}]
+clusters: [{name: eu, kubeconfig: /kube/config, context: kind}]
+";
+
+    fn told(line: &str) -> String {
+        let folder = folder_of(&[("regraft.yaml", STORED)]);
+        let stored = config::read(&folder.path().join("regraft.yaml"), Purpose::Ask).unwrap();
+        let words = ["regraft", "up"].into_iter().chain(line.split_whitespace());
+        let Command::Up(args) = Cli::try_parse_from(words).unwrap().command else {
+            panic!("`{line}` is another command");
+        };
+        difference(&args, &stored).unwrap().unwrap_or_default()
+    }
+
+    #[test]
+    fn the_first_line_and_no_argument_both_fit() {
+        assert_eq!(told(""), "");
+        let line = "https://a.example/fleet --branch main --kubeconfig /kube/config --context kind --cluster eu";
+        assert_eq!(told(line), "");
+    }
+
+    #[test]
+    fn no_argument_is_silently_ignored() {
+        let lines = [
+            "https://a.example/other",
+            "--branch next",
+            "--token-env PATH",
+            "--context prod",
+            "--kubeconfig /kube/other",
+            "--cluster us",
+        ];
+        insta::assert_snapshot!(lines.map(told).join("\n"), @r"
+        is for another repository than https://a.example/other
+        is for another branch than `next`
+        names other credentials
+        is for another context than `prod`
+        is for another kubeconfig than /kube/other
+        has no cluster `us` for this context
+        ");
+    }
+}

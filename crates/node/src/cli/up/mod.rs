@@ -1,0 +1,139 @@
+//! `regraft up`: a single member on a kubeconfig and a repository, in one line.
+//!
+//! ```text
+//! no regraft.yaml yet: context ─ url ─ credentials ─ survey ─ target ─ plan ─ "yes" ─ folder ─┬─> regraft serve
+//! regraft.yaml:        again ─────────────────────────────────────────────────────────────────┘
+//! ```
+//!
+//! Guarantees: before the confirmation it asks no cluster and leaves no file. It never replaces a file, and never
+//! writes or prints a secret. Without a terminal it asks nothing.
+
+mod again;
+mod context;
+mod credentials;
+mod folder;
+mod person;
+mod plan;
+mod survey;
+mod target;
+mod url;
+
+use super::{act, print};
+use crate::failure::{Exit, Failure};
+use clap::Args;
+use folder::Folder;
+use person::Person;
+use plan::Plan;
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+
+/// The repository's name in the configuration.
+const REPOSITORY: &str = "fleet";
+
+#[derive(Args, Default)]
+pub(crate) struct UpArgs {
+    /// The URL that you would clone, or a folder [default: the origin of this working copy]
+    repository: Option<String>,
+    /// The branch to apply [default: the repository's default branch]
+    #[arg(long, value_name = "NAME")]
+    branch: Option<String>,
+    /// The kubeconfig [default: KUBECONFIG, or ~/.kube/config]
+    #[arg(long, value_name = "FILE")]
+    kubeconfig: Option<PathBuf>,
+    /// The context in it; the member stays with it [default: the current context]
+    #[arg(long, value_name = "NAME")]
+    context: Option<String>,
+    /// The Cluster in .regraft/ that the context stands for [default: the only one, or the one named like it]
+    #[arg(long, value_name = "NAME")]
+    cluster: Option<String>,
+    /// The folder for regraft.yaml and the member's data [default: ~/.local/state/regraft]
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+    /// Take the defaults, and start without a confirmation
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    credentials: credentials::CredentialsArgs,
+}
+
+pub(super) fn run(args: &UpArgs) -> Result<(), Failure> {
+    let folder = Folder::find(args.dir.as_deref())?;
+    let scratch = folder::scratch()?;
+    // Before anything else uses Git. Without the person's settings only `safe.directory` is lost, and Git says so.
+    regraft_repo::ask_for_known_types(&scratch.path().join("home"));
+    let _ = regraft_repo::keep_settings();
+    match folder.is_configured() {
+        true => again::check(args, &folder)?,
+        false => set_up(args, &folder, scratch.path())?,
+    }
+    drop(scratch);
+    print(&folder.how_to_look())?;
+    Err(serve(&folder.config()))
+}
+
+fn set_up(args: &UpArgs, folder: &Folder, scratch: &Path) -> Result<(), Failure> {
+    folder.check_new()?;
+    let person = Person::new(args);
+    let context = context::find(args, &person)?;
+    let address = url::find(args.repository.as_deref(), &person)?;
+    let survey = survey::read(args, &address, &person, scratch)?;
+    let cluster = target::find(
+        &survey.fleet,
+        args.cluster.as_deref(),
+        &context.name,
+        &person,
+    )?;
+    let plan = Plan {
+        address,
+        survey,
+        context,
+        cluster,
+    };
+    print(&plan.summary())?;
+    let question = format!("Start applying to the context `{}`?", plan.context.name);
+    if !args.yes && !act::agreed(&question)? {
+        return Err(act::not_confirmed());
+    }
+    folder.create(&plan.configuration(folder::free_ports()?))
+}
+
+/// Replaces this process with the member, which needs a libgit2 that nothing has used. It returns only on failure.
+fn serve(config: &Path) -> Failure {
+    let error = match std::env::current_exe() {
+        Ok(program) => std::process::Command::new(program)
+            .args(["serve", "--config"])
+            .arg(config)
+            .exec(),
+        Err(error) => error,
+    };
+    let action = format!("run `regraft serve --config {}`", for_shell(config));
+    Failure::of(Exit::Failed, "CannotStart", &error, action)
+}
+
+fn usage(reason: &str, message: impl Into<String>, action: impl Into<String>) -> Failure {
+    Failure::new(Exit::Usage, reason, message, action)
+}
+
+/// A folder that an environment variable names.
+fn folder_in(variable: &str) -> Option<PathBuf> {
+    let folder = std::env::var_os(variable).map(PathBuf::from);
+    folder.filter(|it| it.is_absolute())
+}
+
+/// The path from the root, because the member may start in another folder. No shell expands `~` in an answer.
+fn whole(path: &Path) -> PathBuf {
+    match (path.strip_prefix("~"), folder_in("HOME")) {
+        (Ok(rest), Some(home)) => home.join(rest),
+        _ => std::path::absolute(path).unwrap_or_else(|_| path.to_owned()),
+    }
+}
+
+/// A path as one word of a shell.
+fn for_shell(path: &Path) -> String {
+    let text = path.display().to_string();
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-".contains(c);
+    match text.chars().all(is_plain) {
+        true => text,
+        false => format!("'{}'", text.replace('\'', r"'\''")),
+    }
+}

@@ -1,0 +1,50 @@
+//! Questions to the person at the terminal. Without a terminal, a question fails at once and names its flag.
+
+use super::{UpArgs, print};
+use crate::failure::Failure;
+use std::io::IsTerminal as _;
+
+pub(super) struct Person {
+    has_terminal: bool,
+    takes_defaults: bool,
+}
+
+impl Person {
+    /// Takes every default, and answers nothing else.
+    pub(super) const ABSENT: Self = Self {
+        has_terminal: false,
+        takes_defaults: true,
+    };
+
+    pub(super) fn new(args: &UpArgs) -> Self {
+        Self {
+            has_terminal: std::io::stdin().is_terminal(),
+            takes_defaults: args.yes,
+        }
+    }
+
+    /// The answer to a question that has no default. Without an answer it fails with `missing`.
+    pub(super) fn ask(&self, question: &str, missing: Failure) -> Result<String, Failure> {
+        self.answer(&format!("{question}: "))?.ok_or(missing)
+    }
+
+    /// The answer, or else the default. The confirmation shows it again.
+    pub(super) fn offer(&self, question: &str, default: &str) -> Result<String, Failure> {
+        let answer = match self.takes_defaults {
+            true => None,
+            false => self.answer(&format!("{question} [{default}]: "))?,
+        };
+        Ok(answer.unwrap_or_else(|| default.to_owned()))
+    }
+
+    fn answer(&self, prompt: &str) -> Result<Option<String>, Failure> {
+        if !self.has_terminal {
+            return Ok(None);
+        }
+        print(prompt)?;
+        let mut line = String::new();
+        let read = std::io::stdin().read_line(&mut line);
+        let answer = line.trim();
+        Ok((read.is_ok() && !answer.is_empty()).then(|| answer.to_owned()))
+    }
+}

@@ -1,0 +1,304 @@
+//! The outcome of all questions: a summary to confirm, and the member's configuration.
+
+use super::REPOSITORY;
+use super::context::Context;
+use super::folder::Ports;
+use super::survey::Survey;
+use regraft_model::config::{Application, Mode, Prune};
+use regraft_model::id::ClusterName;
+use regraft_model::text::{counted, one_line};
+use regraft_repo::{Address, CredentialsSource, SecretSource};
+use std::path::Path;
+
+pub(super) struct Plan {
+    pub(super) address: Address,
+    pub(super) survey: Survey,
+    pub(super) context: Context,
+    pub(super) cluster: ClusterName,
+}
+
+impl Plan {
+    /// Everything that the member will touch.
+    pub(super) fn summary(&self) -> String {
+        let fleet = &self.survey.fleet;
+        let (mut here, mut others) = (Vec::new(), Vec::new());
+        for (name, spec) in &fleet.clusters {
+            // Clusters that name the same credentials all lead to this context.
+            match spec.credentials == self.credentials_name() {
+                true => here.push(name.as_str()),
+                false => others.push(name.as_str()),
+            }
+        }
+        let is_here = |it: &&Application| it.clusters.iter().any(|it| here.contains(&it.as_str()));
+        let applications: Vec<&Application> = fleet.applications.values().filter(is_here).collect();
+        let mut lines = vec![
+            String::new(),
+            format!("Repository  {}", self.address),
+            format!("Branch      {}", self.survey.branch),
+            format!("Kubeconfig  {}", self.context.file.display()),
+            format!("Context     {}", self.context.name),
+            format!("Server      {}", self.context.server),
+            format!("Cluster     {}", here.join(", ")),
+            String::new(),
+            format!(
+                "regraft will apply {} to this server, and follow every later commit.",
+                counted(applications.len(), "application")
+            ),
+        ];
+        lines.extend(applications.iter().map(|it| line_of(it)));
+        if !others.is_empty() {
+            lines.push(format!(
+                "Other Clusters will show as unreachable: {}.",
+                others.join(", ")
+            ));
+        }
+        let is_anonymous = matches!(self.address, Address::Http { .. })
+            && self.survey.credentials == CredentialsSource::None;
+        if is_anonymous && applications.iter().any(|it| it.mode != Mode::Observe) {
+            lines.push("To push repairs, regraft needs --token-file or --token-env.".to_owned());
+        }
+        lines.join("\n") + "\n\n"
+    }
+
+    /// The text of regraft.yaml.
+    pub(super) fn configuration(&self, Ports { raft, http }: Ports) -> String {
+        let url = quoted(self.address.url());
+        let branch = quoted(self.survey.branch.as_str());
+        let credentials = self.credentials();
+        let cluster = quoted(self.cluster.as_str());
+        let name = quoted(self.credentials_name());
+        let kubeconfig = quoted_path(&self.context.file);
+        let context = quoted(&self.context.name);
+        format!(
+            "\
+# `regraft up` wrote this file, and never changes it. Edit it freely: `regraft reference` lists every field.
+member: {{ id: 1, name: {cluster} }} # named after its Cluster
+cluster: home
+dataDir: data # beside this file
+listen:
+  raft: \"127.0.0.1:{raft}\"
+  http: \"127.0.0.1:{http}\" # health checks and metrics
+repositories:
+  - name: {REPOSITORY}
+    url: {url}
+    branch: {branch}
+    pollInterval: 10s
+{credentials}clusters:
+  - name: {name} # as the Cluster in .regraft/ names its credentials
+    kubeconfig: {kubeconfig}
+    context: {context} # pinned: `kubectl config use-context` does not redirect the member
+"
+        )
+    }
+
+    fn credentials_name(&self) -> &str {
+        match self.survey.fleet.clusters.get(&self.cluster) {
+            Some(spec) => &spec.credentials,
+            None => self.cluster.as_str(),
+        }
+    }
+
+    fn credentials(&self) -> String {
+        let mut fields = match &self.survey.credentials {
+            CredentialsSource::None => Vec::new(),
+            CredentialsSource::Basic { user, password } => vec![
+                format!("username: {}", quoted(user)),
+                secret_field("password", password),
+            ],
+            CredentialsSource::Bearer { token } => vec![secret_field("token", token)],
+            CredentialsSource::Ssh {
+                private_key,
+                passphrase,
+                known_hosts,
+            } => {
+                let mut fields = vec![
+                    format!("sshKeyFile: {}", quoted_path(private_key)),
+                    format!("knownHostsFile: {}", quoted_path(known_hosts)),
+                ];
+                fields.extend(passphrase.iter().map(|it| secret_field("passphrase", it)));
+                fields
+            }
+        };
+        if let Some(ca) = &self.survey.ca {
+            fields.push(format!("caFile: {}", quoted_path(ca)));
+        }
+        match fields.is_empty() {
+            true => String::new(),
+            false => format!("    credentials:\n      {}\n", fields.join("\n      ")),
+        }
+    }
+}
+
+fn line_of(application: &Application) -> String {
+    let repairs = match application.mode {
+        Mode::Observe => "only reports repairs",
+        Mode::Propose => "proposes repairs",
+        Mode::Auto => "commits repairs",
+    };
+    let prune = match application.prune {
+        Prune::Keep => "",
+        Prune::Delete => ", deletes objects that leave Git",
+    };
+    let suspended = match application.suspend {
+        true => " (suspended)",
+        false => "",
+    };
+    format!(
+        "  {}{suspended}: {}/ into the namespace {}; {repairs}{prune}",
+        application.name,
+        one_line(&application.path),
+        application.namespace
+    )
+}
+
+fn secret_field(name: &str, source: &SecretSource) -> String {
+    match source {
+        SecretSource::File(path) => format!("{name}File: {}", quoted_path(path)),
+        SecretSource::Env(variable) => format!("{name}Env: {}", quoted(variable)),
+    }
+}
+
+fn quoted_path(path: &Path) -> String {
+    quoted(&path.to_string_lossy())
+}
+
+/// A JSON string is a YAML string too, whatever it holds.
+fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::sources::Sources;
+    use crate::cli::tests::folder_of;
+    use crate::config::{self, Purpose};
+
+    const FLEET: &str = "\
+apiVersion: regraft.dev/v1alpha1
+kind: Cluster
+metadata: {name: eu}
+spec: {credentials: europe}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Cluster
+metadata: {name: us}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Application
+metadata: {name: shop}
+spec: {path: apps/shop, clusters: [eu, us], namespace: shop, prune: true, mode: auto}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Application
+metadata: {name: blog}
+spec: {path: apps/blog, clusters: [us], namespace: blog}
+";
+
+    fn plan(url: &str, credentials: CredentialsSource) -> Plan {
+        let folder = folder_of(&[(".regraft/fleet.yaml", FLEET)]);
+        let sources = Sources::read(folder.path()).unwrap();
+        Plan {
+            address: Address::parse(url).unwrap(),
+            survey: Survey {
+                branch: "main".into(),
+                credentials,
+                ca: None,
+                fleet: sources.fleet.clone(),
+            },
+            context: Context {
+                name: "kind".to_owned(),
+                file: "/home/me/.kube/config".into(),
+                server: "https://127.0.0.1:6443".to_owned(),
+            },
+            cluster: "eu".into(),
+        }
+    }
+
+    #[test]
+    fn the_summary_shows_only_the_applications_of_this_cluster() {
+        let plan = plan("https://a.example/fleet.git", CredentialsSource::None);
+        insta::assert_snapshot!(plan.summary().trim(), @r"
+        Repository  https://a.example/fleet.git
+        Branch      main
+        Kubeconfig  /home/me/.kube/config
+        Context     kind
+        Server      https://127.0.0.1:6443
+        Cluster     eu
+
+        regraft will apply 1 application to this server, and follow every later commit.
+          shop: apps/shop/ into the namespace shop; commits repairs, deletes objects that leave Git
+        Other Clusters will show as unreachable: us.
+        To push repairs, regraft needs --token-file or --token-env.
+        ");
+    }
+
+    #[test]
+    fn the_configuration_names_the_file_of_the_token_and_pins_the_context() {
+        let credentials = CredentialsSource::Basic {
+            user: "git".to_owned(),
+            password: SecretSource::File("/home/me/token".into()),
+        };
+        let plan = plan("https://a.example/fleet.git", credentials);
+        let text = plan.configuration(Ports {
+            raft: 7101,
+            http: 7302,
+        });
+        insta::assert_snapshot!(text, @r#"
+        # `regraft up` wrote this file, and never changes it. Edit it freely: `regraft reference` lists every field.
+        member: { id: 1, name: "eu" } # named after its Cluster
+        cluster: home
+        dataDir: data # beside this file
+        listen:
+          raft: "127.0.0.1:7101"
+          http: "127.0.0.1:7302" # health checks and metrics
+        repositories:
+          - name: fleet
+            url: "https://a.example/fleet.git"
+            branch: "main"
+            pollInterval: 10s
+            credentials:
+              username: "git"
+              passwordFile: "/home/me/token"
+        clusters:
+          - name: "europe" # as the Cluster in .regraft/ names its credentials
+            kubeconfig: "/home/me/.kube/config"
+            context: "kind" # pinned: `kubectl config use-context` does not redirect the member
+        "#);
+    }
+
+    #[test]
+    fn a_member_reads_back_every_text_unchanged() {
+        const ODD: &str = "a: \"b\" #c\\\ndataDir: {d}";
+        let basic = CredentialsSource::Basic {
+            user: ODD.to_owned(),
+            password: SecretSource::Env("TOKEN".to_owned()),
+        };
+        let ssh = CredentialsSource::Ssh {
+            private_key: "/keys/my #1".into(),
+            passphrase: Some(SecretSource::File("/keys/phrase".into())),
+            known_hosts: "/keys/hosts".into(),
+        };
+        for (url, credentials) in [
+            ("file:///srv/my fleet.git", CredentialsSource::None),
+            ("https://a.example/fleet.git", basic),
+            ("git@a.example:fleet.git", ssh),
+        ] {
+            let mut plan = plan(url, credentials.clone());
+            plan.context.name = ODD.to_owned();
+            plan.survey.branch = "1.10".into();
+            let text = plan.configuration(Ports { raft: 1, http: 2 });
+            let folder = folder_of(&[("regraft.yaml", text.as_str())]);
+            let read = config::read(&folder.path().join("regraft.yaml"), Purpose::Ask).unwrap();
+            assert_eq!(read.repositories[0].url, url);
+            assert_eq!(read.repositories[0].branch.as_str(), "1.10");
+            assert_eq!(read.repositories[0].credentials, credentials);
+            assert_eq!(read.clusters[0].name.as_str(), "europe");
+            assert_eq!(
+                read.clusters[0].kubeconfig().unwrap().context.as_deref(),
+                Some(ODD)
+            );
+            assert_eq!((read.raft.port(), read.http.port()), (1, 2));
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! A real cluster that no member has credentials for: its agent dials in through one address.
+
+use crate::support::{READY_BOUND, Trio, page, regraft, wait_logged};
+use regraft_testbed::{
+    Author, BareRepository, ControlPlane, Port, Process, Program, StartOptions, TestDir, wait,
+};
+use serde_json::{Value, json};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::path::{Path, PathBuf};
+
+const FLEET: &str = "\
+apiVersion: regraft.dev/v1alpha1
+kind: Cluster
+metadata: {name: edge}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Policy
+metadata: {name: quick}
+spec: {confirmFor: 2s, verifyFor: 3s}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Application
+metadata: {name: shop}
+spec: {path: shop, clusters: [edge], namespace: default, mode: auto, policy: quick}
+---
+apiVersion: regraft.dev/v1alpha1
+kind: Application
+metadata: {name: keys}
+spec: {path: keys, clusters: [edge], namespace: default}
+";
+const WEB: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}}
+    spec: {containers: [{name: main, image: 'registry.example.com/web:1.0.0'}]}
+";
+/// The agent may read Secrets, and write none.
+const KEY: &str = "{apiVersion: v1, kind: Secret, metadata: {name: key}, stringData: {a: b}}\n";
+/// More connections than this test makes.
+const CONNECTIONS_MAX: usize = 1_000;
+
+/// Members that know the cluster `edge` by its agent.
+struct Hub {
+    trio: Trio,
+    /// Their `listen.agents`.
+    ports: Vec<Port>,
+}
+
+impl Hub {
+    fn start(more: &str) -> Self {
+        let ports: Vec<Port> = (0..3).map(|_| Port::reserve().unwrap()).collect();
+        let trio = Trio::start_edited(|id, config| {
+            let listen = format!("listen: {{agents: '127.0.0.1:{}', ", ports[id - 1].number());
+            config.replace("listen: {", &listen) + "clusters: [{name: edge, agent: true}]\n" + more
+        });
+        trio.make_certificate(&["agent", "edge"]);
+        Self { trio, ports }
+    }
+
+    /// `regraft agent` with the certificate of this name.
+    fn agent(&self, certificate: &str, port: u16, kubeconfig: &Path) -> Program {
+        let file = |name: &str| self.trio.folder.path().join("certs").join(name);
+        Program::new(env!("CARGO_BIN_EXE_regraft"))
+            .args(["agent", "--address", &format!("127.0.0.1:{port}")])
+            .args([
+                "--ca".into(),
+                file("ca.pem"),
+                "--kubeconfig".into(),
+                kubeconfig.to_owned(),
+            ])
+            .args(["--cert".into(), file(&format!("{certificate}.pem"))])
+            .args(["--key".into(), file(&format!("{certificate}-key.pem"))])
+    }
+
+    #[track_caller]
+    fn wait_for(&self, kind: &str, what: &str, is_so: impl Fn(&Value) -> bool) {
+        let seen = wait::until(what, 2 * READY_BOUND, || {
+            let answer = self.trio.regraft(1, &["get", kind, "-o", "json"]);
+            let rows: Vec<Value> = serde_json::from_str(&answer.out).map_err(|_| answer.err)?;
+            rows.iter().any(&is_so).then_some(()).ok_or(answer.out)
+        });
+        seen.unwrap_or_else(|error| panic!("{error}"));
+    }
+}
+
+/// A load balancer that gives each connection to the next member. Gives its port.
+fn balance(ports: &[Port]) -> u16 {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let own = listener.local_addr().unwrap().port();
+    // Twice to the same member: the agent has to drop that connection, and go on.
+    let turns = [0, 0, 1, 2].map(|index: usize| ports[index].number());
+    std::thread::spawn(move || {
+        for (client, port) in listener
+            .incoming()
+            .zip(turns.into_iter().cycle())
+            .take(CONNECTIONS_MAX)
+        {
+            let (Ok(client), Ok(server)) = (client, TcpStream::connect(("127.0.0.1", port))) else {
+                continue;
+            };
+            let back = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            for (mut from, mut to) in [(client, server), back] {
+                std::thread::spawn(move || {
+                    // Either side may end it.
+                    let _ = std::io::copy(&mut from, &mut to);
+                    let _ = to.shutdown(Shutdown::Both);
+                });
+            }
+        }
+    });
+    own
+}
+
+/// The kubeconfig of a service account that may read everything, and write a few kinds.
+fn account(plane: &ControlPlane, folder: &Path) -> PathBuf {
+    let kubectl = |line: &str| plane.kubectl(line.split(' ')).unwrap();
+    kubectl("create serviceaccount agent --namespace=kube-system");
+    kubectl("create clusterrole reads --verb=get,list,watch --resource=*.*");
+    kubectl("create clusterrole writes --verb=* --resource=deployments,configmaps,namespaces");
+    for role in ["reads", "writes"] {
+        kubectl(&format!(
+            "create clusterrolebinding {role} --clusterrole={role} --serviceaccount=kube-system:agent"
+        ));
+    }
+    let token = kubectl("create token agent --namespace=kube-system");
+    let mut kubeconfig: Value =
+        serde_json::from_slice(&std::fs::read(plane.kubeconfig()).unwrap()).unwrap();
+    kubeconfig["users"][0]["user"] = json!({"token": token.trim()});
+    let path = folder.join("agent.kubeconfig");
+    std::fs::write(&path, kubeconfig.to_string()).unwrap();
+    path
+}
+
+#[test]
+fn a_cluster_is_synced_and_healed_through_its_agent_within_the_agents_rights() {
+    let folder = TestDir::new("agent").unwrap();
+    let at = folder.path();
+    let plane = ControlPlane::start(at, &StartOptions::named("edge")).unwrap();
+    let remote = BareRepository::create(&at.join("fleet.git")).unwrap();
+    let work = remote
+        .clone_to(&at.join("work"), &Author::named("alice"))
+        .unwrap();
+    for (file, text) in [
+        (".regraft/fleet.yaml", FLEET),
+        ("shop/web.yaml", WEB),
+        ("keys/key.yaml", KEY),
+    ] {
+        work.write(file, text).unwrap();
+    }
+    work.commit("Add the shop").unwrap();
+    work.push().unwrap();
+    let url = remote.file_url();
+    let hub = Hub::start(&format!(
+        "repositories: [{{name: fleet, url: '{url}', branch: main, pollInterval: 1s}}]\n"
+    ));
+    let says =
+        |it: &Value, words: &str| it["message"].as_str().is_some_and(|it| it.contains(words));
+    hub.wait_for("clusters", "no agent is there", |it| {
+        says(it, "no agent of `edge`")
+    });
+
+    let http = Port::reserve().unwrap();
+    let program = hub.agent("agent-edge", balance(&hub.ports), &account(&plane, at));
+    let program = program.args(["--http", &format!("127.0.0.1:{}", http.number())]);
+    let start = || Process::start("agent", &program, &at.join("agent.log")).unwrap();
+    let mut agent = start();
+    for member in &hub.trio.members {
+        wait_logged(member.log(), "an agent has dialled in");
+    }
+    assert_eq!(page(http.number(), "/readyz").unwrap().0, 200);
+    let is_verified = |it: &Value| it["name"] == "shop" && it["verified"].is_string();
+    hub.wait_for("applications", "the shop is verified", is_verified);
+    hub.wait_for("applications", "the Secret is refused", |it| {
+        it["name"] == "keys" && it["reason"] == "Forbidden"
+    });
+
+    agent.kill();
+    hub.wait_for("applications", "the cluster is lost", |it| {
+        it["sync"] == "Unreachable"
+    });
+    work.replace("shop/web.yaml", ":1.0.0", ":crash-1").unwrap();
+    work.publish("Release").unwrap();
+    let mut agent = start();
+    hub.wait_for("incidents", "the release is reverted", |it| {
+        it["outcome"]["kind"] == "Verified"
+    });
+    assert_eq!(
+        remote.file_at("main", "shop/web.yaml").unwrap().trim(),
+        WEB.trim()
+    );
+    assert!(agent.stop().unwrap().success());
+}
+
+#[test]
+fn an_agents_certificate_opens_only_its_own_cluster() {
+    let hub = Hub::start("");
+    let at = hub.trio.folder.path();
+    let kubeconfig = at.join("kubeconfig");
+    let nowhere = Port::reserve().unwrap();
+    let text = json!({
+        "current-context": "a",
+        "contexts": [{"name": "a", "context": {"cluster": "a"}}],
+        "clusters": [{"name": "a", "cluster": {"server": format!("http://127.0.0.1:{}", nowhere.number())}}],
+    });
+    std::fs::write(&kubeconfig, text.to_string()).unwrap();
+
+    let read = hub
+        .trio
+        .regraft_as("agent-edge", 1, &["get", "applications"]);
+    assert_eq!(read.code, 2, "{}{}", read.out, read.err);
+
+    hub.trio.make_certificate(&["agent", "other"]);
+    let other = hub.agent("agent-other", hub.ports[0].number(), &kubeconfig);
+    let other = Process::start("agent", &other, &at.join("other.log")).unwrap();
+    wait_logged(other.log(), "add `{name: other, agent: true}`");
+    wait_logged(
+        hub.trio.members[0].log(),
+        "an agent was refused: it is not configured",
+    );
+
+    let file = |name: &str| at.join("certs").join(name).display().to_string();
+    let (ca, cert, key) = (
+        file("ca.pem"),
+        file("client-alice.pem"),
+        file("client-alice-key.pem"),
+    );
+    let address = format!("127.0.0.1:{}", hub.ports[1].number());
+    let connection = [
+        "--address",
+        &address,
+        "--ca",
+        &ca,
+        "--cert",
+        &cert,
+        "--key",
+        &key,
+    ];
+    assert_ne!(regraft(&[&connection[..], &["status"]].concat()).code, 0);
+    wait_logged(
+        hub.trio.members[1].log(),
+        "its certificate names no cluster",
+    );
+    let as_agent = regraft(
+        &[
+            &connection[..],
+            &["agent", "--kubeconfig", kubeconfig.to_str().unwrap()],
+        ]
+        .concat(),
+    );
+    assert_eq!(as_agent.code, 2);
+    assert!(
+        as_agent.err.contains("it names no agent"),
+        "{}",
+        as_agent.err
+    );
+}
