@@ -1,0 +1,150 @@
+//! Wrong values fail at the install, and the message names the value.
+
+use crate::helm::{root, template};
+use serde_json::Value;
+
+/// Values, and a part of the message.
+const TYPOS: [(&str, &str); 12] = [
+    ("replica: 3", "'replica'"),
+    ("replicas: 2", "replicas"),
+    ("role: hub", "role"),
+    ("image: {repository: 'regraft:1'}", "repository"),
+    ("image: {digest: abc}", "digest"),
+    ("rbac: {apply: {preset: admin}}", "preset"),
+    ("rbac: {impersonate: [deployer]}", "impersonate"),
+    ("repositories: [{name: a}]", "url"),
+    (
+        "repositories: [{name: a, url: b, credentials: {secretName: c, password: d}}]",
+        "'password'",
+    ),
+    ("extraConfig: {dataDir: /tmp}", "'dataDir'"),
+    (
+        "networkPolicy: {from: {admin: [{podSelecter: {}}]}}",
+        "'podSelecter'",
+    ),
+    (
+        "{role: agent, agent: {addresses: ['https://hub']}}",
+        "addresses",
+    ),
+];
+
+const COMBINATIONS: [(&str, &str); 22] = [
+    ("role: agent", "Set agent.addresses"),
+    (
+        "{role: agent, agent: {addresses: ['a:1']}}",
+        "Set agent.secretName",
+    ),
+    (
+        "{role: agent, agent: {addresses: ['a:1'], secretName: s}, repositories: [{name: a, url: b}]}",
+        "no use for repositories",
+    ),
+    ("agent: {secretName: s}", "Set role=agent"),
+    (
+        "repositories: [{name: a, url: 'https://h/a'}, {name: a, url: 'https://h/b'}]",
+        "Two repositories have the name a",
+    ),
+    (
+        "repositories: [{name: a, url: 'https://u:p@h/a'}]",
+        "holds credentials",
+    ),
+    (
+        "repositories: [{name: a, url: 'git@h:a'}]",
+        "Give it credentials of type ssh",
+    ),
+    (
+        "repositories: [{name: a, url: 'https://h/a', credentials: {secretName: s, type: ssh}}]",
+        "but no SSH URL",
+    ),
+    (
+        "repositories: [{name: a, url: 'https://h/a', webhook: {secretName: s}}]",
+        "Set networkPolicy.from.webhook",
+    ),
+    ("clusters: [{name: a}]", "Set exactly one"),
+    (
+        "clusters: [{name: a, agent: true, kubeconfig: {secretName: s}}]",
+        "Set exactly one",
+    ),
+    (
+        "clusters: [{name: a, agent: true, context: c}]",
+        "Remove its context",
+    ),
+    (
+        "clusters: [{name: in-cluster, agent: true}]",
+        "Two clusters have the name in-cluster",
+    ),
+    (
+        "certificates: {mode: existing, existing: {secretNames: [a]}}",
+        "Name 3 in certificates.existing.secretNames",
+    ),
+    (
+        "certificates: {existing: {secretNames: [a, b, c]}}",
+        "Set certificates.mode=existing",
+    ),
+    (
+        "certificates: {certManager: {issuerRef: {name: a}}}",
+        "Set certificates.mode=cert-manager",
+    ),
+    (
+        "extraConfig: {receive: {tls: {cert: a, key: b}}}",
+        "Add one to receive.senders",
+    ),
+    (
+        "serviceMonitor: {enabled: true}",
+        "Set networkPolicy.from.metrics",
+    ),
+    (
+        "networkPolicy: {egress: {enabled: true}}",
+        "Allow them in networkPolicy.egress.rules",
+    ),
+    ("serviceAccount: {create: false}", "serviceAccount.name"),
+    (
+        "rbac: {apply: {readOnly: true, namespaces: [a]}}",
+        "Remove one of them",
+    ),
+    ("fullnameOverride: a.b", "Set fullnameOverride"),
+];
+
+#[test]
+fn the_schema_refuses_typos() {
+    for (values, expected) in TYPOS {
+        let message = check(values, expected);
+        assert!(message.contains("schema"), "{values}: {message}");
+    }
+}
+
+#[test]
+fn the_templates_refuse_values_that_cannot_work_together() {
+    for (values, expected) in COMBINATIONS {
+        check(values, expected);
+    }
+}
+
+#[test]
+fn the_schema_describes_every_value() {
+    let schema = std::fs::read_to_string(root().join("deploy/chart/values.schema.json")).unwrap();
+    check_described(&serde_json::from_str(&schema).unwrap());
+}
+
+fn check(values: &str, expected: &str) -> String {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), values).unwrap();
+    let Err(message) = template(&["-f", file.path().to_str().unwrap()]) else {
+        panic!("the chart accepts {values}");
+    };
+    assert!(message.contains(expected), "{values}: {message}");
+    message
+}
+
+/// Each field has a description, and a map with known fields takes no others.
+fn check_described(schema: &Value) {
+    let Some(keywords) = schema.as_object() else {
+        return;
+    };
+    if let Some(fields) = schema["properties"].as_object() {
+        assert_eq!(schema["additionalProperties"], false, "{schema}");
+        for (name, field) in fields {
+            assert!(field["description"].is_string(), "{name}");
+        }
+    }
+    keywords.values().for_each(check_described);
+}
