@@ -1,8 +1,9 @@
 //! `deny.toml`: by cargo-deny where it is installed, else licences, bans and sources by ourselves.
 //!
-//! Advisories are not checked here: their database is not always reachable.
+//! Advisories need cargo-deny and a database that is on the disk already: `verify` fetches none.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::{Context as _, Result};
@@ -56,14 +57,7 @@ pub(super) fn problems(
     metadata: &Metadata,
 ) -> Result<Vec<String>> {
     if run::captured(Command::new("cargo-deny").arg("--version")).is_ok() {
-        say::line("       licences, bans and sources by cargo-deny; advisories skipped");
-        let args = ["deny", "check", "licenses", "bans", "sources"];
-        let result = run::captured(&mut cargo::command(workspace, prepared, &args));
-        return Ok(result
-            .err()
-            .map(|error| format!("{error:#}"))
-            .into_iter()
-            .collect());
+        return Ok(by_cargo_deny(workspace, prepared));
     }
     say::line("       cargo-deny is not installed: deny.toml read by xtask; advisories skipped");
     let path = workspace.root.join("deny.toml");
@@ -76,6 +70,30 @@ pub(super) fn problems(
         .iter()
         .flat_map(|package| of(package, &rules))
         .collect())
+}
+
+fn by_cargo_deny(workspace: &Workspace, prepared: &Prepared) -> Vec<String> {
+    let mut deny = cargo::command(workspace, prepared, &["deny", "--workspace", "--locked"]);
+    // Warnings of duplicates would bury the errors.
+    deny.args(["--log-level=error", "check", "--disable-fetch"]);
+    deny.args(["licenses", "bans", "sources"]);
+    if has_advisories() {
+        say::line("       by cargo-deny, with advisories; `cargo deny fetch db` updates them");
+        deny.arg("advisories");
+    } else {
+        say::line("       by cargo-deny; advisories skipped: `cargo deny fetch db` gets them");
+    }
+    let failure = run::captured(&mut deny).err();
+    Vec::from_iter(failure.map(|error| format!("{error:#}")))
+}
+
+/// Whether cargo-deny's default folder holds a database. It names each after a hash of its address.
+fn has_advisories() -> bool {
+    let home = |name: &str| std::env::var_os(name).map(PathBuf::from);
+    let cargo = home("CARGO_HOME").or_else(|| Some(home("HOME")?.join(".cargo")));
+    let listed = cargo.and_then(|it| it.join("advisory-dbs").read_dir().ok());
+    let mut entries = listed.into_iter().flatten().flatten();
+    entries.any(|entry| entry.path().join("crates").is_dir())
 }
 
 fn of(package: &Package, rules: &Rules) -> Vec<String> {
