@@ -11,6 +11,7 @@ mod backup;
 mod certificates;
 mod data;
 mod health;
+mod keys;
 mod lock;
 mod received;
 mod refusals;
