@@ -8,6 +8,7 @@ mod licence;
 mod lints;
 mod locks;
 mod purity;
+mod threats;
 
 use anyhow::{Result, bail};
 
@@ -49,6 +50,9 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     })?;
     check("ARCHITECTURE.md names the crates there are", &mut || {
         architecture::problems(workspace)
+    })?;
+    check("the threat model names tests that exist", &mut || {
+        threats::problems(workspace)
     })?;
     check("generated code is current", &mut || {
         generated(workspace, prepared)
