@@ -530,7 +530,7 @@ pub(crate) const PARTS: &[Part] = &[
     },
     Part {
         place: "receive.tls",
-        does: "TLS 1.2 or 1.3; senders need no certificate. SIGHUP has the member read the files again.",
+        does: "TLS 1.2 or 1.3; senders need no certificate. The member reads the files again when they change.",
         fields: &[
             field("cert", "file", "", "certs/member-1.pem", "the certificate"),
             field("key", "file", "", "certs/member-1-key.pem", "its key"),
@@ -546,7 +546,7 @@ pub(crate) const PARTS: &[Part] = &[
                 "file",
                 "none",
                 "east.token",
-                "file with the bearer token; SIGHUP has the member read it again",
+                "file with the bearer token; the member reads it again when it changes",
             ),
             field(
                 "tokenEnv",

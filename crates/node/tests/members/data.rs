@@ -163,7 +163,7 @@ fn a_certificate_of_another_cluster_and_one_that_ran_out_are_told() {
     authority.member(1, &[], made_ms, Overwrite::Force).unwrap();
     let told = hear(folder.path(), "trio", "a certificate ran out");
     assert!(
-        told.contains("replace the files under `tls`, and send SIGHUP"),
+        told.contains("replace the files under `tls`"),
         "{told}"
     );
 }
