@@ -83,8 +83,12 @@ impl Engine {
             // The relation was told for another head: the next answer will fit.
             return;
         }
+        let head = self.view.heads.get(repository);
+        let is_restored = head.is_some_and(|head| head.restored);
         let relation = match (relation, &previous) {
             (_, None) => HeadRelation::First,
+            // Recording it again says that the head of the backup is still the tip.
+            (Some(Relation::Same), _) if is_restored => HeadRelation::Descends,
             (Some(Relation::Same), _) => return,
             (Some(Relation::Descends), _) => HeadRelation::Descends,
             (Some(Relation::Rewritten), _) => HeadRelation::Rewritten,

@@ -24,7 +24,8 @@ impl Engine {
             name: repository, ..
         } in self.settings.repositories.clone()
         {
-            let Some(head) = self.view.heads.get(&repository) else {
+            let head = self.view.heads.get(&repository);
+            let Some(head) = head.filter(|head| !head.restored) else {
                 continue;
             };
             let revision = head.revision.clone();

@@ -1,6 +1,7 @@
 //! The audit chain: each entry hashes its predecessor, so that nobody can take one out or change it unseen.
 
 use crate::Halt;
+use crate::git;
 use crate::record::AuditEntry;
 use crate::store::{Batch, Read, ReadError, Walk};
 use crate::table;
@@ -132,9 +133,9 @@ pub fn verify(head: &AuditHead, entries: &[AuditEntry]) -> Result<(), BrokenChai
     }
 }
 
-/// What a state from a backup gets before it is used: the word of it in the chain. `index` is that of the new log's
-/// beginning, `taken` when the backup was taken. The same for every member, as everything in the state is. Errors: the
-/// store cannot be read.
+/// What a state from a backup gets before it is used: the word of it in the chain, and a mark on each head. `index` is that
+/// of the new log's beginning, `taken` when the backup was taken. The same for every member, as everything in the state is.
+/// Errors: the store cannot be read.
 pub fn note_restore(
     read: &dyn Read,
     index: u64,
@@ -145,6 +146,7 @@ pub fn note_restore(
     let before: Timestamp = transaction.get(table::TIME)?.unwrap_or_default();
     transaction.now = before.max(taken);
     append(&mut transaction, "StateRestored", "state", message)?;
+    git::mark_restored(&mut transaction)?;
     let now = transaction.now;
     transaction.put(table::TIME.to_owned(), &now)?;
     Ok(transaction.into_batch())

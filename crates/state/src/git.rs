@@ -32,6 +32,11 @@ pub(crate) fn record_head(
         ));
     }
     if previous.as_ref() == Some(&revision) {
+        if let Some(mut head) = recorded.filter(|head| head.restored) {
+            head.restored = false;
+            transaction.put(key, &head)?;
+            return Ok(Response::Done);
+        }
         return Ok(rejected(
             RejectionReason::AlreadyDone,
             "that head is recorded",
@@ -61,9 +66,19 @@ pub(crate) fn record_head(
         recorded_at: transaction.now,
         fence: transaction.fence(),
         frozen,
+        restored: false,
     };
     transaction.put(key, &head)?;
     Ok(Response::Done)
+}
+
+/// Marks all heads as those of a backup. Applying one would undo every later commit, and prune what those added.
+pub(crate) fn mark_restored(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
+    for (_, mut head) in transaction.all::<Head>(prefix::HEADS)? {
+        head.restored = true;
+        transaction.put(table::head(&head.repository), &head)?;
+    }
+    Ok(())
 }
 
 pub(crate) fn record_configuration(

@@ -27,6 +27,10 @@ pub struct Head {
     pub fence: Fence,
     /// Why healing is frozen (history was rewritten), until a person resumes it.
     pub frozen: Option<String>,
+    /// It came with a backup, and the remote has not told its tip since. The clusters may run newer commits, so no member
+    /// reads or applies it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restored: bool,
 }
 
 /// The last valid configuration of a repository.

@@ -17,6 +17,7 @@ use regraft_model::object::{Object, ObjectKey};
 use regraft_model::plan::{Action, Delivery, Edit, Plan, Rollback};
 use regraft_model::source::{FileMode, Revision, SourceFile, SourceTree, TreeId};
 use regraft_model::time::{Seconds, Timestamp};
+use regraft_state::audit::note_restore;
 use regraft_state::command::{
     COMMAND_FORMAT, Command, Envelope, Fault, NEWEST_FORMAT, Response, Stamped, Transition,
 };
@@ -112,6 +113,14 @@ impl Desk {
     /// The same state under an engine that was started anew.
     pub(crate) fn restarted(self, branch: &str) -> Self {
         self.restarted_tracking(&[(REPOSITORY, branch)])
+    }
+
+    /// The same state, restored from a backup, under an engine that was started anew.
+    pub(crate) fn restored(mut self) -> Self {
+        self.index += 1;
+        let note = note_restore(&self.store, self.index, Timestamp(self.now), String::new());
+        self.store.write(note.unwrap());
+        self.restarted("main")
     }
 
     pub(crate) fn restarted_tracking(self, repositories: &[(&str, &str)]) -> Self {

@@ -21,6 +21,7 @@ mod order;
 mod proposals;
 mod repairs;
 mod replacing;
+mod restored;
 mod shop;
 mod sight;
 mod sources;
