@@ -4,6 +4,7 @@
 //! and the image is within its bar. glibc stays shared, so that name lookups follow the host's configuration.
 
 use std::collections::BTreeSet;
+use std::hash::{DefaultHasher, Hasher as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -84,8 +85,7 @@ fn release(
 ) -> Result<(PathBuf, Vec<PathBuf>)> {
     // Its flags differ from those of every other build.
     let target = workspace.target_dir().join("ship");
-    let libraries = target.join("static");
-    let linked = prefer_archives(&libraries)?;
+    let (libraries, linked) = prefer_archives(&target)?;
     let renamed = renamed_folders(workspace, prepared)?;
     let flags = |flag: &str| -> Vec<String> {
         let pairs = renamed.iter();
@@ -126,28 +126,30 @@ fn release(
     Ok((regraft, linked))
 }
 
-/// Fills a folder with linker scripts that lead to archives. The linker takes a library from the first folder that has it.
-fn prefer_archives(folder: &Path) -> Result<Vec<PathBuf>> {
-    std::fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
-    let mut linked = Vec::new();
+/// Fills a folder with linker scripts that lead to archives: the linker takes a library from the first folder that has it.
+/// Gives the folder and the archives. The folder is named after their content, so cargo links again after an update.
+fn prefer_archives(target: &Path) -> Result<(PathBuf, Vec<PathBuf>)> {
+    let (mut scripts, mut linked, mut hasher) = (Vec::new(), Vec::new(), DefaultHasher::new());
     for (library, archives) in STATIC {
         let mut names = String::new();
         for archive in archives {
             let found =
                 run::captured(Command::new("c++").arg(format!("-print-file-name={archive}")))?;
-            let found = Path::new(found.trim());
-            ensure!(
-                found.is_absolute(),
-                "this machine lacks {archive}: pack on Debian"
-            );
+            let found = PathBuf::from(found.trim());
+            let content = std::fs::read(&found);
+            hasher.write(&content.with_context(|| format!("read {archive}: pack on Debian"))?);
             names.push_str(&format!(" \"{}\"", found.display()));
-            linked.push(found.to_owned());
+            linked.push(found);
         }
-        let script = folder.join(format!("lib{library}.a"));
-        std::fs::write(&script, format!("GROUP({names} )\n"))
-            .with_context(|| format!("write {}", script.display()))?;
+        scripts.push((format!("lib{library}.a"), format!("GROUP({names} )\n")));
     }
-    Ok(linked)
+    let folder = target.join(format!("static-{:016x}", hasher.finish()));
+    std::fs::create_dir_all(&folder).with_context(|| format!("create {}", folder.display()))?;
+    for (name, script) in scripts {
+        let path = folder.join(name);
+        std::fs::write(&path, script).with_context(|| format!("write {}", path.display()))?;
+    }
+    Ok((folder, linked))
 }
 
 /// The folders that compilers would write into panics and assertions, and their names in the program. The last match wins.
