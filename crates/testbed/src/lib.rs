@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! TestDir ─┬─ ControlPlane   etcd, apiserver, controller-manager, scheduler, KWOK (one Process each)
-//!          ├─ RealNode       a control plane with a real kubelet and real containers, in namespaces of its own
+//!          ├─ RealCluster    a control plane with real kubelets and real containers, in namespaces of its own
 //!          ├─ Prometheus     metrics of the pods that KWOK plays; Load gives them requests, Past a history
 //!          ├─ GitServer      bare repository behind http (git http-backend), holdable pushes
 //!          ├─ SshServer      the same repository behind sshd
@@ -57,4 +57,4 @@ pub use past::Past;
 pub use ports::Port;
 pub use process::{Process, Program, Signal, Usage};
 pub use prometheus::Prometheus;
-pub use realnode::RealNode;
+pub use realnode::RealCluster;

@@ -35,6 +35,8 @@ pub struct Program {
     arguments: Vec<OsString>,
     environment: Vec<(OsString, OsString)>,
     folder: Option<PathBuf>,
+    input: Option<PathBuf>,
+    output: Option<PathBuf>,
 }
 
 impl Program {
@@ -46,6 +48,8 @@ impl Program {
             arguments: Vec::new(),
             environment: Vec::new(),
             folder: None,
+            input: None,
+            output: None,
         }
     }
 
@@ -68,6 +72,44 @@ impl Program {
     pub fn current_dir(mut self, folder: impl Into<PathBuf>) -> Self {
         self.folder = Some(folder.into());
         self
+    }
+
+    /// Has [`run`](Self::run) feed this file to its standard input.
+    #[must_use]
+    pub fn input(mut self, file: impl Into<PathBuf>) -> Self {
+        self.input = Some(file.into());
+        self
+    }
+
+    /// Has [`run`](Self::run) write its standard output into this file.
+    #[must_use]
+    pub fn output(mut self, file: impl Into<PathBuf>) -> Self {
+        self.output = Some(file.into());
+        self
+    }
+
+    /// Ends it after `bound`, with the exit code 124.
+    #[must_use]
+    pub fn within(self, bound: Duration) -> Self {
+        self.under(Self::new("timeout").args([bound.as_secs().to_string()]))
+    }
+
+    /// Runs it to its end and gives its standard output.
+    ///
+    /// # Errors
+    /// `Start` when it cannot be started; `Command` with its output when it fails.
+    pub fn run(&self) -> Result<String, Error> {
+        run(self)
+    }
+
+    /// Has `starter` start it: a program like `nice`, which takes a command line as its last arguments.
+    pub(crate) fn under(self, starter: Self) -> Self {
+        let starter = starter.args([self.path]).args(self.arguments);
+        Self {
+            path: starter.path,
+            arguments: starter.arguments,
+            ..self
+        }
     }
 
     /// The command that runs it tied to this process, in a process group of its own.
@@ -180,17 +222,19 @@ impl Process {
 
     /// Sends a signal to it alone.
     pub fn signal(&self, signal: Signal) {
-        let number = match signal {
-            Signal::Kill => rustix::process::Signal::KILL,
-            Signal::Terminate => rustix::process::Signal::TERM,
-            Signal::Hangup => rustix::process::Signal::HUP,
-            Signal::Freeze => rustix::process::Signal::STOP,
-            Signal::Thaw => rustix::process::Signal::CONT,
-        };
-        if let Some(pid) = pid(self.child.id()) {
-            // A program that has just ended is what the caller wanted, or finds out next.
-            let _ = kill_process(pid, number);
+        send(signal, self.child.id());
+    }
+
+    /// Sends a signal to its first child: to the program itself, if this process only started it and waits for it.
+    pub(crate) fn signal_child(&self, signal: Signal) {
+        if let Some(child) = descendants(self.child.id()).first() {
+            send(signal, *child);
         }
+    }
+
+    /// Its children, then their children, and so on.
+    pub(crate) fn descendants(&self) -> Vec<u32> {
+        descendants(self.child.id())
     }
 
     /// Kills it and its descendants with SIGKILL and waits until it is gone.
@@ -250,6 +294,20 @@ fn started() -> MutexGuard<'static, BTreeSet<u32>> {
     STARTED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+fn send(signal: Signal, process: u32) {
+    let number = match signal {
+        Signal::Kill => rustix::process::Signal::KILL,
+        Signal::Terminate => rustix::process::Signal::TERM,
+        Signal::Hangup => rustix::process::Signal::HUP,
+        Signal::Freeze => rustix::process::Signal::STOP,
+        Signal::Thaw => rustix::process::Signal::CONT,
+    };
+    if let Some(pid) = pid(process) {
+        // A program that has just ended is what the caller wanted, or finds out next.
+        let _ = kill_process(pid, number);
+    }
+}
+
 fn kill_tree(root: u32) {
     let descendants = descendants(root);
     if let Some(group) = pid(root) {
@@ -294,6 +352,12 @@ pub(crate) fn run(program: &Program) -> Result<String, Error> {
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
+    if let Some(path) = &program.input {
+        command.stdin(File::open(path).map_err(Error::file("open", path))?);
+    }
+    if let Some(path) = &program.output {
+        command.stdout(File::create(path).map_err(Error::file("create", path))?);
+    }
     let failed = |source| Error::Start {
         program: words[0].clone(),
         source,
@@ -332,7 +396,7 @@ fn pid(number: u32) -> Option<Pid> {
     i32::try_from(number).ok().and_then(Pid::from_raw)
 }
 
-fn usage(pid: u32) -> Option<Usage> {
+pub(crate) fn usage(pid: u32) -> Option<Usage> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let bytes = |key: &str| {
         let value = status.lines().find_map(|line| line.strip_prefix(key))?;

@@ -42,7 +42,7 @@ pub(crate) enum Parts {
     Demo,
     /// The real servers: control plane, KWOK, sshd, Prometheus
     Servers,
-    /// Everything, and a real node: what `incidents` needs
+    /// Everything, and real nodes: what `incidents` and `accept chart` need
     Node,
 }
 

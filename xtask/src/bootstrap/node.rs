@@ -1,4 +1,4 @@
-//! A real Kubernetes node: kubelet and a test server from Go modules, container runtime and network plugins from Debian.
+//! Real Kubernetes nodes: kubelet, CoreDNS and a test server from Go modules, container runtime and network plugins from Debian.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::packages;
 use super::unpack::{Unpacked, unpack};
 use crate::workspace::Workspace;
 
-const PROGRAMS: [Program; 2] = [
+const PROGRAMS: [Program; 3] = [
     Program {
         name: "shop",
         module: "tests/realnode/shop",
@@ -29,6 +29,15 @@ const PROGRAMS: [Program; 2] = [
         usual_time: Duration::from_secs(2 * 60),
         variable: "REGRAFT_KUBELET",
         versioned: Versioned::AsKubernetes,
+    },
+    Program {
+        name: "coredns",
+        module: "tests/realnode/coredns",
+        package: ".",
+        title: "CoreDNS (once per machine)",
+        usual_time: Duration::from_secs(15),
+        variable: "REGRAFT_COREDNS",
+        versioned: Versioned::ByItself,
     },
 ];
 

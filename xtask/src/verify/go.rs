@@ -10,8 +10,8 @@ use crate::run;
 use crate::workspace::Workspace;
 
 /// Folders with Go sources.
-const FORMATTED: [&str; 3] = ["builder", "tests/controlplane", "tests/realnode/shop"];
-/// Those that are linted. The control plane's is a few lines around all of Kubernetes, which takes minutes to check.
+const FORMATTED: [&str; 3] = ["builder", "tests/controlplane", "tests/realnode"];
+/// Those that are linted. The control plane and CoreDNS are a few lines around code that takes minutes to check.
 const LINTED: [&str; 2] = ["builder", "tests/realnode/shop"];
 const STATICCHECK: &str = "honnef.co/go/tools/cmd/staticcheck@v0.8.2";
 

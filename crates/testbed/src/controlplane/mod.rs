@@ -113,8 +113,8 @@ impl ControlPlane {
         let (api, audited_api) = write_files(&dir, &options.name, numbers)?;
         let apiserver = flags::apiserver(&binary, &dir, numbers);
         let apiserver = match options.nodes {
-            // The API server reaches the pods of a real node by itself.
-            0 => apiserver,
+            // The API server reaches a real node and its pods by itself, but no server knows the node's name.
+            0 => apiserver.args(["--kubelet-preferred-address-types=InternalIP"]),
             _ => apiserver.args([services::flag(&dir)]),
         };
         let mut programs = vec![
@@ -175,6 +175,11 @@ impl ControlPlane {
         self.dir.join("node.kubeconfig")
     }
 
+    /// The port of its API server on 127.0.0.1.
+    pub(crate) fn api_port(&self) -> u16 {
+        self.ports[2].number()
+    }
+
     /// Where KWOK tells which metrics it serves, for `http_sd_configs` of Prometheus.
     #[must_use]
     pub fn targets_url(&self) -> String {
@@ -199,14 +204,18 @@ impl ControlPlane {
     /// # Errors
     /// `Command` with its output when it fails.
     pub fn kubectl<'a>(&self, args: impl IntoIterator<Item = &'a str>) -> Result<String, Error> {
-        let program = Program::new(&self.binary)
+        process::run(&self.kubectl_program().args(args))
+    }
+
+    /// kubectl as the admin, still without a command.
+    #[must_use]
+    pub fn kubectl_program(&self) -> Program {
+        Program::new(&self.binary)
             .args([
                 "kubectl".to_owned(),
                 format!("--kubeconfig={}", self.kubeconfig().display()),
             ])
-            .args(args)
-            .env("KUBECACHEDIR", self.dir.join("kubectl-cache"));
-        process::run(&program)
+            .env("KUBECACHEDIR", self.dir.join("kubectl-cache"))
     }
 
     /// Where the audit log ends now.

@@ -154,6 +154,12 @@ impl GitServer {
         format!("http://127.0.0.1:{}/{REPOSITORY}", self.port)
     }
 
+    /// Its port on 127.0.0.1.
+    #[must_use]
+    pub fn port(&self) -> u16 {
+        self.port
+    }
+
     /// The repository behind it.
     #[must_use]
     pub fn repository(&self) -> &BareRepository {

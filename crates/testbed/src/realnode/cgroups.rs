@@ -4,11 +4,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::error::Error;
+use crate::process::Program;
 use crate::wait;
 
 const MOUNTED_AT: &str = "/sys/fs/cgroup";
 /// What a new group has to be told before it takes a process.
 const SETTINGS: [&str; 2] = ["cpuset.cpus", "cpuset.mems"];
+/// Enters the groups named before `--`, then becomes the program named after it.
+const ENTER: &str = r#"while [ "$1" != -- ]; do echo $$ > "$1/cgroup.procs" || exit 1; shift; done; shift; exec "$@""#;
 /// The kernel takes a moment to let go of processes that ended.
 const REMOVE_BOUND: Duration = Duration::from_secs(10);
 
@@ -62,8 +65,10 @@ impl Groups {
         Ok(groups)
     }
 
-    pub(super) fn paths(&self) -> &[PathBuf] {
-        &self.0
+    /// Starts the command line that follows it in these groups.
+    pub(super) fn entrance(&self) -> Program {
+        let shell = Program::new("sh").args(["-c", ENTER, "sh"]);
+        shell.args(&self.0).args(["--"])
     }
 }
 

@@ -1,8 +1,8 @@
 //! Runs a program in namespaces and cgroups of its own.
 //!
 //! Expected flow: a driver calls [`run`] with its own program and a word by which it knows itself again; that second
-//! process starts a [`RealNode`](super::RealNode). When it ends, or this one does, the kernel ends all that it started.
-//! Only its cgroups outlive it; they are removed here.
+//! process starts a [`Network`](super::Network) and clusters in it. When it ends, or this one does, the kernel ends all that
+//! it started. Only its cgroups outlive it; they are removed here.
 
 use std::ffi::OsString;
 use std::process::ExitStatus;
@@ -12,8 +12,6 @@ use crate::error::Error;
 use crate::interrupt;
 use crate::process::{self, Program};
 
-/// Enters the groups named before `--`, then becomes the program named after it.
-const ENTER: &str = r#"while [ "$1" != -- ]; do echo $$ > "$1/cgroup.procs" || exit 1; shift; done; shift; exec "$@""#;
 /// The first process of the namespace: it collects what others leave behind, and ends with the program.
 const FIRST: &str = r#""$0" "$@"; exit $?"#;
 
@@ -25,13 +23,16 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Result<ExitStatus, 
     let itself = std::env::current_exe().map_err(Error::file("find", "this program"))?;
     let groups = Groups::create(&format!("regraft-node-{}", std::process::id()))?;
     interrupt::end_started_on_signals()?;
-    let program = Program::new("sh")
-        .args(["-c", ENTER, "sh"])
-        .args(groups.paths())
-        .args(["--", "unshare", "--fork", "--kill-child", "--pid"])
-        .args(["--mount-proc", "--cgroup", "--net", "--uts", "--ipc"])
-        .args(["--", "sh", "-c", FIRST])
-        .args([itself])
-        .args(arguments);
-    process::run_shown("the confined process", &program)
+    // A proxy of this machine cannot be reached from there.
+    let program = Program::new(itself).args(arguments).env("NO_PROXY", "*");
+    process::run_shown("the confined process", &apart(program, &groups))
+}
+
+/// The program in new namespaces and in these groups. The kernel ends everything in the namespaces with it.
+pub(super) fn apart(program: Program, groups: &Groups) -> Program {
+    let unshare = Program::new("unshare")
+        .args(["--fork", "--kill-child", "--pid", "--mount-proc"])
+        .args(["--cgroup", "--net", "--uts", "--ipc"])
+        .args(["--", "sh", "-c", FIRST]);
+    program.under(unshare).under(groups.entrance())
 }

@@ -4,8 +4,11 @@ use std::path::Path;
 
 use serde_json::json;
 
-use super::{ADDRESS, SOCKET};
+use super::network::{DNS_ADDRESS, Link};
 use crate::error::Error;
+
+/// Where containerd puts its socket.
+const SOCKET: &str = "/run/containerd/containerd.sock";
 
 /// Writes a file with its folder.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), Error> {
@@ -35,7 +38,7 @@ BinaryName = "{root}/sbin/runc"
 }
 
 /// Pods hang on a bridge of the node's network namespace.
-pub(super) fn pod_network() -> String {
+pub(super) fn pod_network(link: Link) -> String {
     json!({
         "cniVersion": "0.4.0",
         "name": "pods",
@@ -45,7 +48,7 @@ pub(super) fn pod_network() -> String {
             "isGateway": true,
             "ipam": {
                 "type": "host-local",
-                "ranges": [[{"subnet": "10.77.2.0/24"}]],
+                "ranges": [[{"subnet": link.pods()}]],
                 "routes": [{"dst": "0.0.0.0/0"}],
             },
         }],
@@ -53,22 +56,21 @@ pub(super) fn pod_network() -> String {
     .to_string()
 }
 
-pub(super) fn kubelet() -> String {
+pub(super) fn kubelet(link: Link) -> String {
     json!({
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",
-        "address": ADDRESS,
+        "address": link.address(),
         "containerRuntimeEndpoint": format!("unix://{SOCKET}"),
         "cgroupDriver": "cgroupfs",
         "failCgroupV1": false,
-        // Nobody else is in its network namespace.
+        // Only the test can reach its network.
         "authentication": {"anonymous": {"enabled": true}, "webhook": {"enabled": false}},
         "authorization": {"mode": "AlwaysAllow"},
         // How soon a mounted ConfigMap follows; on other nodes it is a minute.
         "syncFrequency": "10s",
         "nodeStatusUpdateFrequency": "5s",
-        // Nobody answers there; without an address the kubelet warns at every pod.
-        "clusterDNS": ["10.96.0.10"],
+        "clusterDNS": [DNS_ADDRESS],
         "clusterDomain": "cluster.local",
         "resolvConf": "",
         "volumePluginDir": "/var/lib/kubelet/volume-plugins",

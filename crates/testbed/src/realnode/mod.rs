@@ -1,39 +1,45 @@
-//! A real Kubernetes node on this machine: kubelet, containerd and containers, beside a control plane.
+//! Real Kubernetes nodes on this machine: kubelets, containerd and containers, beside a control plane.
 //!
 //! ```text
 //! process that asks ── confined::run ──> the same program again, in namespaces and cgroups of its own
-//!                                          ├─ ControlPlane   as for other tests, without KWOK
-//!                                          ├─ containerd ─ shims ─ containers (10.77.2.0/24 behind a bridge)
-//!                                          └─ kubelet        freezes and thaws, as a node under too much load does
+//!                                          └─ Network           a bridge, and ways from pods to loopback
+//!                                              └─ RealCluster   one or more
+//!                                                  ├─ ControlPlane   as for other tests, without KWOK
+//!                                                  ├─ CoreDNS        if asked for
+//!                                                  └─ Node           in namespaces of its own again, with local volumes
+//!                                                      ├─ containerd ─ shims ─ containers
+//!                                                      └─ kubelet
 //! ```
 //!
 //! Guarantees: the machine's own network, mounts and settings do not change, and nothing is sent out of it. The kernel
-//! ends every container with the confined process, however that ends.
+//! ends every container with its node and with the confined process, however these end.
 //!
-//! Assumptions: root, cgroups of version 1, one such node in a process.
+//! Assumptions: root, cgroups of version 1.
 
 mod cgroups;
 pub mod confined;
+mod dns;
 mod files;
 mod machine;
+mod network;
+mod node;
+mod volumes;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::Value;
 
+pub use self::network::Network;
+pub use self::node::Node;
 use crate::binaries::Binary;
 use crate::controlplane::{ControlPlane, StartOptions, is_ready};
 use crate::error::Error;
-use crate::process::{self, Process, Program, Signal};
+use crate::process::{self, Process, Program, Usage};
 use crate::wait;
 
-/// The node's name.
-const NODE: &str = "real-1";
-/// Where its kubelet listens and what its pods see of it: an address of this network namespace only.
-const ADDRESS: &str = "10.77.1.1";
-/// Where containerd puts its socket.
-const SOCKET: &str = "/run/containerd/containerd.sock";
+/// The folder with a folder for each node.
+const NODES: &str = "nodes";
 /// Some seconds alone on two cores; much more while compilers run beside it.
 const READY_BOUND: Duration = Duration::from_secs(120);
 /// The controllers take a node for lost after 20 s.
@@ -41,42 +47,70 @@ const LOST_BOUND: Duration = Duration::from_secs(60);
 /// Asking the API server costs little, but changes take seconds.
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A control plane with one real node. Dropping it ends its servers; the containers end with the confined process.
+/// A control plane with real nodes. Dropping it ends its servers and containers.
 #[derive(Debug)]
-pub struct RealNode {
-    // In the order in which they are dropped: who starts containers goes first.
-    kubelet: Process,
-    _containerd: Process,
+pub struct RealCluster {
+    // In the order in which they are dropped: the clients of the API server go first.
+    nodes: Vec<Node>,
+    dns: Option<Process>,
     plane: ControlPlane,
+    network: Network,
+    archives: Vec<PathBuf>,
 }
 
-impl RealNode {
-    /// Starts it in a folder below `dir`, and waits until the node is ready. Only a confined process may.
+impl RealCluster {
+    /// Starts one without nodes. Each node will have the images of `tests/realnode/shop` and those in `archives`.
     ///
     /// # Errors
     /// `MissingBinary` before the bootstrap; `Ended` or `TimedOut` when a part does not get ready.
-    pub fn start(dir: &Path) -> Result<Self, Error> {
-        machine::raise_loopback()?;
-        let plane = ControlPlane::start(
-            dir,
-            &StartOptions {
-                name: "real".to_owned(),
-                nodes: 0,
-            },
-        )?;
-        let dir = dir.join("node");
-        machine::prepare(&dir)?;
-        let runtime = Runtime::find()?;
-        let containerd = runtime.start(&dir)?;
-        runtime.import(&dir)?;
-        let kubelet = start_kubelet(&dir, &plane)?;
-        let mut node = Self {
-            kubelet,
-            _containerd: containerd,
-            plane,
+    pub fn start(network: &Network, name: &str, archives: &[PathBuf]) -> Result<Self, Error> {
+        let options = StartOptions {
+            name: name.to_owned(),
+            nodes: 0,
         };
-        node.wait_until(Readiness::Ready, READY_BOUND)?;
-        Ok(node)
+        let plane = ControlPlane::start(network.dir(), &options)?;
+        volumes::create_class(plane.api())?;
+        let shop = network.dir().join(name).join("images.tar");
+        let pack = Program::new(Binary::Shop.path()?).args(["images"]);
+        pack.args([&shop]).run()?;
+        Ok(Self {
+            nodes: Vec::new(),
+            dns: None,
+            plane,
+            network: network.clone(),
+            archives: [&[shop], archives].concat(),
+        })
+    }
+
+    /// Starts more nodes side by side, each with new volumes, and waits until all nodes are ready.
+    ///
+    /// # Errors
+    /// `MissingBinary` before the bootstrap; `Ended` or `TimedOut` when a part does not get ready.
+    pub fn add_nodes(&mut self, count: usize) -> Result<(), Error> {
+        let dir = self.network.dir().join(NODES);
+        let start = || Node::start(&dir, &self.plane, self.network.next_link(), &self.archives);
+        let started: Vec<_> = std::thread::scope(|scope| {
+            let starting: Vec<_> = (0..count).map(|_| scope.spawn(start)).collect();
+            let ended = starting.into_iter().map(|thread| thread.join());
+            ended
+                .map(|it| it.expect("starting does not panic"))
+                .collect()
+        });
+        for node in started {
+            let node = node?;
+            volumes::offer(self.plane.api(), &node)?;
+            self.nodes.push(node);
+        }
+        self.wait_until(Readiness::Ready, READY_BOUND)
+    }
+
+    /// Has CoreDNS answer for this cluster. All pods of the network ask it, and so does the confined process.
+    ///
+    /// # Errors
+    /// `MissingBinary` before the bootstrap; `Ended` when another cluster answers already.
+    pub fn serve_names(&mut self) -> Result<(), Error> {
+        self.dns = Some(dns::start(self.network.dir(), &self.plane)?);
+        Ok(())
     }
 
     /// The control plane, with its API and kubeconfigs.
@@ -85,31 +119,41 @@ impl RealNode {
         &self.plane
     }
 
-    /// Stops the kubelet in its tracks: containers go on, nobody hears of them, and new ones do not start.
-    pub fn stop_kubelet(&self) {
-        self.kubelet.signal(Signal::Freeze);
+    /// The nodes that run.
+    #[must_use]
+    pub fn nodes(&self) -> &[Node] {
+        &self.nodes
     }
 
-    /// Lets a stopped kubelet go on.
-    pub fn continue_kubelet(&self) {
-        self.kubelet.signal(Signal::Thaw);
+    /// Ends a node for good, as a power cut does: its address falls silent, and its containers end. Its Node object stays.
+    ///
+    /// # Errors
+    /// `Unreadable` when no such node runs.
+    pub fn kill_node(&mut self, name: &str) -> Result<(), Error> {
+        let place = self.nodes.iter().position(|node| node.name() == name);
+        let place = place.ok_or_else(|| Error::Unreadable {
+            what: "the nodes".to_owned(),
+            detail: format!("there is no {name}"),
+        })?;
+        self.nodes.remove(place).kill()
     }
 
-    /// Stops the kubelet and waits until the control plane takes the node for lost.
+    /// Stops all kubelets in their tracks, and waits until the control plane takes the nodes for lost. Containers go on,
+    /// nobody hears of them, and new ones do not start.
     ///
     /// # Errors
     /// `TimedOut` when it does not.
     pub fn make_not_ready(&mut self) -> Result<(), Error> {
-        self.stop_kubelet();
+        self.nodes.iter().for_each(Node::freeze_kubelet);
         self.wait_until(Readiness::NotReady, LOST_BOUND)
     }
 
-    /// Lets the kubelet go on and waits until the node takes pods again.
+    /// Lets the kubelets go on and waits until the nodes take pods again.
     ///
     /// # Errors
-    /// `TimedOut` when it does not.
+    /// `TimedOut` when they do not.
     pub fn make_ready(&mut self) -> Result<(), Error> {
-        self.continue_kubelet();
+        self.nodes.iter().for_each(Node::thaw_kubelet);
         self.wait_until(Readiness::Ready, LOST_BOUND)
     }
 
@@ -122,19 +166,22 @@ impl RealNode {
     }
 
     fn wait_until(&mut self, wanted: Readiness, bound: Duration) -> Result<(), Error> {
-        let Self { kubelet, plane, .. } = self;
-        let what = format!("the node is {wanted:?}");
-        wait::until_every(LOOK_INTERVAL, &what, bound, || {
-            if let Err(ended) = kubelet.check() {
-                return Ok(Err(ended));
-            }
-            let node = plane.api().get(&format!("/api/v1/nodes/{NODE}"));
-            let node = node.map_err(|error| error.to_string())?;
-            match is_ready(&node) == (wanted == Readiness::Ready) {
-                true => Ok(Ok(())),
-                false => Err(conditions(&node)),
-            }
-        })?
+        let Self { nodes, plane, .. } = self;
+        for node in nodes {
+            let what = format!("the node {} is {wanted:?}", node.name());
+            wait::until_every(LOOK_INTERVAL, &what, bound, || {
+                if let Err(ended) = node.check() {
+                    return Ok(Err(ended));
+                }
+                let node = plane.api().get(&format!("/api/v1/nodes/{}", node.name()));
+                let node = node.map_err(|error| error.to_string())?;
+                match is_ready(&node) == (wanted == Readiness::Ready) {
+                    true => Ok(Ok(())),
+                    false => Err(conditions(&node)),
+                }
+            })??;
+        }
+        Ok(())
     }
 }
 
@@ -144,76 +191,36 @@ enum Readiness {
     NotReady,
 }
 
+/// What the first process of a container uses. `id` is the `containerID` in the status of its pod.
+#[must_use]
+pub fn container_usage(id: &str) -> Option<Usage> {
+    let id = id.trim_start_matches("containerd://");
+    let mut processes = std::fs::read_dir("/proc").ok()?.flatten();
+    processes.find_map(|entry| {
+        let read = |file: &str| std::fs::read_to_string(entry.path().join(file)).ok();
+        // The last number is the id in the innermost namespace.
+        let is_first = |line: &str| line.starts_with("NSpid:") && line.ends_with("\t1");
+        let is_wanted = read("cgroup")?.contains(id) && read("status")?.lines().any(is_first);
+        let pid = entry.file_name().to_str()?.parse().ok()?;
+        is_wanted.then(|| process::usage(pid))?
+    })
+}
+
+/// Removes the images and volumes that the nodes of an ended network left below `dir`: they are large. Logs stay.
+pub fn remove_data(dir: &Path) {
+    for node in std::fs::read_dir(dir.join(NODES))
+        .into_iter()
+        .flatten()
+        .flatten()
+    {
+        // What is left only takes room.
+        let _ = std::fs::remove_dir_all(node.path().join("var/lib"));
+    }
+}
+
 fn conditions(node: &Value) -> String {
     format!(
         "{} with taints {}",
         node["status"]["conditions"], node["spec"]["taints"]
     )
-}
-
-/// The container runtime of Debian's packages, unpacked into one folder.
-struct Runtime {
-    root: PathBuf,
-}
-
-impl Runtime {
-    fn find() -> Result<Self, Error> {
-        let program = Binary::Containerd.path()?;
-        let program = program.canonicalize();
-        let program = program.map_err(Error::file("find", "containerd"))?;
-        let root = program.ancestors().nth(2).unwrap_or(&program).to_path_buf();
-        Ok(Self { root })
-    }
-
-    fn program(&self, name: &str) -> Program {
-        // containerd looks for its shim there.
-        let folders = format!(
-            "{}:{}",
-            self.root.join("bin").display(),
-            std::env::var("PATH").unwrap_or_default()
-        );
-        Program::new(self.root.join("bin").join(name)).env("PATH", folders)
-    }
-
-    fn start(&self, dir: &Path) -> Result<Process, Error> {
-        let config = dir.join("containerd.toml");
-        files::write(&config, &files::containerd(&self.root, dir))?;
-        files::write(&dir.join("cni/10-pods.conflist"), &files::pod_network())?;
-        let program = self.program("containerd").args(["--config"]).args([config]);
-        let mut process = Process::start("containerd", &program, &dir.join("containerd.log"))?;
-        let version = self.program("ctr").args(["version"]);
-        wait::until("containerd answers", READY_BOUND, || {
-            if let Err(ended) = process.check() {
-                return Ok(Err(ended));
-            }
-            let answer = process::run(&version);
-            answer.map(|_| Ok(())).map_err(|error| error.to_string())
-        })??;
-        Ok(process)
-    }
-
-    /// Makes the images of the tests known: there is no registry.
-    fn import(&self, dir: &Path) -> Result<(), Error> {
-        let archive = dir.join("images.tar");
-        process::run(
-            &Program::new(Binary::Shop.path()?)
-                .args(["images"])
-                .args([&archive]),
-        )?;
-        let import = self.program("ctr");
-        let import = import.args(["--namespace", "k8s.io", "images", "import"]);
-        process::run(&import.args([&archive])).map(drop)
-    }
-}
-
-fn start_kubelet(dir: &Path, plane: &ControlPlane) -> Result<Process, Error> {
-    let config = dir.join("kubelet.json");
-    files::write(&config, &files::kubelet())?;
-    let program = Program::new(Binary::Kubelet.path()?).args([
-        format!("--config={}", config.display()),
-        format!("--kubeconfig={}", plane.node_kubeconfig().display()),
-        format!("--hostname-override={NODE}"),
-        format!("--node-ip={ADDRESS}"),
-    ]);
-    Process::start("kubelet", &program, &dir.join("kubelet.log"))
 }

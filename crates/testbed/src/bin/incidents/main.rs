@@ -26,8 +26,8 @@ use std::sync::{Mutex, PoisonError, RwLock};
 
 use anyhow::{Context as _, Result, bail};
 use clap::{Parser, ValueEnum};
-use regraft_testbed::realnode::confined;
-use regraft_testbed::{RealNode, TestDir};
+use regraft_testbed::realnode::{self, Network, confined};
+use regraft_testbed::{RealCluster, TestDir};
 
 use crate::incident::Incident;
 use crate::report::Verdict;
@@ -118,8 +118,7 @@ fn confine() -> Result<Ending> {
         Some(0) => Ok(Ending::Right),
         Some(_) => {
             dir.keep();
-            // Images and what containers wrote: nobody reads them, and they are large.
-            let _ = std::fs::remove_dir_all(dir.path().join("node/lib"));
+            realnode::remove_data(dir.path());
             eprintln!(
                 "stories, logs and repositories are in {}",
                 dir.path().display()
@@ -132,7 +131,10 @@ fn confine() -> Result<Ending> {
 }
 
 fn play_all(dir: &Path, options: &Options, incidents: &[Incident]) -> Result<Vec<Verdict>> {
-    let node = RwLock::new(RealNode::start(dir).context("start a real node")?);
+    let network = Network::start(dir).context("make a network")?;
+    let mut cluster = RealCluster::start(&network, "real", &[])?;
+    cluster.add_nodes(1).context("start a real node")?;
+    let node = RwLock::new(cluster);
     let rounds = (1..=options.rounds).flat_map(|round| incidents.iter().map(move |it| (it, round)));
     let (alone, together): (Vec<_>, Vec<_>) = rounds.partition(|(it, _)| it.disturbs_others());
     if options.output == Output::Table {

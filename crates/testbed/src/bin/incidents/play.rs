@@ -5,7 +5,7 @@ use std::sync::{PoisonError, RwLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
-use regraft_testbed::{Error, RealNode, Stopwatch, wait};
+use regraft_testbed::{Error, RealCluster, Stopwatch, wait};
 use serde_json::Value;
 
 use crate::expected::{Expected, Standing, outcome};
@@ -25,7 +25,7 @@ const HOLD_FOR: Duration = Duration::from_secs(12);
 
 /// Plays it in a folder and a namespace of its own.
 pub(crate) fn play(
-    node: &RwLock<RealNode>,
+    node: &RwLock<RealCluster>,
     dir: &Path,
     namespace: &str,
     incident: &Incident,

@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use regraft_testbed::git::BareRepository;
 use regraft_testbed::{
-    ApiClient, AuditMark, Author, Installation, InstallationOptions, RealNode, WorkClone,
+    ApiClient, AuditMark, Author, Installation, InstallationOptions, RealCluster, WorkClone,
 };
 use serde_json::{Value, json};
 
@@ -35,7 +35,7 @@ const POLICY: &str = "confirmFor: 3s
 
 /// Dropping it ends the member and removes the namespace.
 pub(crate) struct World<'a> {
-    pub(crate) node: &'a RwLock<RealNode>,
+    pub(crate) node: &'a RwLock<RealCluster>,
     pub(crate) api: ApiClient,
     pub(crate) person: WorkClone,
     pub(crate) regraft: Installation,
@@ -49,7 +49,7 @@ pub(crate) struct World<'a> {
 impl<'a> World<'a> {
     /// Makes the namespace, pushes the first commit and starts the member.
     pub(crate) fn start(
-        node: &'a RwLock<RealNode>,
+        node: &'a RwLock<RealCluster>,
         dir: &Path,
         namespace: &str,
         files: &[File],
@@ -111,7 +111,9 @@ impl<'a> World<'a> {
 
     /// Takes away what servers need, or brings it back.
     pub(crate) fn set_database(&self, presence: Presence) -> Result<()> {
-        let folder = Path::new(OUTSIDE).join(&self.namespace);
+        let cluster = self.node.read().unwrap_or_else(PoisonError::into_inner);
+        let node = cluster.nodes().first().context("there is no node")?;
+        let folder = node.folder(OUTSIDE).join(&self.namespace);
         let file = folder.join(DATABASE);
         match presence {
             Presence::There => std::fs::create_dir_all(&folder)
