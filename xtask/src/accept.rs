@@ -13,6 +13,12 @@ use crate::workspace::Workspace;
 /// What is tried.
 #[derive(Subcommand)]
 pub(crate) enum What {
+    /// Install the chart on three real nodes, then upgrade, break and restore it
+    Chart {
+        /// Arguments of the driver: names of steps, --image FILE, --keep, -o json; see --help after --
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
     /// Install the Debian package in a fresh Debian with systemd, and run its service
     Debian {
         /// Which build is packed
@@ -32,9 +38,22 @@ pub(crate) enum What {
 
 pub(crate) fn accept(workspace: &Workspace, what: &What) -> Result<()> {
     match what {
+        What::Chart { args } => chart(workspace, args),
         What::Debian { profile, args } => debian(workspace, *profile, args),
         What::Upgrade { args } => upgrade(workspace, args),
     }
+}
+
+fn chart(workspace: &Workspace, args: &[String]) -> Result<()> {
+    const DRIVER: &str = "chart";
+    let prepared = bootstrap::prepare(workspace, Parts::Node)?;
+    let programs = ["regraft", "ship", DRIVER];
+    let binaries = drive::build_only(workspace, &prepared, Profile::Dev, &programs)?;
+    let mut command = Command::new(binaries.join(DRIVER));
+    command
+        .args(args)
+        .env("REGRAFT_BINARY", binaries.join("regraft"));
+    drive::run_alone(workspace, &prepared, DRIVER, command, args)
 }
 
 fn upgrade(workspace: &Workspace, args: &[String]) -> Result<()> {

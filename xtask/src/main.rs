@@ -6,7 +6,7 @@
 //! control plane, KWOK ─────┘
 //! Python (once, cached) ────> quality, bench isotree: what others made is run beside ours
 //! cargo-fuzz (once, cached) > fuzz
-//! a real node (once, cached) > incidents
+//! real nodes (once, cached) > incidents, accept chart
 //! ```
 //!
 //! It links none of our crates, so that it compiles in seconds on a machine
