@@ -3,7 +3,6 @@
 //! Expected flow: [`Report::new`], then steps, checks and figures in any order, then [`Report::finish`] for the exit code.
 
 use std::fmt::Display;
-use std::io::Write as _;
 use std::process::ExitCode;
 
 use regraft_testbed::Stopwatch;
@@ -65,8 +64,7 @@ impl Report {
 
     /// Says what happens now.
     pub fn step(&self, text: &str) {
-        // A closed pipe is the reader's choice.
-        let _ = writeln!(std::io::stderr(), "{:6.1} s  {text}", self.watch.seconds());
+        eprintln!("{:6.1} s  {text}", self.watch.seconds());
     }
 
     /// Records a check, whose name is a sentence. An error fails the run; the driver may go on.
@@ -121,6 +119,7 @@ impl Report {
     }
 
     /// Prints everything and gives the exit code. `run` is how the driver ended: its error is one more failed check.
+    #[expect(clippy::print_stdout, reason = "the result of a driver")]
     #[must_use]
     pub fn finish(mut self, run: anyhow::Result<()>) -> ExitCode {
         if run.is_err() {
@@ -134,7 +133,7 @@ impl Report {
                 format!("{document:#}")
             }
         };
-        let _ = writeln!(std::io::stdout(), "{text}");
+        println!("{text}");
         match self.has_passed() {
             true => ExitCode::SUCCESS,
             false => ExitCode::FAILURE,
