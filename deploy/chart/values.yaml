@@ -87,7 +87,7 @@ rbac:
     namespaces: []
     # Grants no writes, because every application has a `serviceAccountName`.
     readOnly: false
-  # Watches pods, ReplicaSets, events and nodes. Deletes pods that a repair leaves behind.
+  # Watches events and nodes. Deletes pods that a repair leaves behind.
   healing: true
   # Watches HorizontalPodAutoscalers and KEDA's ScaledObjects.
   scaling: true

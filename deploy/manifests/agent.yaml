@@ -105,14 +105,25 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
 rules:
   - apiGroups: [""]
+    resources: [events, nodes]
+    verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: regraft:regraft-agent:health
+  labels:
+    app.kubernetes.io/name: "regraft"
+    app.kubernetes.io/instance: "regraft"
+    app.kubernetes.io/component: agent
+    app.kubernetes.io/version: "0.1.0"
+rules:
+  - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get, list, watch]
-  - apiGroups: [""]
-    resources: [events, nodes]
-    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -295,6 +306,24 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: regraft:regraft-agent:healing
+subjects:
+  - kind: ServiceAccount
+    name: regraft-agent
+    namespace: "regraft"
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: regraft:regraft-agent:health
+  labels:
+    app.kubernetes.io/name: "regraft"
+    app.kubernetes.io/instance: "regraft"
+    app.kubernetes.io/component: agent
+    app.kubernetes.io/version: "0.1.0"
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: regraft:regraft-agent:health
 subjects:
   - kind: ServiceAccount
     name: regraft-agent

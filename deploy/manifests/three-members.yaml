@@ -277,14 +277,25 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
 rules:
   - apiGroups: [""]
+    resources: [events, nodes]
+    verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: regraft:regraft:health
+  labels:
+    app.kubernetes.io/name: "regraft"
+    app.kubernetes.io/instance: "regraft"
+    app.kubernetes.io/component: member
+    app.kubernetes.io/version: "0.1.0"
+rules:
+  - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch]
   - apiGroups: [apps]
     resources: [replicasets]
     verbs: [get, list, watch]
-  - apiGroups: [""]
-    resources: [events, nodes]
-    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -467,6 +478,24 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: regraft:regraft:healing
+subjects:
+  - kind: ServiceAccount
+    name: regraft
+    namespace: "regraft"
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: regraft:regraft:health
+  labels:
+    app.kubernetes.io/name: "regraft"
+    app.kubernetes.io/instance: "regraft"
+    app.kubernetes.io/component: member
+    app.kubernetes.io/version: "0.1.0"
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: regraft:regraft:health
 subjects:
   - kind: ServiceAccount
     name: regraft

@@ -65,13 +65,17 @@ subjects:
   verbs: [get, list, create, update, delete]
 {{- end -}}
 
-{{- define "regraft.rules.healing" }}
+{{/* Without these, the health of every workload stays Unknown. */}}
+{{- define "regraft.rules.health" }}
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch]
 - apiGroups: [apps]
   resources: [replicasets]
   verbs: [get, list, watch]
+{{- end -}}
+
+{{- define "regraft.rules.healing" }}
 - apiGroups: [""]
   resources: [events, nodes]
   verbs: [list, watch]

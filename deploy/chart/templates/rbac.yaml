@@ -6,7 +6,7 @@
 
 {{- if and $rbac.create (include "regraft.managesOwnCluster" .) }}
   {{- /* Each feature with fixed rules, and where they hold. */}}
-  {{- $features := dict "connect" (dict) "inventories" (dict "namespace" "regraft-system") }}
+  {{- $features := dict "connect" (dict) "health" (dict) "inventories" (dict "namespace" "regraft-system") }}
   {{- if $rbac.healing }}{{ $_ := set $features "healing" (dict) }}{{ end }}
   {{- if and $rbac.healing (not $rbac.apply.readOnly) }}
     {{- $_ := set $features "replace-pods" (dict "namespaces" $rbac.apply.namespaces) }}

@@ -51,27 +51,29 @@ const CASES: [Case; 11] = [
         denied: DANGEROUS,
     },
     Case {
-        release: "agent",
-        arguments: &["-f", AGENT],
+        release: "edge",
+        arguments: &["-f", AGENT, "--set=fullnameOverride=regraft-edge"],
         allowed: &[
             "patch deployments.apps shop",
             "watch pods",
             "update configmaps regraft-system",
         ],
-        denied: &["list secrets", "get secrets regraft regraft-agent-ca"],
+        denied: &["list secrets", "get secrets regraft regraft-edge-ca"],
     },
     Case {
         release: "least",
         arguments: &[ALL_OFF],
         allowed: &[
             "list namespaces - kube-system",
+            "watch pods",
+            "watch replicasets.apps",
             "watch customresourcedefinitions.apiextensions.k8s.io",
             "update configmaps regraft-system",
         ],
         denied: &[
             "create namespaces",
             "get configmaps regraft",
-            "watch pods",
+            "watch events",
             "delete pods shop",
             "watch horizontalpodautoscalers.autoscaling",
             "list services",
@@ -81,13 +83,7 @@ const CASES: [Case; 11] = [
     Case {
         release: "healing",
         arguments: &[ALL_OFF, "--set=rbac.healing=true"],
-        allowed: &[
-            "watch pods",
-            "watch replicasets.apps",
-            "watch events",
-            "watch nodes",
-            "delete pods shop",
-        ],
+        allowed: &["watch events", "watch nodes", "delete pods shop"],
         denied: &["create pods shop", "watch scaledobjects.keda.sh"],
     },
     Case {
@@ -173,11 +169,10 @@ impl Cluster {
     pub(crate) fn each_switch_grants_its_rights_and_no_others(&self) {
         for case in CASES {
             let name = format!("regraft-{}", case.release);
-            self.helm(
-                "regraft",
-                &[&["install", &name, CHART], case.arguments].concat(),
-            )
-            .unwrap();
+            // The dry runs have validated the objects; doing it again would only take time.
+            let install = ["install", &name, CHART, "--disable-openapi-validation"];
+            self.helm("regraft", &[&install, case.arguments].concat())
+                .unwrap();
             for right in case.allowed {
                 // The authorizer learns of new roles through a watch.
                 let granted = || {
@@ -190,7 +185,6 @@ impl Cluster {
             for right in case.denied {
                 assert!(!self.may(&name, right), "{name} may {right}");
             }
-            self.helm("regraft", &["uninstall", &name]).unwrap();
         }
     }
 
