@@ -187,12 +187,12 @@ fn compile_groups(sources: &Sources, work: &Path, progress: &mut Progress) -> Re
         .files
         .chunks(sources.files.len().div_ceil(GROUPS))
         .collect();
-    let (next, done) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let next = AtomicUsize::new(0);
     let results = Mutex::new(Vec::new());
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let worker = || {
-        while let Some(group) = groups.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let number = done.fetch_add(1, Ordering::Relaxed);
+        let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        for (number, group) in numbers.map_while(|it| Some((it, groups.get(it)?))) {
             let result = compile_group(sources, group, &work.join(format!("group-{number}.cc")));
             let failed = result.is_err();
             if let Ok(mut results) = results.lock() {
@@ -214,7 +214,10 @@ fn compile_groups(sources: &Sources, work: &Path, progress: &mut Progress) -> Re
     });
     let results = results.into_inner().unwrap_or_default();
     let objects: Vec<Vec<PathBuf>> = results.into_iter().collect::<Result<_>>()?;
-    Ok(objects.concat())
+    // They end in any order, and the order in the archive decides that in the binary.
+    let mut objects = objects.concat();
+    objects.sort();
+    Ok(objects)
 }
 
 /// One object for the whole group; one per file, should files of it not go together.

@@ -15,7 +15,7 @@ pub(super) async fn serve(
     tls: Arc<Tls>,
     stop: CancellationToken,
 ) {
-    let connections = incoming(listener, tls, stop).filter_map(async |it| it.ok());
+    let connections = incoming(listener, tls, stop).filter_map(|it| std::future::ready(it.ok()));
     let serving = connections.for_each_concurrent(None, |it| serve_one(&member, it));
     serving.await;
 }
