@@ -4,7 +4,7 @@ use crate::cache::{Cache, Packed};
 use crate::error::Error;
 use crate::files::{Files, Inputs, Tool};
 use crate::keys::Decryption;
-use crate::process::{Process, Unanswered, Unconfined};
+use crate::process::{Process, Unanswered};
 use crate::program::Program;
 use crate::wire::{Answer, Request};
 use crate::{Built, BuiltObject};
@@ -114,17 +114,6 @@ impl Builder {
         }
         // The first answer takes the way of later ones, so that even the last digit of a number is the same.
         Ok(Arc::new(built.unpack()))
-    }
-
-    /// Guards that this system does not have, as the helper says.
-    ///
-    /// # Errors
-    /// The helper cannot be started.
-    pub fn unconfined(&self) -> Result<Unconfined, Error> {
-        let place = self.take()?;
-        let unconfined = place.process.as_ref().map(|it| it.unconfined.clone());
-        place.give_back();
-        Ok(unconfined.unwrap_or_default())
     }
 
     fn run(&self, files: &dyn Files, request: &Request<'_>) -> Result<(Built, Holds), Error> {

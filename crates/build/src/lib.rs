@@ -33,7 +33,6 @@ pub use builder::{Builder, Limits};
 pub use error::Error;
 pub use files::{Digest, Entry, Failure, Files, Found, Input, Inputs, Tool, tool_of};
 pub use keys::{Decryption, Key};
-pub use process::Unconfined;
 pub use program::Program;
 pub use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Target, Variables};
 

@@ -8,7 +8,7 @@ use std::io::{self, BufReader, Read as _};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, Once, PoisonError};
 use std::time::Duration;
 
 /// How long after its patience a helper may still name what took so long, before it is killed.
@@ -20,14 +20,13 @@ const MAX_READ_BYTES: usize = 64 * 1024 * 1024;
 /// Bytes kept of the last words of a helper.
 const MAX_SAID_BYTES: u64 = 2000;
 
-/// Guards that the system does not have; empty where the helper has them all.
-pub type Unconfined = Vec<String>;
+/// All helpers lack the same guards, so the log says it once.
+static UNCONFINED: Once = Once::new();
 
 pub(crate) struct Process {
     child: Mutex<Child>,
     to: ChildStdin,
     from: BufReader<ChildStdout>,
-    pub(crate) unconfined: Unconfined,
 }
 
 /// Why a build has no answer.
@@ -67,7 +66,6 @@ impl Process {
             child: Mutex::new(child),
             to,
             from: BufReader::new(from),
-            unconfined: Vec::new(),
         };
         let Self { child, from, .. } = &mut process;
         let (heard, _) = within(child, START_PATIENCE, || receive(from));
@@ -85,7 +83,13 @@ impl Process {
                 ours: PROTOCOL,
             });
         }
-        process.unconfined = ready.unconfined;
+        if !ready.unconfined.is_empty() {
+            let lacks = ready.unconfined.join("; ");
+            let next =
+                "use a kernel with Landlock, and allow its system calls; builds work without it";
+            UNCONFINED
+                .call_once(|| tracing::warn!(lacks, next, "regraft-builder is not fully confined"));
+        }
         Ok(process)
     }
 

@@ -5,9 +5,9 @@ use crate::failure::{Exit, Failure};
 use tracing_subscriber::EnvFilter;
 
 /// Crates that say more than an operator wants to read at the member's level. The builder of `kube_client` calls every
-/// failed request an error and names no cluster, and its client warns of each watch that the server ended; openraft
+/// failed request an error and names no cluster, and its client and watcher warn of each failed watch; openraft
 /// warns of elections that take their normal course. What matters of both is told by our own lines.
-const QUIET: &str = "h2=warn,hyper=warn,hyper_util=warn,tower=warn,rustls=warn,openraft=error,kube=warn,kube_client=warn,kube_client::client=error,kube_client::client::builder=off,kube_runtime=warn";
+const QUIET: &str = "h2=warn,hyper=warn,hyper_util=warn,tower=warn,rustls=warn,openraft=error,kube=warn,kube_client=warn,kube_client::client=error,kube_client::client::builder=off,kube_runtime=warn,kube_runtime::watcher=error";
 
 /// The target of what a person has to look at. It stands under ours, so that `RUST_LOG=regraft=…` keeps it.
 pub(crate) const PAGE: &str = "regraft::page";

@@ -104,7 +104,7 @@ async fn ask_until_chosen(
         // The wait may outlast a certificate. The old one stays if the new one is unusable.
         let _ = tls.reload();
         let others = config.peers.iter().filter(|(id, _)| **id != config.node_id);
-        let asked = others.map(async |(seat, peer)| {
+        let asked = others.map(|(seat, peer)| async move {
             (
                 *seat,
                 ask(tls, &config.cluster_id, *seat, &peer.address).await,
