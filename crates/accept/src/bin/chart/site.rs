@@ -124,7 +124,7 @@ impl Site {
     pub(crate) fn ready_pods(&self, namespace: &str, count: usize) -> Result<Vec<Pod>> {
         let pods = self.pods(namespace)?;
         let are_ready = pods.len() == count && pods.iter().all(|pod| pod.is_ready);
-        ensure!(are_ready, "{count} pods are not ready yet: {pods:?}");
+        ensure!(are_ready, "waiting for {count} ready pods: {pods:?}");
         Ok(pods)
     }
 
