@@ -162,8 +162,5 @@ fn a_certificate_of_another_cluster_and_one_that_ran_out_are_told() {
     let authority = Authority::load(&certs).unwrap();
     authority.member(1, &[], made_ms, Overwrite::Force).unwrap();
     let told = hear(folder.path(), "trio", "a certificate ran out");
-    assert!(
-        told.contains("replace the files under `tls`"),
-        "{told}"
-    );
+    assert!(told.contains("replace the files under `tls`"), "{told}");
 }
