@@ -345,25 +345,30 @@ fn read_roots(path: &Path) -> Result<Arc<RootCertStore>, Error> {
 }
 
 fn read_chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
-    CertificateDer::pem_file_iter(path)
-        .and_then(Iterator::collect)
-        .map_err(|error| unreadable(path, "certificate", error))
+    let pem = read_pem(path)?;
+    CertificateDer::pem_slice_iter(pem.as_bytes())
+        .collect::<Result<_, _>>()
+        .map_err(|error| unreadable(path, "certificate", &error))
 }
 
 fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, Error> {
-    PrivateKeyDer::from_pem_file(path).map_err(|error| unreadable(path, "private key", error))
+    PrivateKeyDer::from_pem_slice(read_pem(path)?.as_bytes())
+        .map_err(|error| unreadable(path, "private key", &error))
 }
 
-fn unreadable(path: &Path, what: &str, error: rustls_pki_types::pem::Error) -> Error {
-    match error {
-        rustls_pki_types::pem::Error::Io(source) => Error::ReadFile {
-            path: path.to_owned(),
-            source,
-        },
-        other => Error::ReadCertificate {
-            path: path.to_owned(),
-            reason: format!("it holds no readable {what}: {other}"),
-        },
+/// Without byte order marks: the parser skips a block that begins with one. In joined files, any block can.
+fn read_pem(path: &Path) -> Result<String, Error> {
+    let bytes = std::fs::read(path).map_err(|source| Error::ReadFile {
+        path: path.to_owned(),
+        source,
+    })?;
+    Ok(String::from_utf8_lossy(&bytes).replace('\u{feff}', ""))
+}
+
+fn unreadable(path: &Path, what: &str, error: &rustls_pki_types::pem::Error) -> Error {
+    Error::ReadCertificate {
+        path: path.to_owned(),
+        reason: format!("it holds no readable {what}: {error}"),
     }
 }
 
