@@ -123,8 +123,8 @@ impl Agent {
         };
         let (member, stream) = match tokio::time::timeout(DIAL_WITHIN, tls.connect(address)).await {
             Ok(Ok(connected)) => connected,
-            Ok(Err(error)) => return Dialled::Failed(chain(&error)),
-            Err(_) => return Dialled::Failed("it does not answer".to_owned()),
+            Ok(Err(error)) => return Dialled::Failed(advised(&chain(&error))),
+            Err(_) => return Dialled::Failed(advised("it does not answer")),
         };
         if lines.borrow().taken.contains(&member) {
             return Dialled::Taken;
@@ -177,6 +177,20 @@ impl Agent {
             tls.cluster()
         ))
     }
+}
+
+/// Why a dial failed, and what to do. rustls names the cause only in its text here.
+fn advised(reason: &str) -> String {
+    let next = if reason.contains("not valid for name") {
+        "dial one of these names, or add the host to the members' certificates"
+    } else if reason.contains("BadSignature") || reason.contains("UnknownIssuer") {
+        "another authority signed the member's certificate; give the members' `ca.pem` as --ca"
+    } else if reason.contains("invalid peer certificate") {
+        "check the member's certificate, and the clocks of both machines"
+    } else {
+        "check that the member runs, and that --address leads to its `listen.agents`"
+    };
+    format!("{reason}: {next}")
 }
 
 /// One member is enough to be ready: a member that is down must not hold up the agent's rollout.
