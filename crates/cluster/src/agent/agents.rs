@@ -76,7 +76,7 @@ impl Agents {
             open.last().cloned()
         });
         let sender = sender.ok_or_else(|| Error::NotConnected {
-            reason: format!("no agent of `{name}` has dialled in to this member"),
+            reason: format!("no agent of `{name}` has dialled in to the member that needs it: start the agent, and name every member in its --address"),
         })?;
         let service = tower::service_fn(move |request| send(sender.clone(), request));
         Ok(Client::new(
