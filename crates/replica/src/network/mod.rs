@@ -94,6 +94,8 @@ pub(crate) struct Peers {
     /// ... and each other one that answers.
     formats: Mutex<BTreeMap<u64, u32>>,
     troubles: Mutex<BTreeMap<u64, String>>,
+    /// The caller and the reason that the log has last: a leader repeats its request many times a second.
+    last_refusal: Mutex<Option<(u64, String)>>,
 }
 
 impl Peers {
@@ -122,6 +124,7 @@ impl Peers {
             format: config.machine.format(),
             formats: Mutex::default(),
             troubles: Mutex::default(),
+            last_refusal: Mutex::default(),
         }
     }
 
@@ -342,14 +345,22 @@ impl Peers {
             Some(reason) => Err(Status::permission_denied(reason)),
             None => self.check_disk(caller.node_id, &caller.disk_id).await,
         };
-        if let Err(status) = &refused {
-            tracing::warn!(
-                member = caller.node_id,
-                reason = status.message(),
-                "a request was refused"
-            );
-        }
+        self.note_refusal(caller.node_id, refused.as_ref().err());
         refused
+    }
+
+    /// Logs a refusal once, until the caller is admitted or another refusal comes.
+    fn note_refusal(&self, member: u64, refusal: Option<&Status>) {
+        let mut last = lock(&self.last_refusal);
+        let Some(reason) = refusal.map(Status::message) else {
+            last.take_if(|(id, _)| *id == member);
+            return;
+        };
+        let refusal = Some((member, reason.to_owned()));
+        if *last != refusal {
+            tracing::warn!(member, reason, "a request was refused");
+            *last = refusal;
+        }
     }
 
     /// As [`Peers::admit`], for what only a leader answers, who knows who the members are: one that was removed without
