@@ -42,20 +42,36 @@ pub(super) fn run(config: Option<&Path>, args: &RestoreArgs) -> Result<(), Failu
         .transpose()?;
     let file = spooled.as_ref().map_or(&*args.file, NamedTempFile::path);
     let restored = restore(file, &replica_config(&config), name);
-    let restored = restored.map_err(|error| refused(&error, &config))?;
+    let restored = restored.map_err(|mut error| {
+        // The person knows `-`, not the temporary file.
+        if let Error::DamagedBackup { path, .. } | Error::NewerBackup { path, .. } = &mut error {
+            path.clone_from(&args.file);
+        }
+        refused(&error, &config)
+    })?;
     print(&told(&args.file, &config, &restored, args.output)?)
 }
 
 /// Standard input as a file: a backup is read twice.
 fn spool() -> Result<NamedTempFile, Failure> {
     let spooled = NamedTempFile::with_prefix("standard-input-").and_then(|mut file| {
-        std::io::copy(&mut std::io::stdin(), &mut file)?;
-        Ok(file)
+        let size_bytes = std::io::copy(&mut std::io::stdin(), &mut file)?;
+        Ok((file, size_bytes))
     });
-    spooled.map_err(|error| {
+    let (file, size_bytes) = spooled.map_err(|error| {
         let action = "name a writable folder with room for the backup in TMPDIR";
         Failure::of(Exit::Failed, "CannotWrite", &error, action)
-    })
+    })?;
+    if size_bytes == 0 {
+        let action = "add `< FILE`; with `kubectl exec`, also add -i";
+        return Err(Failure::new(
+            Exit::Usage,
+            "NoBackup",
+            "standard input is empty",
+            action,
+        ));
+    }
+    Ok(file)
 }
 
 fn refused(error: &Error, config: &MemberConfig) -> Failure {
