@@ -8,7 +8,7 @@ use serde_saphyr::{Error, UserMessageFormatter};
 const SECRET_FIELDS: [&str; 5] = ["password", "token", "passphrase", "sshKey", "privateKey"];
 
 /// What to do about no configuration at all.
-pub(super) const MINIMUM: &str = "write at least `member: {id: 1}`, `cluster: home` and `dataDir: data`, one a line; README, \"Your own cluster\", has a whole one to copy";
+pub(super) const MINIMUM: &str = "write at least `member: {id: 1}`, `cluster: home` and `dataDir: data`, one a line; `regraft reference` lists every field, and `regraft up` writes a whole file";
 
 /// Longest value that a message repeats, in characters.
 const VALUE_CHARS_MAX: usize = 40;
