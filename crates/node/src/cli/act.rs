@@ -247,7 +247,7 @@ pub(super) fn not_confirmed() -> Failure {
         Exit::Refused,
         "NotConfirmed",
         "nothing was confirmed",
-        "answer yes, or give --yes",
+        "to go on, answer with the whole word `yes`, or give --yes",
     )
 }
 
