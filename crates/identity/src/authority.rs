@@ -460,6 +460,20 @@ mod tests {
     }
 
     #[test]
+    fn files_count_as_a_windows_editor_saves_them() {
+        let dir = tempfile::tempdir().unwrap();
+        let authority = Authority::create(dir.path(), "shop", NOW_MS, Overwrite::Refuse).unwrap();
+        let Files { cert, key } = authority.agent("edge", NOW_MS, Overwrite::Refuse).unwrap();
+        let ca = authority.certificate_file();
+        for file in [&ca, &cert, &key] {
+            let text = read_text(file).unwrap().trim_end().replace('\n', "\r\n");
+            std::fs::write(file, format!("\u{feff}{text}")).unwrap();
+        }
+        let loaded = crate::AgentTls::load(&crate::TlsPaths { ca, cert, key });
+        assert_eq!(loaded.unwrap().cluster(), "edge");
+    }
+
+    #[test]
     fn only_a_whole_authority_of_this_cluster_is_installed() {
         let dir = tempfile::tempdir().unwrap();
         let new = |cluster| AuthorityPem::generate(cluster, NOW_MS).unwrap();

@@ -75,7 +75,9 @@ impl Agents {
             open.rotate_left(turn);
             open.last().cloned()
         });
-        let sender = sender.ok_or_else(|| Error::NotConnected {
+        let sender = sender.ok_or_else(|| Error::Unreachable {
+            verb: "reach",
+            subject: "the API server".to_owned(),
             reason: format!("no agent of `{name}` has dialled in to the member that needs it: start the agent, and name every member in its --address"),
         })?;
         let service = tower::service_fn(move |request| send(sender.clone(), request));

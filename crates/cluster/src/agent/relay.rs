@@ -14,9 +14,10 @@ use hyper::server::conn::http2::Builder;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use k8s_openapi::jiff::Timestamp;
 use kube::client::Body;
-use regraft_model::text::truncate;
+use regraft_model::text::{redact, truncate};
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Mutex;
@@ -46,6 +47,8 @@ struct Shared {
     server: String,
     /// With the time of the last try to renew it. None before the first request, and after a refusal of its credentials.
     route: Mutex<Option<(Arc<Route>, Instant)>>,
+    /// Whether the last request was undelivered, so that the log says it once.
+    is_failing: AtomicBool,
 }
 
 impl Relay {
@@ -58,6 +61,7 @@ impl Relay {
             server: kubeconfig.server()?,
             kubeconfig,
             route: Mutex::new(None),
+            is_failing: AtomicBool::new(false),
         })))
     }
 
@@ -89,7 +93,7 @@ impl Relay {
             async move {
                 Ok::<_, Infallible>(match is_hello {
                     true => Response::new(Body::empty()),
-                    false => shared.deliver(request).await.unwrap_or_else(undelivered),
+                    false => shared.answer(request).await,
                 })
             }
         });
@@ -106,6 +110,18 @@ impl Relay {
 }
 
 impl Shared {
+    async fn answer(&self, request: Request<Incoming>) -> Response<Body> {
+        let delivered = self.deliver(request).await;
+        if self.is_failing.swap(delivered.is_err(), Ordering::Relaxed) != delivered.is_err() {
+            let server = redact(&self.server);
+            match &delivered {
+                Ok(_) => tracing::info!(server, "the API server answers again"),
+                Err(reason) => tracing::warn!(server, reason, "the API server cannot be reached"),
+            }
+        }
+        delivered.unwrap_or_else(undelivered)
+    }
+
     async fn deliver(&self, request: Request<Incoming>) -> Result<Response<Body>, String> {
         let route = self.route().await?;
         let request = own_request(request).await?;
