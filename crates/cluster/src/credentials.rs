@@ -190,10 +190,11 @@ impl Credentials {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Cluster;
     use crate::connection::Connection;
     use crate::fake::{self, Server};
+    use crate::request::{self, Effect};
     use crate::traffic::Verb;
-    use crate::{Cluster, request::Effect};
     use regraft_model::apply::{ClusterEvent, KindVersion};
     use serde_json::{Value, json};
     use std::io::{Read as _, Write as _};
