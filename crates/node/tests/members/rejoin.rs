@@ -84,6 +84,8 @@ fn an_empty_member_waits_while_another_is_down() {
     let mut trio = Trio::rejoining();
     trio.members[1].kill();
     trio.lose_disk(1);
+    // At its first start it may have waited, too.
+    std::fs::remove_file(trio.members[0].log()).unwrap();
     trio.members[0].restart().unwrap();
     wait_logged(trio.members[0].log(), "waits for an answer from seat 2");
     let http = trio.http[0].number();
