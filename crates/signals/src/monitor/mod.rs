@@ -30,43 +30,35 @@ mod newest;
 mod own;
 mod recent;
 mod rows;
+mod service;
 mod slow;
 mod strain;
 mod trail;
 mod versions;
+mod workload;
 
 #[cfg(test)]
 mod tests;
 
-use crate::metrics::{
-    Anomaly, Band, ForestWatch, Grade, Learning, Settings, Summary, Unknown, Verdict, Watch,
-};
-use ahead::Ahead;
+use crate::metrics::{Anomaly, Band, Grade, Summary, Verdict};
 pub use ahead::Floor;
-use answers::Answers;
 pub use answers::Worse;
-use carried::Carried;
 pub use closely::{CloseLook, PodLook};
 pub use day::{Figures, Usage};
 pub use filling::Fullness;
-use load::Load;
-use memory::Memory;
-use own::Own;
 pub use own::OwnReading;
 pub use recent::Point;
-use recent::Recent;
-use regraft_model::config::Detector;
 use regraft_model::measure::{Metric, Series};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{ObjectKey, Signal};
 pub use rows::TOLD_APART;
-use rows::{Pods, Row, by_workload, rows};
+use rows::{by_workload, rows};
+use service::Service;
 pub use slow::Slowness;
 use std::collections::BTreeMap;
-use strain::Strained;
 pub use strain::{Others, Strain, Thresholds};
 pub use trail::Rise;
-use versions::Versions;
+pub use workload::{Scaler, Workload};
 
 /// What a watch follows: all but the number of pods, which people and autoscalers choose.
 const WATCHED: [Metric; 6] = [
@@ -77,82 +69,9 @@ const WATCHED: [Metric; 6] = [
     Metric::Memory,
     Metric::Throttling,
 ];
-const THROTTLING: usize = WATCHED.len() - 1;
 
 /// A workload without metrics for longer than this is taken for one that has none.
 const LOST_FOR: Seconds = Seconds(3600);
-
-/// What is to be known of a workload beside its metrics.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Workload {
-    /// The replicas it is to have; where an autoscaler decides, at most.
-    pub replicas: u32,
-    /// The replicas that a person asked for, where regraft has raised them since.
-    pub raised_from: Option<u32>,
-    /// Who decides how many pods it has.
-    pub scaler: Scaler,
-    /// The fewest pods it has, where they are to follow the load that is expected.
-    pub floor: Option<Floor>,
-    /// Digest of what it is to run, where its pods do not tell their version by the name of their controller; else empty.
-    pub version: String,
-    /// Since when it is to run that; none where nobody knows.
-    pub version_since: Option<Timestamp>,
-    /// Whether what is seen now is usual.
-    pub learning: Learning,
-    /// Whether somebody tests it under load: then nothing is learned, and nothing is said.
-    pub is_tested: bool,
-    /// Who says which metrics are strange.
-    pub detector: Detector,
-    /// From where on its latency and its memory are strain.
-    pub thresholds: Thresholds,
-}
-
-/// Who decides how many pods a workload has.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Scaler {
-    /// Git.
-    Git,
-    /// An autoscaler, up to its maximum.
-    Autoscaler {
-        /// The object that has the maximum.
-        key: ObjectKey,
-        /// Whether only the maximum keeps it from running more pods.
-        is_at_maximum: bool,
-    },
-    /// Something else, or an autoscaler that nobody can see.
-    Other,
-}
-
-impl Scaler {
-    /// The autoscaler, where one decides.
-    fn autoscaler(&self) -> Option<&ObjectKey> {
-        match self {
-            Self::Autoscaler { key, .. } => Some(key),
-            Self::Git | Self::Other => None,
-        }
-    }
-}
-
-impl Workload {
-    /// The same before anything of today was known: its pods are those that were measured.
-    fn before(&self) -> Self {
-        Self {
-            replicas: 0,
-            raised_from: None,
-            scaler: match self.scaler {
-                Scaler::Git | Scaler::Autoscaler { .. } => Scaler::Git,
-                Scaler::Other => Scaler::Other,
-            },
-            floor: self.floor.as_ref().map(Floor::before),
-            version: self.version.clone(),
-            version_since: self.version_since,
-            learning: Learning::On,
-            is_tested: false,
-            detector: self.detector,
-            thresholds: self.thresholds,
-        }
-    }
-}
 
 /// When values are from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -168,33 +87,6 @@ pub enum Moment {
 pub struct Monitor {
     services: BTreeMap<ObjectKey, Service>,
     others: Others,
-}
-
-/// The metrics of one workload.
-#[derive(Clone, Debug)]
-struct Service {
-    watch: Watch,
-    /// Says what is strange in place of the watch, where people ask for it.
-    forest: Option<Box<ForestWatch>>,
-    /// What people measure beside.
-    own: Option<Box<Own>>,
-    carried: Carried,
-    load: Load,
-    ahead: Ahead,
-    versions: Versions,
-    answers: Answers,
-    memory: Memory,
-    strained: Strained,
-    recent: Recent,
-    last: Option<(Timestamp, Row, Verdict)>,
-    /// When its load was known last.
-    told_at: Option<Timestamp>,
-    /// Whether its history is complete.
-    is_live: bool,
-    /// What takes days to learn is known until then, from before this member started.
-    kept_until: Option<Timestamp>,
-    /// Whether other clusters told what is usual.
-    has_peers: bool,
 }
 
 /// What is known of a workload's metrics.
@@ -402,148 +294,6 @@ impl Monitor {
         service.has_peers |= service.watch.start_from(peers) > 0;
         let carried = peers.iter().filter_map(|it| it.carried.as_ref());
         service.carried.start_from(carried);
-    }
-}
-
-impl Service {
-    fn new() -> Self {
-        let names = WATCHED.iter().map(|it| it.as_str().to_owned());
-        let watch = Watch::new(Settings::default(), names.collect());
-        Self {
-            watch: watch.expect("the default settings are good, and these names differ"),
-            forest: None,
-            own: None,
-            carried: Carried::default(),
-            load: Load::default(),
-            ahead: Ahead::default(),
-            versions: Versions::default(),
-            answers: Answers::default(),
-            memory: Memory::new(),
-            strained: Strained::default(),
-            recent: Recent::default(),
-            last: None,
-            told_at: None,
-            is_live: false,
-            kept_until: None,
-            has_peers: false,
-        }
-    }
-
-    fn is_kept(&self, at: Timestamp) -> bool {
-        self.kept_until.is_some_and(|until| at <= until)
-    }
-
-    /// New pods are a rollout.
-    fn follow_pods(&mut self, at: Timestamp, pods: &Pods<'_>, workload: &Workload) {
-        if let Some(version) = self.versions.follow(at, pods, workload) {
-            if !self.is_kept(at) {
-                self.watch.rolled_out(at);
-                self.memory.restarted(at, &version);
-            }
-            self.strained.rolled_out(at);
-            // Where all versions have one controller, rates still tell of the one before.
-            self.answers
-                .begin(at, version, !workload.version.is_empty());
-        }
-    }
-
-    /// What follows is new. What was said before a gap does not hold.
-    fn go_live(&mut self, at: Timestamp, patience: Seconds) {
-        if !self.is_live {
-            self.is_live = true;
-            self.load.forget_need();
-        } else if let Some((last, _, _)) = &self.last
-            && !is_fresh(*last, at, patience)
-        {
-            self.load = Load::default();
-            self.strained.forget();
-        }
-    }
-
-    fn take(
-        &mut self,
-        key: &ObjectKey,
-        at: Timestamp,
-        pods: &Pods<'_>,
-        moment: Moment,
-        workload: &Workload,
-    ) {
-        let is_new = self.last.as_ref().is_none_or(|(last, _, _)| at > *last);
-        if !is_new {
-            return;
-        }
-        let row = pods.all();
-        self.follow_pods(at, pods, workload);
-        if moment == Moment::Now && row.number(Metric::Requests).is_some() {
-            self.told_at = Some(at);
-        }
-        if moment == Moment::Now && workload.is_tested {
-            return self.sit_out(at, row, workload.detector);
-        }
-        self.answers.take(at, pods, self.carried.most());
-        let share = row.number(Metric::MemoryShare);
-        if let Some(share) = share.filter(|_| !self.is_kept(at)) {
-            self.memory.take(key, at, share);
-        }
-        // An incident of today says nothing of the days before.
-        let workload = &match moment {
-            Moment::Now => workload.clone(),
-            Moment::Past => workload.before(),
-        };
-        let held_back = self.watch.band(THROTTLING, at);
-        let held_back = held_back.map_or(0.0, |band| band.high);
-        self.load
-            .judge(key, at, &row, (&self.carried, held_back), workload);
-        if self.load.is_surge(at) && !self.is_kept(at) {
-            self.carried.surges();
-        }
-        self.ahead
-            .take(key, at, &row, &self.carried, workload, &mut self.load);
-        self.judge_strain(at, &row, workload);
-        let is_fault = self.answers.worse().is_some() || self.strained.is_news(at);
-        let learning = match self.load.is_surge(at) || is_fault {
-            true => Learning::Frozen,
-            false => workload.learning,
-        };
-        let verdict = self.judge(at, &row, learning, workload.detector);
-        if learning == Learning::On && !self.is_kept(at) {
-            self.carried.learn(at, &row, workload.raised_from.is_some());
-        }
-        self.recent.take(at, &row, &verdict);
-        self.last = Some((at, row, verdict));
-    }
-
-    /// What a load test shows is not learned, and nothing lasts from it.
-    fn sit_out(&mut self, at: Timestamp, row: Row, detector: Detector) {
-        self.load = Load::default();
-        self.strained.forget();
-        let verdict = self.judge(at, &row, Learning::Frozen, detector);
-        self.recent.take(at, &row, &verdict);
-        self.last = Some((at, row, verdict));
-    }
-
-    fn judge(
-        &mut self,
-        at: Timestamp,
-        row: &Row,
-        learning: Learning,
-        detector: Detector,
-    ) -> Verdict {
-        if self.is_kept(at) {
-            return Verdict::Unknown(Unknown::OutOfOrder);
-        }
-        let values = &WATCHED.map(|metric| row.number(metric).unwrap_or(f64::NAN));
-        let verdict = self.watch.observe(at, values, learning);
-        match detector {
-            Detector::Seasonal => {
-                self.forest = None;
-                verdict
-            }
-            Detector::Forest => {
-                let forest = self.forest.get_or_insert_default();
-                forest.observe(at, values, learning, &self.watch)
-            }
-        }
     }
 }
 

@@ -8,7 +8,9 @@ mod memory;
 mod own;
 
 use super::*;
+use crate::metrics::Learning;
 use regraft_model::SignalClass;
+use regraft_model::config::Detector;
 use std::collections::BTreeSet;
 
 const MINUTE_MS: i64 = 60_000;
