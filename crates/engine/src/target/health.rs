@@ -229,6 +229,9 @@ impl Court<'_> {
             applied: status.applied.clone(),
             is_unsent: !self.is_settled && memory.in_flight.is_none(),
             fails_since: held.iter().map(|held| held.since).min(),
+            is_only_unready: held
+                .iter()
+                .all(|it| it.symptom.class == FailureClass::NotReady),
             is_well: is_well && !self.worse.contains_key(key),
             quiet: confirm_for,
         };

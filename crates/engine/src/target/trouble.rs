@@ -14,6 +14,8 @@ use std::collections::BTreeMap;
 
 /// What did not start anew within this time after a change never will by itself: kubelet's longest back-off, and a bit.
 const TRIED_AGAIN: Seconds = Seconds(330);
+/// A container that ends fails its readiness probe first. Its next start has failed within this time too, or never does.
+const CRASHES_AGAIN: Seconds = Seconds(60);
 
 /// The workloads of a target.
 #[derive(Debug, Default)]
@@ -34,6 +36,8 @@ struct Known {
     /// When they came.
     changed_at: Timestamp,
     well_since: Option<Timestamp>,
+    /// Whether its trouble began under these inputs, with nothing but lost readiness.
+    began_unready: bool,
 }
 
 /// Inputs, and the revision that they were applied with.
@@ -58,6 +62,8 @@ pub(super) struct Seen<'a> {
     pub(super) is_unsent: bool,
     /// Since when something of it fails, if anything does.
     pub(super) fails_since: Option<Timestamp>,
+    /// Whether nothing fails but readiness.
+    pub(super) is_only_unready: bool,
     /// Whether it does its work.
     pub(super) is_well: bool,
     /// How long it has to be well before a trouble is over.
@@ -73,6 +79,10 @@ impl Workloads {
             false => None,
         };
         match (trouble, seen.fails_since) {
+            (Some(trouble), _) if known.ends_of_new_inputs(seen, &trouble) => {
+                known.began_unready = false;
+                Some(seen.wanted.clone().failing_since(trouble.since))
+            }
             (Some(trouble), _) => {
                 let quiet = known.well_since.map(|since| since.plus(seen.quiet));
                 let is_over = quiet.is_some_and(|over| over <= seen.now);
@@ -85,12 +95,8 @@ impl Workloads {
                 None
             }
             (None, Some(since)) => {
-                let ran = known.ran_when_it_failed(seen);
-                Some(Trouble {
-                    since,
-                    inputs: ran.inputs,
-                    applied: ran.applied,
-                })
+                known.began_unready = seen.is_only_unready && !seen.is_unsent;
+                Some(known.ran_when_it_failed(seen).failing_since(since))
             }
             (None, None) => None,
         }
@@ -138,6 +144,7 @@ impl Workloads {
                 runs: Runs::of(seen.view),
                 changed_at: seen.now,
                 well_since: None,
+                began_unready: false,
             })
         };
         let known = self.known.entry(seen.key.clone()).or_insert_with(fresh);
@@ -147,6 +154,7 @@ impl Workloads {
                 inputs,
                 applied: seen.applied.clone(),
             });
+            known.began_unready = false;
             (known.runs, known.changed_at) = (Runs::of(seen.view), seen.now);
         } else if seen.is_unsent && known.before.is_some() {
             (known.runs, known.changed_at) = (Runs::of(seen.view), seen.now);
@@ -155,7 +163,25 @@ impl Workloads {
     }
 }
 
+impl Ran {
+    fn failing_since(self, since: Timestamp) -> Trouble {
+        Trouble {
+            since,
+            inputs: self.inputs,
+            applied: self.applied,
+        }
+    }
+}
+
 impl Known {
+    /// Whether the lost readiness of old runs was only their end, and the runs with the new inputs fail. A mounted file does that.
+    fn ends_of_new_inputs(&self, seen: &Seen<'_>, trouble: &Trouble) -> bool {
+        self.began_unready
+            && trouble.inputs != self.inputs
+            && seen.now < trouble.since.plus(CRASHES_AGAIN)
+            && self.runs.show_failure_since(seen.view, seen.now)
+    }
+
     /// What a workload ran on that begins to fail now.
     fn ran_when_it_failed(&self, seen: &Seen<'_>) -> Ran {
         match &self.before {

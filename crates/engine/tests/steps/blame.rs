@@ -43,6 +43,33 @@ fn a_setting_that_crashes_the_next_start_is_to_blame() {
 }
 
 #[test]
+fn a_mounted_setting_is_to_blame_though_the_probe_fails_before_the_crash_shows() {
+    for (unready_s, change) in [(1, Change::Changed), (120, Change::Unchanged)] {
+        let mut shop = Shop::verified();
+        shop.push(SECOND, "u", &manifest(1, 2));
+        shop.lose_readiness("1");
+        shop.wait(unready_s);
+        assert_eq!(shop.status().troubles.len(), 1);
+        shop.crash("1");
+        shop.wait(5);
+        assert_eq!(shop.changes(), [change], "after {unready_s} s");
+    }
+}
+
+#[test]
+fn a_setting_that_came_after_readiness_was_lost_is_not_to_blame_for_the_crash() {
+    let mut shop = Shop::verified();
+    // The next poll of Git is due.
+    shop.desk.wait(60_000);
+    shop.lose_readiness("1");
+    shop.wait(1);
+    shop.push_at_once(SECOND, "u", &manifest(1, 2));
+    shop.crash("1");
+    shop.wait(5);
+    assert_eq!(shop.changes(), [Change::Unchanged]);
+}
+
+#[test]
 fn a_release_is_to_blame_though_its_pod_fails_before_the_controller_writes_its_status() {
     let mut shop = Shop::verified();
     shop.push(SECOND, "u", &manifest(2, 1));

@@ -29,6 +29,8 @@ pub(crate) struct Shop {
     pub(crate) lists: Vec<ClusterEvent>,
     /// When its pods were created.
     pub(crate) created: &'static str,
+    /// When their readiness changed last.
+    ready_changed: Option<String>,
     /// The Deployment as its controller left it.
     deployment: Value,
     /// Its HorizontalPodAutoscaler as it was applied last.
@@ -80,6 +82,7 @@ impl Shop {
             ended: json!({"exitCode": 1}),
             lists: vec![listed(KindVersion::new("apps/v1", "Deployment"))],
             created: "2020-01-01T00:00:00Z",
+            ready_changed: None,
             deployment: json!(null),
             autoscaler: json!(null),
         };
@@ -130,6 +133,11 @@ impl Shop {
     /// A commit changes the application's files; what is asked for once they are applied.
     pub(crate) fn push(&mut self, revision: &str, tree: &str, text: &str) -> Vec<Effect> {
         self.desk.wait(60_000);
+        self.push_at_once(revision, tree, text)
+    }
+
+    /// The same without a wait for the next poll.
+    pub(crate) fn push_at_once(&mut self, revision: &str, tree: &str, text: &str) -> Vec<Effect> {
         self.desk.tell(Event::Fetched {
             repository: REPOSITORY.into(),
             outcome: Ok((revision.into(), Some(Relation::Descends))),
@@ -205,9 +213,16 @@ impl Shop {
                 "creationTimestamp": self.created,
                 "ownerReferences": owner("ReplicaSet", &name, &name)},
             "status": {"phase": "Running",
-                "conditions": [{"type": "Ready", "status": if ready { "True" } else { "False" }}],
+                "conditions": [{"type": "Ready", "status": if ready { "True" } else { "False" },
+                    "lastTransitionTime": self.ready_changed}],
                 "containerStatuses": [{"name": "web", "restartCount": self.restarts, "ready": ready,
                     "state": state, "lastState": if self.restarts > 0 { crash } else { json!({}) }}]}}));
+    }
+
+    /// Its container still runs, and fails its readiness probe.
+    pub(crate) fn lose_readiness(&mut self, template: &str) {
+        self.ready_changed = Some(Timestamp(self.desk.now).to_rfc3339());
+        self.pod(template, running(), false);
     }
 
     /// It crashed once more and waits for its next start.
