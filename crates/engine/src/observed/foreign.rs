@@ -1,6 +1,6 @@
 //! The objects of other controllers in one cluster, such as Rollouts and Canaries. `cluster::foreign` lists the kinds.
 //!
-//! Guarantees: a kind that regraft cannot watch has no objects here, so nothing stale counts as evidence (I7).
+//! Guarantees: the objects of a kind that regraft cannot watch are no evidence for an action (I7). They still hold actions back.
 
 use super::{ObservedCluster, Touched};
 use regraft_model::apply::{ClusterEvent, KindVersion};
@@ -26,9 +26,7 @@ pub(crate) struct Foreign {
 impl Foreign {
     /// Whether an object exists, and regraft can still watch it.
     pub(super) fn shows(&self, key: &ObjectKey) -> bool {
-        let mut unseen = self.unseen.iter();
-        self.objects.contains_key(key)
-            && !unseen.any(|(group, kind)| (group, kind) == (&key.group, &key.kind))
+        self.objects.contains_key(key) && self.is_seen(&key.group, &key.kind)
     }
 
     /// Whether the cluster has a kind, and regraft knows all of its objects.
@@ -37,13 +35,15 @@ impl Foreign {
         self.listed.contains(&name) && !self.unseen.contains(&name)
     }
 
-    /// The objects of a kind.
+    /// The objects of a kind; none while regraft cannot watch it.
     pub(crate) fn of<'a>(
         &'a self,
         group: &str,
         kind: &str,
     ) -> impl Iterator<Item = &'a Object> + use<'a> {
-        self.range(first(group, kind, ""), |_, _| true)
+        let is_seen = self.is_seen(group, kind);
+        self.last_known(group, kind, None)
+            .take_while(move |_| is_seen)
     }
 
     /// Those in one namespace.
@@ -53,25 +53,31 @@ impl Foreign {
         kind: &str,
         namespace: &str,
     ) -> impl Iterator<Item = &'a Object> + use<'a> {
-        self.range(first(group, kind, namespace), |first, key| {
-            first.namespace == key.namespace
-        })
+        let is_seen = self.is_seen(group, kind);
+        let known = self.last_known(group, kind, Some(namespace));
+        known.take_while(move |_| is_seen)
     }
 
-    fn range(
-        &self,
-        first: ObjectKey,
-        goes_on: fn(&ObjectKey, &ObjectKey) -> bool,
-    ) -> impl Iterator<Item = &Object> {
-        let mut unseen = self.unseen.iter();
-        let is_seen = !unseen.any(|(group, kind)| (group, kind) == (&first.group, &first.kind));
+    /// The objects of a kind as regraft saw them last, in one namespace or in all. Use them only to hold an action back.
+    pub(crate) fn last_known<'a>(
+        &'a self,
+        group: &str,
+        kind: &str,
+        namespace: Option<&str>,
+    ) -> impl Iterator<Item = &'a Object> + use<'a> {
+        let is_anywhere = namespace.is_none();
+        let first = first(group, kind, namespace.unwrap_or_default());
         let from_there = self.objects.range(&first..);
         let own = from_there.take_while(move |(key, _)| {
-            is_seen
-                && (&key.group, &key.kind) == (&first.group, &first.kind)
-                && goes_on(&first, key)
+            (&key.group, &key.kind) == (&first.group, &first.kind)
+                && (is_anywhere || key.namespace == first.namespace)
         });
         own.map(|(_, object)| object)
+    }
+
+    fn is_seen(&self, group: &str, kind: &str) -> bool {
+        let mut unseen = self.unseen.iter();
+        !unseen.any(|it| it.0 == group && it.1 == kind)
     }
 }
 

@@ -59,7 +59,7 @@ impl ObservedCluster {
     /// The nodes for which Kured holds its lock.
     pub(crate) fn rebooting(&self) -> Vec<String> {
         self.foreign
-            .of("apps", "DaemonSet")
+            .last_known("apps", "DaemonSet", None)
             .flat_map(kured_lock)
             .collect()
     }

@@ -141,9 +141,11 @@ impl Engine {
                 ));
                 continue;
             }
-            let others = CLAIMANTS
-                .iter()
-                .flat_map(|(group, kind)| observed.foreign.within(group, kind, &object.namespace));
+            let others = CLAIMANTS.iter().flat_map(|(group, kind)| {
+                observed
+                    .foreign
+                    .last_known(group, kind, Some(&object.namespace))
+            });
             all.extend(others.flat_map(|it| claims::of_workload(object, it)));
             all.extend(
                 observed

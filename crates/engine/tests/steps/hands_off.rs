@@ -181,12 +181,22 @@ fn a_canary_that_never_ends_gets_a_page() {
     assert!(release.commits.is_empty());
 }
 
-#[test]
-fn other_workloads_lasting_claims_and_unseen_kinds_hold_up_no_rollback() {
-    let unseen = ClusterEvent::Unseen {
+fn canaries_unseen() -> ClusterEvent {
+    ClusterEvent::Foreign(Box::new(ClusterEvent::Unseen {
         kind: KindVersion::new("flagger.app/v1beta1", "Canary"),
         reason: "forbidden".to_owned(),
-    };
+    }))
+}
+
+#[test]
+fn a_canary_under_way_holds_a_rollback_up_while_its_watch_fails() {
+    let release = Release::beside(vec![foreign(canary("Progressing")), canaries_unseen()]);
+    says(&release.incident().waits_for, "Flagger is at work");
+    assert!(release.commits.is_empty());
+}
+
+#[test]
+fn other_workloads_lasting_claims_and_kinds_never_seen_hold_up_no_rollback() {
     let of_cart = with(
         canary("Progressing"),
         json!({"spec": {"targetRef": {"name": "cart"}}}),
@@ -198,10 +208,7 @@ fn other_workloads_lasting_claims_and_unseen_kinds_hold_up_no_rollback() {
     for events in [
         vec![foreign(of_cart), foreign(elsewhere)],
         vec![foreign(canary("Succeeded")), foreign(vpa("Auto"))],
-        vec![
-            foreign(canary("Progressing")),
-            ClusterEvent::Foreign(Box::new(unseen)),
-        ],
+        vec![canaries_unseen()],
     ] {
         let release = Release::beside(events);
         assert_eq!(release.commits.len(), 1, "{:?}", release.incident().steps);
