@@ -147,13 +147,13 @@ impl Pool<'_> {
             Fact::Nodes.set(&mut signal, Some(self.size.to_string()));
             Fact::MoreNodes.set(&mut signal, Some(self.more_nodes(share).to_string()));
         }
-        if let Some((node, pods)) = self
+        if let Some((node, (key, pod))) = self
             .waiting
             .first()
             .and_then(|(it, _)| room_for(roster, it))
         {
             signal.node = Some(node.incarnation.clone());
-            signal.pods = pods.iter().map(|(key, pod)| pod.incarnation(key)).collect();
+            signal.pods = vec![pod.incarnation(key)];
         }
         Some(signal)
     }

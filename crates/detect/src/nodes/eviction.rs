@@ -63,32 +63,29 @@ pub(super) fn lowest<'a>(roster: &'a Roster, node: &Node) -> Vec<Entry<'a>> {
     let pods = roster.pods_on(node.name()).map(|(_, it)| it);
     let suffering = pods.filter(|it| it.moves && !it.is_critical());
     let highest = suffering.map(|it| it.priority).max();
-    highest
-        .map(|it| below(roster, node, it))
-        .unwrap_or_default()
+    let pods = highest.into_iter().flat_map(|it| below(roster, node, it));
+    pods.take(MAX_EVICTED).collect()
 }
 
-/// A node on which a waiting pod fits once a few pods with a lower priority have left, and those pods.
-pub(super) fn room_for<'a>(
-    roster: &'a Roster,
-    waiting: &Pod,
-) -> Option<(&'a Node, Vec<Entry<'a>>)> {
+/// A node on which a waiting pod fits once one pod with a lower priority has left, and that pod.
+///
+/// The scheduler places the successor of an evicted pod while that pod still runs. So the successor must not fit into the free
+/// room. Several pods never do: the successor of one would take the room of the first that ends.
+pub(super) fn room_for<'a>(roster: &'a Roster, waiting: &Pod) -> Option<(&'a Node, Entry<'a>)> {
     let nodes = roster.nodes.values();
     let nodes =
         nodes.filter(|it| it.is_in_service() && !it.is_control_plane && admits(it, waiting));
     nodes.take(MAX_TRIED).find_map(|node| {
-        let mut pods = below(roster, node, waiting.priority);
-        let mut free = roster.free(node);
+        let free = roster.free(node);
         // Something else than room keeps it from this node.
         if free.holds(waiting.requests) {
             return None;
         }
-        let last = pods.iter().position(|(_, pod)| {
-            free = free + pod.requests;
-            free.holds(waiting.requests)
-        })?;
-        pods.truncate(last + 1);
-        Some((node, pods))
+        let makes_room = |(_, pod): &Entry<'_>| {
+            !free.holds(pod.requests) && (free + pod.requests).holds(waiting.requests)
+        };
+        let mut pods = below(roster, node, waiting.priority).into_iter();
+        Some((node, pods.find(makes_room)?))
     })
 }
 
@@ -99,7 +96,6 @@ fn below<'a>(roster: &'a Roster, node: &Node, priority: i64) -> Vec<Entry<'a>> {
         .filter(|(_, it)| it.is_expendable() && it.priority < priority)
         .collect();
     pods.sort_by_key(|(_, it)| (it.priority, Reverse(it.requests)));
-    pods.truncate(MAX_EVICTED);
     pods
 }
 

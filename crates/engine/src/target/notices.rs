@@ -6,16 +6,16 @@
 use super::TargetMemory;
 use crate::Engine;
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::{ObjectKey, Policy, Seconds, Signal, SignalClass, TargetKey, Timestamp};
+use regraft_model::{ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, TargetKey, Timestamp};
 use regraft_state::command::TROUBLE_FORMAT;
 use std::collections::BTreeMap;
 
 /// Most notices of one class in a status, which is replicated.
 const MAX_EACH: usize = 16;
 
-/// When this member first saw each notice that holds now.
+/// When this member first saw each notice that holds now, by its class, its object, and whether pods wait.
 #[derive(Debug, Default)]
-pub(super) struct Noticed(BTreeMap<(SignalClass, ObjectKey), Timestamp>);
+pub(super) struct Noticed(BTreeMap<(SignalClass, ObjectKey, bool), Timestamp>);
 
 impl Engine {
     /// Everything that the detectors see now. `since` is now, unless an object proves an earlier beginning.
@@ -77,9 +77,12 @@ impl Engine {
             return;
         };
         for mut signal in self.detected(now, status) {
-            let key = (signal.class, signal.workload.clone());
+            let key = (signal.class, signal.workload.clone(), pods_wait(&signal));
             let mut told = before.notices.iter();
             let told = told.find(|it| (it.class, &it.workload) == (key.0, &key.1));
+            // Waiting pods are news after the warning that their pool is nearly full.
+            let warning = told.filter(|it| pods_wait(&signal) && !pods_wait(it));
+            let told = told.filter(|_| warning.is_none());
             let first = known.get(&key).copied().or(told.map(|it| it.since));
             // A certificate has its own dates: its expiry is news after the warning.
             let first = first.filter(|_| signal.class != SignalClass::CertificateExpiry);
@@ -92,13 +95,21 @@ impl Engine {
                 super::nodes::dwell(&signal, policy).unwrap_or(dwell(signal.class, policy));
             let counts_at = signal.since.plus(held_for);
             let same = status.notices.iter().filter(|it| it.class == signal.class);
-            if now < counts_at {
-                memory.wake = memory.wake.min(counts_at);
-            } else if same.count() < MAX_EACH {
-                status.notices.push(signal);
-            }
+            let has_room = same.count() < MAX_EACH;
+            let confirmed = match now < counts_at {
+                true => {
+                    memory.wake = memory.wake.min(counts_at);
+                    warning.cloned()
+                }
+                false => Some(signal),
+            };
+            status.notices.extend(confirmed.filter(|_| has_room));
         }
     }
+}
+
+fn pods_wait(signal: &Signal) -> bool {
+    signal.class == SignalClass::NoCapacity && signal.severity == Some(Ratio::ONE)
 }
 
 /// How long a notice has to hold before it counts.

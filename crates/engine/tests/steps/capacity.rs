@@ -148,6 +148,41 @@ fn a_pod_with_a_low_priority_makes_room_for_a_waiting_one() {
 }
 
 #[test]
+fn a_page_for_a_nearly_full_pool_does_not_cover_pods_that_wait_later() {
+    let mut yard = filled("", "5632Mi");
+    let low = json!({"spec": {"priority": -10}});
+    yard.sees(with(pod("batch-1", "n2", "2Gi"), low));
+    yard.sees(pod("cart-1", "n1", "2Gi"));
+    yard.wait(6);
+    says(&yard.page(), "memory is at 93 % of its allocatable");
+    let warning = yard.incident().id;
+    yard.sees(waiting("api-3", "2Gi"));
+    yard.wait(2);
+    let failed = json!({"status": {"phase": "Failed"}});
+    yard.sees(with(pod("api-3", "", "2Gi"), failed));
+    yard.wait(10);
+    assert_eq!(yard.incident().id, warning, "a short wait is no news");
+    yard.sees(waiting("api-4", "2Gi"));
+    yard.wait(8);
+    assert_eq!(yard.operation(), "evict batch-1 from n2");
+}
+
+#[test]
+fn no_pod_is_evicted_whose_successor_would_take_the_room_again() {
+    for batch in [&["1Gi"][..], &["1500Mi", "1500Mi"]] {
+        let mut yard = filled("", "5Gi");
+        for (number, memory) in batch.iter().enumerate() {
+            let low = json!({"spec": {"priority": -10}});
+            yard.sees(with(pod(&format!("batch-{number}"), "n2", memory), low));
+        }
+        yard.sees(pod("cart-1", "n1", "2Gi"));
+        yard.sees(waiting("api-3", "3Gi"));
+        yard.wait(6);
+        says(&yard.page(), "no eviction makes room");
+    }
+}
+
+#[test]
 fn a_pod_that_fits_on_no_empty_node_asks_for_none() {
     let mut yard = filled(&machines("", 2), "1Gi");
     yard.sees(waiting("huge-1", "64Gi"));
