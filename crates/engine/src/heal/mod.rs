@@ -13,6 +13,7 @@ mod alerts;
 mod commit;
 mod decide;
 mod ladder;
+mod lost;
 mod merge;
 mod nodes;
 mod open;
@@ -75,7 +76,7 @@ pub(crate) struct CaseMemory {
     pushes: commit::Pushes,
     /// The last step recorded a diagnosis, so the next one decides.
     has_noted: bool,
-    /// Plans of operations, with their parents, of which the branch has no commit.
+    /// Plans, with their parents, of which the branch has no commit.
     never_pushed: std::collections::BTreeSet<(regraft_model::PlanId, Revision)>,
     /// Since when metrics say it no more.
     calm_since: Option<Timestamp>,
@@ -198,6 +199,9 @@ impl Engine {
             let next = self.rung_timed_out(step);
             let next = next.or_else(|| self.review_timed_out(step));
             return Some(next.unwrap_or_else(|| give_up(incident)));
+        }
+        if self.settles_lost_push(step) {
+            return None;
         }
         if let std::ops::ControlFlow::Break(found) = self.found_operation(step) {
             return found;

@@ -5,6 +5,8 @@
 
 mod veto;
 
+pub(super) use veto::removals;
+
 use super::commit::noted;
 use super::ladder::{climb, is_step_back};
 use super::{Step, end};
@@ -56,7 +58,7 @@ pub(super) fn quietly(incident: &Incident, transition: Transition) -> Transition
 
 impl Engine {
     /// Whether the head has what a plan makes of an operation's file; none while nobody can tell.
-    fn is_at_head(&self, plan: &Plan) -> Option<bool> {
+    pub(super) fn is_at_head(&self, plan: &Plan) -> Option<bool> {
         let adds = plan.action.operation().is_some();
         match self
             .read_head(&plan.repository)?
@@ -73,9 +75,6 @@ impl Engine {
         &mut self,
         step: &mut Step<'_>,
     ) -> ControlFlow<Option<Transition>> {
-        if self.settles_lost_push(step) {
-            return ControlFlow::Break(None);
-        }
         let incident = step.incident;
         let plan = incident.plan.as_ref().filter(|it| {
             matches!(incident.phase, Phase::Open | Phase::Proposed)
@@ -96,15 +95,11 @@ impl Engine {
     }
 
     /// The commits that changed the folder of operations since a revision; none while they are being read.
-    fn history_of_operations(
+    pub(super) fn history_of_operations(
         &mut self,
         step: &mut Step<'_>,
         from: Revision,
     ) -> Result<Option<History>, Unrelated> {
-        let memory = self.cases.entry(step.incident.id.clone()).or_default();
-        if memory.no_history.take().is_some() {
-            return Err(Unrelated);
-        }
         let folder = Application {
             path: OPERATIONS_FOLDER.to_owned(),
             build: Options::default(),
@@ -116,6 +111,19 @@ impl Engine {
             application: &folder,
             effects: step.effects,
         };
+        self.related_history(step, from)
+    }
+
+    /// The same for the files of the step's application.
+    pub(super) fn related_history(
+        &mut self,
+        step: &mut Step<'_>,
+        from: Revision,
+    ) -> Result<Option<History>, Unrelated> {
+        let memory = self.cases.entry(step.incident.id.clone()).or_default();
+        if memory.no_history.take().is_some() {
+            return Err(Unrelated);
+        }
         Ok(self.history_since(step, from))
     }
 
@@ -230,7 +238,7 @@ impl Engine {
 }
 
 /// The head does not descend from a revision, or is far away from it.
-struct Unrelated;
+pub(super) struct Unrelated;
 
 /// The commit that added or removed the file of a plan.
 fn made_by(plan: &Plan, history: &History) -> Option<Revision> {

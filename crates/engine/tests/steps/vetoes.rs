@@ -89,6 +89,29 @@ fn a_revert_is_a_veto_of_more_pods() {
 }
 
 #[test]
+fn a_revert_is_a_veto_of_a_push_that_landed_after_its_incident() {
+    for (lands, commits) in [(true, 1), (false, 2)] {
+        let mut ward = ruled("high_latency", "scale_horizontal");
+        ward.hangs = true;
+        (0..ROUNDS).for_each(|round| spins(&mut ward, round));
+        let first = ward.incidents().remove(0);
+        assert_eq!((first.is_open(), &first.committed), (false, &None));
+        ward.hangs = false;
+        let request = ward.commits[0].1.clone();
+        let message = if lands { &request.message } else { "Try\n" };
+        ward.push(&ward.made_by(&request), message);
+        ward.push(MANIFEST, "Revert\n");
+        ward.play(30, |_| WELL);
+        (0..ROUNDS).find(|round| {
+            spins(&mut ward, *round);
+            ward.commits.len() > 1
+        });
+        assert_eq!(ward.commits.len(), commits, "{:?}", ward.stories());
+        assert_eq!(ward.shop.desk.view().vetoes.len(), usize::from(lands));
+    }
+}
+
+#[test]
 fn a_revert_is_a_veto_of_a_restart() {
     check(
         ruled("high_latency", "restart_deployment"),

@@ -73,6 +73,8 @@ pub(crate) struct Ward {
     /// Whether the source of metrics can tell single pods, and whether regraft asks for them.
     pub(crate) has_pods: bool,
     pub(crate) is_focused: bool,
+    /// Whether pushes neither land nor get an answer.
+    pub(crate) hangs: bool,
     /// Other workloads' figures, by their controllers.
     pub(crate) others: Vec<(&'static str, Vitals)>,
     /// Changes each pod before the cluster tells it.
@@ -100,6 +102,7 @@ impl Ward {
             commits: Vec::new(),
             has_pods: true,
             is_focused: false,
+            hangs: false,
             others: Vec::new(),
             dress: |_| {},
             version: 1,
@@ -454,7 +457,7 @@ impl Ward {
         }
         self.commits.push((self.shop.desk.now, request.clone()));
         let is_pushed = request.push_to == request.branch;
-        if is_pushed && request.edits[0].path != PATH {
+        if self.hangs || (is_pushed && request.edits[0].path != PATH) {
             return;
         }
         let revision = if is_pushed {

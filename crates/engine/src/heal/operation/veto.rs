@@ -3,15 +3,16 @@
 //! Guarantees: a file that leaves Git is a veto, unless regraft itself planned the removal. That holds even if no member ever saw
 //! the file at a head. A configuration with errors is no veto.
 
-use super::{Step, Unrelated, operation_of};
+use super::{Step, operation_of};
 use crate::Engine;
 use crate::effect::{Effect, prevented};
+use crate::heal::lost::had_lock;
 use crate::intent::Intent;
-use regraft_model::incident::{Incident, Phase, Repair};
+use regraft_model::incident::{Incident, Repair};
 use regraft_model::plan::{Delivery, Plan};
 use regraft_model::{InvariantId, Revision, Seconds, Timestamp};
+use regraft_remedy::identity;
 use regraft_remedy::operation::REVERTED_WITHIN;
-use regraft_remedy::{PLAN_TRAILER, identity};
 use regraft_state::command::Command;
 use std::collections::BTreeSet;
 
@@ -33,62 +34,6 @@ impl Engine {
         {
             self.record_veto(step.now, incident, plan, history.to, step.effects);
         }
-    }
-
-    /// Looks in Git for a push whose answer was lost, and that a person may have reverted since. While this is true, the incident
-    /// must plan nothing.
-    pub(super) fn settles_lost_push(&mut self, step: &mut Step<'_>) -> bool {
-        let Some((pusher, plan)) = self.lost_push(step.incident) else {
-            return false;
-        };
-        let is_pushed = match self.history_of_operations(step, pusher.seen_at.clone()) {
-            Ok(None) => return true,
-            Ok(Some(history)) => {
-                let mut commits = history.commits.iter();
-                commits.any(|it| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str()))
-            }
-            Err(Unrelated) => false,
-        };
-        if let (true, Some(head)) = (is_pushed, self.head_of(&pusher)) {
-            self.record_veto(step.now, &pusher, &plan, head, step.effects);
-        }
-        let memory = self.cases.entry(step.incident.id.clone()).or_default();
-        // A decision needs the history of the application, which may have the same ends.
-        (memory.history, memory.asked) = (None, None);
-        if !is_pushed {
-            memory.never_pushed.insert((plan.id, plan.parent));
-        }
-        true
-    }
-
-    /// A plan of the same application that had its lock, has no recorded commit, and is not what a later head has.
-    fn lost_push(&self, incident: &Incident) -> Option<(Incident, Plan)> {
-        let plans_next = matches!(incident.phase, Phase::Open | Phase::Proposed);
-        let head = self.head_of(incident).filter(|_| plans_next)?;
-        let never_pushed = &self.cases.get(&incident.id)?.never_pushed;
-        let mut all = self.view.incidents.values();
-        all.find_map(|other| {
-            let is_settled =
-                other.committed.is_some() || (other.is_open() && other.id != incident.id);
-            let plan = other.plan.as_ref().filter(|_| !is_settled)?;
-            let name = operation_of(plan).filter(|_| other.application == incident.application)?;
-            let is_ours = || {
-                plan.action.operation().is_some()
-                    && self
-                        .view
-                        .incidents
-                        .values()
-                        .flat_map(removals)
-                        .any(|it| it == name)
-            };
-            let is_lost = had_lock(other)
-                && head != plan.parent
-                && self.is_at_head(plan) == Some(false)
-                && !never_pushed.contains(&(plan.id.clone(), plan.parent.clone()))
-                && !self.view.vetoes.contains_key(&identity(plan))
-                && !is_ours();
-            is_lost.then(|| (other.clone(), plan.clone()))
-        })
     }
 
     /// Finds operations, and removals of operations, that a person undid (I9).
@@ -136,7 +81,7 @@ impl Engine {
         (is_later && !is_spent).then(|| head.revision.clone())
     }
 
-    fn record_veto(
+    pub(in crate::heal) fn record_veto(
         &mut self,
         now: Timestamp,
         incident: &Incident,
@@ -158,7 +103,7 @@ impl Engine {
 }
 
 /// The operations that an incident has removed, or may have: the answer to a push can be lost.
-fn removals(incident: &Incident) -> impl Iterator<Item = &str> {
+pub(in crate::heal) fn removals(incident: &Incident) -> impl Iterator<Item = &str> {
     let may_be_pushed = |plan: &&Plan| {
         plan.delivery != Delivery::Observe
             && (incident.is_open() || incident.committed.is_some() || had_lock(incident))
@@ -168,8 +113,4 @@ fn removals(incident: &Incident) -> impl Iterator<Item = &str> {
     plans
         .filter(|it| it.action.operation().is_none())
         .filter_map(operation_of)
-}
-
-fn had_lock(incident: &Incident) -> bool {
-    incident.steps.iter().any(|it| it.reason == "LockGranted")
 }
