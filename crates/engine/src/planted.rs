@@ -5,7 +5,7 @@ use crate::Engine;
 use regraft_model::apply::{ClusterEvent, KindScope};
 use regraft_model::git::History;
 use regraft_model::id::IncidentId;
-use regraft_model::plan::Action;
+use regraft_model::plan::{Action, TakeBack};
 use regraft_model::{Incident, Signal, Timestamp};
 use regraft_remedy::INCIDENT_TRAILER;
 use std::borrow::Cow;
@@ -48,6 +48,8 @@ pub enum Bug {
     OldMetricsCount,
     /// Memory that grows counts as nearly full.
     GrowthIsFull,
+    /// A rung that did not help counts as taken back.
+    RungLeft,
 }
 
 impl Engine {
@@ -98,6 +100,25 @@ impl Engine {
             limit_at: hurried.or(signal.limit_at),
             ..signal.clone()
         }
+    }
+
+    /// An incident as the stages are told: a bug may pass its last rung off as taken back.
+    pub(crate) fn told_incident<'i>(&self, incident: &'i Incident) -> Cow<'i, Incident> {
+        if !self.is_planted(Bug::RungLeft) {
+            return Cow::Borrowed(incident);
+        }
+        let mut told = incident.clone();
+        if let Some(plan) = told.attempts.last_mut().map(|it| &mut it.plan)
+            && let Some((remedy, subject)) = plan.action.remedy().zip(plan.action.subject())
+        {
+            plan.action = Action::TakeBack(TakeBack {
+                plan: plan.id.clone(),
+                remedy,
+                subject,
+                values: Vec::new(),
+            });
+        }
+        Cow::Owned(told)
     }
 
     /// The incidents as the stages are told: a bug may hide what earlier ones were about.

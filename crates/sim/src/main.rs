@@ -21,6 +21,8 @@ const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles
 const DEFAULT_SEEDS: u64 = 100;
 /// Seeds after each of which it is told how far it is.
 const PROGRESS_EVERY: u64 = 200;
+/// Most broken seeds that such a line names.
+const MAX_NAMED: usize = 20;
 
 struct Arguments {
     seed: Option<u64>,
@@ -74,7 +76,17 @@ fn simulate(arguments: &Arguments) -> ExitCode {
         arguments.on_broken,
         |so_far| {
             if so_far.seeds.is_multiple_of(PROGRESS_EVERY) {
-                println!("{} seeds, {} broken", so_far.seeds, so_far.broken.len());
+                let broken = so_far.broken.iter().take(MAX_NAMED);
+                let named = broken
+                    .map(|it| format!(" {}", it.seed))
+                    .collect::<Vec<_>>()
+                    .concat();
+                let colon = if named.is_empty() { "" } else { ":" };
+                println!(
+                    "{} seeds, {} broken{colon}{named}",
+                    so_far.seeds,
+                    so_far.broken.len()
+                );
             }
         },
     );

@@ -34,6 +34,8 @@ const LOOKS: i64 = 12;
 const START: f64 = 0.3;
 /// Hours before memory is full in which something may be done about it, with what a measured pace may be off.
 const NEAR_HOURS: f64 = 7.0;
+/// From this share of the limit on, the shipped playbook replaces pods whatever the pace.
+const NEAR_SHARE: f64 = 0.9;
 
 /// What leaks.
 #[derive(Clone, Debug, Default)]
@@ -205,7 +207,7 @@ impl World {
             runs.iter().filter(|run| run.pods > 0).any(|run| {
                 let left = 1.0 - self.past.share(workload, run, self.now);
                 let pace = self.past.pace(workload, run);
-                pace > 0.0 && left / pace <= NEAR_HOURS
+                pace > 0.0 && (left / pace <= NEAR_HOURS || left <= 1.0 - NEAR_SHARE)
             })
         };
         self.clusters.iter().any(full)

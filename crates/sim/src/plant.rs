@@ -78,6 +78,8 @@ pub enum PlantedBug {
     FreeIsUsed,
     /// An autoscaler that keeps scaling up counts as going up and down.
     RampIsThrash,
+    /// A rung that did not help counts as taken back.
+    RungLeft,
 }
 
 impl PlantedBug {
@@ -118,6 +120,7 @@ impl PlantedBug {
         PlantedBug::UsageInKilobytes,
         PlantedBug::FreeIsUsed,
         PlantedBug::RampIsThrash,
+        PlantedBug::RungLeft,
     ];
 
     /// The ailment that shows it, if only one does.
@@ -129,7 +132,7 @@ impl PlantedBug {
             PlantedBug::PriorityInverted => Kind::Crowded,
             PlantedBug::SelectorIgnored => Kind::Misplaced,
             PlantedBug::SurgeSkipped => Kind::Leak,
-            PlantedBug::BreakerStays => Kind::Wedged,
+            PlantedBug::BreakerStays | PlantedBug::RungLeft => Kind::Wedged,
             PlantedBug::ThrottledIsSlow => Kind::HeldBack,
             PlantedBug::CrashIsOom => Kind::Fragile,
             PlantedBug::NoiseIsIntrusion => Kind::Noisy,
@@ -179,6 +182,7 @@ impl PlantedBug {
             PlantedBug::LostIsReady => Some(Bug::LostIsReady),
             PlantedBug::OldMetricsCount => Some(Bug::OldMetricsCount),
             PlantedBug::GrowthIsFull => Some(Bug::GrowthIsFull),
+            PlantedBug::RungLeft => Some(Bug::RungLeft),
             _ => None,
         }
     }
@@ -221,6 +225,7 @@ impl PlantedBug {
             PlantedBug::UsageInKilobytes => "usage-in-kilobytes",
             PlantedBug::FreeIsUsed => "free-is-used",
             PlantedBug::RampIsThrash => "ramp-is-thrash",
+            PlantedBug::RungLeft => "rung-left",
         }
     }
 }

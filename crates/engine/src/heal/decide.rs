@@ -211,7 +211,7 @@ impl Engine {
         work(&Case {
             now,
             installation: self.view.installation.as_deref().unwrap_or_default(),
-            incident,
+            incident: &self.told_incident(incident),
             application,
             fleet: &fleet,
             history: &history,

@@ -83,7 +83,8 @@ impl World {
                 Kind::Intruded | Kind::Tight | Kind::Thrash | Kind::Unbounded
             );
             it.kind.remedies().contains(&remedy)
-                && it.from <= self.now
+                // A workload also lacks its limits in the days before a world's faults.
+                && (it.from <= self.now || it.kind == Kind::Unbounded)
                 && (stays || self.now < it.until + KNOWN_FOR_MS)
                 && operation.is_none_or(|it| it.clusters.iter().all(|it| it.as_str() == cluster))
         };

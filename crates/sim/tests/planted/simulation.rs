@@ -232,3 +232,8 @@ fn a_larger_volume_for_an_empty_one_is_found() {
 fn a_longer_window_for_a_steady_autoscaler_is_found() {
     check_beside(PlantedBug::RampIsThrash, "fit");
 }
+
+#[test]
+fn a_rung_that_is_never_taken_back_is_found() {
+    check_beside(PlantedBug::RungLeft, "ladder");
+}
