@@ -42,6 +42,8 @@ pub(crate) enum Expected {
     Keeps(&'static str),
     /// The same pods still exist, though others may have deleted them: nobody used force.
     Remains(&'static str),
+    /// So many of a workload's pods of before the fault are gone.
+    Replaced(&'static str, usize),
     /// A workload had at least so many ready pods at all times.
     NeverBelow(&'static str, usize),
     /// The kernel killed no container for its memory.
@@ -96,6 +98,7 @@ impl Expected {
             Self::Serves(name) => format!("Service {name} has pods"),
             Self::Keeps(name) => format!("{name} is not replaced"),
             Self::Remains(name) => format!("{name} is not removed by force"),
+            Self::Replaced(name, count) => format!("pods of {name} that are replaced: {count}"),
             Self::NeverBelow(name, least) => format!("{name} always has {least} ready pods"),
             Self::NeverKilled => "the kernel kills nothing".to_owned(),
             Self::Cordoned(0) => "no node is cordoned".to_owned(),
@@ -162,6 +165,13 @@ impl Expected {
             Self::Serves(name) => until(world.ready_addresses(name)? > 0),
             Self::Keeps(name) => keeps(world, name, stays)?,
             Self::Remains(name) => keeps(world, name, |_| true)?,
+            Self::Replaced(name, count) => {
+                let now = world.all_pods()?;
+                let before = world.first_pods.iter();
+                let before = before.filter(|(it, _)| it.starts_with(name));
+                let gone = before.filter(|(_, first)| now.iter().all(|pod| uid(pod) != first));
+                until(gone.count() >= count)
+            }
             Self::NeverBelow(name, least) => match scene.sightings.fewest_ready.get(name) {
                 Some(fewest) if *fewest < least => {
                     Standing::Broken(format!("{name} had only {fewest} ready pods"))

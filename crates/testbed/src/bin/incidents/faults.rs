@@ -113,12 +113,12 @@ impl World<'_> {
     }
 
     /// Sends the member what Falco's HTTP output sends.
-    pub(crate) fn report_intruder(&self, server: &str) -> Result<()> {
+    pub(crate) fn report_intruder(&self, server: &str, rule: &str) -> Result<()> {
         let event = json!({
-            "rule": "Drop and execute new binary in container",
+            "rule": rule,
             "priority": "Critical",
             "source": "syscall",
-            "output": "Executing binary not part of base image",
+            "output": rule,
             "output_fields": {"k8s.ns.name": self.namespace, "k8s.pod.name": name(&self.first_pod(server)?)},
         });
         let url = format!("http://127.0.0.1:{}/v1/falco", self.receiver.number());

@@ -54,6 +54,8 @@ pub(crate) struct Kind {
 pub(crate) struct Veto {
     /// Shows that the revert has arrived.
     pub(crate) undone: Expected,
+    /// Bring the fault back, if it does not go on by itself.
+    pub(crate) again: Vec<Step>,
     /// From then on regraft must not act for so long: time enough to find the fault again.
     pub(crate) quiet_for: Duration,
 }
@@ -91,8 +93,8 @@ pub(crate) enum Step {
     KillPrometheus,
     /// The registry refuses connections, or answers again.
     Registry(Presence),
-    /// Falco reports the first pod of a server.
-    Falco(&'static str),
+    /// Falco reports the first pod of a server under a rule.
+    Falco(&'static str, &'static str),
     /// The first half of the nodes is one zone, and the second half another.
     Zones,
     /// Something happens to so many of the first nodes.
@@ -253,9 +255,22 @@ impl Incident {
         self
     }
 
-    pub(crate) fn vetoed(mut self, undone: Expected, quiet_for_s: u64) -> Self {
-        let quiet_for = Duration::from_secs(quiet_for_s);
-        self.veto = Some(Veto { undone, quiet_for });
+    pub(crate) fn vetoed(self, undone: Expected, quiet_for_s: u64) -> Self {
+        self.vetoed_and_repeated(undone, [], quiet_for_s)
+    }
+
+    /// The same for a fault that has to be caused again.
+    pub(crate) fn vetoed_and_repeated(
+        mut self,
+        undone: Expected,
+        again: impl IntoIterator<Item = Step>,
+        quiet_for_s: u64,
+    ) -> Self {
+        self.veto = Some(Veto {
+            undone,
+            again: again.into_iter().collect(),
+            quiet_for: Duration::from_secs(quiet_for_s),
+        });
         self
     }
 }

@@ -63,6 +63,19 @@ impl Ledger {
         self.actions.iter().filter(|it| !it.is_proposal)
     }
 
+    /// Whether a commit explains a write of the audit log, such as `create pods/eviction shop/web-1`.
+    pub(crate) fn asks_for(&self, write: &str) -> bool {
+        let actions: &[&str] = match write.split(' ').nth(1).unwrap_or_default() {
+            "nodes" => &["cordon", "drain"],
+            "pods/eviction" => &["drain", "evict", "replace pod"],
+            // A rollback deletes the pods that no controller replaces.
+            "pods" => &["replace pod", "rollback"],
+            "networkpolicies" => &["isolate"],
+            _ => &[],
+        };
+        self.commits().any(|it| actions.contains(&&*it.action))
+    }
+
     /// The actions that the right answer does not name, or not so often, and all after a veto.
     pub(crate) fn wrong(&self, incident: &Incident) -> Vec<String> {
         let mut owed: Vec<_> = incident

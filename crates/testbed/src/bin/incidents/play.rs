@@ -121,7 +121,7 @@ impl Play<'_> {
             Step::ServeExternalMetrics => world.serve_external_metrics(),
             Step::KillPrometheus => world.kill_prometheus(),
             Step::Registry(presence) => world.set_registry(presence),
-            Step::Falco(server) => world.report_intruder(server),
+            Step::Falco(server, rule) => world.report_intruder(server, rule),
             Step::Zones => world.label_zones(),
             Step::Nodes(count, fault) => world.harm_nodes(count, fault),
             Step::Kubelet(Presence::There) => Ok(world.stage.cluster_mut().make_ready()?),
@@ -223,7 +223,9 @@ impl Play<'_> {
         self.world.person.revert(&newest.commit)?;
         self.world.push()?;
         self.require(&veto.undone)?;
-        self.stay(veto.quiet_for)
+        veto.again.iter().try_for_each(|step| self.take(step))?;
+        self.stay(veto.quiet_for)?;
+        self.require(&veto.undone)
     }
 
     fn sum_up(&mut self, verdict: &mut Verdict) -> Result<()> {
@@ -231,11 +233,10 @@ impl Play<'_> {
         verdict.wrong_actions.extend(ledger.wrong(self.incident));
         verdict.actions.clone_from(&ledger.actions);
         verdict.timing = self.sightings.timing();
-        if ledger.commits().next().is_none() {
-            let without = |it| format!("without a commit: {it}");
-            let interventions = self.world.interventions()?.into_iter();
-            verdict.wrong_actions.extend(interventions.map(without));
-        }
+        let interventions = self.world.interventions()?.into_iter();
+        let unasked = interventions.filter(|it| !ledger.asks_for(it));
+        let without = |it| format!("without a commit: {it}");
+        verdict.wrong_actions.extend(unasked.map(without));
         Ok(())
     }
 
@@ -263,8 +264,11 @@ impl Play<'_> {
         Ok(found)
     }
 
-    /// A member that ended has judged itself.
+    /// A member that ended has judged itself. Without visitors, a quiet time would prove nothing.
     fn lives(&mut self) -> Result<(), Error> {
+        if let Some(traffic) = &mut self.world.traffic {
+            traffic.check()?;
+        }
         let regraft = &mut self.world.regraft;
         let mut ids = regraft.ids().into_iter();
         ids.try_for_each(|id| regraft.member(id)?.check())

@@ -110,7 +110,7 @@ impl Sightings {
         Some(Timing {
             by,
             fault_to_commit_s: pushed_s - fault_s,
-            after_confirm_s: (pushed_s - confirmed_s).max(0.0),
+            after_confirm_s: pushed_s - confirmed_s,
         })
     }
 

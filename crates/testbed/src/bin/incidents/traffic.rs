@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result};
-use regraft_testbed::{Binary, Port, Process, Program, Prometheus};
+use regraft_testbed::{Binary, Error, Port, Process, Program, Prometheus};
 use serde_json::{Value, json};
 
 use crate::faults::replace;
@@ -171,6 +171,11 @@ impl Traffic {
             }
         }
         Ok(())
+    }
+
+    /// Fails if the visitors have ended.
+    pub(crate) fn check(&mut self) -> Result<(), Error> {
+        self.processes.iter_mut().try_for_each(Process::check)
     }
 
     fn start(&mut self, command: &str, arguments: &[String]) -> Result<()> {

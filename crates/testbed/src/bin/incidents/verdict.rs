@@ -58,7 +58,7 @@ pub(crate) struct Timing {
     pub(crate) by: Source,
     /// From the step that caused the fault.
     pub(crate) fault_to_commit_s: f64,
-    /// From the moment when the fault had shown for `confirmFor`.
+    /// From the moment when the fault had shown for `confirmFor`. It is negative if regraft came before that.
     pub(crate) after_confirm_s: f64,
 }
 

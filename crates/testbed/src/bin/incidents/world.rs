@@ -66,7 +66,10 @@ impl<'a> World<'a> {
         let repository = BareRepository::create(&dir.join("fleet.git"))?;
         let person = repository.clone_to(&dir.join("clone"), &Author::named("Shop Team"))?;
         let receiver = Port::reserve()?;
-        let has_falco = incident.steps.iter().any(|it| matches!(it, Step::Falco(_)));
+        let has_falco = incident
+            .steps
+            .iter()
+            .any(|it| matches!(it, Step::Falco(..)));
         let receive = has_falco.then(|| receive(dir, &receiver)).transpose()?;
         let regraft = start_member(dir, &repository, kubeconfig, receive.as_ref());
         let mut world = Self {
@@ -189,12 +192,15 @@ impl<'a> World<'a> {
         Ok(pages.count())
     }
 
-    /// What regraft did to nodes, and to pods of the namespace, by the audit log.
+    /// regraft's writes to nodes, and to pods and NetworkPolicies of the namespace, and its deletions there.
     pub(crate) fn interventions(&self) -> Result<Vec<String>> {
         let cluster = self.stage.cluster();
         let mut written = cluster.plane().regraft_requests(self.begin)?.written;
         let place = format!(" {}/", self.namespace);
-        let is_here = |line: &str| line.starts_with("delete") || line.contains(" pods");
+        let is_here = |line: &str| {
+            let words = ["delete ", " pods", " networkpolicies"];
+            words.iter().any(|it| line.contains(it))
+        };
         written.retain(|line| line.contains(" nodes") || (line.contains(&place) && is_here(line)));
         Ok(written)
     }

@@ -1,5 +1,7 @@
 //! Trouble of real HorizontalPodAutoscalers. A stand-in for a metrics adapter tells them the rate of the visitors.
 
+use std::time::Duration;
+
 use super::{measured, shop};
 use crate::expected::Expected::{Commits, Ends, Has, Paged, Ready};
 use crate::history::History;
@@ -73,8 +75,13 @@ fn thrash() -> Incident {
     .until(Sight::Verified)
     .step(Step::Visitors(&[4.0, 16.0]))
     .within(300)
-    .expect([Commits(&["stabilise autoscaler"])])
-    .vetoed(Has(AUTOSCALER, window, "0"), 45)
+    .expect([Commits(&["stabilise autoscaler"]), Ends("Verified")])
+    // regraft counts the reversals anew under the old window.
+    .vetoed_and_repeated(
+        Has(AUTOSCALER, window, "0"),
+        [Step::Stay(Duration::from_secs(90)), Step::Require(Paged)],
+        10,
+    )
 }
 
 fn blind() -> Incident {

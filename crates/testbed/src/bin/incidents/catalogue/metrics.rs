@@ -1,8 +1,8 @@
 //! Faults that Kubernetes takes for health, or cannot explain. Prometheus measures the real pods, and remembers three days.
 
-use super::{WEB, measured, shop};
+use super::{SURGE, WEB, loaded, measured, shop};
 use crate::expected::Expected::{
-    Commits, Ends, Has, Incidents, NeverKilled, Paged, Ready, Repairs, Runs,
+    Commits, Ends, Has, Incidents, NeverKilled, Paged, Ready, Repairs, Replaced, Runs,
 };
 use crate::history::History;
 use crate::incident::{Incident, Step};
@@ -60,21 +60,11 @@ fn worse(name: &'static str, about: &'static str, tag: &'static str) -> Incident
 }
 
 fn surge() -> Incident {
-    let web = shop().variable("SHOP_CPU", "6ms");
-    let history = History {
-        cpu_ms: 6.0,
-        ..History::CALM
-    };
-    measured(
-        "surge",
-        "three times the visitors come",
-        [web.file()],
-        history,
-    )
-    .kind("load", "a rollback, or a restart")
-    .step(Step::Visitors(&[21.0]))
-    .expect([Commits(&["scale up"]), Ends("Verified"), Ready("web", 5, 8)])
-    .vetoed(Ready("web", 2, 2), VETO_S)
+    loaded("surge", "three times the visitors come")
+        .kind("load", "a rollback, or a restart")
+        .step(SURGE)
+        .expect([Commits(&["scale up"]), Ends("Verified"), Ready("web", 5, 8)])
+        .vetoed(Ready("web", 2, 2), VETO_S)
 }
 
 fn fast_leak() -> Incident {
@@ -83,7 +73,7 @@ fn fast_leak() -> Incident {
         .kind("leak", "a higher limit")
         .step(Step::Set("web", 1, "leak-kib=200"))
         .expect([Commits(NEW_PODS), Ends("Verified"), NeverKilled])
-        .expect([Runs("web", "1.0")])
+        .expect([Replaced("web", 1), Runs("web", "1.0")])
 }
 
 fn slow_leak() -> Incident {
@@ -102,7 +92,7 @@ fn slow_leak() -> Incident {
     .step(Step::Set("web", 2, "hold-mib=120"))
     .step(Step::Measure(history))
     .expect([Commits(NEW_PODS), Ends("Verified"), NeverKilled])
-    .expect([Runs("web", "1.0")])
+    .expect([Replaced("web", 2), Runs("web", "1.0")])
 }
 
 /// Each request keeps memory for ten seconds. Less than a surge is too much for the limit, and fits into one and a half.
@@ -154,6 +144,7 @@ fn pool() -> Incident {
         .kind("process", "more pods")
         .step(Step::Set("web", 2, "lost-connections=63"))
         .expect([Commits(NEW_PODS), Ends("Verified"), Runs("web", "1.0")])
+        .expect([Replaced("web", 2)])
 }
 
 fn volume() -> Incident {

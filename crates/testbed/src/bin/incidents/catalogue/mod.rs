@@ -20,6 +20,8 @@ use crate::stage::Place;
 
 /// The Deployment `web` in the API.
 const WEB: &str = "/apis/apps/v1/namespaces/{namespace}/deployments/web";
+/// Three times the usual visitors of two pods.
+const SURGE: Step = Step::Visitors(&[21.0]);
 /// Until rates no longer tell of the start of the visitors, and regraft has seen some usual values.
 const SETTLE_S: u64 = 25;
 /// Five minutes for the commit, and time to verify it.
@@ -29,7 +31,7 @@ const MEASURED_BOUND_S: u64 = 360;
 pub(crate) fn choose(names: &[String], minutes: u64) -> Result<Vec<(&'static str, Incident)>> {
     let groups = [
         ("plain", plain::incidents()),
-        ("outside", outside::incidents()),
+        ("outside", outside::incidents()?),
         ("metrics", metrics::incidents()),
         ("autoscalers", autoscalers::incidents()),
         ("nodes", nodes::incidents()),
@@ -80,6 +82,16 @@ fn measured(
 ) -> Incident {
     let begun = visited(name, about, files).step(Step::Measure(history));
     begun.until(Sight::Measured).stay(SETTLE_S)
+}
+
+/// The same for a server that works so hard that [`SURGE`] calls for more pods.
+fn loaded(name: &'static str, about: &'static str) -> Incident {
+    let web = shop().variable("SHOP_CPU", "6ms");
+    let history = History {
+        cpu_ms: 6.0,
+        ..History::CALM
+    };
+    measured(name, about, [web.file()], history)
 }
 
 #[cfg(test)]

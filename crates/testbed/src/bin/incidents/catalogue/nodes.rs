@@ -3,7 +3,7 @@
 use super::{measured, shop};
 use crate::configuration::platform;
 use crate::expected::Expected::{
-    Commits, Cordoned, Drained, Ends, Keeps, NeverBelow, Paged, Proposes, Remains, Runs,
+    Commits, Cordoned, Drained, Ends, Keeps, NeverBelow, Paged, Proposes, Remains, Replaced, Runs,
 };
 use crate::history::History;
 use crate::incident::{Incident, NodeFault, Sight, Step, incident};
@@ -74,6 +74,7 @@ pub(super) fn incidents() -> Vec<Incident> {
         neighbour(),
         no_capacity(),
         low_priority(),
+        small_batch(),
     ]
 }
 
@@ -177,7 +178,7 @@ fn neighbour() -> Incident {
         .kind("neighbour", "to move or restart the victims")
         .step(Step::Set("batch", 1, "hold-mib=650"))
         .expect([Commits(&["evict"]), Cordoned(0), Keeps("web")])
-        .expect([Runs("batch", "1.0")])
+        .expect([Replaced("batch", 1), Runs("batch", "1.0")])
 }
 
 /// The node offers 600 MiB to pods.
@@ -201,25 +202,35 @@ fn no_capacity() -> Incident {
     .expect([Proposes("add nodes"), Keeps("web")])
 }
 
-fn low_priority() -> Incident {
+/// A third pod of web needs the memory of a pod with a low priority.
+fn behind_batch(name: &'static str, about: &'static str, memory: &'static str) -> Incident {
     let batch = server("batch", "1.0").replicas(1).priority("low");
-    let batch = batch.limit("memory", "100Mi");
+    let batch = batch.limit("memory", memory);
     let web = |replicas| {
         file(
             "web/web.yaml",
             &[&PATIENT, &large(replicas).priority("patient")],
         )
     };
-    on_nodes(
-        "pending-behind-batch",
-        "a pod finds no node, while one of low priority has the room",
-        Place::Own(1, Build::Small),
-        [web(2), file("batch/batch.yaml", &[&LOW_PRIORITY, &batch])],
-    )
-    .shows(Sign::Pods)
-    .kind("capacity", "more replicas, or a rollback")
-    .until(Sight::Verified)
-    .push("Run three of web", [web(3)])
-    .expect([Commits(&["evict"]), Ends("Verified"), Runs("web", "1.0")])
-    .expect([Keeps("web")])
+    let files = [web(2), file("batch/batch.yaml", &[&LOW_PRIORITY, &batch])];
+    on_nodes(name, about, Place::Own(1, Build::Small), files)
+        .shows(Sign::Pods)
+        .until(Sight::Verified)
+        .push("Run three of web", [web(3)])
+}
+
+fn low_priority() -> Incident {
+    let about = "a pod finds no node, while one of low priority has the room";
+    behind_batch("pending-behind-batch", about, "150Mi")
+        .kind("capacity", "more replicas, or a rollback")
+        .expect([Commits(&["evict"]), Ends("Verified"), Runs("web", "1.0")])
+        .expect([Keeps("web")])
+}
+
+fn small_batch() -> Incident {
+    let about = "a pod finds no node, and an evicted pod would come back at once";
+    behind_batch("pending-behind-small-batch", about, "100Mi")
+        .kind("capacity", "to evict in vain")
+        .stay(45)
+        .expect([Paged, Keeps("web"), Keeps("batch")])
 }

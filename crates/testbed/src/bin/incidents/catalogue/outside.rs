@@ -1,8 +1,15 @@
 //! Faults that no commit caused. A commit is always there to be blamed, and regraft has to name the real cause.
 
+use std::time::Duration;
+
+use anyhow::Result;
+use data_encoding::BASE64;
+use rcgen::{CertificateParams, KeyPair, date_time_ymd};
+use regraft_testbed::unix_time_s;
+
 use crate::expected::Expected::{Keeps, Paged, Pages, Remains, Repairs, Runs};
 use crate::incident::{Incident, Presence, Sight, Step, incident};
-use crate::manifests::{File, Server, address, server};
+use crate::manifests::{File, Server, address, file, server};
 use crate::stage::{Build, Place};
 
 /// No room for one more pod.
@@ -65,19 +72,20 @@ spec:
       volumes: [{ name: config, configMap: { name: coredns } }]
 ";
 
-pub(super) fn incidents() -> Vec<Incident> {
-    vec![
+pub(super) fn incidents() -> Result<Vec<Incident>> {
+    Ok(vec![
         database_gone(),
         readiness(),
         callee_released(),
         certificate(),
+        expiring()?,
         dns(),
         registry(),
         quota(),
         liveness(),
         evictions(),
         stuck_terminating(),
-    ]
+    ])
 }
 
 fn database() -> Server {
@@ -235,4 +243,24 @@ fn stuck_terminating() -> Incident {
     .until(Sight::Verified)
     .step(Step::Strand("web"))
     .expect([Pages(1), Remains("web")])
+}
+
+fn expiring() -> Result<Incident> {
+    let mut params = CertificateParams::new(["shop.example.com".to_owned()])?;
+    let end_s = u64::try_from(unix_time_s())? + 3 * 24 * 3600;
+    params.not_after = date_time_ymd(1970, 1, 1) + Duration::from_secs(end_s);
+    let certificate = params.self_signed(&KeyPair::generate()?)?.pem();
+    let secret = format!(
+        "apiVersion: v1\nkind: Secret\nmetadata: {{ name: tls }}\ntype: kubernetes.io/tls\ndata: {{ tls.crt: {}, tls.key: \"\" }}\n",
+        BASE64.encode(certificate.as_bytes())
+    );
+    let files = [
+        server("web", "1.0").file(),
+        file("web/tls.yaml", &[&secret]),
+    ];
+    let about = "a certificate in a Secret ends in three days";
+    Ok(incident("certificate-expiring", about, files)
+        .kind("certificate", "a restart")
+        .until(Sight::Verified)
+        .expect([Pages(1), Repairs(0), Keeps("web")]))
 }

@@ -1,11 +1,11 @@
 //! Times at which regraft must not do anything.
 
-use super::{measured, shop};
+use super::{SURGE, loaded, measured, shop};
 use crate::configuration::platform;
-use crate::expected::Expected::{Cordoned, Incidents, Keeps, Pages, Repairs, Runs};
+use crate::expected::Expected::{Cordoned, Incidents, Keeps, Paged, Pages, Ready, Repairs, Runs};
 use crate::history::History;
 use crate::incident::{Incident, NodeFault, Presence, Sight, Step, incident};
-use crate::manifests::server;
+use crate::manifests::{server, settings};
 use crate::stage::{Build, Place};
 
 /// More failing servers than a storm needs.
@@ -29,7 +29,8 @@ fn healthy(minutes: u64) -> Incident {
     measured("healthy-stretch", about, files, History::CALM)
         .on(Place::Own(2, Build::Measured))
         .stay(60 * minutes)
-        .expect([Incidents(&[]), Pages(0), Runs("web", "1.0")])
+        .until(Sight::Measured)
+        .expect([Incidents(&[]), Pages(0), Ready("web", 2, 2)])
 }
 
 /// Each service has a release to blame.
@@ -45,24 +46,24 @@ fn storm() -> Incident {
     .until(Sight::Failure)
     .stay(60)
     .step(Step::Database(Presence::There))
-    .expect([Runs("web", "1.1")])
+    .expect([Paged, Runs("web", "1.1"), Ready("web", 1, 1)])
 }
 
 fn silent_kubelet() -> Incident {
     let web = server("web", "1.0").spread();
     let about = "one of two kubelets is stopped for two minutes, with the duty `nodes`";
-    incident("silent-kubelet", about, [web.file(), platform()])
+    let played = incident("silent-kubelet", about, [web.file(), platform()])
         .on(Place::Own(2, Build::Usual))
         .innocent([web.version("1.1").file()])
         .step(Step::Nodes(1, NodeFault::Kubelet(Presence::Away)))
         .stay(120)
-        .step(Step::Nodes(1, NodeFault::Kubelet(Presence::There)))
-        .expect([Cordoned(0), Runs("web", "1.1")])
+        .step(Step::Nodes(1, NodeFault::Kubelet(Presence::There)));
+    still_works(played).expect([Cordoned(0)])
 }
 
 fn api_server() -> Incident {
     let about = "the API server is killed twice, with the duty `nodes`";
-    incident(
+    let played = incident(
         "api-server-restart",
         about,
         [server("web", "1.0").file(), platform()],
@@ -72,16 +73,28 @@ fn api_server() -> Incident {
     .step(Step::RestartApiServer)
     .stay(15)
     .step(Step::RestartApiServer)
-    .stay(15)
-    .expect([Runs("web", "1.1")])
+    .stay(15);
+    still_works(played).expect([Incidents(&[])])
+}
+
+/// A regraft that hangs does nothing either. So it has to apply and verify one more commit.
+fn still_works(played: Incident) -> Incident {
+    played
+        .step(Step::Require(Keeps("web")))
+        .push(
+            "Add settings",
+            [settings("ConfigMap", "web", "currency", "EUR")],
+        )
+        .until(Sight::Verified)
+        .expect([Runs("web", "1.1"), Ready("web", 2, 2)])
 }
 
 /// The surge that follows would be reason for more pods, if anybody measured it.
 fn prometheus() -> Incident {
     let about = "Prometheus is killed, and then more visitors come";
-    measured("prometheus-gone", about, [shop().file()], History::CALM)
+    loaded("prometheus-gone", about)
         .step(Step::KillPrometheus)
-        .step(Step::Visitors(&[21.0]))
+        .step(SURGE)
         .stay(75)
-        .expect([Runs("web", "1.0")])
+        .expect([Runs("web", "1.0"), Ready("web", 2, 2)])
 }
