@@ -106,6 +106,15 @@ impl<'a> WorkloadView<'a> {
         restarts.sum()
     }
 
+    /// Whether its pods mount a ConfigMap or a Secret, whose changes reach containers that already run.
+    #[must_use]
+    pub fn mounts_settings(&self) -> bool {
+        let volumes = self.workload.list("/spec/template/spec/volumes").iter();
+        let mut sources =
+            volumes.flat_map(|it| ["configMap", "secret", "projected"].map(|kind| &it[kind]));
+        sources.any(|it| !it.is_null())
+    }
+
     /// Whether a pod has the newest template. A pod whose template cannot be told counts as older: it is no evidence
     /// against the newest one.
     pub(crate) fn age(&self, pod: &Object) -> Age {

@@ -70,6 +70,9 @@ use source::{Effective, Tracked};
 use std::collections::{BTreeMap, BTreeSet};
 use target::TargetMemory;
 
+/// Trailer of the commits that begin and end a drill.
+pub const DRILL_TRAILER: &str = "Regraft-Drill";
+
 /// How long a proof that this member's state is the majority's is good for. Less than [`lead::SILENT_MS`]: a member
 /// that is cut off stops before its work is given to another.
 pub const CONFIRMED_MS: i64 = 3000;
@@ -112,6 +115,10 @@ pub struct Engine {
     role: Role,
     /// The newest proof that this engine has caught up with; the one in `role` may be ahead of what was told.
     proved: Option<Proof>,
+    /// When the last proof was given, even if there is none now.
+    proved_at: Timestamp,
+    /// When it got its first proof after a time without a majority, or after its start.
+    back_since: Timestamp,
     leading_since: Option<Timestamp>,
     /// When everything was looked at last.
     looked_at: Timestamp,
@@ -173,6 +180,8 @@ impl Engine {
             view: View::default(),
             role: Role::default(),
             proved: None,
+            proved_at: Timestamp::default(),
+            back_since: Timestamp::default(),
             leading_since: None,
             looked_at: Timestamp::default(),
             effective: BTreeMap::new(),
@@ -493,6 +502,15 @@ impl Engine {
     fn catch_up_with_proof(&mut self) {
         let is_reached = |proof: Proof| self.applied >= proof.index;
         if self.role.confirmed.is_none_or(is_reached) {
+            if let Some(proof) = self.role.confirmed {
+                let gap = proof
+                    .at
+                    .0
+                    .abs_diff(std::mem::replace(&mut self.proved_at, proof.at).0);
+                if gap > SILENT_MS {
+                    self.back_since = proof.at;
+                }
+            }
             self.proved = self.role.confirmed;
         }
     }

@@ -10,7 +10,7 @@ use crate::effect::{Effect, Level, prevented, say};
 use crate::intent::Intent;
 use crate::observed::KIND_UNSEEN;
 use crate::planted::Bug;
-use crate::{CONFIRMED_MS, Engine};
+use crate::{CONFIRMED_MS, Engine, SILENT_MS};
 use regraft_model::InvariantId;
 use regraft_model::finding::SyncState;
 use regraft_model::git::{CommitOutcome, CommitRequest};
@@ -31,6 +31,8 @@ const DECLINED_AGAIN_MS: i64 = 5000;
 const MAX_DOUBLINGS: u32 = 4;
 /// Pushes that fail in a row before people are told in the incident what stands in the way.
 const TOLD_AFTER: u32 = 3;
+/// A new leader gives the targets of a dead member to others within this time.
+const REPORTS_FOLLOW_MS: u64 = SILENT_MS + 2000;
 /// Reason of the step that says that the server takes no push of an incident to the tracked branch.
 const PUSH_REFUSED: &str = "PushRefused";
 
@@ -56,6 +58,9 @@ impl Engine {
         }
         if let Some(reason) = self.hands_off(step) {
             return Some(replan(reason));
+        }
+        if self.awaits_reports(step) {
+            return None;
         }
         let policy = &application.policy;
         let command = Command::Acquire(LockRequest {
@@ -105,6 +110,9 @@ impl Engine {
             && let Some(reason) = self.hands_off(step)
         {
             return Some(replan(reason));
+        }
+        if self.awaits_reports(step) {
+            return None;
         }
         let push_to = plan.branch.clone();
         self.commit(step, plan, push_to, Some(lock.fence));
@@ -301,6 +309,14 @@ impl Engine {
     fn is_committing(&self, now: Timestamp, id: &IncidentId) -> bool {
         let since = self.cases.get(id).and_then(|memory| memory.committing);
         since.is_some_and(|since| now.millis_since(since) < COMMIT_FORGOTTEN_MS)
+    }
+
+    /// Whether reports of other members may be from before a time without a majority (I7). Soon they report again, or lose
+    /// their targets.
+    fn awaits_reports(&self, step: &Step<'_>) -> bool {
+        let mut assignments = self.assignments_of(&step.incident.application);
+        step.now.0.abs_diff(self.back_since.0) < REPORTS_FOLLOW_MS
+            && assignments.any(|it| it.member != self.settings.member)
     }
 
     /// Why a plan that passed every guard must not be carried out any more: guards are about a moment, and a storm or a

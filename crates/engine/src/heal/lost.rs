@@ -1,20 +1,23 @@
-//! Pushes whose answers were lost, and that a person reverted before any member recorded them (I9).
+//! Pushes whose answers were lost. They may have landed (I8), and a person may have reverted them since (I9).
 //!
 //! Guarantees: an incident plans nothing until Git has told whether such a push of its application landed. A rollback needs none
 //! of this: its own history shows the commit and the revert.
 
 use super::Step;
 use super::operation::{Unrelated, operation_of, removals};
+use super::signals::UNWANTED_WITHIN;
 use crate::Engine;
-use regraft_model::Timestamp;
+use regraft_model::git::History;
 use regraft_model::incident::{Incident, Phase};
 use regraft_model::plan::Plan;
-use regraft_remedy::{PLAN_TRAILER, identity};
+use regraft_model::source::{Commit, Revision};
+use regraft_remedy::{PLAN_TRAILER, identity, undone};
+use regraft_state::command::Transition;
 
 impl Engine {
     /// Looks in Git for such a push, and records the veto. While this is true, the incident must plan nothing.
     pub(super) fn settles_lost_push(&mut self, step: &mut Step<'_>) -> bool {
-        let Some((pusher, plan)) = self.lost_push(step.now, step.incident) else {
+        let Some((pusher, plan, head)) = self.lost_push(step.incident) else {
             return false;
         };
         let from = pusher.seen_at.clone();
@@ -22,31 +25,56 @@ impl Engine {
             Some(_) => self.history_of_operations(step, from),
             None => self.related_history(step, from),
         };
-        let is_pushed = match history {
+        let is_undone = match history {
             Ok(None) => return true,
-            Ok(Some(history)) => {
-                let mut commits = history.commits.iter();
-                commits.any(|it| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str()))
-            }
+            Ok(Some(history)) => is_reverted(&plan, &history),
             Err(Unrelated) => false,
         };
-        if let (true, Some(head)) = (is_pushed, self.head_of(&pusher)) {
-            self.record_veto(step.now, &pusher, &plan, head, step.effects);
+        if is_undone {
+            self.record_veto(step.now, &pusher, &plan, head.clone(), step.effects);
         }
         let memory = self.cases.entry(step.incident.id.clone()).or_default();
         // A decision needs the history of the application, which may have the same ends.
         (memory.history, memory.asked) = (None, None);
-        if !is_pushed {
-            memory.never_pushed.insert((plan.id, plan.parent));
+        if !is_undone {
+            memory.not_reverted.insert((plan.id, head));
         }
         true
     }
 
-    /// A plan of the same application that had its lock, has no recorded commit, and is not what a later head has.
-    fn lost_push(&self, now: Timestamp, incident: &Incident) -> Option<(Incident, Plan)> {
+    /// The end of an incident whose trouble is over, unless its own push has landed unnoticed. That commit has to count towards
+    /// the rates, and its replicas have to be given back.
+    pub(super) fn unless_pushed(
+        &mut self,
+        step: &mut Step<'_>,
+        over: Transition,
+    ) -> Option<Transition> {
+        let incident = step.incident;
+        let may_have_landed = |plan: &&Plan| {
+            incident.phase == Phase::Open
+                && had_lock(incident)
+                && plan.action.adjustment().is_some()
+                && self.head_of(incident).as_ref() != Some(&plan.parent)
+        };
+        let Some(plan) = incident.plan.as_ref().filter(may_have_landed) else {
+            return Some(over);
+        };
+        let Ok(history) = self.related_history(step, incident.seen_at.clone()) else {
+            return Some(over);
+        };
+        let mut commits = history?.commits.into_iter();
+        let pushed = commits.find(|it| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str()));
+        Some(pushed.map_or(over, |it| Transition::Adopt {
+            revision: it.revision,
+            deadline: self.verify_deadline(step.now, &incident.application),
+        }))
+    }
+
+    /// A plan of the same application that had its lock and has no recorded commit, with the head that may have undone it.
+    fn lost_push(&self, incident: &Incident) -> Option<(Incident, Plan, Revision)> {
         let plans_next = matches!(incident.phase, Phase::Open | Phase::Proposed);
         let head = self.head_of(incident).filter(|_| plans_next)?;
-        let never_pushed = &self.cases.get(&incident.id)?.never_pushed;
+        let not_reverted = &self.cases.get(&incident.id)?.not_reverted;
         let mut all = self.view.incidents.values();
         all.find_map(|other| {
             let is_settled =
@@ -55,30 +83,42 @@ impl Engine {
             let is_lost = other.application == incident.application
                 && had_lock(other)
                 && head != plan.parent
-                && !never_pushed.contains(&(plan.id.clone(), plan.parent.clone()))
+                && !not_reverted.contains(&(plan.id.clone(), head.clone()))
                 && !self.view.vetoes.contains_key(&identity(plan))
-                && self.lacks_effect(now, other, plan);
-            is_lost.then(|| (other.clone(), plan.clone()))
+                && self.may_be_reverted(other, plan);
+            is_lost.then(|| (other.clone(), plan.clone(), head.clone()))
         })
     }
 
-    /// Whether the head lacks the effect of a plan, and no other plan of regraft explains that.
-    fn lacks_effect(&self, now: Timestamp, pusher: &Incident, plan: &Plan) -> bool {
-        if let Some(name) = operation_of(plan) {
-            let mut removed = self.view.incidents.values().flat_map(removals);
-            return self.is_at_head(plan) == Some(false)
-                && !(plan.action.operation().is_some() && removed.any(|it| it == name));
-        }
-        // An open incident finds its own commit when it decides.
-        let (Some(change), Some(ended_at)) = (plan.action.adjustment(), pusher.ended_at) else {
-            return false;
+    fn may_be_reverted(&self, pusher: &Incident, plan: &Plan) -> bool {
+        let Some(name) = operation_of(plan) else {
+            // An open incident finds its own commit when it decides.
+            return plan.action.adjustment().is_some() && !pusher.is_open();
         };
-        let application = self.application(&pusher.application);
-        let tree = application.and_then(|it| self.head_tree(it));
-        let rendered = self.rendered.get(&pusher.application);
-        let current = rendered.filter(|it| tree.as_ref() == Some(&it.tree));
-        current.is_some_and(|it| self.is_taken_back(now, ended_at, &change, it))
+        let mut removed = self.view.incidents.values().flat_map(removals);
+        self.is_at_head(plan) == Some(false)
+            && !(plan.action.operation().is_some() && removed.any(|it| it == name))
     }
+}
+
+/// Whether a history has the commit of a plan, and a person's revert of it.
+fn is_reverted(plan: &Plan, history: &History) -> bool {
+    let is_it = |it: &&Commit| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str());
+    let mut commits = history.commits.iter();
+    let Some(pushed) = commits.find(is_it) else {
+        return false;
+    };
+    if operation_of(plan).is_some() {
+        // The head lacks its effect.
+        return true;
+    }
+    // An incident that plans again keeps the id, so the commit may be about other files.
+    let revert = commits.find(|it| undone(plan, &it.tree));
+    !undone(plan, &pushed.tree)
+        && revert.is_some_and(|it| {
+            it.trailer(PLAN_TRAILER).is_none()
+                && it.committed_at < pushed.committed_at.plus(UNWANTED_WITHIN)
+        })
 }
 
 pub(super) fn had_lock(incident: &Incident) -> bool {

@@ -76,8 +76,8 @@ pub(crate) struct CaseMemory {
     pushes: commit::Pushes,
     /// The last step recorded a diagnosis, so the next one decides.
     has_noted: bool,
-    /// Plans, with their parents, of which the branch has no commit.
-    never_pushed: std::collections::BTreeSet<(regraft_model::PlanId, Revision)>,
+    /// Plans without a recorded commit, each with a head up to which nobody reverted one.
+    not_reverted: std::collections::BTreeSet<(regraft_model::PlanId, Revision)>,
     /// Since when metrics say it no more.
     calm_since: Option<Timestamp>,
     /// Where the proposal on a parent stands, and at which head.
@@ -216,7 +216,7 @@ impl Engine {
             Phase::Locked | Phase::Committed | Phase::Ended => false,
         };
         if can_pass && let Some(over) = self.without_us(step) {
-            return Some(over);
+            return self.unless_pushed(step, over);
         }
         match incident.phase {
             Phase::Open => self.step_open(step),

@@ -11,8 +11,8 @@ use super::commit::refusal_of;
 use super::merge::{Standing, is_made, last_change, standing};
 use super::operation::operation_of;
 use super::{DECIDE_AGAIN_MS, Step, end, wait};
-use crate::Engine;
 use crate::planted::Bug;
+use crate::{DRILL_TRAILER, Engine};
 use regraft_model::git::PROPOSAL_BRANCHES;
 use regraft_model::id::BranchName;
 use regraft_model::incident::{Incident, OutcomeKind};
@@ -34,7 +34,9 @@ impl Engine {
             self.view.format >= TROUBLE_FORMAT && !self.is_planted(Bug::MergeUnseen);
         match self.standing(step, plan)? {
             Standing::Waits => {}
-            Standing::Merged(revision) if knows_reviews => {
+            Standing::Merged(revision)
+                if knows_reviews && !self.is_of_drill(incident, &revision) =>
+            {
                 return Some(self.adopt(step, revision));
             }
             Standing::Outdated(path) if knows_reviews => {
@@ -134,7 +136,18 @@ impl Engine {
         let history = self.cases.get(&incident.id)?.history.as_ref()?;
         let is_merged = steps.any(|step| step.reason == PROPOSED)
             && is_made(incident.plan.as_ref()?, &history.tip);
-        is_merged.then(|| self.adopt(step, last_change(history)))
+        let revision = last_change(history);
+        (is_merged && !self.is_of_drill(incident, &revision)).then(|| self.adopt(step, revision))
+    }
+
+    /// The clean-up of a drill may make the same files as the repair. That is no approval.
+    fn is_of_drill(&self, incident: &Incident, revision: &Revision) -> bool {
+        let history = self
+            .cases
+            .get(&incident.id)
+            .and_then(|it| it.history.as_ref());
+        let mut commits = history.into_iter().flat_map(|it| &it.commits);
+        commits.any(|it| it.revision == *revision && it.trailer(DRILL_TRAILER).is_some())
     }
 
     fn adopt(&self, step: &Step<'_>, revision: Revision) -> Transition {

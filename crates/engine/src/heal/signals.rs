@@ -17,7 +17,7 @@ use regraft_remedy::{before_leak, is_due};
 use regraft_state::command::{Command, Fault, Transition};
 
 /// A value that somebody takes back within this time was not wanted. Later, plans have changed.
-const UNWANTED_WITHIN: Seconds = Seconds(24 * 3600);
+pub(super) const UNWANTED_WITHIN: Seconds = Seconds(24 * 3600);
 
 impl Engine {
     /// Opens an incident, or joins one, for what the metrics of a target say.

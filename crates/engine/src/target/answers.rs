@@ -1,7 +1,7 @@
 //! New versions that answer slower, or with more errors, than the ones before: failures that only metrics show.
 
 use super::health::Court;
-use super::trouble::Seen;
+use super::trouble::{Seen, Workloads};
 use crate::Engine;
 use crate::pods::workloads;
 use crate::source::Rendered;
@@ -94,6 +94,7 @@ impl Court<'_> {
     /// lasts while nobody can tell.
     pub(super) fn judge_answers(
         &self,
+        workloads: &Workloads,
         status: &mut TargetStatus,
         seen: &Seen<'_>,
         trouble: Option<Trouble>,
@@ -102,11 +103,7 @@ impl Court<'_> {
             return trouble;
         };
         let worse = answer.worse;
-        let trouble = trouble.unwrap_or_else(|| Trouble {
-            since: worse.since,
-            inputs: seen.wanted.inputs.clone(),
-            applied: seen.wanted.applied.clone(),
-        });
+        let trouble = trouble.unwrap_or_else(|| workloads.began_at(seen, worse.since));
         // What is measured right after a change may still be what was before it.
         let speaks = self.is_settled && answer.is_fresh && trouble.inputs == seen.wanted.inputs;
         let confirm_for = self.application.policy.confirm_for;

@@ -250,7 +250,7 @@ impl Court<'_> {
             let finding = self.finding(status, held, &seen, trouble.as_ref());
             status.findings.extend(finding);
         }
-        let trouble = self.judge_answers(status, &seen, trouble);
+        let trouble = self.judge_answers(&memory.workloads, status, &seen, trouble);
         (trouble, is_well)
     }
 
@@ -291,6 +291,11 @@ impl Court<'_> {
             .flat_map(|workload| self.observed.view_of(workload).pods)
             .collect();
         let symptom = selects_nothing(service, &pods, self.now);
+        // Its pods may belong to another application.
+        let symptom = symptom.filter(|_| {
+            let all = self.observed.pods_in(&key.namespace);
+            selects_nothing(service, &all, self.now).is_some()
+        });
         // Its pods may come with a later wave.
         let symptom = symptom.filter(|_| memory.unsent.is_empty());
         let confirm_for = self.application.policy.confirm_for;

@@ -83,6 +83,10 @@ impl Engine {
             // Waiting pods are news after the warning that their pool is nearly full.
             let warning = told.filter(|it| pods_wait(&signal) && !pods_wait(it));
             let told = told.filter(|_| warning.is_none());
+            // The warning keeps its beginning meanwhile, and is no news when the pods have room again.
+            let calm = (key.0, key.1.clone(), false);
+            let warned_at = known.get(&calm).filter(|_| pods_wait(&signal));
+            memory.noticed.0.extend(warned_at.map(|at| (calm, *at)));
             let first = known.get(&key).copied().or(told.map(|it| it.since));
             // A certificate has its own dates: its expiry is news after the warning.
             let first = first.filter(|_| signal.class != SignalClass::CertificateExpiry);

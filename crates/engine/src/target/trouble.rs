@@ -36,7 +36,7 @@ struct Known {
     /// When they came.
     changed_at: Timestamp,
     well_since: Option<Timestamp>,
-    /// Whether its trouble began under these inputs, with nothing but lost readiness.
+    /// Whether its trouble began under these inputs, with nothing but lost readiness, in pods that see new settings as they run.
     began_unready: bool,
 }
 
@@ -95,7 +95,8 @@ impl Workloads {
                 None
             }
             (None, Some(since)) => {
-                known.began_unready = seen.is_only_unready && !seen.is_unsent;
+                known.began_unready =
+                    seen.is_only_unready && !seen.is_unsent && seen.view.mounts_settings();
                 Some(known.ran_when_it_failed(seen).failing_since(since))
             }
             (None, None) => None,
@@ -110,6 +111,13 @@ impl Workloads {
         trouble.is_none_or(|trouble| trouble.inputs == known.inputs)
             || known.runs.show_failure_since(seen.view, seen.now)
             || seen.now >= known.changed_at.plus(TRIED_AGAIN)
+    }
+
+    /// The trouble that metrics show since a moment. They can arrive late, so it may be older than the inputs.
+    pub(super) fn began_at(&self, seen: &Seen<'_>, since: Timestamp) -> Trouble {
+        let known = self.known.get(seen.key).filter(|it| since < it.changed_at);
+        let before = known.and_then(|it| it.before.as_ref());
+        before.unwrap_or(&seen.wanted).clone().failing_since(since)
     }
 
     /// What had been started when a workload's inputs came, and whether this member saw them come: else it may have been

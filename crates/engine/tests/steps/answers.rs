@@ -122,6 +122,33 @@ fn a_version_that_answers_with_errors_is_blamed_though_kubernetes_calls_it_healt
     assert_eq!(classes(&shop), []);
 }
 
+#[test]
+fn late_metrics_of_a_bad_version_do_not_blame_the_fix_that_followed_it() {
+    let mut shop = patient();
+    shop.push(THIRD, "bad", &load::scaled(2).replace("web:1", "web:2"));
+    shop.wait(180);
+    shop.push(FOURTH, "fix", &load::scaled(2).replace("web:1", "web:3"));
+    let now = shop.desk.now;
+    let values = [
+        (Metric::Requests, 40.0),
+        (Metric::Errors, 8.0),
+        (Metric::Pods, 2.0),
+    ];
+    let series = values.map(|(metric, value)| Series {
+        namespace: "shop".to_owned(),
+        controller: "web-7c6b8".to_owned(),
+        metric,
+        values: (0..4)
+            .rev()
+            .map(|ago| (Timestamp(now - ago * 60_000), value))
+            .collect(),
+    });
+    measure(&mut shop, Moment::Now, Ok(series.into()));
+    shop.wait(5);
+    assert_eq!(shop.status().troubles.len(), 1, "the errors are seen");
+    assert_eq!((classes(&shop), shop.incidents()), (vec![], 0));
+}
+
 /// Days in which the memory of all pods grows by a hundredth of its limit an hour, to this share of it.
 fn leaking(shop: &mut Shop, hours: i64, to: f64) -> Vec<Effect> {
     let now = shop.desk.now;

@@ -10,6 +10,7 @@ use regraft_model::finding::{Change, FailureClass};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::{Metric, Series};
 use regraft_model::time::Timestamp;
+use serde_json::json;
 
 const FIFTH: &str = "7777777777777777777777777777777777777777";
 
@@ -42,11 +43,27 @@ fn a_setting_that_crashes_the_next_start_is_to_blame() {
     assert_eq!(shop.changes(), [Change::Changed]);
 }
 
+/// The files with a value of the setting.
+type Settings = fn(u32) -> String;
+
+fn mounted(setting: u32) -> String {
+    let volumes = "volumes: [{name: settings, configMap: {name: settings}}], containers:";
+    manifest(1, setting).replace("containers:", volumes)
+}
+
 #[test]
 fn a_mounted_setting_is_to_blame_though_the_probe_fails_before_the_crash_shows() {
-    for (unready_s, change) in [(1, Change::Changed), (120, Change::Unchanged)] {
+    // A running container never sees a new variable.
+    let (in_a_file, in_a_variable): (Settings, Settings) = (mounted, |it| manifest(1, it));
+    for (settings, unready_s, change) in [
+        (in_a_file, 1, Change::Changed),
+        (in_a_file, 120, Change::Unchanged),
+        (in_a_variable, 1, Change::Unchanged),
+    ] {
         let mut shop = Shop::verified();
-        shop.push(SECOND, "u", &manifest(1, 2));
+        shop.push(SECOND, "u", &settings(3));
+        shop.wait(10);
+        shop.push(THIRD, "v", &settings(2));
         shop.lose_readiness("1");
         shop.wait(unready_s);
         assert_eq!(shop.status().troubles.len(), 1);
@@ -59,11 +76,13 @@ fn a_mounted_setting_is_to_blame_though_the_probe_fails_before_the_crash_shows()
 #[test]
 fn a_setting_that_came_after_readiness_was_lost_is_not_to_blame_for_the_crash() {
     let mut shop = Shop::verified();
+    shop.push(SECOND, "u", &mounted(1));
+    shop.wait(10);
     // The next poll of Git is due.
     shop.desk.wait(60_000);
     shop.lose_readiness("1");
     shop.wait(1);
-    shop.push_at_once(SECOND, "u", &manifest(1, 2));
+    shop.push_at_once(THIRD, "v", &mounted(2));
     shop.crash("1");
     shop.wait(5);
     assert_eq!(shop.changes(), [Change::Unchanged]);
@@ -200,14 +219,28 @@ fn measured<M>(metric: M, values: Vec<(Timestamp, f64)>) -> Series<M> {
     }
 }
 
+fn service(app: &str) -> String {
+    format!(
+        "{}---\n{{apiVersion: v1, kind: Service, metadata: {{name: web}}, spec: {{selector: {{app: {app}}}}}}}\n",
+        manifest(1, 1)
+    )
+}
+
+#[test]
+fn a_service_may_select_the_pods_of_another_application() {
+    let mut shop = Shop::verified();
+    shop.lists.push(listed(KindVersion::new("v1", "Service")));
+    shop.push(SECOND, "own", &service("web"));
+    shop.wait(10);
+    shop.desk.cluster_sees(json!({"apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": "cart-a", "namespace": "shop", "uid": "cart-a", "labels": {"app": "cart"}}}));
+    shop.push(THIRD, "other", &service("cart"));
+    shop.wait(10);
+    assert_eq!((shop.changes(), shop.incidents()), (vec![], 0));
+}
+
 #[test]
 fn a_service_that_selects_nothing_since_a_commit_is_a_failure_each_time() {
-    let service = |app: &str| {
-        format!(
-            "{}---\n{{apiVersion: v1, kind: Service, metadata: {{name: web}}, spec: {{selector: {{app: {app}}}}}}}\n",
-            manifest(1, 1)
-        )
-    };
     let mut shop = Shop::verified();
     let services = listed(KindVersion::new("v1", "Service"));
     shop.lists.push(services);

@@ -155,16 +155,19 @@ fn a_page_for_a_nearly_full_pool_does_not_cover_pods_that_wait_later() {
     yard.sees(pod("cart-1", "n1", "2Gi"));
     yard.wait(6);
     says(&yard.page(), "memory is at 93 % of its allocatable");
-    let warning = yard.incident().id;
+    let (warning, warned_at) = (yard.incident().id, yard.notices()[0].since);
     yard.sees(waiting("api-3", "2Gi"));
     yard.wait(2);
     let failed = json!({"status": {"phase": "Failed"}});
-    yard.sees(with(pod("api-3", "", "2Gi"), failed));
+    yard.sees(with(pod("api-3", "", "2Gi"), failed.clone()));
     yard.wait(10);
     assert_eq!(yard.incident().id, warning, "a short wait is no news");
     yard.sees(waiting("api-4", "2Gi"));
     yard.wait(8);
     assert_eq!(yard.operation(), "evict batch-1 from n2");
+    yard.sees(with(pod("api-4", "", "2Gi"), failed));
+    yard.wait(6);
+    assert_eq!(yard.notices()[0].since, warned_at, "the warning is no news");
 }
 
 #[test]

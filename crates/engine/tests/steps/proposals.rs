@@ -433,7 +433,11 @@ impl Proposal {
     }
 
     /// A person's commit makes these files of the application.
-    fn after(mut self, files: &[(&str, &str)]) -> Desk {
+    fn after(self, files: &[(&str, &str)]) -> Desk {
+        self.after_commits(files, vec![])
+    }
+
+    fn after_commits(mut self, files: &[(&str, &str)], commits: Vec<Commit>) -> Desk {
         self.desk.move_on(SECOND, &[("apps/web", "changed")]);
         let tip = tree(SECOND, files);
         let outcome = Ok(History {
@@ -443,7 +447,7 @@ impl Proposal {
                 FIRST,
                 &[(PATH, &self.bad), ("apps/web/good.yaml", &self.good)],
             ),
-            commits: vec![],
+            commits,
             tip,
         });
         self.desk.tell(Event::HistoryRead {
@@ -471,6 +475,23 @@ fn a_merged_proposal_goes_on_as_if_we_had_pushed_it() {
     let incident = desk.view().incidents.values().next().unwrap();
     assert_eq!(incident.committed, Some(Revision::from(SECOND)));
     assert!(incident.is_approved(), "{:?}", incident.approval);
+}
+
+#[test]
+fn the_clean_up_of_a_drill_is_no_merge_of_its_proposal() {
+    let proposal = Proposal::new();
+    let good = proposal.good.clone();
+    let clean_up = Commit {
+        revision: SECOND.into(),
+        parent: Some(FIRST.into()),
+        author: "Ada <ada@example.org>".to_owned(),
+        committed_at: Timestamp(proposal.desk.now),
+        message: "drill(web): end the drill".to_owned(),
+        trailers: vec![("Regraft-Drill".to_owned(), "bad-image".to_owned())],
+        tree: tree(SECOND, &[(PATH, &good)]),
+    };
+    let desk = proposal.after_commits(&[(PATH, &good)], vec![clean_up]);
+    assert_eq!(stands(&desk), (Phase::Ended, Some(OutcomeKind::Superseded)));
 }
 
 #[test]

@@ -127,6 +127,21 @@ fn a_repair_is_committed_unless_its_cluster_was_lost_since() {
 }
 
 #[test]
+fn after_a_time_without_a_majority_a_repair_waits_for_the_reports_of_other_members() {
+    let commits = |asked: Vec<Effect>| asked.iter().any(|it| matches!(it, Effect::Commit { .. }));
+    for (member, waits) in [(1, false), (2, true)] {
+        let mut desk = Desk::new("main");
+        desk.members = 2;
+        let incident = desk.with_incident(TREE, Seconds(3600));
+        desk.assign(member);
+        desk.wait_unconfirmed(30_000);
+        desk.wait(100);
+        assert_eq!(commits(desk.planned(&incident, vec![])), !waits);
+        assert_eq!((0..8).any(|_| commits(desk.wait(1000))), waits);
+    }
+}
+
+#[test]
 fn a_proposal_pages_with_the_line_that_approves_it() {
     let mut desk = Desk::new("main");
     let incident = desk.with_incident(TREE, Seconds(3600));

@@ -7,11 +7,11 @@ use crate::upkeep::{survey, with_claim};
 use crate::ward::{MANIFEST, MINUTE_MS, Now, Vitals, WELL, Ward};
 use crate::yard::{node, pod};
 use regraft_engine::Event;
-use regraft_model::Timestamp;
 use regraft_model::apply::KindVersion;
 use regraft_model::git::CommitOutcome;
 use regraft_model::measure::Gauge;
 use regraft_model::plan::assemble;
+use regraft_model::{Phase, Timestamp};
 use serde_json::json;
 
 /// Most rounds of a trouble.
@@ -109,6 +109,28 @@ fn a_revert_is_a_veto_of_a_push_that_landed_after_its_incident() {
         assert_eq!(ward.commits.len(), commits, "{:?}", ward.stories());
         assert_eq!(ward.shop.desk.view().vetoes.len(), usize::from(lands));
     }
+}
+
+#[test]
+fn a_push_that_landed_unnoticed_is_adopted_though_the_trouble_is_over() {
+    let mut ward = ruled("high_latency", "scale_horizontal");
+    ward.hangs = true;
+    (0..ROUNDS).find(|round| {
+        spins(&mut ward, *round);
+        !ward.commits.is_empty()
+    });
+    (0..ROUNDS).find(|_| {
+        ward.play(1, |_| WELL);
+        ward.incidents()[0].phase == Phase::Open
+    });
+    let request = ward.commits[0].1.clone();
+    ward.push(&ward.made_by(&request), &request.message);
+    ward.play(10, |_| WELL);
+    assert!(
+        ward.incidents()[0].committed.is_some(),
+        "{:?}",
+        ward.stories()
+    );
 }
 
 #[test]

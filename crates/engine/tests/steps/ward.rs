@@ -1,6 +1,6 @@
 //! A shop under observation, with the default times: its metrics follow a script, and regraft's commits land by themselves.
 
-use crate::desk::{Desk, REPOSITORY, configured_with, file, listed, listing};
+use crate::desk::{Desk, REPOSITORY, configured_with, listed, listing};
 use crate::load::measure;
 use crate::shop::Shop;
 use regraft_engine::{Effect, Event, Moment};
@@ -9,7 +9,7 @@ use regraft_model::config::MetricsSpec;
 use regraft_model::git::{CommitOutcome, CommitRequest, History, HistoryError, Relation};
 use regraft_model::measure::{Gauge, Metric, Sample, Series};
 use regraft_model::plan::assemble;
-use regraft_model::source::{Commit, Revision, SourceTree, TreeId};
+use regraft_model::source::{Commit, Revision, SourceFile, SourceTree, TreeId};
 use regraft_model::{Incident, IncidentId, Object, Timestamp};
 use serde_json::{Value, json};
 
@@ -177,7 +177,7 @@ impl Ward {
 
     /// A commit lands, and the controllers follow it.
     pub(crate) fn push(&mut self, text: &str, message: &str) {
-        let (revision, tree) = (self.next_revision(), format!("w{}", file_id(text)));
+        let (revision, tree) = (self.next_revision(), format!("w{}", file(text).blob.0));
         let trailers = message.lines().filter(|it| it.starts_with("Regraft-"));
         let commit = Commit {
             revision: revision.clone(),
@@ -476,8 +476,12 @@ impl Ward {
     }
 }
 
-fn file_id(text: &str) -> String {
-    regraft_remedy::blob_id(text.as_bytes()).0
+/// With the id that Git gives it: vetoes are told by that.
+fn file(text: &str) -> SourceFile {
+    SourceFile {
+        blob: regraft_remedy::blob_id(text.as_bytes()),
+        ..crate::desk::file(text)
+    }
 }
 
 fn samples(pod: &Value, it: Vitals) -> [Sample; 3] {

@@ -34,7 +34,9 @@ pub fn storm_for(
         let blamed = notices.into_iter().flatten().flat_map(|it| &it.clues);
         let mut blamed = blamed.filter(|it| Some(it.cause) == cause && !it.against);
         blamed.any(|blamed| {
-            let mut clues = finding.clues.iter().filter(|it| !it.against);
+            // A pod that only happens to run there is no victim.
+            let clues = finding.clues.iter().filter(|_| !finding.outside.is_empty());
+            let mut clues = clues.filter(|it| !it.against);
             clues.any(|it| (it.cause, &it.subject) == (blamed.cause, &blamed.subject))
         })
     };
