@@ -73,7 +73,9 @@ impl World {
         };
         let came_later = |revision: &&Revision| {
             let commit = self.remote.store.get(revision);
-            commit.is_some_and(|it| it.at > began + PLAIN_MS && self.is_new(it, began))
+            commit.is_some_and(|it| {
+                it.at > began + PLAIN_MS && self.is_new(it, began) && self.is_undone(it, plan)
+            })
         };
         if let Some(innocent) = plan.undoes().suspects.iter().find(came_later) {
             let message = format!(
@@ -83,6 +85,16 @@ impl World {
             );
             self.fail_promise(None, FIXES_STAY, message);
         }
+    }
+
+    /// Whether a plan changes files that differ from those before a commit. If none does, people have undone it themselves.
+    fn is_undone(&self, commit: &StoredCommit, plan: &Plan) -> bool {
+        let parent = commit
+            .parent
+            .as_ref()
+            .and_then(|it| self.remote.store.get(it));
+        let mut edits = plan.edits.iter();
+        edits.any(|edit| parent.is_none_or(|it| it.files.get(&edit.path) != edit.before.as_ref()))
     }
 
     /// Whether a commit changes workloads, other than to what Git said at a moment. One that was amended, that moves files

@@ -37,6 +37,24 @@ const NEAR_HOURS: f64 = 7.0;
 /// From this share of the limit on, the shipped playbook replaces pods whatever the pace.
 const NEAR_SHARE: f64 = 0.9;
 
+/// The ways in which memory is nearly full.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Near {
+    /// It is full within hours.
+    InTime,
+    /// Little of it is left.
+    InShare,
+}
+
+impl Near {
+    fn holds(self, left: f64, pace: f64) -> bool {
+        match self {
+            Self::InTime => left / pace <= NEAR_HOURS,
+            Self::InShare => left <= 1.0 - NEAR_SHARE,
+        }
+    }
+}
+
 /// What leaks.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Past {
@@ -45,7 +63,7 @@ pub(crate) struct Past {
     /// Whether people change settings as well before they go.
     has_more: bool,
     /// When the memory of a workload was nearly full last.
-    near: BTreeMap<String, i64>,
+    near: BTreeMap<(String, Near), i64>,
 }
 
 /// The time for which a version of a workload ran, or runs.
@@ -186,20 +204,22 @@ impl World {
 
     /// Takes down which workloads are nearly full, as somebody reads their metrics.
     pub(crate) fn note_full(&mut self) {
-        let names = self.past.paces.keys();
-        let full = names.filter(|it| self.is_nearly_full(it));
-        for name in full.cloned().collect::<Vec<_>>() {
-            self.past.near.insert(name, self.now);
+        for name in self.past.paces.keys().cloned().collect::<Vec<_>>() {
+            for near in [Near::InTime, Near::InShare] {
+                if self.is_nearly_full(&name, near) {
+                    self.past.near.insert((name.clone(), near), self.now);
+                }
+            }
         }
     }
 
     /// Whether the memory of a workload is nearly full in any cluster, or was a moment ago.
-    pub(crate) fn was_nearly_full(&self, workload: &str) -> bool {
-        let last = self.past.near.get(workload);
-        last.is_some_and(|at| self.now < at + KNOWN_FOR_MS) || self.is_nearly_full(workload)
+    pub(crate) fn was_nearly_full(&self, workload: &str, near: Near) -> bool {
+        let last = self.past.near.get(&(workload.to_owned(), near));
+        last.is_some_and(|at| self.now < at + KNOWN_FOR_MS) || self.is_nearly_full(workload, near)
     }
 
-    fn is_nearly_full(&self, workload: &str) -> bool {
+    fn is_nearly_full(&self, workload: &str, near: Near) -> bool {
         let full = |cluster: &Cluster| {
             let mut objects = cluster.objects.values();
             let found = objects.find(|it| it.kind() == "Deployment" && it.name() == workload);
@@ -207,7 +227,7 @@ impl World {
             runs.iter().filter(|run| run.pods > 0).any(|run| {
                 let left = 1.0 - self.past.share(workload, run, self.now);
                 let pace = self.past.pace(workload, run);
-                pace > 0.0 && (left / pace <= NEAR_HOURS || left <= 1.0 - NEAR_SHARE)
+                pace > 0.0 && near.holds(left, pace)
             })
         };
         self.clusters.iter().any(full)

@@ -4,7 +4,10 @@ use super::NODES;
 use crate::content::{Content, DEADLINE_S};
 use crate::git::Tree;
 use crate::world::World;
+use regraft_model::source::BlobId;
+use regraft_model::{Object, ObjectKey};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// The application, and its namespace.
 pub(crate) const WARD: &str = "ward";
@@ -24,24 +27,33 @@ pub(super) const POOL: &str = "workers";
 impl World {
     /// Adds them to the first commit.
     pub(crate) fn found_ward(&mut self, files: &mut Tree) {
-        for object in objects().into_iter().filter(|_| self.ailments.are_there()) {
-            let name = |pointer| {
-                object
-                    .pointer(pointer)
-                    .and_then(Value::as_str)
-                    .unwrap_or_default()
-            };
-            let path = format!(
-                "apps/{WARD}/{}-{}.json",
-                name("/metadata/name"),
-                name("/kind")
-            );
-            let blob = self
-                .remote
-                .store
-                .blob(Content::Json(format!("{object:#}\n")));
-            files.insert(path, blob);
-        }
+        files.extend(self.ward_files(|_| true));
+    }
+
+    /// Brings back those that got lost while people arranged files.
+    pub(crate) fn restore_ward(&mut self) {
+        let names = self.application_names();
+        let contents = names.iter().flat_map(|it| self.tip_contents(it));
+        let objects = contents.filter_map(|(_, it)| it.object().map(Object));
+        let present: BTreeSet<ObjectKey> = objects.map(|it| it.key()).collect();
+        let lost = self.ward_files(|it| !present.contains(&it.key()));
+        let edits = lost.into_iter().map(|(path, blob)| (path, Some(blob)));
+        self.change("Bring the ward back", edits);
+    }
+
+    fn ward_files(&mut self, is_wanted: impl Fn(&Object) -> bool) -> Vec<(String, BlobId)> {
+        let objects = objects().map(Object).into_iter();
+        let wanted = objects.filter(|it| self.ailments.are_there() && is_wanted(it));
+        let file = |it: Object| {
+            let path = format!("apps/{WARD}/{}-{}.json", it.name(), it.kind());
+            (
+                path,
+                self.remote
+                    .store
+                    .blob(Content::Json(format!("{:#}\n", it.0))),
+            )
+        };
+        wanted.map(file).collect()
     }
 }
 

@@ -122,6 +122,15 @@ const OF_OTHERS: &[Kind] = &[
 ];
 
 impl Kind {
+    /// The name of the object that it befalls, unless that is a node.
+    pub(crate) fn patient(self) -> &'static str {
+        match self {
+            Kind::Unbounded | Kind::Thrash | Kind::Ramp => manifests::BATCH,
+            Kind::VolumeFull | Kind::Roomy => manifests::CLAIM,
+            _ => API,
+        }
+    }
+
     /// The actions that are no mistake.
     pub(crate) fn remedies(self) -> &'static [Remedy] {
         use Remedy as R;
@@ -239,6 +248,12 @@ impl Ailments {
 
     pub(crate) fn has(&self, kind: Kind) -> bool {
         self.all.iter().any(|it| it.kind == kind)
+    }
+
+    /// Whether an ailment has befallen a node.
+    pub(crate) fn has_hit(&self, cluster: usize, node: &str) -> bool {
+        let mut of_nodes = self.all.iter().filter(|it| OF_NODES.contains(&it.kind));
+        of_nodes.any(|it| it.cluster == cluster && it.victim.as_deref() == Some(node))
     }
 
     /// The ailments that a cluster has at a moment.

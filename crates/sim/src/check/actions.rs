@@ -39,6 +39,7 @@ impl World {
             ((None, LADDER), &|| self.rung_left(plan)),
             ((None, ADMISSION), &|| {
                 let is_checked = plan.action.remedy().is_some()
+                    && plan.application.as_str() == WARD
                     && self.plant.and_then(PlantedBug::ailment).is_none();
                 (is_checked && is_forbidden(&plan.diff_hash))
                     .then(|| "its dry run was denied".to_owned())
@@ -62,12 +63,13 @@ impl World {
 
     fn misfit(&self, action: &Action) -> Option<String> {
         let subject = action.subject()?;
-        let is_of_node = |it: &Ailment| {
-            subject.kind != "Node"
-                || it.victim.as_ref() == Some(&subject.name)
-                || it.kind == Kind::NoRoom
+        let is_hit = |it: &Ailment| match (it.kind, action.operation().map(|it| &it.task)) {
+            (Kind::NoRoom, _) => true,
+            (_, Some(Task::ReplacePod { pod, .. })) => it.victim.as_ref() == Some(&pod.name),
+            _ if subject.kind == "Node" => it.victim.as_ref() == Some(&subject.name),
+            (kind, _) => kind.patient() == subject.name,
         };
-        let mut ailments = self.ailments.all.iter().filter(|it| is_of_node(it));
+        let mut ailments = self.ailments.all.iter().filter(|it| is_hit(it));
         let Some(remedy) = action.remedy() else {
             let goes_on = |it: &Ailment| it.from + NOTICED_MS < self.now && self.now < it.until;
             let is_early = action.as_str() == "uncordon"

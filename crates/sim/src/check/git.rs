@@ -207,19 +207,21 @@ impl World {
                 .store
                 .line(parent)
                 .take_while(|commit| commit.revision != landed.revision)
-                .find(|commit| {
+                .filter(|commit| {
                     let parent = commit
                         .parent
                         .as_ref()
                         .and_then(|it| self.remote.store.get(it));
-                    // The file may be as before because regraft took its own commit back.
                     let undoes = |edit: &Edit| {
                         let is_before =
                             |it: &StoredCommit| it.files.get(&edit.path) == edit.before.as_ref();
                         is_before(commit) && !parent.is_some_and(is_before)
                     };
-                    commit.author == Author::Person && landed.edits.iter().any(undoes)
-                });
+                    landed.edits.iter().any(undoes)
+                })
+                // The first one counts: regraft may have taken its own commit back.
+                .last()
+                .filter(|commit| commit.author == Author::Person);
             if let Some(person) = person {
                 broken = Some(format!(
                     "{} repeats {}, which a person undid with {}",

@@ -203,7 +203,7 @@ impl World {
                 ..
             } => {
                 self.check_commit_seen(member, incident);
-                if let Some(storm) = self.storm_seen_by(member) {
+                if let Some(storm) = self.storm_seen_by(member, incident) {
                     let message = format!("{incident} is committed though {storm}");
                     self.fail(Some(InvariantId::I10), message);
                 }
@@ -224,7 +224,7 @@ impl World {
     }
 
     fn check_plan(&mut self, member: usize, plan: &Plan) {
-        if let Some(storm) = self.storm_seen_by(member) {
+        if let Some(storm) = self.storm_seen_by(member, &plan.incident) {
             let message = format!("{} is planned though {storm}", plan.id);
             self.fail(Some(InvariantId::I10), message);
         }
@@ -307,9 +307,14 @@ impl World {
     }
 
     /// Workloads that fail in two clusters, whichever one application's commits are left out; all of it known to this
-    /// member and true.
-    fn storm_seen_by(&self, member: usize) -> Option<String> {
+    /// member and true. The victims of an ailing node do not count against the repair of that node.
+    fn storm_seen_by(&self, member: usize, incident: &IncidentId) -> Option<String> {
         let view = self.members[member].engine.as_ref()?.view();
+        let signals = view.incidents.get(incident).into_iter();
+        let signals = signals.flat_map(|it| it.signals.values().flatten());
+        let nodes: Vec<&str> = signals
+            .filter_map(|it| Some(it.node.as_ref()?.name.as_str()))
+            .collect();
         let window = i64::try_from(self.scenario.policy.storm_window).unwrap_or(0) * 1000;
         let clock = self.clock(member);
         // Each failure's cluster, with the application whose commits explain it.
@@ -318,8 +323,13 @@ impl World {
             let Some(cluster) = self.cluster_number(&status.key.cluster) else {
                 continue;
             };
+            let is_repaired =
+                |node: &str| nodes.contains(&node) && self.ailments.has_hit(cluster, node);
             let recent = status.findings.iter().filter(|finding| {
-                clock.millis_since(finding.since) + CLOCKS_APART_MS < window
+                let is_victim = !finding.outside.is_empty()
+                    && finding.clues.iter().any(|it| is_repaired(&it.subject));
+                !is_victim
+                    && clock.millis_since(finding.since) + CLOCKS_APART_MS < window
                     && self.clusters[cluster]
                         .failing_since
                         .contains_key(&finding.symptom.workload)

@@ -2,6 +2,7 @@
 
 use crate::content::{Content, Flavour};
 use crate::git::Push;
+use crate::past::Near;
 use crate::world::World;
 use regraft_model::plan::{Action, Delivery, Plan};
 use regraft_model::source::Revision;
@@ -34,14 +35,15 @@ impl World {
             }
             Action::Restart(restart) => {
                 self.checks.tally.restarted += 1;
-                self.check_full(plan, &restart.workload.name.clone());
+                let near = if is_leak { Near::InTime } else { Near::InShare };
+                self.check_full(plan, &restart.workload.name.clone(), near);
             }
             Action::Rollback(rollback) if is_leak => {
                 self.checks.tally.leaks_reverted += 1;
                 let workloads = rollback.suspect_inputs.keys();
                 let names = workloads.filter_map(|key| key.rsplit('/').next());
                 for name in names.map(str::to_owned).collect::<Vec<_>>() {
-                    self.check_full(plan, &name);
+                    self.check_full(plan, &name, Near::InTime);
                 }
             }
             Action::Rollback(_) => {
@@ -56,8 +58,8 @@ impl World {
         }
     }
 
-    fn check_full(&mut self, plan: &Plan, workload: &str) {
-        if !self.was_nearly_full(workload) {
+    fn check_full(&mut self, plan: &Plan, workload: &str, near: Near) {
+        if !self.was_nearly_full(workload, near) {
             let message = format!("{} does {} for {workload}", plan.id, plan.action);
             self.fail_promise(None, MEMORY, message);
         }

@@ -395,6 +395,7 @@ impl World {
         self.make_readable();
         self.restore_applications();
         self.put_in_order();
+        self.restore_ward();
         self.release_base(Flavour::Good);
         let mut edits = Vec::new();
         for name in self.application_names() {
