@@ -66,8 +66,10 @@ pub fn next(document: &IncidentDocument) -> String {
         incident.phase,
         incident.outcome.as_ref().map(|outcome| outcome.kind),
     ) {
-        (Phase::Ended, Some(OutcomeKind::Verified)) => advice::verified(incident),
-        (Phase::Ended, Some(OutcomeKind::Vetoed)) => {
+        (Phase::Ended, Some(OutcomeKind::Verified)) if !is_vetoed(incident) => {
+            advice::verified(incident)
+        }
+        (Phase::Ended, Some(OutcomeKind::Vetoed | OutcomeKind::Verified)) => {
             "nothing: the same repair is never committed again. Fix it by a commit.".to_owned()
         }
         (Phase::Ended, Some(OutcomeKind::Escalated | OutcomeKind::Expired)) => {
@@ -148,6 +150,12 @@ pub fn after_colon(text: &str) -> String {
         "" => String::new(),
         text => format!(": {text}"),
     }
+}
+
+/// Whether a person vetoed an incident, during it or after its end.
+pub(crate) fn is_vetoed(incident: &Incident) -> bool {
+    let mut steps = incident.steps.iter();
+    steps.any(|it| it.reason == OutcomeKind::Vetoed.as_str())
 }
 
 #[cfg(test)]

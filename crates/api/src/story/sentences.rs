@@ -3,6 +3,7 @@
 use super::actions::deed;
 use super::{Causes, Observation};
 use crate::incident::{CommitDocument, IncidentDocument};
+use crate::words::is_vetoed;
 use regraft_engine::alerts::is_silenced;
 use regraft_model::Cause;
 use regraft_model::id::ClusterName;
@@ -36,6 +37,9 @@ pub(super) fn headline(incident: &Incident) -> String {
     let has_tried = !incident.attempts.is_empty();
     let is_step_back = has_tried && plan.is_some_and(|it| it.action.remedy().is_none());
     match (incident.phase, outcome) {
+        (_, Some(OutcomeKind::Verified)) if is_vetoed(incident) => {
+            format!("regraft {done}, and a person vetoed that")
+        }
         (_, Some(OutcomeKind::Verified)) => format!("regraft {done}, and verified it"),
         (_, Some(OutcomeKind::Recovered)) => format!("{name} needs no repair any more"),
         (_, Some(OutcomeKind::Superseded)) => format!("Another commit changed {name} first"),

@@ -172,6 +172,11 @@ pub(super) fn target(name: &str) -> (&str, Option<&str>) {
     }
 }
 
+/// An incident's id, also from the `incident/shop-26` that `-o name` prints.
+pub(super) fn incident_id(name: &str) -> &str {
+    name.strip_prefix("incident/").unwrap_or(name)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

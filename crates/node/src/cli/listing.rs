@@ -10,6 +10,7 @@ use regraft_model::health::Health;
 use regraft_model::incident::Incident;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
+use regraft_render::HEALING_STOPPED;
 use regraft_state::record::{AuditEntry, Lock};
 use std::collections::BTreeMap;
 
@@ -86,8 +87,9 @@ pub(super) fn refused(rows: &[ApplicationDocument]) -> String {
         .collect();
     refused
         .into_iter()
-        .map(|(repository, why)| {
-            format!("! {repository}: the newest configuration was refused, the one before goes on: {why}\n")
+        .map(|(repository, why)| match why.contains(HEALING_STOPPED) {
+            true => format!("! {repository}: {why}\n"),
+            false => format!("! {repository}: the newest configuration was refused, the one before goes on: {why}\n"),
         })
         .collect()
 }

@@ -29,6 +29,7 @@ mod kind;
 mod listing;
 mod lock;
 mod members;
+mod misspelt;
 mod notify;
 mod operations;
 mod output;

@@ -1,5 +1,6 @@
 //! `regraft replay`: makes the decisions of an incident again, and compares.
 
+use super::kind::incident_id;
 use super::page::Page;
 use super::read::{consistency, document, look, read};
 use super::{Exit, Failure, Format, Freshness, complete, output, print};
@@ -27,7 +28,7 @@ pub(crate) struct ReplayArgs {
 
 pub(super) async fn run(mut client: Client, args: &ReplayArgs) -> Result<(), Failure> {
     let request = wire::ReplayRequest {
-        incident: args.incident.clone(),
+        incident: incident_id(&args.incident).to_owned(),
         consistency: consistency(args.freshness),
         reach: wire::Reach::All.into(),
     };
@@ -83,7 +84,13 @@ fn failure(replay: &ReplayDocument) -> Option<Failure> {
             ),
             "try again when that member runs",
         ),
-        () if has(ReplayResult::NoRecord) || replay.decisions.is_empty() => (
+        () if replay.decisions.is_empty() => (
+            Exit::NotFound,
+            "NoRecord",
+            format!("{id} has no plan or escalation to replay"),
+            "see `regraft describe incident`",
+        ),
+        () if has(ReplayResult::NoRecord) => (
             Exit::NotFound,
             "NoRecord",
             format!("no member has a record of every plan or escalation of {id}"),

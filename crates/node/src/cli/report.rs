@@ -1,6 +1,7 @@
 //! `regraft report`: the score, and the post-mortem of one incident.
 
 use super::kind::Kind;
+use super::kind::incident_id;
 use super::page::Page;
 use super::read::{self, consistency, document, look, read, written};
 use super::table::{Width, table};
@@ -63,7 +64,7 @@ async fn post_mortem(
     freshness: Freshness,
 ) -> Result<String, Failure> {
     let request = wire::DescribeRequest {
-        incident: id.to_owned(),
+        incident: incident_id(id).to_owned(),
         consistency: consistency(freshness),
     };
     let told: IncidentDocument = read(&document(client.describe(request).await)?)?;
@@ -176,12 +177,39 @@ fn figures(tally: &Tally) -> [String; 6] {
     ]
 }
 
+/// A time that the calendar has. The parser would carry 2026-02-31 over into March.
+fn real_time(text: &str) -> Option<Timestamp> {
+    let (date, time) = (text.get(..10)?, text.get(11..19)?);
+    let written = format!("{date}T{time}");
+    let read = Timestamp::parse_rfc3339(&format!("{written}Z"))?;
+    Timestamp::parse_rfc3339(text).filter(|_| read.to_rfc3339().starts_with(&written))
+}
+
 fn moment(text: &str) -> Result<Timestamp, String> {
     let ago = |span: Seconds| Timestamp(clock::now().0.saturating_sub(span.as_millis()).max(1));
     let found = Seconds::parse(text).map(ago);
-    let found = found.or_else(|| Timestamp::parse_rfc3339(text));
-    let found = found.or_else(|| Timestamp::parse_rfc3339(&format!("{text}T00:00:00Z")));
+    let found = found.or_else(|| real_time(text));
+    let found = found.or_else(|| real_time(&format!("{text}T00:00:00Z")));
     found.ok_or_else(|| {
         "give a span such as 7d or 12h, a date such as 2026-01-31, or a time in RFC 3339".to_owned()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_date_that_the_calendar_lacks_is_refused() {
+        for text in [
+            "2026-31-01",
+            "2026-02-31",
+            "2026-12-26T25:00:00Z",
+            "yesterday",
+        ] {
+            assert!(moment(text).is_err(), "{text}");
+        }
+        assert_eq!(moment("2024-02-29"), moment("2024-02-29T01:00:00+01:00"));
+        assert!(moment("2024-02-29").is_ok());
+    }
 }

@@ -1,5 +1,6 @@
 //! A working copy as members will read its commit: the same reading, the same rendering, the same words.
 
+use super::misspelt::Names;
 use super::{Exit, Failure, complain};
 use crate::build::{Builds, Made, for_commands};
 use regraft_model::config::{Application, CONFIG_API_VERSION, CONFIG_FOLDER, Fleet};
@@ -276,13 +277,14 @@ impl Sources {
     ) -> Result<(Vec<Problem>, usize), Failure> {
         let (mut problems, mut count) = (self.problems.clone(), 0);
         problems.extend(self.without_application());
-        let mut asked = Asked::default();
+        let (mut asked, mut names) = (Asked::default(), Names::default());
         for application in applications {
             let rendered = self.check_one(application)?;
             problems.extend(rendered.problems.iter().cloned());
             count += rendered.objects.len();
             for object in &rendered.objects {
                 let key = object.object.key();
+                names.add(&key);
                 let shared = asked.ask(application, key, &object.location);
                 problems.extend(shared.map(|(other, problem)| {
                     let at = || self.path_location(application);
@@ -290,6 +292,9 @@ impl Sources {
                     overlap.unwrap_or(problem)
                 }));
             }
+        }
+        if applications.len() == self.fleet.applications.len() {
+            problems.extend(names.misspelt(&self.fleet, &self.snapshot.config));
         }
         problems.sort();
         problems.dedup();

@@ -139,6 +139,24 @@ mod tests {
     }
 
     #[test]
+    fn a_boundary_that_nearly_names_a_namespace_gets_a_warning() {
+        let map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop}\n";
+        let boundary = "apiVersion: regraft.dev/v1alpha1\nkind: Boundary\nmetadata: {name: b}\n\
+                        spec: {namespaces: [shopp, shop, kube-system, sho*], critical: true}\n";
+        let document = validated(&[
+            (".regraft/fleet.yaml", FLEET),
+            (".regraft/boundary.yaml", boundary),
+            ("apps/cart/b.yaml", &map.replace("name: a", "name: b")),
+            ("apps/shop/a.yaml", map),
+        ]);
+        assert!(document.valid);
+        insta::assert_snapshot!(told(&document), @r"
+        .regraft/boundary.yaml:4:21: warning: CoversNothing: Boundary b names the namespace `shopp`, which no application has; did you mean `shop`?; next: correct it, unless it is outside Git
+        2 applications with 2 objects: 1 warning
+        ");
+    }
+
+    #[test]
     fn what_kustomize_builds_is_checked() {
         let map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
         let of = |kustomization: &str, exclude: &str| {

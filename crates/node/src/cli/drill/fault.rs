@@ -110,13 +110,15 @@ fn workload<'a>(args: &DrillArgs, rendered: &'a Rendered) -> Result<&'a Object, 
     match all.clone().filter(is_meant).collect::<Vec<_>>().as_slice() {
         [one] => Ok(one),
         [first, ..] if args.kind == DrillKind::LostNode => Ok(first),
-        _ => {
+        found => {
             let names: Vec<String> = all.map(path).collect();
             let message = match names.as_slice() {
                 [] => "no Deployment, StatefulSet or DaemonSet".to_owned(),
                 names => format!("the workloads {}", names.join(", ")),
             };
-            let message = format!("{} has {message}", args.application);
+            let lacks = args.workload.as_ref().filter(|_| found.is_empty());
+            let lacks = lacks.map_or_else(String::new, |it| format!("no workload {it}; it has "));
+            let message = format!("{} has {lacks}{message}", args.application);
             Err(Failure::new(
                 Exit::Usage,
                 "WhichWorkload",

@@ -1,12 +1,14 @@
 //! Asks the members whether an application is fit for a drill, and what its clusters allow.
 
 use super::refused;
+use crate::cli::kind::Kind;
 use crate::cli::{Exit, Failure, Freshness, read};
 use crate::client::Client;
+use crate::clock;
 use regraft_api::{ApplicationDocument, ObjectsDocument, RepositoryDocument, StatusDocument};
 use regraft_model::drill::{ALLOWED, ChaosTool, DRILLS_LABEL, DrillGround};
 use regraft_model::finding::SyncState;
-use regraft_model::{ClusterName, Health};
+use regraft_model::{Application, ClusterName, Health, Incident};
 use regraft_wire::admin::v1 as wire;
 use std::collections::BTreeMap;
 
@@ -41,6 +43,11 @@ impl Ground {
                 &see,
             )
         })?;
+        let mistake = targets.iter().find_map(|it| it.configuration.as_ref());
+        if let Some(why) = repository.frozen.as_ref().or(mistake) {
+            let message = format!("regraft repairs nothing in {} now: {why}", repository.name);
+            return Err(refused("NotReady", message, "see `regraft status`"));
+        }
         let request = wire::ObjectsRequest {
             application: application.to_owned(),
             reach: wire::Reach::All.into(),
@@ -117,6 +124,30 @@ impl Ground {
                 ),
             )),
         }
+    }
+}
+
+/// Refuses while the cooldown after an earlier drill would hold the repair back, and the fault would stay.
+pub(super) async fn check_cooldown(
+    client: &mut Client,
+    application: &Application,
+) -> Result<(), Failure> {
+    let fresh = Freshness { stale: false };
+    let all = read::listed(client, Kind::Incidents, &[], fresh, &mut String::new()).await?;
+    let all: Vec<Incident> = read::read(&all)?;
+    let drills = all
+        .iter()
+        .filter(|it| it.application == application.name && it.is_drill());
+    let repaired = drills.filter(|it| it.committed.is_some());
+    let newest = repaired.filter_map(|it| Some((it.ended_at?, &it.id))).max();
+    let newest = newest.map(|(at, id)| (at.plus(application.policy.cooldown), id));
+    match newest.filter(|(until, _)| *until > clock::now()) {
+        None => Ok(()),
+        Some((until, id)) => Err(refused(
+            "Cooldown",
+            format!("after the drill {id}, regraft would repair no other one before {until}"),
+            "wait until then, or shorten `cooldown` in the Policy",
+        )),
     }
 }
 

@@ -26,6 +26,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap_complete::engine::ArgValueCandidates;
 use fault::Fault;
 use ground::Ground;
+use regraft_engine::DRILL_TRAILER;
 use regraft_model::drill::{ChaosTool, Drill, DrillKind};
 use regraft_model::{Seconds, Timestamp};
 use report::{Report, Verdict};
@@ -39,8 +40,6 @@ Exit code 0 if regraft gave the right answer, 1 if it did not, and 5 if the dril
 
 /// Longest drill. Its mark pauses learning, so it must not last for days.
 const TIMEOUT_MAX: Seconds = Seconds(4 * 3600);
-/// Trailer of a drill's commits.
-const TRAILER: &str = "Regraft-Drill";
 
 #[derive(Args)]
 pub(crate) struct DrillArgs {
@@ -102,9 +101,28 @@ fn timeout(text: &str) -> Result<Seconds, &'static str> {
 }
 
 pub(super) fn run(connection: &Connection, args: &DrillArgs) -> Result<(), Failure> {
+    check_flags(args)?;
     connection::ask(connection, async |client| {
         drill(client, args, connection.config.as_deref()).await
     })
+}
+
+/// Refuses a flag that the fault would ignore.
+fn check_flags(args: &DrillArgs) -> Result<(), Failure> {
+    let kind = args.kind;
+    let flag = match () {
+        () if args.node.is_some() && kind != DrillKind::LostNode => "--node",
+        () if args.memory.is_some() && kind != DrillKind::Leak => "--memory",
+        () if args.with.is_some() && kind == DrillKind::BadImage => "--with",
+        () => return Ok(()),
+    };
+    let message = format!("the drill {kind} does not take {flag}");
+    Err(Failure::new(
+        Exit::Usage,
+        "UnusedFlag",
+        message,
+        "leave it out",
+    ))
 }
 
 async fn drill(mut client: Client, args: &DrillArgs, config: Option<&Path>) -> Result<(), Failure> {
@@ -112,6 +130,9 @@ async fn drill(mut client: Client, args: &DrillArgs, config: Option<&Path>) -> R
     let mut checkout = Checkout::of(&ground, args.remote.as_deref())?;
     let sources = Sources::read(checkout.path())?.with_access(config);
     let application = sources.application(&args.application)?.clone();
+    if args.kind == DrillKind::BadImage {
+        ground::check_cooldown(&mut client, &application).await?;
+    }
     let before = sources.render(&application, None)?;
     let until = clock::now().plus(args.timeout);
     let drill = Drill {
@@ -121,7 +142,7 @@ async fn drill(mut client: Client, args: &DrillArgs, config: Option<&Path>) -> R
     let fault = Fault::choose(args, drill, &ground, &application, &before)?;
     edit::write(&checkout, config, &application, &fault)?;
     let message = format!(
-        "drill({}): {}\n\nThis commit breaks the application on purpose. Revert it to end the drill.\n\n{TRAILER}: {drill}\n",
+        "drill({}): {}\n\nThis commit breaks the application on purpose. Revert it to end the drill.\n\n{DRILL_TRAILER}: {drill}\n",
         application.name, fault.in_words
     );
     let commit = checkout.commit(&message)?;
@@ -140,7 +161,7 @@ async fn drill(mut client: Client, args: &DrillArgs, config: Option<&Path>) -> R
     let mut signals = Signals::new()?;
     let mut report = Report::new(drill, &application.name, &fault, commit.clone());
     let undo = format!(
-        "drill({}): end the drill\n\nThis reverts commit {commit}.\n\n{TRAILER}: {drill}\n",
+        "drill({}): end the drill\n\nThis reverts commit {commit}.\n\n{DRILL_TRAILER}: {drill}\n",
         application.name
     );
     if let Err(failure) = checkout.push() {
