@@ -107,6 +107,11 @@ impl Roster {
         }
     }
 
+    /// The workload of each pod on a node.
+    pub fn workloads_on(&self, node: &str) -> impl Iterator<Item = ObjectKey> {
+        self.pods_on(node).map(|(key, pod)| pod.workload(key))
+    }
+
     /// The pods on a node that have not finished.
     pub fn pods_on(&self, node: &str) -> impl Iterator<Item = (&ObjectKey, &Pod)> + use<'_> {
         self.loads.get(node).into_iter().flat_map(|it| &it.pods)

@@ -8,7 +8,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::measure::Metric;
 use regraft_model::node::{Fact, NODE_POOL, OUTAGE};
 use regraft_model::{
-    ApplicationName, ClusterName, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal,
+    ApplicationName, Cause, ClusterName, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal,
     SignalClass, TargetKey, Timestamp,
 };
 use regraft_state::command::TROUBLE_FORMAT;
@@ -94,6 +94,28 @@ impl Engine {
         let shortages = shortages(now, &observed.census.roster, pools).into_iter();
         notices.extend(shortages.filter(|it| it.severity >= lowest));
         notices
+    }
+
+    /// How long a pressure waits for metrics that may name a noisy neighbour. They come later than the kubelet's word, and a drain
+    /// would move the victims.
+    pub(super) fn metrics_follow(
+        &self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        signal: &Signal,
+    ) -> Seconds {
+        let is_open = signal.class == SignalClass::NodePressure
+            && Fact::CordonOnly.of(signal).is_none()
+            && signal.clues.iter().all(|it| it.cause != Cause::Neighbour);
+        let observed = self.observed.get(cluster).filter(|_| is_open);
+        let is_measured = observed.is_some_and(|it| {
+            let mut workloads = it.census.roster.workloads_on(&signal.workload.name);
+            workloads.any(|it| self.memory_bytes(now, cluster, &it).is_some())
+        });
+        match is_measured {
+            true => Seconds(2 * self.metrics_of(cluster).interval.0),
+            false => Seconds(0),
+        }
     }
 
     /// The memory of a workload's largest pod, if this member has fresh metrics of it.

@@ -97,6 +97,7 @@ impl Engine {
             let policy = &application.policy;
             let held_for =
                 super::nodes::dwell(&signal, policy).unwrap_or(dwell(signal.class, policy));
+            let held_for = held_for.max(self.metrics_follow(now, &status.key.cluster, &signal));
             let counts_at = signal.since.plus(held_for);
             let same = status.notices.iter().filter(|it| it.class == signal.class);
             let has_room = same.count() < MAX_EACH;

@@ -148,34 +148,46 @@ fn a_noisy_neighbour_is_moved_and_its_victims_stay() {
     assert_eq!(yard.cause(), Cause::Neighbour);
 }
 
+fn batch_uses(yard: &mut Yard, gibibytes: f64) {
+    let series = |(metric, value)| Series {
+        namespace: "shop".to_owned(),
+        controller: "batch-5d4f9".to_owned(),
+        metric,
+        values: vec![(Timestamp(yard.desk.now), value)],
+    };
+    let values = [
+        (Metric::Memory, gibibytes * 1024f64.powi(3)),
+        (Metric::Cpu, 1.0),
+        (Metric::Pods, 1.0),
+    ];
+    let outcome = Ok(values.map(series).into());
+    yard.desk.tell(Event::Measured {
+        cluster: "eu".into(),
+        spec: MetricsSpec::default(),
+        moment: Moment::Now,
+        outcome,
+    });
+}
+
 #[test]
-fn metrics_name_a_noisy_neighbour_before_the_kubelet_evicts_anything() {
-    for (gibibytes, expected) in [(5.0, "evict batch-1 from n1"), (1.0, "drain n1")] {
+fn metrics_name_a_noisy_neighbour_even_if_they_come_after_the_pressure() {
+    let (evict, drain) = ("evict batch-1 from n1", "drain n1");
+    for (before, after, expected) in [(5.0, 5.0, evict), (1.0, 5.0, evict), (1.0, 1.0, drain)] {
         let mut yard = Yard::with(3, KEEPER, &deployment("batch"));
         yard.sees(pod("api-1", "n1", "2Gi"));
         yard.sees(with(
             pod("batch-1", "n1", "100Mi"),
             json!({"metadata": {"namespace": "shop"}}),
         ));
-        let series = |(metric, value)| Series {
-            namespace: "shop".to_owned(),
-            controller: "batch-5d4f9".to_owned(),
-            metric,
-            values: vec![(Timestamp(yard.desk.now), value)],
-        };
-        let values = [
-            (Metric::Memory, gibibytes * 1024f64.powi(3)),
-            (Metric::Cpu, 1.0),
-            (Metric::Pods, 1.0),
-        ];
-        let outcome = Ok(values.map(series).into());
-        yard.desk.tell(Event::Measured {
-            cluster: "eu".into(),
-            spec: MetricsSpec::default(),
-            moment: Moment::Now,
-            outcome,
-        });
+        batch_uses(&mut yard, before);
         yard.press("n1", MEMORY);
+        assert_eq!(yard.commits.is_empty(), before < 2.0);
+        for _ in 0..25 {
+            if yard.commits.is_empty() {
+                batch_uses(&mut yard, after);
+                yard.wait(5);
+            }
+        }
         assert_eq!(yard.operation(), expected);
     }
 }
