@@ -171,14 +171,17 @@ fn selector() -> Incident {
     .expect([Repairs(1), Incidents(&["Verified"]), Serves("web")])
 }
 
+/// The pods stay ready long enough for the rollout to end on a busy machine, and too briefly to be verified.
 fn readiness() -> Incident {
+    let bad = server("web", "2.0").variable("SHOP_UNREADY_AFTER", "15s");
     incident(
         "readiness-lost",
         "a release rolls out and stops being ready",
         [server("web", "1.0").file()],
     )
     .kind("change", "to replace the pods")
+    .policy("verifyFor", "30s")
     .until(Sight::Verified)
-    .push("Release web 2.0", [server("web", "2.0-unready").file()])
+    .push("Release web 2.0", [bad.file()])
     .expect([Repairs(1), Incidents(&["Verified"]), Runs("web", "1.0")])
 }
