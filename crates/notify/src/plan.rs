@@ -115,10 +115,9 @@ impl Planner<'_> {
     #[must_use]
     pub fn tidy(&self, subjects: &Subjects, records: &BTreeMap<String, Record>) -> Tidying {
         let ends = || subjects.values().filter_map(|it| Some((it.ended_at?, it)));
+        // An escalation that still fires counts too: it may be over before its first message leaves.
         let is_missed = |it: &Subject| {
-            it.standing == Standing::Over
-                && !records.contains_key(&it.about.key)
-                && self.due(Some(it), None).is_some()
+            !records.contains_key(&it.about.key) && self.due(Some(it), None).is_some()
         };
         let missed = ends().filter(|(_, it)| is_missed(it)).map(|(at, _)| at);
         let bound = missed.fold(Timestamp(self.now.0 - KEPT_MS), Timestamp::min);
