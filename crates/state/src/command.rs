@@ -24,9 +24,10 @@ use regraft_model::words;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Newest format this version reads. 2 brought envelopes with an [`Operation`], 3 brought [`TROUBLE_FORMAT`]'s fields.
+/// Newest format this version reads. 2 brought envelopes with an [`Operation`], 3 brought [`TROUBLE_FORMAT`]'s fields,
+/// and 4 those of [`STATUS_FORMAT`].
 /// Nobody may propose a format that a member does not know: that member would halt, or lose what it does not know.
-pub const NEWEST_FORMAT: u32 = 3;
+pub const NEWEST_FORMAT: u32 = 4;
 /// Format of envelopes with a [`Command`].
 pub const COMMAND_FORMAT: u32 = 1;
 /// Format of envelopes with an [`Operation`].
@@ -37,6 +38,9 @@ pub const FORMAT: u32 = OPERATION_FORMAT;
 /// together from parts of others; a proposal can be merged by a person, or planned again; metrics open incidents. Before
 /// that, some member would drop these fields or refuse these transitions, and hold another state than the rest.
 pub const TROUBLE_FORMAT: u32 = 3;
+/// From this format on, statuses and incidents have the fields whose documentation says "since format 4". A member that
+/// reads only format 3 would drop them, and hold another state than the rest.
+pub const STATUS_FORMAT: u32 = 4;
 
 /// A log entry: the leader's time and the proposer's bytes.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
