@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -41,16 +42,17 @@ func (w *watch) running(file string) { w.current.Store(file) }
 func (w *watch) stop() { close(w.done) }
 
 func (w *watch) run() {
-	patience := time.After(time.Duration(w.asked.PatienceMs) * time.Millisecond)
+	limit := processorTime() + time.Duration(w.asked.PatienceMs)*time.Millisecond
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-w.done:
 			return
-		case <-patience:
-			w.end("TooSlow", fmt.Sprintf("does not end within %d ms", w.asked.PatienceMs))
 		case <-tick.C:
+			if processorTime() > limit {
+				w.end("TooSlow", fmt.Sprintf("takes more than %d ms of processor time", w.asked.PatienceMs))
+			}
 			if memory() > memoryMax {
 				w.end("TooLarge", fmt.Sprintf("takes more than %d MiB of memory", memoryMax>>20))
 			}
@@ -67,6 +69,14 @@ func (w *watch) end(reason, told string) {
 		Place: place{File: at}, Reason: reason, Message: told,
 		Action: "look for a loop, or a number that is too large, in it and in the values that it reads",
 	}}}})
+}
+
+// processorTime is what all threads of the process have used. Unlike the clock, it does not depend on the machine's load.
+func processorTime() time.Duration {
+	var usage syscall.Rusage
+	// It fails only for invalid arguments.
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // memory is what the process holds, in bytes.

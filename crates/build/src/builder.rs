@@ -18,7 +18,7 @@ use std::time::Duration;
 pub struct Limits {
     /// Processes at a time, each with one build. One takes some 50 MiB while it waits.
     pub processes: usize,
-    /// For one build.
+    /// Processor time for one build.
     pub patience: Duration,
 }
 
@@ -149,9 +149,7 @@ impl Builder {
                     });
                 }
                 Err(Unanswered::Ended { said, .. }) => format!("broke off: {said}"),
-                Err(Unanswered::Late) => {
-                    format!("did not end within {} s", self.limits.patience.as_secs())
-                }
+                Err(Unanswered::Late(overrun)) => overrun.to_string(),
             };
             let problem = Problem {
                 location: Location {

@@ -27,6 +27,7 @@ mod keys;
 mod process;
 mod program;
 pub mod signature;
+mod watchdog;
 mod wire;
 
 pub use builder::{Builder, Limits};

@@ -3,15 +3,14 @@
 use crate::error::Error;
 use crate::files::{Failure, Files, Found, Input, Inputs};
 use crate::program::Program;
+use crate::watchdog::{Overrun, within};
 use crate::wire::{Answer, Ask, Name, Node, PROTOCOL, Request, receive, send};
 use std::io::{self, BufReader, Read as _};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Mutex, Once, PoisonError};
 use std::time::Duration;
 
-/// How long after its patience a helper may still name what took so long, before it is killed.
+/// Processor time beyond the limit of a build, in which the helper can still name the slow template.
 const GRACE: Duration = Duration::from_secs(2);
 /// Until it has to say that it is ready: it takes some 50 ms.
 const START_PATIENCE: Duration = Duration::from_secs(30);
@@ -34,7 +33,7 @@ pub(crate) enum Unanswered {
     /// The files cannot be read.
     Files(Error),
     /// It took too long, and the helper was killed.
-    Late,
+    Late(Overrun),
     /// The helper ended by itself.
     Ended {
         /// Before it had asked for anything.
@@ -108,14 +107,16 @@ impl Process {
         let Self {
             child, to, from, ..
         } = self;
-        let (answer, is_late) = within(child, patience, || talk(to, from, request, &mut reading));
+        let (answer, overrun) = within(child, patience, || talk(to, from, request, &mut reading));
         match answer {
             Ok(answer) => Ok((answer, reading.inputs)),
             Err(Broken::Files(error)) => Err(Unanswered::Files(error)),
-            Err(Broken::Line) if is_late => Err(Unanswered::Late),
-            Err(Broken::Line) => Err(Unanswered::Ended {
-                at_once: reading.inputs.0.is_empty(),
-                said: self.last_words(),
+            Err(Broken::Line) => Err(match overrun {
+                Some(overrun) => Unanswered::Late(overrun),
+                None => Unanswered::Ended {
+                    at_once: reading.inputs.0.is_empty(),
+                    said: self.last_words(),
+                },
             }),
         }
     }
@@ -176,31 +177,6 @@ fn talk(
         let nodes: Result<Vec<Node>, Error> = nodes.collect();
         send(to, &nodes.map_err(Broken::Files)?)?;
     }
-}
-
-/// Does something that may wait for a helper, and kills the helper when that takes too long. Says whether it did.
-pub(crate) fn within<T>(
-    child: &Mutex<Child>,
-    patience: Duration,
-    act: impl FnOnce() -> T,
-) -> (T, bool) {
-    let is_late = AtomicBool::new(false);
-    let result = std::thread::scope(|scope| {
-        let (done, waits) = mpsc::channel::<()>();
-        let is_late = &is_late;
-        scope.spawn(move || {
-            if waits.recv_timeout(patience) == Err(RecvTimeoutError::Timeout) {
-                is_late.store(true, Ordering::Relaxed);
-                let mut child = child.lock().unwrap_or_else(PoisonError::into_inner);
-                // It may have ended just now.
-                let _ = child.kill();
-            }
-        });
-        let result = act();
-        drop(done);
-        result
-    });
-    (result, is_late.into_inner())
 }
 
 /// What one build reads.

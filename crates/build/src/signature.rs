@@ -3,8 +3,8 @@
 //! Each question has a process of its own, so a private key never shares one with a chart. Every error is a sentence for
 //! people, without any part of a key.
 
-use crate::process::within;
 use crate::program::Program;
+use crate::watchdog::within;
 use data_encoding::BASE64;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -102,7 +102,7 @@ fn run(program: &Program, request: &Value) -> io::Result<Answer> {
         .spawn()?;
     let pipes = child.stdin.take().zip(child.stdout.take());
     let child = Mutex::new(child);
-    let (answer, is_late) = within(&child, PATIENCE, || -> io::Result<Answer> {
+    let (answer, overrun) = within(&child, PATIENCE, || -> io::Result<Answer> {
         let (mut to, from) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
         to.write_all(request.to_string().as_bytes())?;
         drop(to);
@@ -113,8 +113,8 @@ fn run(program: &Program, request: &Value) -> io::Result<Answer> {
     // It has usually ended already.
     let _ = child.kill();
     child.wait()?;
-    match is_late {
-        true => Err(io::ErrorKind::TimedOut.into()),
-        false => answer,
+    match overrun {
+        Some(_) => Err(io::ErrorKind::TimedOut.into()),
+        None => answer,
     }
 }

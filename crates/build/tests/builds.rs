@@ -5,8 +5,8 @@ mod disk;
 
 use disk::Disk;
 use regraft_build::{
-    Builder, Built, Decryption, Helm, Image, Kustomize, Limits, Options, Patch, Program, Target,
-    Tool, tool_of,
+    Builder, Built, Decryption, Entry, Failure, Files, Found, Helm, Image, Kustomize, Limits,
+    Options, Patch, Program, Target, Tool, tool_of,
 };
 use regraft_testbed::Binary;
 use std::fs;
@@ -207,9 +207,41 @@ fn a_template_without_an_end_is_named_and_costs_one_build() {
     let files = Disk::of(&CHART.replace("BODY", loops));
     let options = Options::default();
     let built = builder.build(&files, "shop", Tool::Helm, &options).unwrap();
-    insta::assert_snapshot!(told(&built), @"shop/templates/a.yaml: TooSlow: does not end within 300 ms (look for a loop, or a number that is too large, in it and in the values that it reads)");
+    insta::assert_snapshot!(told(&built), @"shop/templates/a.yaml: TooSlow: takes more than 300 ms of processor time (look for a loop, or a number that is too large, in it and in the values that it reads)");
     let files = Disk::of(&CHART.replace("BODY", "x: 1"));
     let built = builder.build(&files, "shop", Tool::Helm, &options).unwrap();
+    assert_eq!(built.objects.len(), 1, "{}", told(&built));
+}
+
+/// Makes the helper wait for each file, as it waits for the processor on a busy machine.
+struct SlowDisk(Disk, Duration);
+
+impl Files for SlowDisk {
+    fn find(&self, path: &str) -> Result<Found, Failure> {
+        self.0.find(path)
+    }
+
+    fn read(&self, at: &str) -> Result<Vec<u8>, Failure> {
+        let (_sender, never) = std::sync::mpsc::channel::<()>();
+        never.recv_timeout(self.1).unwrap_err();
+        self.0.read(at)
+    }
+
+    fn list(&self, at: &str) -> Result<Vec<Entry>, Failure> {
+        self.0.list(at)
+    }
+}
+
+#[test]
+fn waiting_does_not_count_against_the_time_limit() {
+    let limits = Limits {
+        patience: Duration::from_secs(1),
+        ..Limits::default()
+    };
+    let builder = Builder::new(Program(Binary::Builder.path().unwrap()), limits);
+    let files = SlowDisk(Disk::of(&CHART.replace("BODY", "x: 1")), limits.patience);
+    let built = builder.build(&files, "shop", Tool::Helm, &Options::default());
+    let built = built.unwrap();
     assert_eq!(built.objects.len(), 1, "{}", told(&built));
 }
 
