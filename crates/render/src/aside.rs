@@ -96,12 +96,15 @@ impl Place<'_> {
     pub(crate) fn too_large(self, size: usize, head: &[u8]) -> Aside {
         let why = format!("has {size} bytes, more than {MAX_FILE_BYTES}, and is not read");
         let head = String::from_utf8_lossy(head).replace('\0', "");
-        match may_be_manifest(&head) {
-            true => self.error("FileTooLarge", why, "split it"),
-            false => {
-                let action = "move it out of the application's path";
-                self.warning("FileTooLarge", why, action, Holds::Anything)
-            }
+        // Of a very large file regraft reads nothing, so it cannot rule out a manifest.
+        if head.is_empty() {
+            let action = "split it, or list it in `exclude` if it is no manifest";
+            self.error("FileTooLarge", why, action)
+        } else if may_be_manifest(&head) {
+            self.error("FileTooLarge", why, "split it")
+        } else {
+            let action = "move it out of the application's path";
+            self.warning("FileTooLarge", why, action, Holds::Anything)
         }
     }
 

@@ -56,7 +56,7 @@ pub use changes::{Change, ChangesError, Subscription};
 pub use config::{Clock, Config, LogDisk, PeerAddress, Timings};
 pub use disk::has_data;
 pub use error::{BackupError, BarrierError, Error, ProposeError};
-pub use local::{COMMAND_BYTES_MAX, Proposed};
+pub use local::{COMMAND_BYTES_MAX, Proposed, check_size};
 pub use machine::{Machine, StateMachine};
 pub use members::{MemberChange, MembersError};
 pub use regraft_identity::{Connection, Peer, Tls, TlsPaths, incoming};

@@ -54,8 +54,11 @@ pub(crate) enum ReadIndexError {
     Halted(String),
 }
 
-/// Told before it is sent anywhere: no member takes more.
-pub(crate) fn check_size(command: &[u8]) -> Result<(), ProposeError> {
+/// Checks a command before it is sent anywhere.
+///
+/// # Errors
+/// [`ProposeError::TooLarge`]: no member accepts it.
+pub fn check_size(command: &[u8]) -> Result<(), ProposeError> {
     match command.len() > COMMAND_BYTES_MAX {
         true => Err(ProposeError::TooLarge {
             size_bytes: command.len(),

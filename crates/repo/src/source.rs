@@ -16,10 +16,10 @@ use std::collections::BTreeMap;
 pub(crate) const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;
 
 /// Bytes kept of a manifest that is too large: they tell whether it is one.
-const HEAD_BYTES: usize = 64 * 1024;
+pub(crate) const HEAD_BYTES: usize = 64 * 1024;
 
 /// Bytes of a file that is looked into at all.
-const MAX_LOOKED_INTO_BYTES: usize = 64 * 1024 * 1024;
+pub(crate) const MAX_LOOKED_INTO_BYTES: usize = 64 * 1024 * 1024;
 
 /// Bytes of the files below one path, all of them in memory at once.
 pub(crate) const MAX_TREE_BYTES: usize = 32 * 1024 * 1024;

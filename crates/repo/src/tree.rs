@@ -67,9 +67,11 @@ impl<'a> Tree<'a> {
     pub fn bytes(&self, at: &str) -> Result<Vec<u8>, Error> {
         let bound = |bytes| bound(bytes, MAX_BYTES, || format!("the size of `{at}`"));
         let Some(disk) = self.disk else {
-            let blob = self.view.blob(self.blob(at)?)?;
-            bound(blob.size())?;
-            return Ok(blob.content().to_vec());
+            let id = self.blob(at)?;
+            let header = self.view.git.odb().and_then(|odb| odb.read_header(id));
+            let (size, _) = header.map_err(|error| self.view.damaged(&error))?;
+            bound(size)?;
+            return Ok(self.view.blob(id)?.content().to_vec());
         };
         let path = disk.join(at);
         let failed = |source| Error::WorkingCopy {

@@ -14,17 +14,17 @@
 use crate::connection::said;
 use crate::error::Error;
 use crate::links::MODE_LINK;
-use crate::source::MODE_EXECUTABLE;
+use crate::source::{HEAD_BYTES, MAX_FILE_BYTES, MAX_LOOKED_INTO_BYTES, MODE_EXECUTABLE};
 use crate::tree::Tree;
 use crate::view::{CONFIG_FOLDER, View};
 use git2::{Index, IndexEntry, IndexTime, ObjectType, Oid, Signature, Time};
 use regraft_model::git::Snapshot;
-use regraft_model::source::is_manifest_name;
+use regraft_model::source::{Unread, is_manifest_name};
 use regraft_model::sources::has_secret;
-use regraft_model::{RepositoryName, Revision, SourceTree};
-use std::collections::BTreeSet;
-use std::fs::Metadata;
-use std::io;
+use regraft_model::{BlobId, RepositoryName, Revision, SourceTree};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{File, Metadata};
+use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -46,6 +46,8 @@ pub struct WorkingCopy {
     objects: git2::Repository,
     revision: Revision,
     origin: Origin,
+    /// The sizes of the manifests that are too large, by path. The objects hold only as much of them as a member reads.
+    oversized: BTreeMap<String, usize>,
 }
 
 /// Where a working copy comes from; empty outside of Git.
@@ -137,10 +139,12 @@ impl WorkingCopy {
             walk.follow(&mut found)?;
         }
         let tree = walk.tree(&found)?;
+        let oversized = walk.oversized(&found);
         let revision = commit(&objects, tree).map_err(failed)?;
         Ok(Self {
             origin: git.as_ref().map(Origin::of).unwrap_or_default(),
             name,
+            oversized,
             revision,
             objects,
             root,
@@ -164,7 +168,9 @@ impl WorkingCopy {
     /// # Errors
     /// As those of a revision.
     pub fn snapshot(&self) -> Result<Snapshot, Error> {
-        self.view()?.snapshot(&self.revision)
+        let mut snapshot = self.view()?.snapshot(&self.revision)?;
+        self.note_oversized(&mut snapshot.config)?;
+        Ok(snapshot)
     }
 
     /// The files at a path below the root.
@@ -172,7 +178,8 @@ impl WorkingCopy {
     /// # Errors
     /// As those of a revision.
     pub fn read(&self, path: &str) -> Result<SourceTree, Error> {
-        let (_, files) = self.view()?.read(&self.revision, path)?;
+        let (_, mut files) = self.view()?.read(&self.revision, path)?;
+        self.note_oversized(&mut files)?;
         Ok(files)
     }
 
@@ -184,6 +191,27 @@ impl WorkingCopy {
         let view = self.view()?;
         let root = view.commit(&self.revision)?.tree_id();
         Ok(Tree::new(view, root, Some(&self.root)))
+    }
+
+    /// Marks the files that are too large, as a member does when it reads the commit.
+    fn note_oversized(&self, tree: &mut SourceTree) -> Result<(), Error> {
+        for (path, &bytes) in &self.oversized {
+            let own = tree.files.get_mut(path);
+            let Some(file) = own.or(tree.beyond.files.get_mut(path)) else {
+                continue;
+            };
+            if bytes <= MAX_LOOKED_INTO_BYTES {
+                let on_disk = self.root.join(path);
+                let id = Oid::hash_file(ObjectType::Blob, &on_disk);
+                let id =
+                    id.map_err(|error| unreadable(&on_disk, io::Error::other(said(&error))))?;
+                file.blob = BlobId(id.to_string());
+            }
+            let blob = file.blob.clone();
+            tree.unread
+                .insert(path.clone(), Unread::TooLarge { blob, bytes });
+        }
+        Ok(())
     }
 
     fn view(&self) -> Result<View<'_>, Error> {
@@ -308,6 +336,22 @@ impl Walk<'_> {
         index.write_tree_to(self.objects).map_err(failed)
     }
 
+    /// The size of a file that is read as a manifest, in bytes.
+    fn manifest_size(&self, path: &Path, metadata: &Metadata) -> Option<usize> {
+        let is_read = is_manifest_name(&path.to_string_lossy()) || self.linked.contains(path);
+        let size = usize::try_from(metadata.len()).unwrap_or(usize::MAX);
+        (metadata.is_file() && is_read).then_some(size)
+    }
+
+    fn oversized(&self, found: &[Found]) -> BTreeMap<String, usize> {
+        let sizes = found.iter().filter_map(|Found { path, metadata }| {
+            let size = self.manifest_size(path, metadata)?;
+            let below = path.strip_prefix(self.root).ok()?;
+            (size > MAX_FILE_BYTES).then(|| (below.to_string_lossy().into_owned(), size))
+        });
+        sizes.collect()
+    }
+
     /// What Git would keep of an entry. Of a file that nobody reads there are no bytes.
     fn object(&self, Found { path, metadata }: &Found) -> Result<(i32, Oid), Error> {
         let failed = |source| unreadable(path, source);
@@ -318,7 +362,6 @@ impl Walk<'_> {
             let commit = commit.map_err(|error| failed(io::Error::other(said(&error))))?;
             return Ok((MODE_SUBMODULE, commit));
         }
-        let is_read = || is_manifest_name(&path.to_string_lossy()) || self.linked.contains(path);
         let (mode, bytes) = if metadata.is_symlink() {
             let text = std::fs::read_link(path).map_err(failed)?;
             (MODE_LINK, text.as_os_str().as_bytes().to_vec())
@@ -327,15 +370,23 @@ impl Walk<'_> {
                 0 => MODE_FILE,
                 _ => MODE_EXECUTABLE,
             };
-            match metadata.is_file() && is_read() {
-                true => (mode, std::fs::read(path).map_err(failed)?),
-                false => (mode, Vec::new()),
-            }
+            let bytes = match self.manifest_size(path, metadata) {
+                Some(size) if size <= MAX_FILE_BYTES => std::fs::read(path),
+                Some(size) if size <= MAX_LOOKED_INTO_BYTES => head_of(path),
+                _ => Ok(Vec::new()),
+            };
+            (mode, bytes.map_err(failed)?)
         };
         let id = self.objects.blob(&bytes);
         let id = id.map_err(|error| failed(io::Error::other(said(&error))))?;
         Ok((mode, id))
     }
+}
+
+fn head_of(path: &Path) -> io::Result<Vec<u8>> {
+    let mut head = vec![0; HEAD_BYTES];
+    File::open(path)?.read_exact(&mut head)?;
+    Ok(head)
 }
 
 /// What a link leads to: perhaps another link.

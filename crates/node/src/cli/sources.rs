@@ -203,6 +203,12 @@ impl Sources {
     fn check_one(&self, application: &Application) -> Result<Rendered, Failure> {
         let mut checked = match self.build(application, None)? {
             Some(made) => {
+                // A member reads the folder of a built application too, within the same limits.
+                if let Err(error @ regraft_repo::Error::TooLarge { .. }) =
+                    self.copy.read(&application.path)
+                {
+                    return Err(unreadable(error));
+                }
                 let files = made.for_clusters().of(SourceTree::default(), "");
                 checked_manifests(application, &files)
             }

@@ -3,11 +3,18 @@
 use super::sources::{Sources, alone, errors};
 use super::{Exit, Failure, Format, output, print};
 use clap::Args;
+use prost::Message as _;
 use regraft_api::ValidationDocument;
-use regraft_model::config::Application;
-use regraft_model::problem::{Problem, Severity};
+use regraft_model::Revision;
+use regraft_model::config::{Application, CONFIG_FOLDER};
+use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::text::counted;
+use regraft_replica::check_size;
+use regraft_state::command::{Command, Envelope};
 use std::path::{Path, PathBuf};
+
+/// Length of a commit's id.
+const REVISION_CHARS: usize = 40;
 
 #[derive(Args)]
 pub(crate) struct ValidateArgs {
@@ -44,6 +51,7 @@ fn validation(sources: &Sources, folder: &Path) -> Result<ValidationDocument, Fa
     let configured = sources.fleet.applications.values();
     let applications: Vec<&Application> = configured.chain(&lone).collect();
     let (mut problems, objects) = sources.check(&applications)?;
+    problems.extend(too_large_to_record(sources));
     if lone.is_some() {
         problems.iter_mut().for_each(|it| without_files(it, folder));
     }
@@ -53,6 +61,32 @@ fn validation(sources: &Sources, folder: &Path) -> Result<ValidationDocument, Fa
         applications: applications.len(),
         objects,
         problems,
+    })
+}
+
+/// The leader records a configuration with one command. This sends the same command through the same check.
+fn too_large_to_record(sources: &Sources) -> Option<Problem> {
+    let command = Command::RecordConfiguration {
+        repository: "repository".into(),
+        branch: sources.branch().unwrap_or_default().into(),
+        revision: Revision("0".repeat(REVISION_CHARS)),
+        fleet: sources.fleet.clone(),
+    };
+    let envelope = Envelope {
+        command: serde_json::to_vec(&command).ok()?,
+        ..Envelope::default()
+    };
+    let refusal = check_size(&envelope.encode_to_vec()).err()?;
+    Some(Problem {
+        location: Location {
+            file: CONFIG_FOLDER.to_owned(),
+            ..Location::default()
+        },
+        severity: Severity::Error,
+        reason: "ConfigurationTooLarge".to_owned(),
+        message: format!("members cannot record this configuration: {refusal}"),
+        action: "move applications to another repository, or `helm.values` into values files"
+            .to_owned(),
     })
 }
 
@@ -183,6 +217,43 @@ mod tests {
         2 applications with 1 object: 1 error
         2 applications with 2 objects: no mistake found; the cluster checks the rest when it applies
         ");
+    }
+
+    fn reasons(document: &ValidationDocument) -> Vec<&str> {
+        errors(&document.problems)
+            .map(|problem| problem.reason.as_str())
+            .collect()
+    }
+
+    #[test]
+    fn a_configuration_that_members_cannot_record_is_an_error() {
+        let with_value = |bytes: usize| {
+            let options = format!(
+                "path: apps/shop, helm: {{values: {{a: {}}}}}",
+                "x".repeat(bytes)
+            );
+            validated(&[(
+                ".regraft/fleet.yaml",
+                &FLEET.replace("path: apps/shop", &options),
+            )])
+        };
+        assert!(!reasons(&with_value(1_000_000)).contains(&"ConfigurationTooLarge"));
+        assert!(reasons(&with_value(1_050_000)).contains(&"ConfigurationTooLarge"));
+    }
+
+    #[test]
+    fn a_manifest_that_is_larger_than_the_memory_is_an_error() {
+        let map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
+        let folder = folder_of(&[("a.yaml", map)]);
+        // The file is sparse: it takes no room on the disk.
+        let huge = std::fs::File::create(folder.path().join("huge.yaml")).unwrap();
+        huge.set_len(1 << 40).unwrap();
+        let sources = Sources::read(folder.path()).unwrap();
+        let document = validation(&sources, folder.path()).unwrap();
+        assert_eq!(
+            (reasons(&document), document.objects),
+            (vec!["FileTooLarge"], 1)
+        );
     }
 
     #[test]
