@@ -29,6 +29,7 @@ mod health_check;
 mod inputs;
 mod kubernetes;
 mod left_out;
+mod list;
 mod made;
 mod manifests;
 mod metrics;

@@ -8,6 +8,7 @@ use crate::files::{Files, Found, files, is_hidden};
 use crate::foreign::{is_foreign, is_lfs_pointer, may_be_manifest};
 use crate::kubernetes;
 use crate::left_out::LeftOut;
+use crate::list::ItemType;
 use crate::made::maker;
 use crate::object::{check, foreign_tool, not_plain};
 use crate::order::{check_marks, name_hook};
@@ -320,12 +321,14 @@ impl Render {
             ));
             return;
         }
+        let item_type = ItemType::of(&node);
         let Content::Map(entries) = node.content else {
             return;
         };
         for (_, items) in entries.into_iter().filter(|(key, _)| key.text == "items") {
             if let Content::List(items) = items.content {
-                for item in items {
+                for mut item in items {
+                    item_type.complete(&mut item);
                     self.document(place, item, depth + 1);
                 }
             }

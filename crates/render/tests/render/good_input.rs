@@ -85,6 +85,31 @@ fn lists_are_flattened() {
 }
 
 #[test]
+fn the_items_of_a_typed_list_get_its_kind() {
+    let rendered = render(&[
+        (
+            "apps/shop/a.json",
+            r#"{"apiVersion": "apps/v1", "kind": "DeploymentList", "items": [{"metadata": {"name": "a"}}]}"#,
+        ),
+        (
+            "apps/shop/b.yaml",
+            "apiVersion: v1\nkind: ConfigMapList\nitems:\n- metadata: {name: b}\n- {apiVersion: v1, kind: Secret, metadata: {name: c}}\n",
+        ),
+    ]);
+    assert_eq!(rendered.problems, []);
+    assert_eq!(
+        keys(&rendered),
+        [
+            "Deployment.apps shop/a",
+            "ConfigMap shop/b",
+            "Secret shop/c"
+        ]
+    );
+    let untyped = "apiVersion: v1\nkind: List\nitems:\n- metadata: {name: b}\n";
+    assert_eq!(render(&[("apps/shop/a.yaml", untyped)]).objects, []);
+}
+
+#[test]
 fn only_namespaced_kinds_get_the_default_namespace() {
     let crd = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: \
                w.example.com}\nspec: {group: example.com, scope: Cluster, names: {kind: Widget}}\n";
