@@ -22,10 +22,15 @@ func build(asked request, files *files, running func(file string)) built {
 	if asked.Decryption == nil {
 		return first.notDecrypted(answer)
 	}
-	if len(answer.Objects) > 0 && first.seed != "" {
-		answer = first.markGenerated(answer, reseeded.run())
+	if len(answer.Objects) == 0 || first.seed == "" {
+		return first.markConfidential(answer, newPass(nil).run())
 	}
-	return first.markConfidential(answer, newPass(nil).run())
+	other := reseeded.run()
+	answer = first.markConfidential(first.markGenerated(answer, other), newPass(nil).run())
+	if asked.Existing == nil || hasError(answer.Problems) {
+		return answer
+	}
+	return first.keepExisting(answer, other, func() *pass { return newPass(asked.Decryption) })
 }
 
 // pass is one run of the tools over a folder.
@@ -38,6 +43,9 @@ type pass struct {
 	seed, seedSuffix string
 	// generated are the texts that the chart drew from the seed.
 	generated []string
+	ledger    ledger
+	// warnings are about input that the pass left unchecked.
+	warnings []problem
 }
 
 // run reports a panic as a problem of the folder: libraries panic on input that they did not expect.
@@ -63,15 +71,14 @@ func (p *pass) run() (answer built) {
 	if len(wrong) > 0 {
 		return built{Problems: wrong}
 	}
-	objects, wrong = substitute(objects, variables, p.asked.Path)
+	objects, wrong = p.substitute(withoutLists(objects), variables)
+	if deep := checkDepth(objects); len(deep) > 0 {
+		return built{Problems: deep}
+	}
 	if left := leftEncrypted(objects); len(left) > 0 {
 		return built{Problems: left}
 	}
-	if len(p.decrypter.opened) > 0 {
-		// Marks belong on the items.
-		objects = withoutLists(objects)
-	}
-	return built{Objects: objects, Problems: append(problems, wrong...)}
+	return built{Objects: objects, Problems: slices.Concat(problems, p.warnings, wrong)}
 }
 
 func (p *pass) objects() ([]object, []problem) {

@@ -35,6 +35,9 @@ func (p *pass) loadChart(folder string, from ...string) (*chart.Chart, error) {
 	if err != nil {
 		return nil, err
 	}
+	if wrong := checkChartFiles(folder, read); wrong != nil {
+		return nil, wrong
+	}
 	for _, file := range read {
 		isOfChart := func(it *archive.BufferedFile) bool { return it.Name == below(path.Dir(file.Name), chartFile) }
 		if path.Base(file.Name) == valuesFile && slices.ContainsFunc(read, isOfChart) {

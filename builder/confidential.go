@@ -17,7 +17,7 @@ const confidentialAnnotation = "regraft.dev/confidential"
 // template encoded or hashed it. Such objects get a mark, and such messages are withheld.
 func (p *pass) markConfidential(answer, public built) built {
 	for i, it := range answer.Problems {
-		if !slices.Contains(neverQuoteValues, it.Reason) && !slices.Contains(public.Problems, it) {
+		if !slices.Contains(neverQuoteValues, it.Reason) && !slices.Contains(public.Problems, it) && !p.isInPlainFile(it) {
 			answer.Problems[i] = p.withheld(it)
 		}
 	}
@@ -42,9 +42,22 @@ func (p *pass) markConfidential(answer, public built) built {
 }
 
 // neverQuoteValues are the reasons whose messages hold no text of a library.
-var neverQuoteValues = []string{undecryptable, invalidSeed, invalidReference, predictableSecret}
+var neverQuoteValues = []string{undecryptable, invalidSeed, invalidReference, predictableSecret, schemaNotChecked, tooDeep, tooManyValues}
+
+// isInPlainFile reports whether a warning names a variable at its place in a committed file. A chart may fail without keys,
+// and then the pass with placeholders repeats no warning.
+func (p *pass) isInPlainFile(warning problem) bool {
+	name, _, _ := strings.Cut(strings.TrimPrefix(warning.Message, "`"), "`")
+	file := p.files.known[ask{Path: warning.Place.File}]
+	return warning.Reason == unsetVariable && file != nil && file.Text != nil && strings.Contains(*file.Text, name)
+}
 
 func (p *pass) withheld(it problem) problem {
+	if it.Reason == unsetVariable {
+		it.Message = "a variable has no value; its name is hidden, because it may be part of a decrypted value"
+		it.Action = "set it in `postBuild`, or write each `$` of the encrypted value as `$$`"
+		return it
+	}
 	// The place comes from the same text as the message.
 	if found := p.files.known[ask{Path: it.Place.File}]; found == nil || !found.isFile() {
 		it.Place = place{File: p.asked.Path}

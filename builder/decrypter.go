@@ -51,6 +51,9 @@ func (d *decrypter) open(file, name string, content []byte) (plain []byte, wrong
 	}()
 	encrypted = bytes.ReplaceAll(encrypted, []byte("\r\n"), []byte("\n"))
 	format := formatOf(name, encrypted)
+	if wrong := checkLimits(file, encrypted); wrong != nil && !dotenvMark.Match(encrypted) && !iniMark.Match(encrypted) {
+		return nil, wrong
+	}
 	documents, err := format.read(encrypted)
 	if err != nil {
 		invalid := invalidYAML(file, err)

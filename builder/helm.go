@@ -79,6 +79,7 @@ func (p *pass) helm() ([]object, []problem) {
 		random.end()
 		return ""
 	}
+	p.ledger.attach(random, functions)
 	h.addPlaces(h.chart)
 	rendered, err := engine.Engine{CustomTemplateFuncs: functions}.RenderWithContext(context.Background(), h.chart, values)
 	if err != nil {
@@ -136,6 +137,7 @@ func (h *helmBuild) prepare() (common.Values, []problem) {
 	if err := chartutil.ProcessDependencies(loaded, values); err != nil {
 		return nil, []problem{h.invalid(err)}
 	}
+	h.skipRemoteSchemas(loaded)
 	release := common.ReleaseOptions{
 		Name: h.options.Release, Namespace: h.options.Namespace, Revision: 1, IsInstall: true,
 	}
@@ -368,6 +370,9 @@ func (h *helmBuild) documents(name, text string) ([]object, []problem) {
 		// It also drops the white space before the first line, except in `crds/`.
 		if strings.Contains(name, "/templates/") {
 			part = strings.TrimLeftFunc(part, unicode.IsSpace)
+		}
+		if wrong := checkRendered(at, part); wrong != nil {
+			return nil, []problem{*wrong}
 		}
 		converted, err := yaml.YAMLToJSON([]byte(part + "\n"))
 		if err != nil {

@@ -122,6 +122,9 @@ func (h *helmBuild) invalid(err error) problem {
 
 // notAMap says why a file has no fields.
 func notAMap(file string, content []byte) *problem {
+	if wrong := checkLimits(file, content); wrong != nil {
+		return wrong
+	}
 	var document yaml3.Node
 	if err := yaml3.Unmarshal(content, &document); err != nil {
 		wrong := invalidYAML(file, err)

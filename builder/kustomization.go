@@ -55,6 +55,9 @@ func isKustomization(file string) bool {
 // readKustomization reads what a kustomization names. A file that is no YAML names nothing: kustomize says why.
 func readKustomization(file string, content []byte) (*kustomization, []problem) {
 	k := &kustomization{file: file}
+	if wrong := checkLimits(file, content); wrong != nil {
+		return k, []problem{*wrong}
+	}
 	var document yaml.Node
 	if k.broken = yaml.Unmarshal(content, &document); k.broken != nil {
 		return k, nil
@@ -66,6 +69,9 @@ func readKustomization(file string, content []byte) (*kustomization, []problem) 
 	}
 	k.root = document.Content[0]
 	var problems []problem
+	if wrong := checkKustomization(k); wrong != nil {
+		problems = append(problems, *wrong)
+	}
 	for field, value := range fields(k.root) {
 		if slices.Contains(charts, field.Value) && len(value.Content) > 0 {
 			problems = append(problems, problem{

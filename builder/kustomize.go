@@ -45,6 +45,8 @@ type overlay struct {
 	// seen are the kustomizations that the build read, in order.
 	seen    []*kustomization
 	refused []problem
+	// uses are the references to each file, by the field that holds them.
+	uses map[string]map[string]reference
 	// withOrigins asks kustomize for an annotation that says where an object comes from.
 	withOrigins bool
 }
@@ -53,6 +55,13 @@ type overlay struct {
 // repository.
 func (p *pass) kustomize(files *files, folder string, options kustomizeOptions) ([]object, []problem) {
 	o := &overlay{files: files, folder: folder, options: options, running: p.running, decrypter: p.decrypter}
+	o.uses = map[string]map[string]reference{}
+	for _, patch := range options.Patches {
+		if wrong := checkEmbedded(place{File: folder}, patch.Patch); wrong != nil {
+			wrong.Message = "a patch in `kustomize.patches` of the Application: " + wrong.Message
+			return nil, []problem{*wrong}
+		}
+	}
 	defer func() {
 		if slices.ContainsFunc(o.seen, func(k *kustomization) bool { return k.hasSchema }) {
 			openapi.ResetOpenAPI()
@@ -90,7 +99,7 @@ func (o *overlay) run() (resmap.ResMap, error) {
 func (o *overlay) read(at string, content []byte) ([]byte, error) {
 	o.running(at)
 	if !isKustomization(at) {
-		plain, wrong := o.decrypted(at, content)
+		plain, wrong := o.prepared(at, content)
 		if wrong != nil {
 			o.refused = append(o.refused, *wrong)
 			return nil, wrong
@@ -112,6 +121,7 @@ func (o *overlay) read(at string, content []byte) ([]byte, error) {
 	if isNew {
 		k := o.seen[len(o.seen)-1]
 		o.files.prepare(k.folder(), k.values())
+		o.noteUses(k)
 	}
 	if at == o.top {
 		return o.changed(content)
@@ -119,18 +129,44 @@ func (o *overlay) read(at string, content []byte) ([]byte, error) {
 	return content, nil
 }
 
+// prepared returns a file as kustomize can read it. The fields that name the file say whether it is YAML.
+func (o *overlay) prepared(at string, content []byte) ([]byte, *problem) {
+	uses := o.uses[at]
+	isData := len(uses) > 0
+	for field := range uses {
+		isData = isData && slices.Contains(generators, field)
+	}
+	// A schema describes objects, and may be deeper than they are.
+	if _, isSchema := uses["openapi"]; !isData && !isSchema {
+		if wrong := checkLimits(at, content); wrong != nil {
+			return nil, wrong
+		}
+	}
+	plain, wrong := o.decrypted(at, content, uses)
+	if _, isResource := uses["resources"]; isResource && wrong == nil {
+		plain = withTypedItems(plain)
+	}
+	return plain, wrong
+}
+
+// noteUses records the files that a kustomization names.
+func (o *overlay) noteUses(k *kustomization) {
+	for _, name := range k.names {
+		at := below(k.folder(), name.value)
+		// kustomize reads a file at the end of its links.
+		for _, at := range []string{at, o.files.look(at).At} {
+			if o.uses[at] == nil {
+				o.uses[at] = map[string]reference{}
+			}
+			o.uses[at][name.field] = name
+		}
+	}
+}
+
 // decrypted opens a file according to the fields that name it.
-func (o *overlay) decrypted(at string, content []byte) ([]byte, *problem) {
+func (o *overlay) decrypted(at string, content []byte, uses map[string]reference) ([]byte, *problem) {
 	if !bytes.Contains(plainText(at, content), []byte(cipherMark)) {
 		return content, nil
-	}
-	uses := map[string]reference{}
-	for _, k := range o.seen {
-		for _, name := range k.names {
-			if below(k.folder(), name.value) == at {
-				uses[name.field] = name
-			}
-		}
 	}
 	if name, isUsed := uses["configMapGenerator"]; isUsed {
 		if plain, wrong := newDecrypter(nil).open(at, at, content); wrong != nil || bytes.Equal(plain, content) {

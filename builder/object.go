@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"strings"
 )
 
 // record is a decoded object, or a map in one.
@@ -54,23 +53,4 @@ func (o *object) annotate(name, value string) {
 	}
 	inner[name] = value
 	o.Object = it.encoded()
-}
-
-// withoutLists replaces each `List` with its items.
-func withoutLists(objects []object) []object {
-	var flat []object
-	for _, it := range objects {
-		var list struct {
-			Kind  string
-			Items []json.RawMessage
-		}
-		if json.Unmarshal(it.Object, &list) != nil || !strings.HasSuffix(list.Kind, "List") || list.Items == nil {
-			flat = append(flat, it)
-			continue
-		}
-		for _, item := range list.Items {
-			flat = append(flat, withoutLists([]object{{Object: item, Origin: it.Origin}})...)
-		}
-	}
-	return flat
 }

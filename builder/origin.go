@@ -118,6 +118,7 @@ func documents(file string, content []byte) []document {
 			return found
 		}
 		if len(node.Content) > 0 {
+			typeItems(node.Content[0])
 			found = append(found, objects(file, node.Content[0])...)
 		}
 	}

@@ -13,6 +13,9 @@ import (
 func (p *pass) manifest(file string) ([]object, []problem) {
 	found := p.files.look(file)
 	content := plainText(file, found.bytes())
+	if wrong := checkLimits(found.At, content); wrong != nil {
+		return nil, []problem{*wrong}
+	}
 	plain, wrong := p.decrypter.openManifest(found.At, content)
 	if wrong != nil {
 		return nil, []problem{*wrong}
@@ -87,7 +90,7 @@ func (p *pass) manifestsBelow(root, inner string, seen map[string]bool) []string
 func (p *pass) postRender(objects []object) ([]object, []problem) {
 	var resources []string
 	added, origins := map[string]string{}, map[string]place{}
-	for i, it := range objects {
+	for i, it := range withoutLists(objects) {
 		name := fmt.Sprintf(".rendered-%d.json", i)
 		resources = append(resources, name)
 		added[below(p.asked.Path, name)], origins[below(p.asked.Path, name)] = string(it.Object), it.Origin

@@ -31,7 +31,8 @@ type random struct {
 	// drawn are the files that got a secret from the seed, each with the function that gave it.
 	drawn map[string]string
 	// texts are all random texts that templates got.
-	texts []string
+	texts  []string
+	ledger *ledger
 }
 
 // run is one run of a file's template.
@@ -52,7 +53,7 @@ func newRandom(seed ...string) *random {
 	for _, part := range seed {
 		fmt.Fprintf(key, "%d:%s", len(part), part)
 	}
-	r := &random{seed: key.Sum(nil), drawn: map[string]string{}}
+	r := &random{seed: key.Sum(nil), drawn: map[string]string{}, ledger: &ledger{}}
 	r.begin("")
 	return r
 }
@@ -135,11 +136,12 @@ func (r *random) seeded(name string, function any) (plain, withPlace any) {
 		if isSecret(name) {
 			r.drawn[r.runs[len(r.runs)-1].file] = name
 		}
-		defer r.draw(name + at)()
+		id, restore := r.draw(name + at)
+		defer restore()
 		if kind.IsVariadic() {
 			return what.CallSlice(arguments)
 		}
-		results := what.Call(arguments)
+		results := r.ledger.call(id, name, what, arguments)
 		if results[0].Kind() == reflect.String {
 			r.texts = append(r.texts, results[0].String())
 		}
@@ -163,15 +165,17 @@ func (r *random) seeded(name string, function any) (plain, withPlace any) {
 }
 
 // draw puts the numbers of a place where libraries take theirs, until the returned function is called.
-func (r *random) draw(place string) (restore func()) {
+func (r *random) draw(place string) (id string, restore func()) {
 	now := r.runs[len(r.runs)-1]
 	mac := hmac.New(sha256.New, r.seed)
 	fmt.Fprintf(mac, "%q %s", now.file, place)
 	mac.Write(binary.BigEndian.AppendUint64(nil, now.uses[place]))
+	id = fmt.Sprintf("%q %s #%d", now.file, place, now.uses[place])
+	mac.Write([]byte(r.ledger.salts[id]))
 	now.uses[place]++
 	before := rand.Reader
 	rand.Reader = chance.NewChaCha8([sha256.Size]byte(mac.Sum(nil)))
-	return func() { rand.Reader = before }
+	return id, func() { rand.Reader = before }
 }
 
 // source gives the drawn numbers to math/rand.

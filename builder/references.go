@@ -126,6 +126,9 @@ func (p *pass) referencedValues() (map[string]any, []problem) {
 			}
 		case value == placeholder && p.decrypter.keys == nil:
 		default:
+			if wrong := checkEmbedded(at, value); wrong != nil {
+				return nil, []problem{*wrong}
+			}
 			values, err := common.ReadValues([]byte(value))
 			if err != nil {
 				return nil, r.wrong(at, fmt.Sprintf("has no YAML map in `%s`", key), "correct it, or add `targetPath` for a single value")

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -14,7 +16,7 @@ const (
 	predictableSecret = "PredictableSecret"
 	// minSeedBytes are 128 bits in hex.
 	minSeedBytes = 32
-	// generatedAnnotation lists the fields with generated values. regraft does not overwrite another value there.
+	// generatedAnnotation lists the fields with generated values, each with a fingerprint of them.
 	generatedAnnotation = "regraft.dev/generated"
 	// minGeneratedBytes keeps short random texts from matching by chance.
 	minGeneratedBytes = 6
@@ -121,38 +123,61 @@ func (p *pass) generatedIn(value string) []string {
 
 var pointerStep = strings.NewReplacer("~", "~0", "/", "~1")
 
-// textsOf returns the texts of an object by JSON pointer. An item of a list goes by its `name`, if it has one.
-func textsOf(it record) map[string]string {
-	texts := map[string]string{}
-	if it.text("kind") == "Secret" {
-		data, _ := dataOf(it)
-		for key, value := range data {
-			texts["/data/"+pointerStep.Replace(key)] = value
+// textsOf returns the texts of an object that get a mark. Checksums and public certificates only follow a Secret.
+func textsOf(fields record) map[string]string {
+	texts := allTextsOf(fields)
+	maps.DeleteFunc(texts, func(pointer, _ string) bool {
+		if fields.text("kind") == "Secret" {
+			return !strings.HasPrefix(pointer, "/data/")
 		}
-		return texts
-	}
-	var walk func(pointer string, value any)
-	walk = func(pointer string, value any) {
+		return slices.ContainsFunc(strings.Split(pointer, "/"), func(step string) bool {
+			return step == "labels" || step == "annotations" || step == "caBundle"
+		})
+	})
+	return texts
+}
+
+// allTextsOf returns the texts of an object by JSON pointer.
+func allTextsOf(fields record) map[string]string {
+	texts := map[string]string{}
+	rewriteTexts(fields, func(pointer, text string) string {
+		texts[pointer] = text
+		return text
+	})
+	return texts
+}
+
+// rewriteTexts replaces each text of an object in place. An item of a list goes by its `name`, if it has one. The values of
+// a Secret are decoded and below `/data`, wherever they are written.
+func rewriteTexts(fields record, rewrite func(pointer, text string) string) {
+	isSecret := fields.text("kind") == "Secret"
+	var walk func(pointer string, value any) any
+	walk = func(pointer string, value any) any {
 		switch value := value.(type) {
 		case string:
-			texts[pointer] = value
+			if key, isPlain := strings.CutPrefix(pointer, "/stringData/"); isSecret && isPlain {
+				return rewrite("/data/"+key, value)
+			}
+			if !isSecret || !strings.HasPrefix(pointer, "/data/") {
+				return rewrite(pointer, value)
+			}
+			// The cluster refuses invalid base64.
+			decoded, _ := base64.StdEncoding.DecodeString(value)
+			if changed := rewrite(pointer, string(decoded)); changed != string(decoded) {
+				return toBase64(changed)
+			}
 		case map[string]any:
-			for name, inner := range value {
-				// Checksums and public certificates only follow a Secret.
-				if name != "labels" && name != "annotations" && name != "caBundle" {
-					walk(pointer+"/"+pointerStep.Replace(name), inner)
-				}
+			for _, name := range slices.Sorted(maps.Keys(value)) {
+				value[name] = walk(pointer+"/"+pointerStep.Replace(name), value[name])
 			}
 		case []any:
 			for i, item := range value {
-				step := strconv.Itoa(i)
-				if named, _ := item.(map[string]any); record(named).text("name") != "" {
-					step = record(named).text("name")
-				}
-				walk(pointer+"/"+pointerStep.Replace(step), item)
+				named, _ := item.(map[string]any)
+				step := cmp.Or(record(named).text("name"), strconv.Itoa(i))
+				value[i] = walk(pointer+"/"+pointerStep.Replace(step), item)
 			}
 		}
+		return value
 	}
-	walk("", map[string]any(it))
-	return texts
+	walk("", map[string]any(fields))
 }

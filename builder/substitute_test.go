@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+)
 
 func TestVariablesAreFilledInAsFluxDoes(t *testing.T) {
 	const files = `
@@ -22,9 +26,105 @@ data: {region: "${region}"}
 	check(t, told(t, root, asked), `
 app/a.yaml:1:1 {"apiVersion":"v1","data":{"kept":"${region}","none":"a","region":"eu","size":"small"},"kind":"ConfigMap","metadata":{"name":"a"}}
 app/b.yaml:1:1 {"apiVersion":"v1","data":{"region":"${region}"},"kind":"ConfigMap","metadata":{"labels":{"kustomize.toolkit.fluxcd.io/substitute":"disabled"},"name":"b"}}
+app/a.yaml:4:81: UnsetVariable: `+"`${none}` has no value and becomes empty; next: set it in `postBuild`, or write `$${none}`"+` to keep the text
 `)
 	asked.Substitute.Strict = true
 	check(t, told(t, root, asked), `
 app/a.yaml:1:1: InvalidVariable: variable not set (strict mode): "none"; next: give the variable a value or a default, `+"`${NAME:=default}`; `$${NAME}`"+` stays as it is
 `)
+}
+
+// substituted builds one manifest with variables, and returns its last object.
+func substituted(t *testing.T, manifest string, variables map[string]string) record {
+	t.Helper()
+	asked := request{Path: "app", Tool: toolKustomize, Substitute: substituteOptions{Variables: variables}}
+	answer := build(asked, onDisk(folderOf(t, "-- app/a.yaml --\n"+manifest)), func(string) {})
+	if len(answer.Problems) > 0 {
+		t.Fatalf("%q: %v", variables, answer.Problems)
+	}
+	return answer.Objects[len(answer.Objects)-1].decoded()
+}
+
+func TestASubstitutedValueArrivesAsItIs(t *testing.T) {
+	for _, value := range []string{
+		"#a1", "*a1", "&a1", "!a1", "48151623", "007", "1.10", "1e3", "true", "no", "null", "~", "a: b", "a #b", "- a", "[a]", "{a: b}",
+		"{", "it's", `"quoted"`, `'`, `a\nb`, " padded ", "|", ">", "%", "@a", "`a`", "${other}", "$$", "one\ntwo\n", "\tü", "---",
+	} {
+		variables := map[string]string{"v": value}
+		secret := substituted(t, `{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {whole: "${v}", part: "x: '${v}'", block: "a\n${v}\n"}}`, variables)
+		pod := substituted(t, `{apiVersion: v1, kind: Pod, metadata: {name: a, annotations: {a: "${v}"}}, spec: {containers: [{name: a, args: ["${v}"], env: [{name: A, value: "${v}"}]}]}}`, variables)
+		found := allTextsOf(secret)
+		for pointer, text := range allTextsOf(pod) {
+			found[pointer] = text
+		}
+		for pointer, expected := range map[string]string{
+			"/data/whole": value, "/data/part": "x: '" + value + "'", "/data/block": "a\n" + value + "\n",
+			"/metadata/annotations/a": value, "/spec/containers/a/args/0": value, "/spec/containers/a/env/A/value": value,
+		} {
+			if found[pointer] != expected {
+				t.Errorf("%s is %q, not %q", pointer, found[pointer], expected)
+			}
+		}
+	}
+}
+
+func TestTheTypedUsesOfFluxStillWork(t *testing.T) {
+	const widgets = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  names: {kind: Widget}
+  versions: [{name: v1, schema: {openAPIV3Schema: {properties: {spec: {properties: {pin: {type: string}}}}}}}]
+---
+apiVersion: example.com/v1
+kind: Widget`
+	const deployment, service, unknown = "apiVersion: apps/v1\nkind: Deployment", "apiVersion: v1\nkind: Service", "apiVersion: other.example/v1\nkind: Other"
+	for _, row := range [][4]string{
+		{deployment, "replicas: ${v}", "3", `{"replicas":3}`},
+		{deployment, `replicas: "${v}"`, "3", `{"replicas":3}`},
+		{deployment, "replicas: ${unset:=2}", "", `{"replicas":2}`},
+		{deployment, "paused: ${v}", "yes", `{"paused":true}`},
+		{deployment, "selector: ${v}", "{matchLabels: {a: b}}", `{"selector":{"matchLabels":{"a":"b"}}}`},
+		{service, "externalIPs: ${v}", "[a, b]", `{"externalIPs":["a","b"]}`},
+		{service, `ports: [{targetPort: "${v}"}]`, "80", `{"ports":[{"targetPort":80}]}`},
+		{service, "clusterIP: ${v}", "", `{"clusterIP":null}`},
+		{service, `externalName: "${v}"`, `"8080"`, `{"externalName":"8080"}`},
+		{service, "externalName: ${v}", `"1.2.3"`, `{"externalName":"1.2.3"}`},
+		{service, `externalName: "${q}${v}${q}"`, "a", `{"externalName":"a"}`},
+		{service, `externalName: ${unset:="1"}`, "", `{"externalName":"1"}`},
+		{service, `selector: {"${v}": a}`, "key", `{"selector":{"key":"a"}}`},
+		{unknown, `size: "${v}"`, "3", `{"size":3}`},
+		{unknown, "ratio: ${v}", "0.50", `{"ratio":0.5}`},
+		{unknown, "hosts: ${v}", "[a, b]", `{"hosts":["a","b"]}`},
+		{unknown, `version: "${v}"`, "1.10", `{"version":"1.10"}`},
+		{unknown, "password: ${v}", "#a", `{"password":"#a"}`},
+		{unknown, "password: ${v}", "1 #a", `{"password":"1 #a"}`},
+		{widgets, "pin: ${v}", "1234", `{"pin":"1234"}`},
+	} {
+		manifest := row[0] + "\nmetadata: {name: a}\nspec:\n  " + row[1]
+		spec, _ := json.Marshal(substituted(t, manifest, map[string]string{"v": row[2], "q": `"`})["spec"])
+		if string(spec) != row[3] {
+			t.Errorf("%s with %q gives %s", row[1], row[2], spec)
+		}
+	}
+}
+
+func TestOnlyVariablesWithoutValueOrDefaultAreNamed(t *testing.T) {
+	root := folderOf(t, `
+-- app/a.yaml --
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: a}
+data:
+  script: |
+    echo $HOME $${ESCAPED} ${set} ${other:=a} ${set:=${UNUSED}}
+    rm -r "${CACHE}/" "${CACHE}" ${other:=${INNER}}`)
+	found := told(t, root, request{Tool: toolKustomize, Substitute: substituteOptions{Variables: map[string]string{"set": "a"}}})
+	contains(t, found, "app/a.yaml:7:12: UnsetVariable: `${CACHE}`", "UnsetVariable: `${INNER}`")
+	if strings.Count(found, unsetVariable) != 2 {
+		t.Error(found)
+	}
+	missing := substituteOptions{From: []dataReference{{Kind: "Secret", Name: "a", Path: "nowhere", Optional: true}}}
+	contains(t, told(t, root, request{Tool: toolKustomize, Substitute: missing}), "`${CACHE}` has no value and stays", `\"${CACHE}/\"`)
 }

@@ -66,6 +66,8 @@ type request struct {
 	Helm       helmOptions       `json:"helm"`
 	Kustomize  kustomizeOptions  `json:"kustomize"`
 	Substitute substituteOptions `json:"substitute"`
+	// Existing asks for the objects with the generated values of one cluster.
+	Existing *existing `json:"existing,omitempty"`
 }
 
 type tool string

@@ -430,6 +430,7 @@ mod tests {
             orphan: Vec::new(),
             replace: Vec::new(),
             access: Default::default(),
+            seeded_chart: None,
             inventory: inventory(names),
             inventory_before: inventory(listed),
         }

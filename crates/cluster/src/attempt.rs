@@ -10,7 +10,6 @@ use crate::classify::{self, Contenders, contenders, failure_of};
 use crate::connection::Connection;
 use crate::discovery::Resource;
 use crate::error::Error;
-use crate::generated;
 use crate::leftover::Leftover;
 use crate::request::{self, Effect, Ownership};
 use crate::traffic::Verb;
@@ -57,7 +56,6 @@ pub(crate) async fn try_out(
         return Err(refusal);
     }
     let path = request::object_path(&resource, &key).map_err(told)?;
-    generated::check(connection, &path, &staged.object).await?;
     let asked = Asked {
         connection,
         path: &path,

@@ -1,103 +1,72 @@
-//! Keeps a password that a chart generated from replacing another one.
+//! Reads the live objects that may hold passwords or keys which a chart generated.
 //!
-//! A database still expects the old password after Helm's release is taken over, or after a new seed or chart version.
-//! Guarantees: a generated value is applied only if the field is empty, has that value, or got that value from regraft
-//! before. `conflicts: Force` does not override this.
-//! Errors: `GeneratedValueDiffers`, or the failure to read the live object.
+//! Guarantees: an application reads only objects that it may write, because its chart can copy their values elsewhere.
+//! Errors: any failure but a missing object or kind. A password that was not read must not count as absent.
 
 use crate::classify::failure;
 use crate::connection::Connection;
-use regraft_model::Object;
-use regraft_model::apply::{ApplyFailure, Retry};
-use regraft_model::confidential::GENERATED_ANNOTATION;
-use serde_json::Value;
-use std::collections::BTreeMap;
+use crate::error::Error;
+use crate::request::{self, Effect};
+use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
+use crate::{Cluster, access, trim};
+use futures::{StreamExt, TryStreamExt, stream};
+use regraft_model::access::Access;
+use regraft_model::apply::{ApplyFailure, KindVersion};
+use regraft_model::object::FIELD_MANAGER;
+use regraft_model::{Object, ObjectKey};
+use serde_json::{Value, json};
 
-/// Reads the object from the server: no watch shows an object before regraft takes it over.
-pub(crate) async fn check(
+impl Cluster {
+    /// Reads the objects that exist, without their status and the server's bookkeeping. It asks the server, because no
+    /// watch shows an object before regraft takes it over.
+    ///
+    /// # Errors
+    /// The first object that cannot be read, or that `access` does not allow to write.
+    pub async fn read_existing(
+        &self,
+        access: Access,
+        objects: &[(KindVersion, ObjectKey)],
+    ) -> Result<Vec<Object>, ApplyFailure> {
+        let connection = self.link.connection();
+        let connection = connection.map_err(|error| failure(None, &error))?;
+        let reads = stream::iter(objects)
+            .map(|(kind, key)| async {
+                match read(&connection, kind, key).await {
+                    Err(Error::NoSuchKind { .. }) => Ok(None),
+                    Err(error) if error.is_not_found() => Ok(None),
+                    other => other.map_err(|error| failure(Some(key.clone()), &error)),
+                }
+            })
+            .buffered(MAX_STAGE_IN_FLIGHT);
+        let found: Vec<Option<Object>> = access::within(access, reads.try_collect()).await?;
+        Ok(found.into_iter().flatten().collect())
+    }
+}
+
+async fn read(
     connection: &Connection,
-    path: &str,
-    desired: &Object,
-) -> Result<(), ApplyFailure> {
-    if desired.annotation(GENERATED_ANNOTATION).is_none() {
-        return Ok(());
+    kind: &KindVersion,
+    key: &ObjectKey,
+) -> Result<Option<Object>, Error> {
+    let resource = connection.discovery.find(connection, kind).await?;
+    if access::refusal(key, resource.scope).is_some() {
+        // The apply reports the refusal, and writes nothing to this object.
+        return Ok(None);
     }
-    let key = desired.key();
-    let fields = match connection.get(path, &key.to_string()).await {
-        Ok(live) => replaced(desired, &Object(live)),
-        Err(error) if error.is_not_found() => Vec::new(),
-        Err(error) => return Err(failure(Some(key), &error)),
-    };
-    if fields.is_empty() {
-        return Ok(());
+    let (path, subject) = (request::object_path(&resource, key)?, key.to_string());
+    let mut live = connection.get(&path, &subject).await?;
+    if access::user().is_some() {
+        // Reads use the member's own user. A dry run proves the right of the application's service account.
+        let request = request::merge(&path, FIELD_MANAGER, &json!({}), Effect::DryRun)?;
+        connection.call(Verb::DryRun, &subject, request).await?;
     }
-    Err(ApplyFailure {
-        key: Some(key),
-        retry: Retry::Waiting,
-        reason: "GeneratedValueDiffers".to_owned(),
-        message: format!(
-            "the chart would replace {} with a newly generated value; set the current value in the chart's values, or delete the object to accept the new one",
-            fields.join(", ")
-        ),
-    })
-}
-
-fn replaced(desired: &Object, live: &Object) -> Vec<String> {
-    let (mut fields, applied) = (fingerprints(desired), fingerprints(live));
-    fields.retain(|field, fingerprint| {
-        let current = text_at(live, field).filter(|it| !it.is_empty());
-        current.is_some()
-            && current != text_at(desired, field)
-            && applied.get(field) != Some(&*fingerprint)
-    });
-    fields.into_keys().collect()
-}
-
-fn fingerprints(object: &Object) -> BTreeMap<String, String> {
-    let written = object.annotation(GENERATED_ANNOTATION).unwrap_or_default();
-    serde_json::from_str(written).unwrap_or_default()
-}
-
-/// Follows a JSON pointer in which an item of a list may go by its `name`.
-fn text_at<'a>(object: &'a Object, pointer: &str) -> Option<&'a str> {
-    let mut value = &object.0;
-    for step in pointer.split('/').skip(1) {
-        let step = step.replace("~1", "/").replace("~0", "~");
-        value = match value {
-            Value::Array(items) => {
-                let named = items.iter().find(|it| it["name"] == step);
-                named.or_else(|| items.get(step.parse::<usize>().ok()?))?
-            }
-            other => other.get(&step)?,
-        };
+    trim::owned(&mut live);
+    if let Some(metadata) = live.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.remove("managedFields");
+        metadata.remove("resourceVersion");
     }
-    value.as_str()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    fn pod(password: &str, fingerprint: Option<&str>) -> Object {
-        let marks = fingerprint.map(|it| json!({"/env/a~1b/value": it}).to_string());
-        Object(json!({
-            "metadata": {"annotations": {(GENERATED_ANNOTATION): marks}},
-            "env": [{"name": "other", "value": "x"}, {"name": "a/b", "value": password}],
-        }))
+    if let Some(fields) = live.as_object_mut() {
+        fields.remove("status");
     }
-
-    #[test]
-    fn a_generated_value_replaces_only_itself() {
-        for (case, live, is_refused) in [
-            ("Helm generated another", pod("old", None), true),
-            ("another seed generated it", pod("old", Some("1")), true),
-            ("somebody edited ours", pod("edited", Some("2")), false),
-            ("it is the same", pod("new", None), false),
-            ("there is none", pod("", None), false),
-        ] {
-            let fields = replaced(&pod("new", Some("2")), &live);
-            assert_eq!(!fields.is_empty(), is_refused, "{case}");
-        }
-    }
+    Ok(Some(Object(live)))
 }

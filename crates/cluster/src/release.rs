@@ -369,6 +369,7 @@ mod tests {
             orphan: Vec::new(),
             replace: Vec::new(),
             access: Default::default(),
+            seeded_chart: None,
             inventory: Inventory::default(),
             inventory_before: Inventory::default(),
         };

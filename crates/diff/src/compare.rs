@@ -1,5 +1,6 @@
 //! One target compared: what has to be written, what must not be, and why.
 
+use crate::kept::{may_derive, with_kept_values, writes_generated};
 use crate::leaf::differences;
 use crate::left;
 use crate::neighbours::{Claim, Neighbours};
@@ -186,6 +187,7 @@ pub(crate) fn demand(
     let mut comparison = Comparison::default();
     let mut scaled = scale_targets(desired.objects);
     let mut demand = Demand::default();
+    let mut derived = Vec::new();
     for object in desired.objects {
         let key = object.key();
         scaled.extend(cluster.scaled.get(&key).cloned());
@@ -230,8 +232,20 @@ pub(crate) fn demand(
                     conflicts: desired.application.conflicts,
                     leave,
                 });
+                continue;
             }
         }
+        if may_derive(&object) {
+            derived.push((object, leave));
+        }
+    }
+    if writes_generated(&demand.staged) {
+        let staged = derived.into_iter().map(|(object, leave)| StagedObject {
+            object: object.into_owned(),
+            conflicts: desired.application.conflicts,
+            leave,
+        });
+        demand.derived = staged.collect();
     }
     (demand, comparison)
 }
@@ -240,6 +254,8 @@ pub(crate) fn demand(
 #[derive(Default)]
 pub(crate) struct Demand {
     pub(crate) staged: Vec<StagedObject>,
+    /// Objects in sync that go with a write of generated values.
+    derived: Vec<StagedObject>,
     pub(crate) after: BTreeMap<ObjectKey, String>,
     pub(crate) wanted: BTreeSet<ObjectKey>,
     /// What removes itself once it is done, with its digest.
@@ -258,12 +274,16 @@ pub(crate) fn finish(
     mut comparison: Comparison,
 ) -> Comparison {
     let Demand {
-        staged,
+        mut staged,
+        derived,
         mut after,
         wanted,
         ran,
         spent,
     } = demand;
+    if writes_generated(&staged) {
+        staged.extend(derived);
+    }
     let (mut prune, mut orphan) = (Vec::new(), Vec::new());
     let mut is_settled = desired.complete == Complete::Yes;
     match desired.complete {
@@ -305,6 +325,7 @@ pub(crate) fn finish(
             orphan,
             replace: Vec::new(),
             access: Default::default(),
+            seeded_chart: None,
             inventory: Inventory {
                 installation: desired.installation.to_owned(),
                 entries: after,
@@ -335,7 +356,7 @@ fn sameness(
         return Sameness::Differs(Vec::new());
     };
     let digest = desired.annotation(DIGEST_ANNOTATION).unwrap_or_default();
-    let mut paths = differences(&desired.0, &live.0);
+    let mut paths = differences(&with_kept_values(desired, live).0, &live.0);
     let is_equal = live.annotation(DIGEST_ANNOTATION) == Some(digest) && paths.is_empty();
     let is_left = |path: &str| {
         let path = FieldPath::parse(path);

@@ -13,6 +13,7 @@
 
 pub mod compare;
 pub mod health;
+mod kept;
 pub mod leaf;
 mod left;
 mod neighbours;
@@ -27,6 +28,7 @@ pub mod waves;
 pub use compare::{
     Blocked, ClusterState, Comparison, Complete, Desired, KnownEqual, LiveObjects, Notice, compare,
 };
+pub use kept::keep_generated;
 pub use left::asked;
 pub use neighbours::{Claim, Neighbours};
 pub use notes::runs_once;

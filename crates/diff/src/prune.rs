@@ -119,6 +119,7 @@ pub fn retire(
         orphan: leaving.orphan,
         replace: Vec::new(),
         access: Default::default(),
+        seeded_chart: None,
         inventory: Inventory {
             installation: inventory.installation.clone(),
             entries: leaving.staying,

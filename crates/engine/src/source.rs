@@ -2,8 +2,9 @@
 
 use regraft_detect::selector;
 use regraft_diff::health::Rules;
-use regraft_diff::{stamp, waves};
+use regraft_diff::{Notice, stamp, waves};
 use regraft_model::apply::KindVersion;
+use regraft_model::build::UNSET_VARIABLE;
 use regraft_model::config::{Application, Fleet};
 use regraft_model::git::Snapshot;
 use regraft_model::id::{ApplicationName, ClusterName, RepositoryName};
@@ -17,6 +18,9 @@ use regraft_render::{HEALING_STOPPED, configuration, inputs_of, manifests};
 use regraft_state::record::Configuration;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// Most variables without a value that one status names: statuses are replicated.
+const MAX_UNSET_NAMED: usize = 10;
 
 /// One tracked branch.
 #[derive(Debug, Default)]
@@ -240,6 +244,28 @@ impl Rendered {
             doubts: rendered.doubts,
             unclear: rendered.unclear,
         }
+    }
+
+    /// Names the variables that have no value. The objects are applied all the same, as in Flux.
+    pub(crate) fn unset_variables(&self) -> Option<Notice> {
+        let problems = self.problems.iter();
+        let unset: Vec<_> = problems
+            .filter(|problem| problem.reason == UNSET_VARIABLE)
+            .collect();
+        let action = &unset.first()?.action;
+        let named = unset.iter().take(MAX_UNSET_NAMED);
+        let mut named: Vec<_> = named
+            .map(|problem| format!("{}: {}", problem.location, problem.message))
+            .collect();
+        if unset.len() > MAX_UNSET_NAMED {
+            let more = unset.len() - MAX_UNSET_NAMED;
+            named.push(format!("`regraft validate` names {more} more"));
+        }
+        Some(Notice {
+            reason: UNSET_VARIABLE,
+            message: format!("{}; {action}", named.join("; ")),
+            is_final: false,
+        })
     }
 
     pub(crate) fn has_errors(&self) -> bool {

@@ -5,7 +5,7 @@ mod act;
 pub use act::{Act, ActOutcome, ActRequest, DISRUPTION_BUDGET, NOT_OURS, Write};
 
 use crate::access::Access;
-use crate::config::Conflicts;
+use crate::config::{Application, Conflicts};
 use crate::field::FieldPath;
 use crate::id::TargetKey;
 use crate::inventory::Notes;
@@ -13,6 +13,7 @@ use crate::object::{Object, ObjectKey};
 use crate::source::Revision;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// A kind to be watched: group, version, kind.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -160,6 +161,8 @@ pub struct ApplyRequest {
     pub replace: Vec<PodToReplace>,
     /// The application's limits. The engine sets them when it sends the request.
     pub access: Access,
+    /// The Application as it was built, if its chart has a seed: the edge keeps the generated values that the cluster has.
+    pub seeded_chart: Option<Arc<Application>>,
     /// The inventory after success. Written as union with `inventory_before` before anything else, and exactly at the
     /// end.
     pub inventory: Inventory,

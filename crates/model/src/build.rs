@@ -19,6 +19,28 @@ pub struct Options {
     /// Charts and repositories that the build sees among its files.
     #[serde(skip_serializing_if = "Sources::is_nothing")]
     pub sources: Sources,
+    /// What one cluster has of the chart, for the build right before a write. No configuration has it.
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
+    pub existing: Option<Existing>,
+}
+
+/// Reason of the warning that names a `${NAME}` without a value.
+pub const UNSET_VARIABLE: &str = "UnsetVariable";
+
+/// Live objects whose generated passwords, keys and certificates a build keeps.
+#[derive(Clone, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Existing {
+    /// The objects, with their secret values.
+    pub objects: Vec<Value>,
+    /// Seconds since 1970: the build renews certificates that end soon.
+    pub now_s: i64,
+}
+
+impl std::fmt::Debug for Existing {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Existing").finish_non_exhaustive()
+    }
 }
 
 impl Options {

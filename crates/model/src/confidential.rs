@@ -8,6 +8,9 @@ use serde_json::Value;
 pub const CONFIDENTIAL_ANNOTATION: &str = "regraft.dev/confidential";
 /// Annotation on objects with passwords or keys that a chart generated: a JSON map from each field to a fingerprint.
 pub const GENERATED_ANNOTATION: &str = "regraft.dev/generated";
+/// Annotation on live objects: a JSON list of pointers to the fields that keep a generated value which is not that of the
+/// chart's seed, or derive from one.
+pub const KEPT_ANNOTATION: &str = "regraft.dev/kept";
 
 /// Fields that identify an object. Statuses show them, too.
 const IDENTITY: [&str; 4] = [

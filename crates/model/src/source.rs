@@ -4,6 +4,7 @@ pub mod links;
 
 use self::links::Node;
 use crate::build::Options;
+use crate::config::Application;
 use crate::object::Object;
 use crate::problem::{Location, Problem};
 use crate::time::Timestamp;
@@ -93,6 +94,8 @@ pub struct SourceTree {
     pub decrypted: BTreeMap<BlobId, Arc<Built>>,
     /// The Application at this revision; only in the history of a built application.
     pub definition: Option<Arc<Definition>>,
+    /// The Application as it was built, if its chart has a seed. The edge builds it again before a write.
+    pub seeded_chart: Option<Arc<Application>>,
 }
 
 /// The document in `.regraft/` that holds an application's build options.

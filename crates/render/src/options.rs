@@ -32,6 +32,7 @@ pub(crate) fn options(reader: &mut Reader<'_>, fields: Fields<'_>) -> Options {
         kustomize: kustomize(reader, fields).unwrap_or_default(),
         variables: variables(reader, fields).unwrap_or_default(),
         sources: sources(reader, fields),
+        existing: None,
     }
 }
 

@@ -315,6 +315,7 @@ pub(crate) fn request(application: &str, objects: &[Object]) -> ApplyRequest {
         orphan: Vec::new(),
         replace: Vec::new(),
         access: Default::default(),
+        seeded_chart: None,
         inventory: inventory(objects),
         inventory_before: Inventory::default(),
     }

@@ -84,6 +84,12 @@ impl Engine {
         let (shared, is_known) = self.shared(target, rendered);
         comparison.notices.extend(shared);
         comparison.notices.extend(memory.rivals.notice());
+        comparison.notices.extend(rendered.unset_variables());
+        if let Some(request) = &mut comparison.request {
+            request
+                .seeded_chart
+                .clone_from(&rendered.files.seeded_chart);
+        }
         let waits = comparison.waits_for_neighbours || !is_known;
         let mut look = judge(rendered, &comparison);
         if let Some(unfinished) = &unfinished {

@@ -190,6 +190,7 @@ fn nothing_left(target: &TargetKey, revision: Revision, inventory: &Inventory) -
         orphan: Vec::new(),
         replace: Vec::new(),
         access: Default::default(),
+        seeded_chart: None,
         inventory: inventory.clone(),
         inventory_before: inventory.clone(),
     }

@@ -4,6 +4,7 @@
 mod acts;
 
 use super::engine::Engine;
+use super::generated::SeededChart;
 use super::hand::{Busy, Hand};
 use crate::clock;
 use crate::config::{ClusterAccess, Way};
@@ -18,7 +19,7 @@ use regraft_model::apply::{
     StagedObject,
 };
 use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::object::Object;
+use regraft_model::object::{Object, ObjectKey};
 use regraft_model::packed::Packed;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -182,6 +183,7 @@ impl Clusters {
     pub(super) fn apply(
         &self,
         request: ApplyRequest,
+        chart: Option<SeededChart>,
         done: impl FnOnce(&ApplyOutcome) + Send + 'static,
     ) -> Option<Event> {
         let mut links = locked(&self.links);
@@ -217,7 +219,7 @@ impl Clusters {
             let target = request.target.clone();
             let outcome = tokio::select! {
                 () = cancel.cancelled() => None,
-                outcome = carry_out(&cluster, &permits, request) => Some(outcome),
+                outcome = carry_out(&cluster, &permits, request, chart) => Some(outcome),
             };
             forget(&shared, &target, number);
             if let Some(outcome) = outcome {
@@ -256,6 +258,22 @@ impl Clusters {
         objects: Vec<StagedObject>,
     ) -> Result<Vec<Preview>, String> {
         let work = |cluster: Cluster| async move { cluster.preview_within(access, objects).await };
+        self.ask(name, work).await
+    }
+
+    /// The objects with the generated values that the cluster has, as an apply would send them.
+    pub(super) async fn keep_existing(
+        &self,
+        name: &ClusterName,
+        chart: SeededChart,
+        mut objects: Vec<StagedObject>,
+        earlier: Vec<ObjectKey>,
+    ) -> Result<Result<Vec<StagedObject>, ApplyFailure>, String> {
+        let work = |cluster: Cluster| async move {
+            let staged = objects.iter_mut().collect();
+            let kept = chart.keep_existing(&cluster, staged, earlier).await;
+            kept.map(|()| objects)
+        };
         self.ask(name, work).await
     }
 
@@ -449,6 +467,7 @@ async fn carry_out(
     cluster: &Cluster,
     permits: &Semaphore,
     mut request: ApplyRequest,
+    chart: Option<SeededChart>,
 ) -> ApplyOutcome {
     let _permit = match permits.try_acquire() {
         Ok(permit) => Ok(permit),
@@ -461,9 +480,31 @@ async fn carry_out(
         &format!("not done after {} s", APPLY_BOUND.as_secs()),
     );
     // Boxed, so that a thousand applies that wait for a permit take no room for their work.
-    tokio::time::timeout(APPLY_BOUND, Box::pin(cluster.apply(request)))
+    tokio::time::timeout(APPLY_BOUND, Box::pin(apply(cluster, request, chart)))
         .await
         .unwrap_or(late)
+}
+
+async fn apply(
+    cluster: &Cluster,
+    mut request: ApplyRequest,
+    chart: Option<SeededChart>,
+) -> ApplyOutcome {
+    if let Some(chart) = chart {
+        let earlier = request.inventory_before.entries.keys().cloned().collect();
+        let staged = request
+            .stages
+            .iter_mut()
+            .flat_map(|stage| &mut stage.objects);
+        let staged = staged.collect();
+        if let Err(failure) = chart.keep_existing(cluster, staged, earlier).await {
+            return ApplyOutcome {
+                failures: vec![failure],
+                ..failed(&request, "", "")
+            };
+        }
+    }
+    cluster.apply(request).await
 }
 
 /// Keeps the objects of a request packed during a wait: one commit may bring a thousand requests.

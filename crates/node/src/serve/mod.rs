@@ -24,6 +24,7 @@ mod engine;
 mod follow;
 mod forge;
 mod gate;
+mod generated;
 mod git;
 mod hand;
 mod http;

@@ -3,6 +3,7 @@
 
 use super::admit::{Admit, Job};
 use super::clusters::Clusters;
+use super::generated::SeededChart;
 use super::git::{BUSY, Git, Work};
 use super::meter::Meter;
 use super::metrics::Metrics;
@@ -123,7 +124,12 @@ impl Runner {
             Effect::Apply(request) => {
                 let metrics = self.metrics.clone();
                 let pods = request.replace.len();
-                self.clusters.apply(*request, move |outcome| {
+                let chart = request.seeded_chart.clone().map(|application| SeededChart {
+                    git: self.git.get(&application.repository).cloned(),
+                    revision: request.revision.clone(),
+                    application,
+                });
+                self.clusters.apply(*request, chart, move |outcome| {
                     metrics.applied(outcome);
                     if pods > 0 && outcome.failures.is_empty() {
                         tracing::info!(

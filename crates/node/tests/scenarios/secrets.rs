@@ -64,7 +64,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: mail}
-data: {url: "smtp-${password}"}
+data: {url: "smtp-${password}", script: "rm -r ${CACHE}/old"}
 -- mail/notes.yaml --
 no: manifest
 -- seed.yaml --
@@ -72,10 +72,16 @@ seed: only-this-test-uses-this-seed-of-a-chart
 -- db/Chart.yaml --
 {apiVersion: v2, name: db, version: 1.0.0}
 -- db/templates/secret.yaml --
+{{ $password := randAlphaNum 18 }}
 apiVersion: v1
 kind: Secret
 metadata: {name: db}
-stringData: {password: "{{ randAlphaNum 18 }}"}
+stringData: {password: "{{ $password }}"}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: db-client}
+data: {url: "db://me:{{ $password }}@old"}
 "#;
 
 /// Writes the repository, and returns it with its private key.
@@ -120,7 +126,8 @@ fn validate_and_render_need_no_key() {
             "{told}"
         );
     };
-    check(&["validate", "."], 0, "4 objects");
+    check(&["validate", "."], 0, "5 objects");
+    check(&["validate", "."], 0, "`${CACHE}` has no value");
     check(&["render", "shop"], 0, "password: encrypted");
     check(&["render", "mail"], 0, "url: smtp-encrypted");
     let many = "{{ range until 10000 }}\n---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: a{{ . }} }}\n{{ end }}";
@@ -148,6 +155,7 @@ fn secrets_reach_the_cluster_and_nothing_else() {
     let mut it = Secrets { fleet, person };
     it.without_a_key_only_siblings_are_applied();
     it.the_password_of_a_running_release_stays(&key);
+    it.a_chart_version_adds_a_password_and_keeps_the_old_one();
     it.a_bad_release_beside_an_encrypted_file_is_reverted();
     it.a_diff_and_a_refusal_hide_decrypted_values();
     it.a_file_with_a_wrong_mac_changes_nothing();
@@ -187,20 +195,10 @@ impl Secrets {
         config["log"]["level"] = json!("debug");
         fs::write(member.config(), config.to_string()).unwrap();
         member.restart().unwrap();
-        self.until_told("db", "would replace /data/password");
-        assert_eq!(self.data("secrets/db"), running["data"]);
-
-        self.fleet
-            .cluster(CLUSTER)
-            .api()
-            .delete(&format!("{CORE}/secrets/db"))
-            .unwrap();
-        self.fleet.ask(1, &["sync", "db"]).unwrap();
         self.fleet.wait_verified(SETTLE_BOUND).unwrap();
-        assert_eq!(
-            self.data("secrets/db")["password"].as_str().map(str::len),
-            Some(24)
-        );
+        assert_eq!(self.data("secrets/db"), running["data"]);
+        assert_eq!(self.data("configmaps/db-client")["url"], "db://me:old@old");
+        self.until_told("mail", "`${CACHE}` has no value");
         assert_eq!(
             self.data("configmaps/mail")["url"],
             format!("smtp-{PASSWORD}")
@@ -216,6 +214,37 @@ impl Secrets {
             login["metadata"]["annotations"]["regraft.dev/confidential"],
             "true"
         );
+    }
+
+    fn a_chart_version_adds_a_password_and_keeps_the_old_one(&mut self) {
+        for (old, new) in [
+            (
+                "{{ $password :=",
+                "{{ $admin := randAlphaNum 18 }}{{ $password :=",
+            ),
+            ("stringData: {", "stringData: {admin: '{{ $admin }}', "),
+            ("@old", "@new"),
+        ] {
+            let template = "db/templates/secret.yaml";
+            self.person.replace(template, old, new).unwrap();
+        }
+        self.person.publish("Add an administrator").unwrap();
+        self.until_url("db://me:old@new");
+        let secret = self.data("secrets/db");
+        assert_eq!(secret["password"], "b2xk");
+        assert_eq!(secret["admin"].as_str().map(str::len), Some(24));
+        // It exits with 1 on a difference.
+        self.fleet.ask(1, &["diff", "db"]).unwrap();
+    }
+
+    fn until_url(&mut self, expected: &str) {
+        wait::until("the release arrives", APPLY_BOUND, || {
+            let url = self.data("configmaps/db-client")["url"].clone();
+            (url == expected)
+                .then_some(())
+                .ok_or_else(|| url.to_string())
+        })
+        .unwrap();
     }
 
     fn a_bad_release_beside_an_encrypted_file_is_reverted(&mut self) {

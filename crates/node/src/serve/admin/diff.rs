@@ -3,6 +3,7 @@
 use super::refusal::Refusal;
 use super::{peers, read};
 use crate::config::Peer;
+use crate::serve::generated::SeededChart;
 use crate::serve::member::Member;
 use crate::serve::staged::staged;
 use regraft_api::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
@@ -225,8 +226,19 @@ async fn previews(
         .map(|rendered| rendered.object)
         .collect();
     let staged = staged(member, installation, (application, cluster), objects).await;
-    let staged =
+    let mut staged =
         staged.ok_or_else(|| Incomparable::unreachable("the answering member is stopping"))?;
+    if let Some(application) = files.seeded_chart {
+        let chart = SeededChart {
+            git: Some(git.clone()),
+            application,
+            revision: head.revision.clone(),
+        };
+        let (clusters, earlier) = (&member.clusters, staged.deletions.clone());
+        let kept = clusters.keep_existing(cluster, chart, staged.objects, earlier);
+        let kept = kept.await.map_err(Incomparable::unreachable)?;
+        staged.objects = kept.map_err(|failure| Incomparable::invalid(failure.message))?;
+    }
     let previews = member
         .clusters
         .preview(cluster, application.access.clone(), staged.objects)

@@ -113,6 +113,11 @@ impl Reader<'_> {
             }
             read => read?.1,
         };
+        let has_seed = !application.build.helm.seed_file.is_empty();
+        let tree = SourceTree {
+            seeded_chart: has_seed.then(|| Arc::new(application.clone())),
+            ..tree
+        };
         Ok((made.id.clone(), made.of(tree, &application.path)))
     }
 

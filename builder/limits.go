@@ -1,0 +1,197 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	yaml "go.yaml.in/yaml/v3"
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	"helm.sh/helm/v4/pkg/chart/loader/archive"
+)
+
+// kustomize and Helm expand aliases and copy nested values without a bound, so a small file can use up the time or the
+// memory of a build. These checks refuse such input before the tools see it, with the reasons that plain manifests get.
+const (
+	tooDeep       = "TooDeep"
+	tooManyValues = "TooManyValues"
+
+	// maxDepth is the limit of plain manifests. The deepest CRD schemas in use stay below 60 levels.
+	maxDepth = 100
+	// maxAliasedValues bounds the values that the aliases of one file add: kustomize needs seconds for that many.
+	maxAliasedValues = 100_000
+	// maxAliasedBytes bounds the text that they add: ten of the largest objects that a cluster stores.
+	maxAliasedBytes = 16 << 20
+	// maxCopiedBytes bounds what the `copy` operations of one JSON patch add. Each can double an object.
+	maxCopiedBytes = 1 << 20
+)
+
+func init() { jsonpatch.AccumulatedCopySizeLimit = maxCopiedBytes }
+
+func tooDeepAt(at place) *problem {
+	return &problem{
+		Place: at, Reason: tooDeep, Message: fmt.Sprintf("is nested deeper than %d levels", maxDepth), Action: "flatten it",
+		isCertain: true,
+	}
+}
+
+func tooManyValuesAt(at place) *problem {
+	return &problem{
+		Place: at, Reason: tooManyValues, Action: "use fewer aliases, or split the file", isCertain: true,
+		Message: fmt.Sprintf("its aliases expand to more than %d values or %d MiB", maxAliasedValues, maxAliasedBytes>>20),
+	}
+}
+
+// checkLimits checks the YAML or JSON of a file. It leaves other mistakes to the reader of the file.
+func checkLimits(file string, content []byte) *problem {
+	expansion := expansion{file: file, anchors: map[*yaml.Node]extent{}}
+	decoder := yaml.NewDecoder(bytes.NewReader(content))
+	for {
+		var document yaml.Node
+		if err := decoder.Decode(&document); err != nil {
+			if strings.Contains(err.Error(), "exceeded max depth") {
+				return tooDeepAt(place{File: file})
+			}
+			return nil
+		}
+		if _, wrong := expansion.measure(&document, -1); wrong != nil {
+			return wrong
+		}
+	}
+}
+
+// checkEmbedded checks YAML inside a string, such as an inline patch.
+func checkEmbedded(at place, text string) *problem {
+	wrong := checkLimits(at.File, []byte(text))
+	if wrong != nil {
+		wrong.Place = at
+	}
+	return wrong
+}
+
+// extent is the size of a value with its aliases expanded.
+type extent struct{ values, bytes, depth int }
+
+// expansion measures the documents of one file without expanding them.
+type expansion struct {
+	file    string
+	anchors map[*yaml.Node]extent
+	aliased extent
+}
+
+func (e *expansion) measure(node *yaml.Node, depth int) (extent, *problem) {
+	at := place{File: e.file, Line: node.Line, Column: node.Column}
+	if node.Kind == yaml.AliasNode {
+		// An anchor that is still open contains its own alias.
+		size, isClosed := e.anchors[node.Alias]
+		if !isClosed || depth+size.depth > maxDepth {
+			return size, tooDeepAt(at)
+		}
+		e.aliased.values += size.values
+		e.aliased.bytes += size.bytes
+		if e.aliased.values > maxAliasedValues || e.aliased.bytes > maxAliasedBytes {
+			return size, tooManyValuesAt(at)
+		}
+		return size, nil
+	}
+	size := extent{values: 1, bytes: len(node.Value)}
+	if depth > maxDepth {
+		return size, tooDeepAt(at)
+	}
+	for _, child := range node.Content {
+		inner, wrong := e.measure(child, depth+1)
+		if wrong != nil {
+			return size, wrong
+		}
+		size = extent{size.values + inner.values, size.bytes + inner.bytes, max(size.depth, inner.depth+1)}
+	}
+	if node.Anchor != "" {
+		e.anchors[node] = size
+	}
+	return size, nil
+}
+
+// checkKustomization checks the patches and plugin configurations that a kustomization holds as strings.
+func checkKustomization(k *kustomization) *problem {
+	for field, list := range fields(k.root) {
+		if !slices.Contains(listsOfPathsOrText, field.Value) && !slices.Contains(listsWithPath, field.Value) {
+			continue
+		}
+		for _, item := range list.Content {
+			if patch := get(item, "patch"); patch != nil {
+				item = patch
+			}
+			if item.Kind == yaml.AliasNode {
+				item = item.Alias
+			}
+			if wrong := checkEmbedded(k.at(item), item.Value); wrong != nil {
+				return wrong
+			}
+		}
+	}
+	return nil
+}
+
+// chartDataFiles are the files that Helm parses when it loads a chart.
+var chartDataFiles = []string{chartFile, valuesFile, schemaFile, "Chart.lock", "requirements.yaml", "requirements.lock"}
+
+// checkChartFiles checks a chart and the charts in it, packed ones too.
+func checkChartFiles(folder string, files []*archive.BufferedFile) *problem {
+	for _, file := range files {
+		var wrong *problem
+		parent := path.Dir(file.Name)
+		isOfChart := parent == "." || path.Base(path.Dir(parent)) == chartsFolder
+		if isOfChart && slices.Contains(chartDataFiles, path.Base(file.Name)) {
+			wrong = checkLimits(below(folder, file.Name), file.Data)
+		} else if path.Base(parent) == chartsFolder && path.Ext(file.Name) == ".tgz" {
+			// Helm reports a damaged archive.
+			packed, _ := archive.LoadArchiveFiles(bytes.NewReader(file.Data))
+			wrong = checkChartFiles(below(folder, file.Name), packed)
+		}
+		if wrong != nil {
+			return wrong
+		}
+	}
+	return nil
+}
+
+// checkRendered checks one document that a template gave. Most have no aliases and little nesting, and need no second parse.
+func checkRendered(at place, document string) *problem {
+	hasAliases := strings.Contains(document, "&") && strings.Contains(document, "*")
+	if !hasAliases && strings.Count(document, "[")+strings.Count(document, "{")+strings.Count(document, "- - ") <= maxDepth {
+		return nil
+	}
+	return checkEmbedded(at, document)
+}
+
+// checkDepth checks the built objects: patches, templates and variables can nest what was flat.
+func checkDepth(objects []object) []problem {
+	var problems []problem
+	for _, built := range objects {
+		if jsonDepth(built.Object) > maxDepth+1 {
+			problems = append(problems, *tooDeepAt(built.Origin))
+		}
+	}
+	return problems
+}
+
+func jsonDepth(content []byte) (deepest int) {
+	depth, isInString := 0, false
+	for i := 0; i < len(content); i++ {
+		switch char := content[i]; {
+		case char == '\\':
+			i++
+		case char == '"':
+			isInString = !isInString
+		case isInString:
+		case char == '{' || char == '[':
+			depth++
+			deepest = max(deepest, depth)
+		case char == '}' || char == ']':
+			depth--
+		}
+	}
+	return deepest
+}
