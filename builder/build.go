@@ -13,6 +13,7 @@ func build(asked request, files *files, running func(file string)) built {
 	first, reseeded := newPass(asked.Decryption), newPass(asked.Decryption)
 	reseeded.seedSuffix = " again"
 	answer := first.run()
+	answer.Reads, answer.Assumed = first.reads, first.assumed
 	if slices.ContainsFunc(answer.Problems, isPredictable) && !needsSeed(answer.Objects, reseeded.run().Objects) {
 		answer.Problems = slices.DeleteFunc(answer.Problems, isPredictable)
 	}
@@ -39,6 +40,9 @@ type pass struct {
 	files     *files
 	running   func(file string)
 	decrypter *decrypter
+	// reads and assumed are those of the answer.
+	reads   chartReads
+	assumed string
 	// seed is the secret behind the random values of a chart. A seedSuffix gives other values.
 	seed, seedSuffix string
 	// generated are the texts that the chart drew from the seed.

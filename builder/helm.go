@@ -32,12 +32,14 @@ type helmOptions struct {
 	ValuesFrom  []dataReference `json:"valuesFrom,omitempty"`
 	// Values win over all files.
 	Values map[string]any `json:"values,omitempty"`
-	// KubeVersion and APIVersions are those of the cluster; without them, those that Helm knows.
+	// KubeVersion replaces the version of the cluster, and APIVersions add to its APIs.
 	KubeVersion string   `json:"kubeVersion,omitempty"`
 	APIVersions []string `json:"apiVersions,omitempty"`
 	SkipCRDs    bool     `json:"skipCrds,omitempty"`
 	// SeedFile holds the secret behind random values, from the repository's root.
 	SeedFile string `json:"seedFile,omitempty"`
+	// Context is the release and the cluster that the build is for.
+	Context chartContext `json:"context"`
 }
 
 // release names as `helm template` has them.
@@ -53,30 +55,39 @@ type helmBuild struct {
 	folder  string
 	options helmOptions
 	chart   *chart.Chart
+	guesses guesses
+	// namedAPIs are those that templates ask for by name.
+	namedAPIs []string
 }
 
-// helm builds a chart as `helm template` does, without its tests.
-func (p *pass) helm() ([]object, []problem) {
-	if wrong := p.readSeed(); wrong != nil {
-		return nil, []problem{*wrong}
-	}
+func (p *pass) newHelmBuild(known guesses) *helmBuild {
 	options := p.asked.Helm
 	options.Release = cmp.Or(options.Release, defaultRelease)
 	options.Namespace = cmp.Or(options.Namespace, defaultNamespace)
-	h := &helmBuild{pass: p, files: p.files, folder: p.asked.Path, options: options}
+	return &helmBuild{pass: p, files: p.files, folder: p.asked.Path, options: options, guesses: known}
+}
+
+// run runs the templates once.
+func (h *helmBuild) run() ([]object, []problem) {
+	p, options := h.pass, h.options
 	values, problems := h.prepare()
 	if len(problems) > 0 {
 		return nil, problems
 	}
 	random := newRandom(p.seed+p.seedSuffix, h.chart.Name(), options.Release, options.Namespace)
 	functions := random.functions()
+	maps.Copy(functions, clocks(options.Context.now()))
+	running := func() string { return random.runs[len(random.runs)-1].file }
+	functions["lookup"] = func(_, _, _, _ string) map[string]any { return h.lookup(running()) }
 	functions[reached] = func(template string) string {
 		p.running(h.place(template).File)
 		random.begin(template)
+		h.showOccasion(values, template)
 		return ""
 	}
 	functions[left] = func() string {
 		random.end()
+		h.showOccasion(values, running())
 		return ""
 	}
 	p.ledger.attach(random, functions)
@@ -139,7 +150,7 @@ func (h *helmBuild) prepare() (common.Values, []problem) {
 	}
 	h.skipRemoteSchemas(loaded)
 	release := common.ReleaseOptions{
-		Name: h.options.Release, Namespace: h.options.Namespace, Revision: 1, IsInstall: true,
+		Name: h.options.Release, Namespace: h.options.Namespace, Revision: max(1, h.options.Context.Release.Revision),
 	}
 	all, err := util.ToRenderValues(loaded, values, release, capabilities)
 	if err != nil {
@@ -150,24 +161,10 @@ func (h *helmBuild) prepare() (common.Values, []problem) {
 			Action:  "correct the values: the chart's `values.schema.json` says what it takes",
 		}}
 	}
+	h.scan(all["Values"])
+	capabilities.APIVersions = append(capabilities.APIVersions, h.ownAPIs()...)
+	h.pass.assumed = h.assumptions(capabilities)
 	return all, nil
-}
-
-func (h *helmBuild) capabilities() (*common.Capabilities, error) {
-	capabilities := common.DefaultCapabilities.Copy()
-	if h.options.KubeVersion != "" {
-		version, err := common.ParseKubeVersion(h.options.KubeVersion)
-		if err != nil {
-			return nil, fmt.Errorf("`%s` is no version of Kubernetes: %w", h.options.KubeVersion, err)
-		}
-		capabilities.KubeVersion = *version
-	}
-	capabilities.APIVersions = slices.Concat(capabilities.APIVersions, h.options.APIVersions)
-	wanted := h.chart.Metadata.KubeVersion
-	if wanted != "" && !chartutil.IsCompatibleRange(wanted, capabilities.KubeVersion.String()) {
-		return nil, fmt.Errorf("the chart is for Kubernetes %s, not for %s", wanted, capabilities.KubeVersion.Version)
-	}
-	return capabilities, nil
 }
 
 // missingDependencies are those that Chart.yaml names and `charts/` does not have.

@@ -42,7 +42,7 @@ type run struct {
 	uses map[string]uint64
 }
 
-// epoch is what templates get for the time. A real clock would change the objects at every build.
+// epoch is the time of certificates, and of a build without a release. A real clock would change the objects at every build.
 var epoch = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // placed ends the names of functions that get their place as the first argument; places writes them.
@@ -75,7 +75,6 @@ func (r *random) functions() template.FuncMap {
 	for name, function := range r.chances() {
 		all[name], all[name+placed] = r.seeded(name, function)
 	}
-	maps.Copy(all, clocks())
 	// Helm gives these in the order of a Go map: another one each time.
 	all["keys"] = sortedKeys
 	all["values"] = func(of map[string]any) []any {
@@ -189,38 +188,38 @@ func (source) Uint64() uint64 {
 }
 
 // clocks are the functions that read the time.
-func clocks() template.FuncMap {
+func clocks(now time.Time) template.FuncMap {
 	sprigs := sprig.TxtFuncMap()
 	inZone := sprigs["dateInZone"].(func(string, any, string) string)
 	// Without a time they take the present one.
-	format := func(layout string, date any, zone string) string { return inZone(layout, orEpoch(date), zone) }
+	format := func(layout string, date any, zone string) string { return inZone(layout, orNow(date, now), zone) }
 	round := sprigs["durationRound"].(func(any) string)
 	return template.FuncMap{
-		"now":            func() time.Time { return epoch },
+		"now":            func() time.Time { return now },
 		"date":           func(layout string, date any) string { return format(layout, date, "UTC") },
 		"dateInZone":     format,
 		"date_in_zone":   format,
 		"htmlDate":       func(date any) string { return format(time.DateOnly, date, "UTC") },
 		"htmlDateInZone": func(date any, zone string) string { return format(time.DateOnly, date, zone) },
-		"ago":            func(date any) string { return epoch.Sub(moment(date)).Round(time.Second).String() },
+		"ago":            func(date any) string { return now.Sub(moment(date, now)).Round(time.Second).String() },
 		"durationRound": func(duration any) string {
 			if since, ok := duration.(time.Time); ok {
-				duration = int64(epoch.Sub(since))
+				duration = int64(now.Sub(since))
 			}
 			return round(duration)
 		},
 	}
 }
 
-func orEpoch(date any) any {
+func orNow(date any, now time.Time) any {
 	switch date.(type) {
 	case time.Time, *time.Time, int64, int, int32:
 		return date
 	}
-	return epoch
+	return now
 }
 
-func moment(date any) time.Time {
+func moment(date any, now time.Time) time.Time {
 	switch date := date.(type) {
 	case time.Time:
 		return date
@@ -229,7 +228,7 @@ func moment(date any) time.Time {
 	case int:
 		return time.Unix(int64(date), 0)
 	}
-	return epoch
+	return now
 }
 
 func sortedKeys(of ...map[string]any) []string {

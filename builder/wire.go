@@ -82,6 +82,9 @@ const (
 type built struct {
 	Objects  []object  `json:"objects,omitempty"`
 	Problems []problem `json:"problems,omitempty"`
+	// Reads says what a chart reads of its context, and Assumed what a build without a cluster takes for that.
+	Reads   chartReads `json:"reads"`
+	Assumed string     `json:"assumed,omitempty"`
 	// Ends says that this process ends with this answer.
 	Ends bool `json:"ends,omitempty"`
 }

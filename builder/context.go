@@ -1,0 +1,238 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"helm.sh/helm/v4/pkg/chart/common"
+	chart "helm.sh/helm/v4/pkg/chart/v2"
+	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
+	"sigs.k8s.io/yaml"
+)
+
+// chartContext is the release and the cluster that a chart is built for. Its zero value is a build without a cluster.
+type chartContext struct {
+	Release struct {
+		Occasion string `json:"occasion"`
+		Revision int    `json:"revision"`
+		// Time is in milliseconds since 1970.
+		Time int64 `json:"time"`
+	} `json:"release"`
+	Cluster *cluster `json:"cluster"`
+}
+
+type cluster struct {
+	Version string `json:"version"`
+	// APIs are the kinds of each API version.
+	APIs map[string][]string `json:"apis"`
+}
+
+// chartReads are the parts of a context that a chart may read. Too many cost a build; too few give wrong objects.
+type chartReads struct {
+	Release bool `json:"release"`
+	Cluster bool `json:"cluster"`
+}
+
+func (c chartContext) isUpgrade() bool { return c.Release.Occasion == "upgrade" }
+
+func (c chartContext) now() time.Time {
+	if c.Release.Time == 0 {
+		return epoch
+	}
+	return time.UnixMilli(c.Release.Time).UTC()
+}
+
+// guesses are what one run of the templates takes over from the runs before it.
+type guesses struct {
+	// installing are the templates that call `lookup`. It finds nothing, as at an install, so they see an install: at an
+	// upgrade they would fail, or leave a password empty.
+	installing map[string]bool
+	// apis are assumed without a cluster, because the chart fails without them.
+	apis []string
+}
+
+// maxRuns bounds the runs of a chart's templates. Each may fail at one more template that calls `lookup`.
+const maxRuns = 16
+
+// helm builds a chart as `helm template` does, without its tests, for the context in its options.
+func (p *pass) helm() ([]object, []problem) {
+	if wrong := p.readSeed(); wrong != nil {
+		return nil, []problem{*wrong}
+	}
+	known := guesses{installing: map[string]bool{}}
+	for run := 1; ; run++ {
+		before := len(known.installing)
+		h := p.newHelmBuild(known)
+		objects, problems := h.run()
+		if len(known.installing) > before && p.reads.Release && run < maxRuns {
+			continue
+		}
+		if hasError(problems) && p.asked.Helm.Context.Cluster == nil && len(h.namedAPIs) > 0 {
+			// Healing compares builds without a cluster, so they must succeed wherever a cluster's would.
+			known.apis = h.namedAPIs
+			if objects, problems := p.newHelmBuild(known).run(); !hasError(problems) {
+				return objects, problems
+			}
+		}
+		return objects, problems
+	}
+}
+
+// showOccasion sets install or upgrade for the template that runs.
+func (h *helmBuild) showOccasion(values common.Values, template string) {
+	if release, ok := values["Release"].(map[string]any); ok {
+		isUpgrade := h.options.Context.isUpgrade() && !h.guesses.installing[template]
+		release["IsInstall"], release["IsUpgrade"] = !isUpgrade, isUpgrade
+	}
+}
+
+// lookup finds nothing, and notes the template that asked.
+func (h *helmBuild) lookup(template string) map[string]any {
+	if h.options.Context.isUpgrade() {
+		h.guesses.installing[template] = true
+	}
+	return map[string]any{}
+}
+
+// capabilities are those of the cluster, or those that Helm knows. The options win.
+func (h *helmBuild) capabilities() (*common.Capabilities, error) {
+	capabilities := common.DefaultCapabilities.Copy()
+	wanted := h.chart.Metadata.KubeVersion
+	text := h.options.KubeVersion
+	if served := h.options.Context.Cluster; served != nil {
+		text = cmp.Or(text, served.Version)
+		capabilities.APIVersions = apiVersions(served.APIs)
+	} else if text == "" {
+		text = nearestVersion(capabilities.KubeVersion, wanted)
+	}
+	version, err := common.ParseKubeVersion(text)
+	if err != nil {
+		return nil, fmt.Errorf("`%s` is no version of Kubernetes: %w", text, err)
+	}
+	capabilities.KubeVersion = *version
+	capabilities.APIVersions = slices.Concat(capabilities.APIVersions, h.options.APIVersions, h.guesses.apis)
+	if wanted != "" && !chartutil.IsCompatibleRange(wanted, capabilities.KubeVersion.String()) {
+		return nil, fmt.Errorf("the chart is for Kubernetes %s, not for %s", wanted, capabilities.KubeVersion.Version)
+	}
+	return capabilities, nil
+}
+
+// nearestVersion is the version that Helm knows, or the nearest one that the chart is for.
+func nearestVersion(known common.KubeVersion, wanted string) string {
+	minor, _ := strconv.Atoi(known.Minor)
+	for distance := 0; wanted != "" && distance <= minor; distance++ {
+		for _, it := range []int{minor - distance, minor + distance} {
+			if version := fmt.Sprintf("v%s.%d.0", known.Major, it); chartutil.IsCompatibleRange(wanted, version) {
+				return version
+			}
+		}
+	}
+	return known.Version
+}
+
+// apiVersions lists APIs as Helm does: `group/version` and `group/version/Kind`.
+func apiVersions(apis map[string][]string) []string {
+	var all []string
+	for _, version := range slices.Sorted(maps.Keys(apis)) {
+		all = append(all, version)
+		for _, kind := range apis[version] {
+			all = append(all, version+"/"+kind)
+		}
+	}
+	return all
+}
+
+// ownAPIs are those of the chart's `crds/`. Helm installs these before it asks the cluster.
+func (h *helmBuild) ownAPIs() []string {
+	if h.options.Context.Cluster == nil || h.options.SkipCRDs || !h.pass.reads.Cluster {
+		return nil
+	}
+	apis := map[string][]string{}
+	for _, file := range h.chart.CRDObjects() {
+		for _, document := range split(string(file.File.Data)) {
+			var crd struct {
+				Spec struct {
+					Group    string
+					Names    struct{ Kind string }
+					Versions []struct {
+						Name   string
+						Served bool
+					}
+				}
+			}
+			// `definitions` reports what is wrong with it.
+			_ = yaml.Unmarshal([]byte(document), &crd)
+			for _, version := range crd.Spec.Versions {
+				if name := crd.Spec.Group + "/" + version.Name; version.Served {
+					apis[name] = append(apis[name], crd.Spec.Names.Kind)
+				}
+			}
+		}
+	}
+	return apiVersions(apis)
+}
+
+var (
+	readsRelease = regexp.MustCompile(`[."](Revision|IsInstall|IsUpgrade)\b|\bto\w+ \$?\.Release[^.]|\.Release\s*\||\{\{[^}]*\b(now|ago|durationRound)\b`)
+	readsCluster = regexp.MustCompile(`[."]Capabilities\b`)
+	namesAPI     = regexp.MustCompile(`APIVersions\.Has\s+"([^"]+)"`)
+)
+
+// scan finds what the chart may read of its context. `tpl` runs values and other files too.
+func (h *helmBuild) scan(values any) {
+	// The values came from YAML, so they are JSON.
+	text, _ := json.Marshal(values)
+	texts := append(textsOfChart(h.chart), text)
+	reads := chartReads{Cluster: h.chart.Metadata.KubeVersion != ""}
+	for _, text := range texts {
+		if !strings.Contains(string(text), "{{") {
+			continue
+		}
+		reads.Release = reads.Release || readsRelease.Match(text)
+		if readsCluster.Match(text) {
+			reads.Cluster = true
+			for _, found := range namesAPI.FindAllSubmatch(text, -1) {
+				h.namedAPIs = append(h.namedAPIs, string(found[1]))
+			}
+		}
+	}
+	slices.Sort(h.namedAPIs)
+	h.pass.reads, h.namedAPIs = reads, slices.Compact(h.namedAPIs)
+}
+
+func textsOfChart(of *chart.Chart) [][]byte {
+	var texts [][]byte
+	for _, file := range slices.Concat(of.Templates, of.Files) {
+		// Large, and never run.
+		if !strings.HasPrefix(file.Name, "crds/") && !strings.HasSuffix(file.Name, ".md") {
+			texts = append(texts, file.Data)
+		}
+	}
+	for _, it := range of.Dependencies() {
+		texts = append(texts, textsOfChart(it)...)
+	}
+	return texts
+}
+
+// assumptions says what a build without a cluster takes for the parts of a context that the chart reads.
+func (h *helmBuild) assumptions(capabilities *common.Capabilities) string {
+	var parts []string
+	if h.pass.reads.Release {
+		parts = append(parts, "a first install (.Release.IsInstall, not .Release.IsUpgrade), revision 1 and the time "+epoch.Format(time.RFC3339))
+	}
+	if h.pass.reads.Cluster {
+		apis := "the API versions that Helm knows"
+		if more := slices.Concat(h.options.APIVersions, h.guesses.apis); len(more) > 0 {
+			apis += " and " + strings.Join(more, ", ")
+		}
+		parts = append(parts, fmt.Sprintf("Kubernetes %s with %s (`helm.kubeVersion` and `helm.apiVersions` set them)", capabilities.KubeVersion.Version, apis))
+	}
+	return strings.Join(parts, ", and ")
+}
