@@ -108,7 +108,7 @@ impl Builder {
             }
         }
         let (built, holds) = self.run(files, &request)?;
-        let built = Arc::new(Packed::of(&built));
+        let built = Arc::new(Packed::of(&built, &key));
         if holds == Holds::ForItsInputs {
             locked(&self.cache).keep(&key, &built);
         }
@@ -224,6 +224,8 @@ fn built(answer: Answer, inputs: Inputs) -> Built {
         objects: objects.collect(),
         problems: answer.problems.into_iter().map(Problem::from).collect(),
         inputs,
+        reads: answer.reads,
+        assumed: answer.assumed,
     }
 }
 

@@ -1,6 +1,7 @@
 //! Results of former builds, as long as their inputs are the same.
 
 use crate::{Built, BuiltObject, Inputs};
+use regraft_model::release::ChartReads;
 use regraft_model::{Location, Object, Problem};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -27,11 +28,14 @@ pub(crate) struct Packed {
     objects: Vec<(Box<str>, Location)>,
     problems: Vec<Problem>,
     pub(crate) inputs: Inputs,
+    reads: ChartReads,
+    assumed: String,
     bytes: usize,
 }
 
 impl Packed {
-    pub(crate) fn of(built: &Built) -> Self {
+    /// `request` is its key, which holds the APIs of a cluster if the build is for one.
+    pub(crate) fn of(built: &Built, request: &str) -> Self {
         let objects = built.objects.iter();
         let objects = objects.map(|it| (it.object.0.to_string().into(), it.location.clone()));
         let objects: Vec<(Box<str>, _)> = objects.collect();
@@ -40,7 +44,9 @@ impl Packed {
             objects,
             problems: built.problems.clone(),
             inputs: built.inputs.clone(),
-            bytes: text + INPUT_BYTES * (1 + built.inputs.0.len()),
+            reads: built.reads,
+            assumed: built.assumed.clone(),
+            bytes: request.len() + text + INPUT_BYTES * (1 + built.inputs.0.len()),
         }
     }
 
@@ -53,6 +59,8 @@ impl Packed {
             objects: objects.collect(),
             problems: self.problems.clone(),
             inputs: self.inputs.clone(),
+            reads: self.reads,
+            assumed: self.assumed.clone(),
         }
     }
 }

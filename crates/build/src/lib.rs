@@ -37,6 +37,7 @@ pub use keys::{Decryption, Key};
 pub use program::Program;
 pub use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Target, Variables};
 
+use regraft_model::release::ChartReads;
 use regraft_model::{Location, Object, Problem};
 
 /// What a folder gives.
@@ -48,6 +49,10 @@ pub struct Built {
     pub problems: Vec<Problem>,
     /// Everything that the build depends on: while it stays the same, so does the result.
     pub inputs: Inputs,
+    /// What a chart reads of its release and its cluster.
+    pub reads: ChartReads,
+    /// For people: what the build of a chart took for these, if the options have no context.
+    pub assumed: String,
 }
 
 /// An object and where it comes from.

@@ -5,6 +5,7 @@ use crate::keys::Decryption;
 use data_encoding::BASE64;
 use regraft_model::build::Options;
 use regraft_model::problem::Severity;
+use regraft_model::release::ChartReads;
 use regraft_model::{Location, Problem};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -94,6 +95,10 @@ pub(crate) struct Answer {
     pub(crate) objects: Vec<AnswerObject>,
     #[serde(default)]
     pub(crate) problems: Vec<AnswerProblem>,
+    #[serde(default)]
+    pub(crate) reads: ChartReads,
+    #[serde(default)]
+    pub(crate) assumed: String,
     /// Whether the helper ends with this answer.
     #[serde(default)]
     pub(crate) ends: bool,

@@ -16,7 +16,7 @@ use crate::digest::digest;
 use crate::error::Error;
 use crate::request::{self, Effect};
 use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
-use crate::{inventory, release, replace, siblings, stuck, trim, wait};
+use crate::{hook, inventory, release, replace, siblings, stuck, trim, wait};
 use futures::{StreamExt, stream};
 use regraft_model::apply::{
     ApplyFailure, ApplyOutcome, ApplyRequest, Inventory, Stage, StageWait, StagedObject, Written,
@@ -112,6 +112,7 @@ async fn run_stage(
     stage: &Stage,
     objects: &mut Vec<(Object, Written)>,
 ) -> Result<(), Vec<ApplyFailure>> {
+    hook::clear_leftovers(connection, stage).await?;
     let before = connection.stuck.of(target);
     let (first, standing) = stuck::parted(&stage.objects, &before);
     let mut refused = dry_run_all(connection, first).await.1;

@@ -11,6 +11,7 @@ use kube::core::Version;
 use kube::core::discovery::ApiResource;
 use kube::core::discovery::v2::{APIGroupDiscoveryList, APIResourceDiscovery};
 use regraft_model::apply::{KindScope, KindVersion};
+use regraft_model::release::Apis;
 use std::collections::HashMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
@@ -32,6 +33,8 @@ type Kinds = HashMap<KindVersion, Arc<Resource>>;
 /// The kinds of one server.
 pub(crate) struct Discovery {
     kinds: RwLock<Arc<Kinds>>,
+    /// All that the server lists, also kinds that cannot be applied.
+    apis: RwLock<Arc<Apis>>,
     refreshed: Mutex<Option<Instant>>,
     changes: watch::Sender<u64>,
 }
@@ -40,6 +43,7 @@ impl Default for Discovery {
     fn default() -> Self {
         Self {
             kinds: RwLock::default(),
+            apis: RwLock::default(),
             refreshed: Mutex::default(),
             changes: watch::channel(0).0,
         }
@@ -101,6 +105,17 @@ impl Discovery {
         self.read(connection, &mut refreshed).await
     }
 
+    /// The APIs that the server has now. Callers that come during a read share it.
+    pub(crate) async fn current_apis(&self, connection: &Connection) -> Result<Arc<Apis>, Error> {
+        let asked = Instant::now();
+        let mut refreshed = self.refreshed.lock().await;
+        if refreshed.is_none_or(|at| at <= asked) {
+            self.read(connection, &mut refreshed).await?;
+        }
+        let apis = self.apis.read().unwrap_or_else(PoisonError::into_inner);
+        Ok(Arc::clone(&apis))
+    }
+
     /// Told whenever the kinds changed.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
@@ -119,6 +134,11 @@ impl Discovery {
         *refreshed = Some(Instant::now());
         if kinds.is_empty() {
             return Err(Error::NoDiscovery);
+        }
+        let apis = apis_of(&[&core, &groups]);
+        let mut known = self.apis.write().unwrap_or_else(PoisonError::into_inner);
+        if **known != apis {
+            *known = Arc::new(apis);
         }
         if *self.snapshot() != kinds {
             *self.kinds.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(kinds);
@@ -160,6 +180,28 @@ fn collect(list: &APIGroupDiscoveryList, kinds: &mut Kinds) {
             }
         }
     }
+}
+
+/// What Helm gives to templates: each API version, with the kinds of its resources and subresources.
+fn apis_of(lists: &[&APIGroupDiscoveryList]) -> Apis {
+    let mut apis = Apis::new();
+    for group in lists.iter().flat_map(|list| &list.items) {
+        let name = group.metadata.as_ref().and_then(|it| it.name.as_deref());
+        for version in &group.versions {
+            let number = version.version.as_deref().unwrap_or_default();
+            let api_version = format!("{}/{number}", name.unwrap_or_default());
+            let kinds = version.resources.iter().flat_map(|resource| {
+                let below = resource.subresources.iter().map(|it| &it.response_kind);
+                below.chain([&resource.response_kind])
+            });
+            let kinds = kinds.flatten().filter_map(|it| it.kind.clone());
+            apis.insert(
+                api_version.trim_start_matches('/').to_owned(),
+                kinds.collect(),
+            );
+        }
+    }
+    apis
 }
 
 /// A resource that can be read and patched; reviews and the like cannot.

@@ -33,6 +33,8 @@ mod foreign;
 mod generated;
 mod get;
 mod heard;
+mod hook;
+mod inspect;
 mod inventory;
 mod kubeconfig;
 mod leftover;

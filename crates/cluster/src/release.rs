@@ -178,7 +178,7 @@ fn trimmed(mut object: Object) -> Object {
 
 /// The object and its path, or nothing when it or its kind is gone. An object is there through every version of its
 /// kind that is served, also when the one it was applied through is not served any more.
-async fn find(
+pub(crate) async fn find(
     connection: &Connection,
     key: &ObjectKey,
     version: &str,

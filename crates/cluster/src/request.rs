@@ -70,6 +70,13 @@ pub(crate) fn get_aggregated(path: &str, subject: &str) -> Result<http::Request<
     built(builder, Body::empty(), subject)
 }
 
+/// Lists only the metadata of a collection.
+pub(crate) fn list_metadata(path: &str, subject: &str) -> Result<http::Request<Body>, Error> {
+    let accept = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
+    let builder = http::Request::get(path).header(http::header::ACCEPT, accept);
+    built(builder, Body::empty(), subject)
+}
+
 /// Server-side apply of an object.
 pub(crate) fn apply(
     path: &str,

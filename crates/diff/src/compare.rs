@@ -312,6 +312,7 @@ pub(crate) fn finish(
         false => Notes {
             files: files_after(desired, &inventory.notes, is_settled),
             ran,
+            release: inventory.notes.release.clone(),
         },
     };
     let is_listed = after == inventory.entries && notes == inventory.notes;

@@ -9,6 +9,7 @@ use regraft_model::id::{
     ApplicationName, ClusterName, Fence, IncidentId, MemberId, RepositoryName, TargetKey,
 };
 use regraft_model::object::ObjectKey;
+use regraft_model::release::InspectRequest;
 use regraft_model::source::Revision;
 use regraft_model::{InvariantId, Seconds};
 use regraft_remedy::TrialRequest;
@@ -49,6 +50,10 @@ pub enum Effect {
         /// Revision.
         revision: Revision,
     },
+    /// Build a chart for one release in one cluster. Answered by `Built`.
+    Build(Box<BuildRequest>),
+    /// Ask a cluster what a new release has to know. Answered by `Inspected`.
+    Inspect(Box<InspectRequest>),
     /// Read what changed of an application between two revisions. Answered by `HistoryRead`.
     History {
         /// Incident it is for.
@@ -171,6 +176,19 @@ pub enum Effect {
         /// Which.
         invariant: InvariantId,
     },
+}
+
+/// Asks for the build of a chart for one target.
+#[derive(Clone, Debug, PartialEq)]
+pub struct BuildRequest {
+    /// The target.
+    pub target: TargetKey,
+    /// Tells it from the engine's other requests.
+    pub number: u64,
+    /// Its application, with the context among its Helm options.
+    pub application: Application,
+    /// The revision to build.
+    pub revision: Revision,
 }
 
 pub(crate) fn prevented(invariant: InvariantId) -> Effect {

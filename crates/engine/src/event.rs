@@ -1,5 +1,6 @@
 //! What can happen to an engine.
 
+use crate::effect::BuildRequest;
 use regraft_model::admission::{AdmissionRequest, Objection};
 use regraft_model::apply::{ActOutcome, ApplyOutcome, ClusterEvent};
 use regraft_model::config::MetricsSpec;
@@ -11,6 +12,7 @@ use regraft_model::id::{
 };
 use regraft_model::measure::{Sample, Series};
 use regraft_model::object::ObjectKey;
+use regraft_model::release::Inspection;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::time::Timestamp;
 use regraft_remedy::{Trial, TrialRequest};
@@ -95,6 +97,22 @@ pub enum Event {
         revision: Revision,
         /// Its files, or the error chain.
         outcome: Result<(TreeId, SourceTree), String>,
+    },
+    /// The answer to [`crate::Effect::Build`].
+    Built {
+        /// What was asked for.
+        request: Box<BuildRequest>,
+        /// The files with their build, or its errors.
+        outcome: Result<SourceTree, String>,
+    },
+    /// The answer to [`crate::Effect::Inspect`].
+    Inspected {
+        /// Target.
+        target: TargetKey,
+        /// The number of the request.
+        number: u64,
+        /// What the cluster has, or the error chain.
+        outcome: Result<Inspection, String>,
     },
     /// The answer to [`crate::Effect::History`].
     HistoryRead {

@@ -44,7 +44,7 @@ mod target;
 mod told;
 mod wanted;
 
-pub use effect::{Effect, Level};
+pub use effect::{BuildRequest, Effect, Level};
 pub use event::{Event, Proof, ProposalId, ProposeOutcome, Role};
 pub use exchange::SHARES_A_MINUTE;
 pub use lead::SILENT_MS;
@@ -136,7 +136,7 @@ pub struct Engine {
     targets: BTreeMap<TargetKey, TargetMemory>,
     /// Targets of all members that ask for an object of another application.
     contesting: BTreeSet<TargetKey>,
-    /// Applies that were sent.
+    /// Counts the applies and the questions of releases that were sent.
     applies: u64,
     cases: BTreeMap<IncidentId, heal::CaseMemory>,
     proposals: Proposals,
@@ -257,6 +257,12 @@ impl Engine {
             } => {
                 self.source_read(now, &application, revision, outcome);
             }
+            Event::Built { request, outcome } => self.built(now, &request, outcome),
+            Event::Inspected {
+                target,
+                number,
+                outcome,
+            } => self.inspected(now, &target, number, outcome),
             Event::HistoryRead {
                 incident,
                 from,

@@ -48,7 +48,7 @@ impl Engine {
             Sight::Unknown => return Err("the cluster is being connected".to_owned()),
             Sight::Lost { reason } => return Err(reason.clone()),
         }
-        let rendered = self.rendered.get(&target.application);
+        let rendered = self.rendered.of(target);
         let rendered = rendered.ok_or("its files are not read yet")?;
         let inventory = self.told_inventory(target);
         let made = inventory.map(|inventory| &inventory.notes.ran);

@@ -2,8 +2,9 @@
 
 use crate::source::Rendered;
 use regraft_model::config::Application;
-use regraft_model::id::{ApplicationName, TargetKey};
+use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
 use regraft_model::object::ObjectKey;
+use regraft_model::release::ChartContext;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_render::manifests;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +16,8 @@ const SWEEP_AFTER: usize = 32;
 #[derive(Debug, Default)]
 pub(crate) struct Renderings {
     by_application: BTreeMap<ApplicationName, Rendered>,
+    /// The builds of charts that read their release or their cluster. They leave with the application's own entry.
+    by_target: BTreeMap<ApplicationName, BTreeMap<ClusterName, TargetBuild>>,
     /// Of applications that only other members work on.
     elsewhere: BTreeMap<ApplicationName, Asked>,
     /// Who asks for an object: whatever labels the live one has, it concerns them.
@@ -26,6 +29,13 @@ pub(crate) struct Renderings {
     pub(crate) failed: BTreeMap<ApplicationName, (Revision, String)>,
     /// Uses since the last sweep.
     uses: usize,
+}
+
+/// A chart, built for one release in one cluster.
+#[derive(Debug)]
+pub(crate) struct TargetBuild {
+    pub(crate) context: ChartContext,
+    pub(crate) rendered: Rendered,
 }
 
 /// What an application asks for, without what that is.
@@ -53,6 +63,30 @@ impl Asked {
 impl Renderings {
     pub(crate) fn get(&self, name: &ApplicationName) -> Option<&Rendered> {
         self.by_application.get(name)
+    }
+
+    /// The objects for one cluster: those of its own build, if it has one.
+    pub(crate) fn of(&self, target: &TargetKey) -> Option<&Rendered> {
+        let own = self.build_of(target).map(|build| &build.rendered);
+        own.or_else(|| self.get(&target.application))
+    }
+
+    pub(crate) fn build_of(&self, target: &TargetKey) -> Option<&TargetBuild> {
+        self.by_target
+            .get(&target.application)?
+            .get(&target.cluster)
+    }
+
+    pub(crate) fn insert_build(&mut self, target: TargetKey, build: TargetBuild) {
+        let builds = self.by_target.entry(target.application).or_default();
+        builds.insert(target.cluster, build);
+        self.tidy();
+    }
+
+    pub(crate) fn forget_build(&mut self, target: &TargetKey) {
+        if let Some(builds) = self.by_target.get_mut(&target.application) {
+            builds.remove(&target.cluster);
+        }
     }
 
     pub(crate) fn values(&self) -> impl Iterator<Item = &Rendered> {
@@ -114,7 +148,9 @@ impl Renderings {
     /// Packs the objects that nobody read since the last sweep.
     pub(crate) fn sweep(&mut self) {
         self.uses = 0;
-        for rendered in self.by_application.values_mut() {
+        let builds = self.by_target.values_mut().flat_map(BTreeMap::values_mut);
+        let builds = builds.map(|build| &mut build.rendered);
+        for rendered in self.by_application.values_mut().chain(builds) {
             rendered.objects.sweep();
         }
     }
@@ -150,6 +186,7 @@ impl Renderings {
     }
 
     fn remove(&mut self, name: &ApplicationName) {
+        self.by_target.remove(name);
         let own = self.by_application.remove(name);
         let own = own.into_iter().flat_map(|it| it.locations.into_keys());
         let other = self.elsewhere.remove(name);

@@ -177,8 +177,15 @@ pub(crate) struct Rendered {
     pub(crate) installation: String,
     /// Stamped objects.
     pub(crate) objects: Packed,
-    /// The digest for which hooks run once; none without hooks and waves.
+    /// Stamped hooks that have the name of a hook in `objects`.
+    pub(crate) namesakes: Vec<Object>,
+    /// Its `shape`, if it has hooks or waves.
     pub(crate) release: Option<String>,
+    /// The digest of the build without a cluster, less the values that regraft adjusts. None if releases do not matter: it has
+    /// no hooks and no waves, and no template reads its release or its cluster.
+    pub(crate) shape: Option<String>,
+    /// The digest of all objects; empty without a `shape`.
+    pub(crate) digest: String,
     /// Where each is written.
     pub(crate) locations: BTreeMap<ObjectKey, Location>,
     /// What is wrong.
@@ -227,14 +234,23 @@ impl Rendered {
             .chain(files.beyond.files.values_mut());
         all.for_each(|file| file.bytes = Vec::new());
         files.built = None;
+        let is_ordered = waves::is_ordered(&bare, application.hands_off.waves_and_hooks);
+        let shape = (is_ordered || !files.reads.is_nothing()).then(|| waves::shape(&bare));
+        let objects = stamp(&application.name, installation, bare);
+        let namesakes = rendered.namesakes.into_iter().map(|it| it.object);
+        let namesakes = stamp(&application.name, installation, namesakes.collect());
+        let digest = shape.as_ref();
+        let digest = digest.map(|_| waves::content(objects.iter().chain(&namesakes)));
         Self {
             tree,
             revision: files.revision.clone(),
             application: Arc::new(application.clone()),
-            release: waves::release(&bare)
-                .filter(|_| application.hands_off.waves_and_hooks.are_followed()),
+            release: shape.clone().filter(|_| is_ordered),
+            shape,
+            digest: digest.unwrap_or_default(),
             installation: installation.to_owned(),
-            objects: Packed::new(stamp(&application.name, installation, bare)),
+            objects: Packed::new(objects),
+            namesakes,
             locations,
             problems: rendered.problems,
             kinds,
@@ -266,6 +282,27 @@ impl Rendered {
             message: format!("{}; {action}", named.join("; ")),
             is_final: false,
         })
+    }
+
+    /// The same inputs, built for one target. They keep their digests, so that blame and trial builds know them.
+    pub(crate) fn for_target(&self, files: SourceTree) -> Self {
+        let tree = self.tree.clone();
+        let mut built = Self::new(&self.application, &self.installation, tree, files);
+        for (key, digest) in &mut built.inputs {
+            // A Job that only this build has runs on the release as a whole.
+            let of_release = self.shape.as_ref().filter(|_| key.kind == "Job");
+            if let Some(known) = self.inputs.get(key).or(of_release) {
+                digest.clone_from(known);
+            }
+        }
+        Self {
+            revision: self.revision.clone(),
+            application: Arc::clone(&self.application),
+            release: built.release.and(self.shape.clone()),
+            shape: self.shape.clone(),
+            files: SourceTree::default(),
+            ..built
+        }
     }
 
     pub(crate) fn has_errors(&self) -> bool {

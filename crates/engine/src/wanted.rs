@@ -3,7 +3,7 @@
 use crate::Engine;
 use crate::neighbours::Others;
 use crate::target::TargetMemory;
-use regraft_diff::waves::is_passing;
+use regraft_diff::waves::{is_ordered, is_passing};
 use regraft_diff::{
     Claim, ClusterState, Complete, Desired, Neighbours, asked, compare, runs_once, scale_targets,
 };
@@ -12,6 +12,7 @@ use regraft_model::field::FieldPath;
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::object::{Object, ObjectKey};
 use regraft_model::source::Revision;
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a sync would ask a cluster for.
@@ -35,6 +36,8 @@ impl Engine {
         objects: &[Object],
     ) -> Wanted {
         let observed = self.observed.get(cluster);
+        let adapted = self.adapted(&TargetKey::new(&application.name, cluster), objects);
+        let objects = adapted.as_deref().unwrap_or(objects);
         let placed = observed.map(|it| it.placed(objects));
         let objects = placed.as_deref().unwrap_or(objects);
         let mut scaled = scale_targets(objects);
@@ -49,8 +52,9 @@ impl Engine {
             let is_there = observed.is_some_and(|it| it.live.contains_key(&object.key()));
             !is_there && ran.is_some() && ran == runs_once(object).as_ref()
         };
-        let has_hooks = application.hands_off.waves_and_hooks.are_followed();
-        let is_hook = |object: &Object| has_hooks && is_passing(object);
+        let order = application.hands_off.waves_and_hooks;
+        let is_hook =
+            |object: &Object| is_passing(object) && is_ordered(std::slice::from_ref(object), order);
         let objects_to_be = objects.iter().filter(|it| !is_done(it) && !is_hook(it));
         let memory = self
             .targets
@@ -69,6 +73,25 @@ impl Engine {
             left,
             deletions: self.deletions(application, cluster, objects),
         }
+    }
+
+    /// Carries what the build for a target changes over to objects of a build without a cluster. None if the target has no
+    /// build of its own.
+    fn adapted(&self, target: &TargetKey, objects: &[Object]) -> Option<Vec<Object>> {
+        let own = by_key(&self.rendered.build_of(target)?.rendered.objects);
+        let base = by_key(&self.rendered.get(&target.application)?.objects);
+        let adapted = objects.iter().filter_map(|object| {
+            let key = object.key();
+            match (base.get(&key), own.get(&key)) {
+                (Some(base), Some(own)) => Some(Object(merged(&base.0, &own.0, &object.0))),
+                (Some(_), None) => None,
+                (None, _) => Some(object.clone()),
+            }
+        });
+        let given = by_key(objects);
+        let added = own.iter();
+        let added = added.filter(|(key, _)| !base.contains_key(*key) && !given.contains_key(*key));
+        Some(adapted.chain(added.map(|(_, it)| (*it).clone())).collect())
     }
 
     fn deletions(
@@ -111,6 +134,33 @@ impl Engine {
         let mut deletions: Vec<ObjectKey> = pruned.map(|(key, _)| key).collect();
         deletions.extend(waiting.flat_map(|it| it.objects));
         deletions
+    }
+}
+
+fn by_key(objects: &[Object]) -> BTreeMap<ObjectKey, &Object> {
+    objects.iter().map(|it| (it.key(), it)).collect()
+}
+
+/// Merges two changes of `base`. Where both changed a value, `given` wins.
+fn merged(base: &Value, own: &Value, given: &Value) -> Value {
+    match (base, own, given) {
+        _ if given == base => own.clone(),
+        (Value::Object(_), Value::Object(ours), Value::Object(theirs)) => {
+            let names = ours.keys().chain(theirs.keys()).collect::<BTreeSet<_>>();
+            let fields = names
+                .into_iter()
+                .map(|name| (name.clone(), merged(&base[name], &own[name], &given[name])));
+            Value::Object(fields.filter(|(_, value)| !value.is_null()).collect())
+        }
+        (Value::Array(base), Value::Array(own), Value::Array(given))
+            if base.len() == own.len() && base.len() == given.len() =>
+        {
+            let items = base.iter().zip(own).zip(given);
+            items
+                .map(|((base, own), given)| merged(base, own, given))
+                .collect()
+        }
+        _ => given.clone(),
     }
 }
 

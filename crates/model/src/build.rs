@@ -1,5 +1,6 @@
 //! What a build of a folder takes besides the files. Configurations are stored with it.
 
+use crate::release::ChartContext;
 use crate::sources::Sources;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -66,9 +67,9 @@ pub struct Helm {
     pub values_from: Vec<Reference>,
     /// They win over all files.
     pub values: Map<String, Value>,
-    /// Version of the cluster; the one that Helm knows if empty.
+    /// Replaces the version of the cluster, unless it is empty.
     pub kube_version: String,
-    /// API versions of the cluster besides those that Helm knows, `group/version` or `group/version/Kind`.
+    /// API versions besides those of the cluster, `group/version` or `group/version/Kind`.
     pub api_versions: Vec<String>,
     /// Leaves out the chart's `crds/`.
     pub skip_crds: bool,
@@ -76,6 +77,9 @@ pub struct Helm {
     /// it, anybody who knows the chart can compute them.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub seed_file: String,
+    /// The release and the cluster that one build is for. No configuration has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub context: Option<Box<ChartContext>>,
 }
 
 /// A ConfigMap or a Secret in Git that holds values or variables.

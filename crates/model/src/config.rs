@@ -220,7 +220,7 @@ pub enum WavesAndHooks {
     /// Waves wait for each other, and hooks run once for each release.
     #[default]
     Follow,
-    /// All objects are applied at once, and stay.
+    /// All objects are applied at once, and stay. Jobs that are hooks still run once for each release.
     Ignore,
 }
 

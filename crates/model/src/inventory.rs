@@ -2,6 +2,7 @@
 
 use crate::apply::Inventory;
 use crate::object::ObjectKey;
+use crate::release::Release;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +15,23 @@ pub struct Notes {
     /// Objects that remove themselves once they are done, with the digest that they were made with: they are not made
     /// again.
     pub ran: BTreeMap<ObjectKey, String>,
+    /// The newest release; only of an application with hooks or waves, or whose chart reads its release or its cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<Box<Release>>,
+}
+
+impl Notes {
+    /// Notes the release of an apply that begins. After a crash, the next member then builds the same objects. The release is
+    /// finished only once the apply is.
+    pub fn begin_release(&mut self, after: &Notes) {
+        let Some(mut release) = after.release.clone() else {
+            return;
+        };
+        let before = self.release.as_ref();
+        let was_finished = before.is_some_and(|it| it.id == release.id && it.is_finished);
+        release.is_finished &= was_finished || release.hooks.is_none();
+        self.release = Some(release);
+    }
 }
 
 impl Inventory {

@@ -37,6 +37,7 @@ pub mod playbook;
 pub mod problem;
 pub mod quantity;
 pub mod ratio;
+pub mod release;
 pub mod signal;
 pub mod source;
 pub mod sources;

@@ -7,6 +7,7 @@ use crate::build::Options;
 use crate::config::Application;
 use crate::object::Object;
 use crate::problem::{Location, Problem};
+use crate::release::ChartReads;
 use crate::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,6 +90,8 @@ pub struct SourceTree {
     pub unread: BTreeMap<String, Unread>,
     /// What kustomize or Helm makes of the files; absent where they are plain manifests.
     pub built: Option<Arc<Built>>,
+    /// What the chart in the folder reads of its release and its cluster.
+    pub reads: ChartReads,
     /// The objects in plain manifests that SOPS encrypted, by blob. The files keep their ciphertext, so that no edit can
     /// commit a plaintext.
     pub decrypted: BTreeMap<BlobId, Arc<Built>>,

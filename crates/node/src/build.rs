@@ -13,6 +13,7 @@ use regraft_build::{Builder, Files, Input, Inputs, Limits, Options, Program, Too
 use regraft_model::config::Application;
 use regraft_model::id::ApplicationName;
 use regraft_model::problem::{Location, Problem, Severity};
+use regraft_model::release::ChartReads;
 use regraft_model::source::links::is_within;
 use regraft_model::source::{BlobId, Built, FileMode, SourceFile, SourceTree, TreeId};
 use regraft_model::time::{Seconds, Timestamp};
@@ -54,6 +55,10 @@ pub(crate) struct Made {
     method: &'static str,
     /// What it is made from.
     pub(crate) id: TreeId,
+    /// What a chart reads of its release and its cluster.
+    chart_reads: ChartReads,
+    /// For people: what a build without a cluster took for these.
+    pub(crate) assumed: String,
 }
 
 impl Builds {
@@ -81,6 +86,8 @@ impl Builds {
             built: Arc::new(Built { objects, problems }),
             id: made_from(&inputs, &application.build),
             method: "",
+            chart_reads: ChartReads::default(),
+            assumed: String::new(),
             inputs,
         }))
     }
@@ -121,6 +128,8 @@ impl Builds {
         let built = self.builder().and_then(|builder| {
             builder.build_with(shown, &application.path, tool, &options, &decryption)
         });
+        let context = built.as_ref().map(|it| (it.reads, it.assumed.clone()));
+        let (chart_reads, assumed) = context.unwrap_or_default();
         let (built, inputs) = match built {
             Ok(built) => {
                 let objects = built.objects.iter();
@@ -145,6 +154,8 @@ impl Builds {
             id: made_from(&inputs, &options),
             method,
             inputs,
+            chart_reads,
+            assumed,
         };
         let mut late = self.late.lock().unwrap_or_else(PoisonError::into_inner);
         late.remove(&application.name);
@@ -217,6 +228,7 @@ impl Made {
         SourceTree {
             id: self.id,
             built: Some(self.built),
+            reads: self.chart_reads,
             ..tree
         }
     }

@@ -137,12 +137,21 @@ pub(crate) fn inputs(rendered: &Rendered, failing: &BTreeSet<ObjectKey>) -> Inpu
         .iter()
         .map(|key| {
             let workload = objects.iter().find(|object| object.key() == *key);
+            let inputs = workload.map(|workload| inputs_of(workload, &objects));
             (
                 key.clone(),
-                workload.map(|workload| inputs_of(workload, &objects)),
+                inputs.or_else(|| job_of_release(rendered, key)),
             )
         })
         .collect()
+}
+
+/// A chart may give a Job only at an upgrade, or name it by its revision. Such a Job runs on the release as a whole.
+fn job_of_release(rendered: &Rendered, key: &ObjectKey) -> Option<String> {
+    (key.kind == "Job" && !rendered.reads.is_nothing()).then(|| {
+        let objects = rendered.objects.iter().map(|it| it.object.clone());
+        regraft_diff::waves::shape(&objects.collect::<Vec<_>>())
+    })
 }
 
 /// Inputs by the workload's key as text; without workloads that are not there.

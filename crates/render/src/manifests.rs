@@ -11,7 +11,7 @@ use crate::left_out::LeftOut;
 use crate::list::ItemType;
 use crate::made::maker;
 use crate::object::{check, foreign_tool, not_plain};
-use crate::order::{check_marks, name_hook};
+use crate::order::{check_marks, name_hook, split_namesakes};
 use crate::schedule::strays;
 use crate::scopes::KindScopes;
 use crate::strip::strip;
@@ -19,6 +19,7 @@ use crate::yaml::{Content, MAX_NODES, Node, Position, documents, problem, text_o
 use regraft_model::apply::KindScope;
 use regraft_model::config::Application;
 use regraft_model::inventory::{Doubt, Holds};
+use regraft_model::release::ChartReads;
 use regraft_model::source::{Built, is_manifest_name};
 use regraft_model::{Location, Object, ObjectKey, Problem, Severity, SourceTree};
 use serde_json::Value;
@@ -43,6 +44,10 @@ const NOT_CHECKED: &str = "NotChecked";
 pub struct Rendered {
     /// The objects, in the order of their files.
     pub objects: Vec<RenderedObject>,
+    /// Hooks that have the name of a hook in `objects`, and run at another time.
+    pub namesakes: Vec<RenderedObject>,
+    /// What a chart reads of its release and its cluster. With any of it, a cluster may get other objects.
+    pub reads: ChartReads,
     /// What is wrong. An error means that `objects` is not all there is: nothing may be pruned.
     pub problems: Vec<Problem>,
     /// The files that gave objects, by their path below the application's. A built folder has its build method instead.
@@ -124,6 +129,7 @@ fn nothing_to_build(application: &Application, files: &Files<'_>) -> Rendered {
 fn render(application: &Application, tree: &SourceTree, judge: Judge) -> Rendered {
     if let Some(built) = &tree.built {
         return Rendered {
+            reads: tree.reads,
             sources: method_of(tree, &application.path),
             ..rendered(application, built, judge)
         };
@@ -386,9 +392,13 @@ impl Render {
             scopes.tell_crd(&rendered.object);
         }
         let (mut objects, mut first) = (Vec::new(), BTreeMap::<ObjectKey, Location>::new());
-        for mut rendered in std::mem::take(&mut self.found) {
+        for rendered in &mut self.found {
             self.problems
-                .extend(place(&mut rendered, &application.namespace, &scopes));
+                .extend(place(rendered, &application.namespace, &scopes));
+        }
+        let mut namesakes = split_namesakes(&mut self.found);
+        namesakes.retain(|it| application.access.refusal(&it.object.key()).is_none());
+        for rendered in std::mem::take(&mut self.found) {
             let key = rendered.object.key();
             if !self.allows(application, &key, &rendered.location) {
                 continue;
@@ -426,6 +436,8 @@ impl Render {
         self.problems.sort();
         Rendered {
             objects,
+            namesakes,
+            reads: ChartReads::default(),
             problems: self.problems,
             sources: self.sources,
             doubts: self.doubts,

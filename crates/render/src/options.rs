@@ -69,6 +69,7 @@ fn helm(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Helm> {
         kube_version: text(reader, fields, "kubeVersion"),
         api_versions: texts(reader, fields, "apiVersions"),
         seed_file: text(reader, fields, "seedFile"),
+        context: None,
         ..Helm::default()
     })
 }

@@ -33,6 +33,7 @@ type Ran = BTreeMap<String, BTreeMap<String, BTreeMap<String, BTreeMap<String, S
 pub(crate) fn union(before: &Inventory, after: &Inventory) -> Inventory {
     let mut union = after.clone();
     union.notes.clone_from(&before.notes);
+    union.notes.begin_release(&after.notes);
     if before.entries.is_empty() {
         // No older object may be missing from these files. That saves the second write of a first apply.
         union.notes.files.clone_from(&after.notes.files);
@@ -87,6 +88,8 @@ fn notes(inventory: &Inventory) -> BTreeMap<&'static str, String> {
     if !ran.is_empty() {
         stored.insert("ran", json!(ran).to_string());
     }
+    let release = inventory.notes.release.as_ref();
+    stored.extend(release.map(|release| ("release", json!(release).to_string())));
     stored
 }
 
@@ -109,7 +112,8 @@ pub(super) fn encode(
     }
     let entries = json!(entries).to_string();
     let notes = notes(inventory);
-    let bytes = entries.len() + notes.get("ran").map_or(0, String::len);
+    let bytes_of = |field: &str| notes.get(field).map_or(0, String::len);
+    let bytes = entries.len() + bytes_of("ran") + bytes_of("release");
     if bytes > MAX_ENTRIES_BYTES {
         return Err(Error::InventoryTooLarge {
             application: application.to_string(),
@@ -178,6 +182,7 @@ pub(super) fn decode(object: &Value) -> Result<(String, Inventory), Error> {
         notes: Notes {
             files: noted(object, "files")?,
             ran: ran(noted(object, "ran")?.unwrap_or_default()),
+            release: noted(object, "release")?,
         },
     };
     Ok((application.to_owned(), inventory))
@@ -271,6 +276,7 @@ mod tests {
                     gave_none: BTreeSet::new(),
                 }),
                 ran: BTreeMap::from([(key("batch", "Job", "shop", "move"), "d1".to_owned())]),
+                release: None,
             },
         }
     }

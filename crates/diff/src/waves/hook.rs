@@ -1,17 +1,20 @@
-//! One run of a hook.
+//! Hooks that run and end: Jobs, Pods and Workflows. A name has one turn in each phase that its hooks name.
 //!
 //! Expected flow: delete the run of an earlier release, create the new one, wait, note its success in the inventory.
 //! Guarantees: a successful run stays in the cluster until the inventory has noted it, so that no crash makes it run twice. A
 //! failed run is repeated only after a commit, or after a person deleted it. regraft deletes no run whose pod is at work.
 
-use super::marks::{leaves_after_success, remove};
-use super::{Need, Progress};
+use super::marks::{due_waves, is_due, is_run, leaves_after_failure, leaves_after_success, remove};
+use super::{Need, Progress, Step, Wave, Waves};
 use crate::stamp::mark;
+use regraft_model::order::Occasion;
+use regraft_model::release::HOOK_RELEASE_ANNOTATION;
 use regraft_model::{Health, Object};
 
-/// Annotations of a run: its release, and the inputs that it was created from.
-const RELEASE_ANNOTATION: &str = "regraft.dev/release";
+/// Annotation of a run: the inputs that it was created from.
 const INPUTS_ANNOTATION: &str = "regraft.dev/inputs";
+/// In a note, it separates the release from the number of a turn, or from the inputs that failed.
+const DETAIL: char = '/';
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Run {
@@ -23,12 +26,98 @@ enum Run {
     Terminating,
 }
 
-/// The next step of a hook that has to run for this release.
-pub(super) fn need(live: Option<&Object>, progress: &Progress<'_>) -> Need {
+impl<'a> Waves<'a> {
+    /// The turns of a name in this release, in their order.
+    pub(super) fn turns(&self, hook: &'a Object) -> Vec<(Wave, &'a Object)> {
+        let mut turns = Vec::new();
+        if let Some(occasion) = self.progress.occasion {
+            for hook in self.namesakes(hook).chain([hook]) {
+                turns.extend(due_waves(hook, occasion).into_iter().map(|it| (it, hook)));
+            }
+        }
+        turns.sort_by_key(|(wave, _)| *wave);
+        if !self.order().are_followed() {
+            turns.iter_mut().for_each(|(wave, _)| *wave = Wave::ONLY);
+        }
+        turns
+    }
+
+    pub(super) fn namesakes(&self, hook: &Object) -> impl Iterator<Item = &'a Object> + use<'a> {
+        let key = hook.key();
+        let all = self.progress.namesakes.iter();
+        all.filter(move |it| it.key() == key)
+    }
+
+    /// The next step of a name; none if all of its turns are done.
+    pub(super) fn step_of_run(&mut self, hook: &'a Object) -> Option<Step<'a>> {
+        let (key, progress, turns) = (hook.key(), self.progress, self.turns(hook));
+        let note_of = |turn: usize| match turns.len() - turn {
+            1 => progress.release.to_owned(),
+            _ => format!("{}{DETAIL}{turn}", progress.release),
+        };
+        let (live, noted) = (self.own(&key), self.inventory.notes.ran.get(&key));
+        // A commit during the install repeats no install hook that has succeeded.
+        let is_once = progress.is_retry
+            && progress.occasion == Some(Occasion::Install)
+            && turns.iter().all(|(_, it)| !is_due(it, Occasion::Upgrade));
+        let has_succeeded = noted.is_some_and(|it| !it.contains(DETAIL))
+            || live.is_some_and(|it| turns.len() == 1 && run(it, progress) == Run::Succeeded);
+        let last_done = (0..turns.len()).find(|turn| noted == Some(&note_of(*turn)));
+        let turn = last_done.map_or(0, |turn| turn + 1);
+        let Some(&(wave, due)) = turns.get(turn).filter(|_| !(is_once && has_succeeded)) else {
+            let is_noted = noted.is_some_and(|it| it == progress.release);
+            if is_noted && live.is_some_and(|it| is_left_over(it, progress)) {
+                self.delete(hook);
+            }
+            self.demand.ran.insert(key, progress.release.to_owned());
+            return None;
+        };
+        let note = note_of(turn);
+        let failure = format!("{note}{DETAIL}failed on {}", progress.inputs.0);
+        let mut next = self
+            .need_of_foreign(&key)
+            .unwrap_or_else(|| need(live, &note, progress));
+        let has_failed = matches!(next, Need::Person(_))
+            && live.is_some_and(|it| leaves_after_failure(it) && !it.is_kept());
+        if next == Need::Nothing {
+            self.demand.ran.insert(key, note);
+            let &(wave, later) = turns.get(turn + 1)?;
+            let waits = Need::Time("is being applied".to_owned());
+            return Some(Step::of_hook(wave, later, waits, note_of(turn + 1)));
+        } else if has_failed || noted == Some(&failure) {
+            // The note comes first: a Job that is simply gone would run again.
+            if noted == Some(&failure) && live.is_some_and(|it| run(it, progress) == Run::Failed) {
+                self.delete(hook);
+            }
+            self.demand.ran.insert(key, failure);
+            let state = "failed, and its delete policy removes it; the next commit to the application runs it again";
+            next = Need::Person(state.to_owned());
+        } else {
+            self.keep_note(&key);
+        }
+        Some(Step::of_hook(wave, due, next, note))
+    }
+
+    /// Keeps a hook that left Git while it is at work: its successor may only have another name.
+    pub(super) fn step_of_left(&mut self, live: &'a Object) -> Option<Step<'a>> {
+        let (progress, key) = (self.progress, live.key());
+        live.annotation(HOOK_RELEASE_ANNOTATION)?;
+        if !is_run(live) || run(live, progress) != Run::Working {
+            return None;
+        }
+        self.demand.wanted.insert(key.clone());
+        self.demand.after.insert(key, live.api_version().to_owned());
+        let need = need(Some(live), progress.release, progress);
+        Some(Step::of_hook(Wave::FIRST, live, need, String::new()))
+    }
+}
+
+/// The next step of a turn, whose run carries `note`.
+fn need(live: Option<&Object>, note: &str, progress: &Progress<'_>) -> Need {
     let Some(live) = live else {
         return Need::Write;
     };
-    let is_current = live.annotation(RELEASE_ANNOTATION) == Some(progress.release);
+    let is_current = live.annotation(HOOK_RELEASE_ANNOTATION) == Some(note);
     let is_unchanged = live.annotation(INPUTS_ANNOTATION) == Some(&progress.inputs.0);
     let (kind, namespace, name) = (live.kind().to_lowercase(), live.namespace(), live.name());
     let delete = format!("`kubectl -n {namespace} delete {kind} {name}`");
@@ -50,39 +139,27 @@ pub(super) fn need(live: Option<&Object>, progress: &Progress<'_>) -> Need {
 }
 
 /// Whether to delete the run of a hook that the inventory has noted as done.
-pub(super) fn is_left_over(live: &Object, progress: &Progress<'_>) -> bool {
+fn is_left_over(live: &Object, progress: &Progress<'_>) -> bool {
     let is_over = match run(live, progress) {
         Run::Succeeded => leaves_after_success(live),
         // Git has taken its release back.
         Run::Pending | Run::Failed => true,
         Run::Working | Run::Terminating => false,
     };
-    is_over && live.annotation(RELEASE_ANNOTATION).is_some() && !live.is_kept()
+    is_over && live.annotation(HOOK_RELEASE_ANNOTATION).is_some() && !live.is_kept()
 }
 
-/// Whether an object is a run that regraft started, and is at work.
-pub(super) fn is_working(live: &Object, progress: &Progress<'_>) -> bool {
-    live.annotation(RELEASE_ANNOTATION).is_some() && run(live, progress) == Run::Working
-}
-
-/// The object to create. It must not delete itself: nobody would know how it ended.
-pub(super) fn started(hook: &Object, progress: &Progress<'_>) -> Object {
-    let mut run = hook.clone();
-    remove(&mut run.0, "/spec", "ttlSecondsAfterFinished");
-    remove(&mut run.0, "/spec", "ttlStrategy");
-    mark(
-        &mut run,
-        "annotations",
-        RELEASE_ANNOTATION,
-        progress.release,
-    );
-    mark(
-        &mut run,
-        "annotations",
-        INPUTS_ANNOTATION,
-        &progress.inputs.0,
-    );
-    run
+/// The object to create. A run must not delete itself: nobody would know how it ended.
+pub(super) fn started(hook: &Object, note: &str, progress: &Progress<'_>) -> Object {
+    let mut created = hook.clone();
+    mark(&mut created, "annotations", HOOK_RELEASE_ANNOTATION, note);
+    if is_run(hook) {
+        remove(&mut created.0, "/spec", "ttlSecondsAfterFinished");
+        remove(&mut created.0, "/spec", "ttlStrategy");
+        let inputs = &progress.inputs.0;
+        mark(&mut created, "annotations", INPUTS_ANNOTATION, inputs);
+    }
+    created
 }
 
 fn run(live: &Object, progress: &Progress<'_>) -> Run {

@@ -2,13 +2,15 @@
 
 use crate::stamp::hash;
 use regraft_model::Object;
-use regraft_model::object::RESTART_ANNOTATION;
+use regraft_model::config::WavesAndHooks;
+use regraft_model::object::{DIGEST_ANNOTATION, RESTART_ANNOTATION};
 use regraft_model::order::Occasion;
+use regraft_model::release::HOOK_ANNOTATIONS;
 use serde_json::{Map, Value};
+use std::collections::BTreeSet;
 use std::fmt;
 
-const ARGO_HOOK: &str = "argocd.argoproj.io/hook";
-const HELM_HOOK: &str = "helm.sh/hook";
+const ARGO_HOOK: &str = HOOK_ANNOTATIONS[0];
 const ARGO_WAVE: &str = "argocd.argoproj.io/sync-wave";
 const HELM_WEIGHT: &str = "helm.sh/hook-weight";
 
@@ -27,12 +29,14 @@ const EVENTS: [(&str, Phase, Option<Occasion>); 8] = [
 /// Objects that regraft applies together. Smaller waves come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Wave {
-    phase: Phase,
+    pub(super) phase: Phase,
     number: i64,
+    /// Before and after the main phase, a Job starts once the other hooks of its number are there.
+    is_late: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Phase {
+pub(super) enum Phase {
     /// Namespaces and kinds without a wave: even the first hook needs them.
     Ground,
     Before,
@@ -44,7 +48,21 @@ impl Wave {
     pub(super) const FIRST: Self = Self {
         phase: Phase::Ground,
         number: 0,
+        is_late: false,
     };
+    /// The only wave of an application that ignores waves.
+    pub(super) const ONLY: Self = Self {
+        phase: Phase::Main,
+        ..Self::FIRST
+    };
+
+    fn of(object: &Object, phase: Phase) -> Self {
+        Self {
+            phase,
+            number: number(object).unwrap_or(0),
+            is_late: phase != Phase::Main && is_run(object),
+        }
+    }
 }
 
 impl fmt::Display for Wave {
@@ -64,51 +82,89 @@ impl fmt::Display for Wave {
 pub(super) enum Role {
     /// regraft keeps it as Git describes it.
     Stays(Wave),
-    /// It runs once for each release.
-    Runs(Wave),
-    /// It is a hook for something else than this sync.
-    Skipped,
+    /// A hook that runs and ends: a Job, a Pod or a Workflow.
+    Runs,
+    /// A hook of another kind, such as the ServiceAccount of a Job.
+    Resource,
 }
 
-pub(super) fn role(object: &Object, occasion: Occasion) -> Role {
-    let number = numbered(object).and_then(|(_, text)| text.trim().parse().ok());
-    let wave = |phase| Wave {
-        phase,
-        number: number.unwrap_or(0),
-    };
-    let Some(events) = events(object) else {
-        let is_ground = matches!(object.kind(), "Namespace" | "CustomResourceDefinition");
-        return Role::Stays(match is_ground && number.is_none() {
-            true => wave(Phase::Ground),
-            false => wave(Phase::Main),
-        });
-    };
-    let named = EVENTS.iter().filter(|(word, ..)| lists(events, word));
-    let due = named
-        .clone()
-        .filter(|(.., only)| only.is_none_or(|it| it == occasion));
-    let due = due.map(|(_, phase, _)| wave(*phase)).min();
-    match (object.group(), object.kind()) {
-        ("batch", "Job") | ("", "Pod") | ("argoproj.io", "Workflow") => {
-            due.map_or(Role::Skipped, Role::Runs)
-        }
-        _ => {
-            let first = named.map(|(_, phase, _)| wave(*phase)).min();
-            due.or(first).map_or(Role::Skipped, Role::Stays)
-        }
+pub(super) fn role(object: &Object, order: WavesAndHooks) -> Role {
+    if !order.are_followed() {
+        let runs = is_run(object) && !times(object).is_empty();
+        return if runs {
+            Role::Runs
+        } else {
+            Role::Stays(Wave::ONLY)
+        };
+    }
+    let is_ground = matches!(object.kind(), "Namespace" | "CustomResourceDefinition");
+    match (is_hook(object), is_run(object)) {
+        (true, true) => Role::Runs,
+        (true, false) => Role::Resource,
+        _ if is_ground && number(object).is_none() => Role::Stays(Wave::FIRST),
+        _ => Role::Stays(Wave::of(object, Phase::Main)),
     }
 }
 
-/// Whether an object is a hook that runs and ends, or never runs: its absence is no drift.
+/// The waves in which a hook is due on an occasion, the earliest first.
+pub(super) fn due_waves(hook: &Object, occasion: Occasion) -> Vec<Wave> {
+    let due = times(hook).into_iter().filter(|(it, _)| *it == occasion);
+    due.map(|(_, phase)| Wave::of(hook, phase)).collect()
+}
+
+/// Whether a hook is due on an occasion.
+pub(super) fn is_due(hook: &Object, occasion: Occasion) -> bool {
+    !due_waves(hook, occasion).is_empty()
+}
+
+/// The occasions and phases that a hook names.
+fn times(hook: &Object) -> BTreeSet<(Occasion, Phase)> {
+    let events = events(hook).unwrap_or_default();
+    let mut times = BTreeSet::new();
+    for (_, phase, only) in EVENTS.iter().filter(|(word, ..)| lists(events, word)) {
+        let occasions = Occasion::ALL.iter().copied();
+        let occasions = occasions.filter(|it| only.is_none_or(|only| only == *it));
+        times.extend(occasions.map(|occasion| (occasion, *phase)));
+    }
+    times
+}
+
+pub(super) fn is_run(object: &Object) -> bool {
+    matches!(
+        (object.group(), object.kind()),
+        ("batch", "Job") | ("", "Pod") | ("argoproj.io", "Workflow")
+    )
+}
+
+/// Whether an annotation makes an object a hook.
+#[must_use]
+pub fn is_hook(object: &Object) -> bool {
+    events(object).is_some()
+}
+
+/// Whether an object is a hook that may be absent between releases: its absence is no drift.
 #[must_use]
 pub fn is_passing(object: &Object) -> bool {
-    !matches!(role(object, Occasion::Upgrade), Role::Stays(_))
+    is_hook(object)
+        && (is_run(object) || leaves_after_success(object) || !is_due(object, Occasion::Upgrade))
+}
+
+/// Whether hooks never meet, and so may have one name.
+pub fn may_share_name<'a>(hooks: impl Iterator<Item = &'a Object>) -> bool {
+    let mut taken = BTreeSet::new();
+    hooks.flat_map(times).all(|time| taken.insert(time))
+}
+
+/// Of hooks with one name, the one with the least precedence stands for all: that for upgrades, else that for installs.
+#[must_use]
+pub fn precedence(hook: &Object) -> [bool; 2] {
+    [Occasion::Upgrade, Occasion::Install].map(|occasion| !is_due(hook, occasion))
 }
 
 /// Whether an annotation makes its object a hook.
 #[must_use]
 pub fn is_hook_annotation(key: &str) -> bool {
-    [ARGO_HOOK, HELM_HOOK].contains(&key)
+    HOOK_ANNOTATIONS.contains(&key)
 }
 
 /// An annotation that does not have the effect that its author expects: the fault, and the next action.
@@ -123,24 +179,6 @@ pub fn misleading_mark(object: &Object) -> Option<(String, &'static str)> {
         ));
     }
     let events = events(object).filter(|events| !lists(events, "Skip"))?;
-    let twice = [
-        ["PreSync", "Sync"],
-        ["PreSync", "PostSync"],
-        ["Sync", "PostSync"],
-        ["pre-install", "post-install"],
-        ["pre-upgrade", "post-upgrade"],
-    ];
-    if is_passing(object)
-        && twice
-            .iter()
-            .any(|pair| pair.iter().all(|word| lists(events, word)))
-    {
-        let fault = format!(
-            "regraft runs the hook {} only in its first phase",
-            object.key()
-        );
-        return Some((fault, "write one hook for each phase"));
-    }
     EVENTS.iter().all(|(word, ..)| !lists(events, word)).then(|| {
         let action = "regraft runs PreSync, Sync and PostSync hooks, and Helm's for installs and upgrades";
         (format!("regraft never applies the hook {}", object.key()), action)
@@ -148,20 +186,44 @@ pub fn misleading_mark(object: &Object) -> Option<(String, &'static str)> {
 }
 
 /// Whether a hook asks to be deleted after it succeeded.
-pub(super) fn leaves_after_success(object: &Object) -> bool {
-    let says = |key, word| object.annotation(key).is_some_and(|it| lists(it, word));
-    says("argocd.argoproj.io/hook-delete-policy", "HookSucceeded")
-        || says("helm.sh/hook-delete-policy", "hook-succeeded")
+pub(super) fn leaves_after_success(hook: &Object) -> bool {
+    has_policy(hook, "HookSucceeded", "hook-succeeded")
 }
 
-/// The digest for which hooks run once; none if the objects have neither hooks nor waves. Scaling and restarts are no new
-/// release. Secrets do not count either: everybody who reads a hook reads this digest.
+/// Whether a hook asks to be deleted after it failed.
+pub(super) fn leaves_after_failure(hook: &Object) -> bool {
+    has_policy(hook, "HookFailed", "hook-failed")
+}
+
+fn has_policy(hook: &Object, argo: &str, helm: &str) -> bool {
+    let says = |key, word| hook.annotation(key).is_some_and(|it| lists(it, word));
+    says("argocd.argoproj.io/hook-delete-policy", argo) || says("helm.sh/hook-delete-policy", helm)
+}
+
+/// Whether a hook that is created in one phase stays for the Jobs of another. Helm deletes hooks at the end of their phase,
+/// Argo CD at the end of the sync.
+pub(super) fn serves(hook: &Object, own: Phase, other: Phase) -> bool {
+    own == other || (own < other && hook.annotation(ARGO_HOOK).is_some())
+}
+
+/// Whether some objects have to wait for others, or run once for each release.
+#[must_use]
+pub fn is_ordered(objects: &[Object], order: WavesAndHooks) -> bool {
+    objects.iter().any(|object| match role(object, order) {
+        Role::Stays(_) => order.are_followed() && numbered(object).is_some(),
+        Role::Runs | Role::Resource => true,
+    })
+}
+
+/// The [`shape`] of objects that have hooks or waves.
 #[must_use]
 pub fn release(objects: &[Object]) -> Option<String> {
-    let is_marked = |object: &Object| events(object).is_some() || numbered(object).is_some();
-    if !objects.iter().any(is_marked) {
-        return None;
-    }
+    is_ordered(objects, WavesAndHooks::Follow).then(|| shape(objects))
+}
+
+/// A digest that scaling and restarts do not change. Secrets do not count either, because statuses show it.
+#[must_use]
+pub fn shape(objects: &[Object]) -> String {
     let counted = objects.iter().filter(|it| {
         !matches!(
             it.kind(),
@@ -169,7 +231,14 @@ pub fn release(objects: &[Object]) -> Option<String> {
         )
     });
     let digests = counted.map(|it| (it.key().to_string(), hash(&released(it)).into()));
-    Some(hash(&Value::Object(digests.collect())))
+    hash(&Value::Object(digests.collect()))
+}
+
+/// A digest of all that stamped objects say.
+pub fn content<'a>(objects: impl Iterator<Item = &'a Object>) -> String {
+    let digests = objects.map(|it| it.annotation(DIGEST_ANNOTATION));
+    let digests: BTreeSet<&str> = digests.flatten().collect();
+    hash(&digests.into_iter().collect::<Value>())
 }
 
 /// An object without the values that regraft adjusts.
@@ -206,9 +275,13 @@ pub(super) fn remove(value: &mut Value, pointer: &str, field: &str) {
 }
 
 fn events(object: &Object) -> Option<&str> {
-    let all = [ARGO_HOOK, HELM_HOOK].into_iter();
+    let all = HOOK_ANNOTATIONS.into_iter();
     all.filter_map(|key| object.annotation(key))
         .find(|it| !it.trim().is_empty())
+}
+
+fn number(object: &Object) -> Option<i64> {
+    numbered(object).and_then(|(_, text)| text.trim().parse().ok())
 }
 
 /// The annotation with the number of the wave, and its text. Helm's weight counts only for hooks.

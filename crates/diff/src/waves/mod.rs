@@ -7,15 +7,19 @@
 
 mod hook;
 mod marks;
+mod resource;
 
-pub use marks::{is_hook_annotation, is_passing, misleading_mark, release};
+pub use marks::{
+    content, is_hook, is_hook_annotation, is_ordered, is_passing, may_share_name, misleading_mark,
+    precedence, release, shape,
+};
 
 use crate::compare::{
     ClusterState, Comparison, Complete, Demand, Desired, demand, finish, foreign_inventory,
 };
-use marks::{Role, Wave, role};
+use marks::{Role, Wave, is_run, role};
 use regraft_model::apply::{Inventory, StagedObject};
-use regraft_model::config::Prune;
+use regraft_model::config::{Prune, WavesAndHooks};
 use regraft_model::object::APPLICATION_LABEL;
 use regraft_model::order::Occasion;
 use regraft_model::{Health, Object, ObjectKey, TreeId};
@@ -32,11 +36,15 @@ const NOT_AWAITED: [&str; 4] = [
 /// The sync that the waves belong to.
 #[derive(Clone, Copy)]
 pub struct Progress<'a> {
-    /// The [`release`] of the desired objects.
+    /// The id of the release that the desired objects belong to.
     pub release: &'a str,
+    /// Hooks that have the name of a desired hook, and run at another time.
+    pub namesakes: &'a [Object],
+    /// Whether an earlier commit began the same install.
+    pub is_retry: bool,
     /// The inputs that they come from.
     pub inputs: &'a TreeId,
-    /// None if the cluster completed this release before: then nothing waits, and no hook runs.
+    /// None if the release is finished, or is a rollback: then nothing waits, and no hook runs.
     pub occasion: Option<Occasion>,
     /// Whether a container of a live hook runs.
     pub is_at_work: &'a dyn Fn(&Object) -> bool,
@@ -72,9 +80,11 @@ struct Step<'a> {
     wave: Wave,
     object: &'a Object,
     need: Need,
+    /// What marks the object of a hook that regraft creates for this release; none for an object that stays.
+    note: Option<String>,
 }
 
-/// As [`crate::compare()`], for objects that have a [`release`].
+/// As [`crate::compare()`], for objects that are [ordered](is_ordered).
 pub fn compare_in_waves(
     desired: &Desired<'_>,
     cluster: &ClusterState<'_>,
@@ -99,8 +109,7 @@ pub fn compare_in_waves(
         differing,
         demand,
     };
-    let objects = desired.objects.iter();
-    let mut steps: Vec<Step<'_>> = objects.filter_map(|object| waves.step(object)).collect();
+    let mut steps = waves.steps();
     let left = inventory
         .entries
         .keys()
@@ -112,12 +121,15 @@ pub fn compare_in_waves(
     let mut later = BTreeSet::new();
     for step in steps.iter().filter(|step| step.has_work()) {
         if awaited.is_some_and(|awaited| step.wave > awaited.wave) {
-            waves.keep_note(&step.object.key());
+            if step.note.is_none() {
+                waves.keep_note(&step.object.key());
+            }
             later.insert(step.object.key());
         } else {
             waves.take(step);
         }
     }
+    let unfinished = awaited.map(|step| step.unfinished(waves.blocked_by(step, &steps), later));
     let mut paths = BTreeMap::from_iter(comparison.out_of_sync);
     let written = waves.demand.staged.iter().map(|it| it.object.key());
     comparison.out_of_sync = written
@@ -137,7 +149,7 @@ pub fn compare_in_waves(
         waves.demand,
         comparison,
     );
-    (comparison, awaited.map(|step| step.unfinished(later)))
+    (comparison, unfinished)
 }
 
 /// The step that the sync waits for: a hook, or an object before the last work. Pruning is work after all waves.
@@ -148,23 +160,38 @@ fn awaited<'s, 'a>(steps: &'s [Step<'a>], prunes: bool) -> Option<&'s Step<'a>> 
         .map(|it| it.wave)
         .max();
     let open = steps.iter().filter(|it| it.need != Need::Nothing);
-    let open = open.filter(|it| prunes || Some(it.wave) < last || is_passing(it.object));
+    let open =
+        open.filter(|it| prunes || Some(it.wave) < last || (it.note.is_some() && it.has_work()));
     open.min_by_key(|it| (it.wave, std::cmp::Reverse(&it.need)))
 }
 
-impl Step<'_> {
+impl<'a> Step<'a> {
+    fn of_hook(wave: Wave, object: &'a Object, need: Need, note: String) -> Self {
+        Self {
+            wave,
+            object,
+            need,
+            note: Some(note),
+        }
+    }
+
     fn has_work(&self) -> bool {
         !matches!(self.need, Need::Nothing | Need::Health(_))
     }
 
-    fn unfinished(&self, later: BTreeSet<ObjectKey>) -> Unfinished {
+    fn unfinished(&self, blocked: Option<ObjectKey>, later: BTreeSet<ObjectKey>) -> Unfinished {
         let state = match &self.need {
             Need::Health(health) => format!("is {health}"),
             Need::Time(state) | Need::Person(state) => state.clone(),
             Need::Nothing | Need::Write | Need::Delete => "is being applied".to_owned(),
         };
+        let way_out = blocked.map_or_else(String::new, |key| {
+            format!(
+                ", and {key} waits for it; if it needs that first, set `wavesAndHooks: Ignore` in the Application"
+            )
+        });
         Unfinished {
-            message: format!("{}: {} {state}", self.wave, self.object.key()),
+            message: format!("{}: {} {state}{way_out}", self.wave, self.object.key()),
             is_stuck: matches!(self.need, Need::Person(_)),
             later,
         }
@@ -182,75 +209,98 @@ struct Waves<'a> {
     demand: Demand,
 }
 
-impl Waves<'_> {
-    /// The need of an object; none for a hook that is done or skipped.
-    fn step<'o>(&mut self, object: &'o Object) -> Option<Step<'o>> {
-        let (key, progress) = (object.key(), self.progress);
-        let (live, differs) = (
-            self.cluster.live.get(&key),
-            self.differing.contains_key(&key),
-        );
-        let owner = Some(self.desired.application.name.as_str());
-        let is_foreign = live.is_some_and(|it| it.label(APPLICATION_LABEL) != owner);
-        let noted = self.inventory.notes.ran.get(&key);
-        let is_noted = noted.is_some_and(|it| it == progress.release);
-        let step = |wave, need| Some(Step { wave, object, need });
-        match role(object, progress.occasion.unwrap_or(Occasion::Upgrade)) {
-            Role::Stays(wave) if differs => return step(wave, Need::Write),
-            Role::Stays(wave) => {
-                let awaited = live.filter(|it| !NOT_AWAITED.contains(&it.kind()));
-                let health = awaited
-                    .map(progress.judge)
-                    .filter(|it| *it > Health::Suspended);
-                return step(wave, health.map_or(Need::Nothing, Need::Health));
-            }
-            Role::Runs(wave) if progress.occasion.is_some() && !is_noted => {
-                let need = match (is_foreign, differs) {
-                    (false, _) => hook::need(live, progress),
-                    (true, true) => Need::Write,
-                    (true, false) => Need::Time("belongs to somebody else".to_owned()),
-                };
-                if need != Need::Nothing {
-                    self.keep_note(&key);
-                    return step(wave, need);
-                }
-            }
-            Role::Runs(_) | Role::Skipped => {}
-        }
-        if is_noted && !is_foreign && live.is_some_and(|it| hook::is_left_over(it, progress)) {
-            self.delete(object);
-        }
-        self.demand.ran.insert(key, progress.release.to_owned());
-        None
+impl<'a> Waves<'a> {
+    fn order(&self) -> WavesAndHooks {
+        self.desired.application.hands_off.waves_and_hooks
     }
 
-    /// Keeps a hook that left Git while it is at work: its successor may only have another name.
-    fn step_of_left<'o>(&mut self, live: &'o Object) -> Option<Step<'o>> {
-        hook::is_working(live, self.progress).then(|| {
-            self.demand.wanted.insert(live.key());
-            self.demand
-                .after
-                .insert(live.key(), live.api_version().to_owned());
-            Step {
-                wave: Wave::FIRST,
-                object: live,
-                need: hook::need(Some(live), self.progress),
+    /// The need of each object. Hooks that are done or not due have none.
+    fn steps(&mut self) -> Vec<Step<'a>> {
+        let (mut steps, mut runs, mut resources) = (Vec::new(), Vec::new(), Vec::new());
+        for object in self.desired.objects {
+            match role(object, self.order()) {
+                Role::Stays(wave) => steps.push(self.step_of_kept(object, wave)),
+                Role::Runs => runs.extend(self.step_of_run(object)),
+                Role::Resource => resources.push(object),
             }
-        })
+        }
+        for hook in resources {
+            steps.extend(self.step_of_resource(hook, &runs));
+        }
+        steps.append(&mut runs);
+        steps
+    }
+
+    /// The step of an object that regraft keeps as Git describes it.
+    fn step_of_kept(&self, object: &'a Object, wave: Wave) -> Step<'a> {
+        let key = object.key();
+        let need = if self.differing.contains_key(&key) {
+            Need::Write
+        } else {
+            self.need_of_written(self.cluster.live.get(&key))
+        };
+        Step {
+            wave,
+            object,
+            need,
+            note: None,
+        }
+    }
+
+    fn need_of_written(&self, live: Option<&Object>) -> Need {
+        let awaited =
+            live.filter(|it| self.order().are_followed() && !NOT_AWAITED.contains(&it.kind()));
+        let health = awaited.map(self.progress.judge);
+        let health = health.filter(|it| *it > Health::Suspended);
+        health.map_or(Need::Nothing, Need::Health)
+    }
+
+    /// The live object, if it is this application's.
+    fn own(&self, key: &ObjectKey) -> Option<&'a Object> {
+        let owner = Some(self.desired.application.name.as_str());
+        let live = self.cluster.live.get(key);
+        live.filter(|it| it.label(APPLICATION_LABEL) == owner)
+    }
+
+    /// The need of a hook whose name somebody else has.
+    fn need_of_foreign(&self, key: &ObjectKey) -> Option<Need> {
+        if self.cluster.live.get(key).is_none() || self.own(key).is_some() {
+            None
+        } else if self.differing.contains_key(key) {
+            Some(Need::Write)
+        } else {
+            Some(Need::Time("belongs to somebody else".to_owned()))
+        }
+    }
+
+    /// A later object that the awaited one may need: a hook that has not run, or an object that does not exist. Then the wait
+    /// never ends.
+    fn blocked_by(&self, awaited: &Step<'_>, steps: &[Step<'_>]) -> Option<ObjectKey> {
+        if !matches!(awaited.need, Need::Health(_) | Need::Time(_)) {
+            return None;
+        }
+        let waits_for_health = matches!(awaited.need, Need::Health(_));
+        let later = steps.iter().filter(|it| it.wave > awaited.wave);
+        let needed = later.filter(|step| match step.note {
+            Some(_) => waits_for_health && step.has_work(),
+            None => self.cluster.live.get(&step.object.key()).is_none() && step.has_work(),
+        });
+        let first = needed.min_by_key(|step| (!is_run(step.object), step.wave));
+        first.map(|step| step.object.key())
     }
 
     fn take(&mut self, step: &Step<'_>) {
-        match step.need {
-            Need::Write if is_passing(step.object) => self.demand.staged.push(StagedObject {
-                object: hook::started(step.object, self.progress),
+        match (&step.need, &step.note) {
+            (Need::Write, Some(note)) => self.demand.staged.push(StagedObject {
+                object: hook::started(step.object, note, self.progress),
                 conflicts: self.desired.application.conflicts,
                 leave: Vec::new(),
             }),
-            Need::Write => self
+            (Need::Write, None) => self
                 .demand
                 .staged
                 .extend(self.differing.remove(&step.object.key())),
-            Need::Delete => self.delete(step.object),
+            (Need::Delete, _) => self.delete(step.object),
             _ => {}
         }
     }

@@ -3,6 +3,7 @@
 //! Guarantees: a merge is known by what it made of the files, so that it counts however it was done and whatever its
 //! message says. What cannot be told is over: it is judged by itself.
 
+use super::runs_on;
 use crate::pods::value_of;
 use crate::source::Rendered;
 use regraft_model::config::Application;
@@ -30,10 +31,6 @@ pub(super) enum Standing {
 pub(super) fn standing(plan: &Plan, application: &Application, history: &History) -> Standing {
     let tip = &history.tip;
     let rendered = Rendered::new(application, "", tip.id.clone(), tip.clone());
-    let inputs = rendered.inputs.iter();
-    let inputs: BTreeMap<String, &String> = inputs
-        .map(|(workload, digest)| (workload.to_string(), digest))
-        .collect();
     if let Some(change) = plan.action.adjustment() {
         return match value_of(&rendered, &change) {
             Some(now) if now == change.to => Standing::Merged(last_change(history)),
@@ -41,10 +38,7 @@ pub(super) fn standing(plan: &Plan, application: &Application, history: &History
             _ => Standing::Over,
         };
     }
-    let run_on = |wanted: &BTreeMap<String, String>| {
-        let mut wanted = wanted.iter().peekable();
-        wanted.peek().is_some() && wanted.all(|(it, digest)| inputs.get(it) == Some(&digest))
-    };
+    let run_on = |wanted: &BTreeMap<String, String>| runs_on(wanted, &rendered);
     if is_made(plan, tip) || run_on(&plan.undoes().restored_inputs) {
         return Standing::Merged(last_change(history));
     }

@@ -26,6 +26,9 @@ pub(crate) mod silence;
 mod trial;
 mod verify;
 
+pub(crate) use signals::is_adjusted;
+pub(crate) use verify::runs_on;
+
 use crate::Engine;
 use crate::effect::{Effect, prevented};
 use crate::intent::Intent;

@@ -221,7 +221,7 @@ impl Engine {
 }
 
 /// Whether Git still has the value that a plan gave it; none of a rollback.
-pub(super) fn is_adjusted(plan: &Plan, rendered: &Rendered) -> Option<bool> {
+pub(crate) fn is_adjusted(plan: &Plan, rendered: &Rendered) -> Option<bool> {
     let change = plan.action.adjustment()?;
     Some(value_of(rendered, &change).as_ref() == Some(&change.to))
 }

@@ -359,16 +359,16 @@ fn is_repaired(plan: &Plan, finding: &Finding) -> bool {
 }
 
 /// Whether the repaired workloads run on what the plan gave back to them.
-fn runs_on(restored: &BTreeMap<String, String>, rendered: &Rendered) -> bool {
+pub(crate) fn runs_on(restored: &BTreeMap<String, String>, rendered: &Rendered) -> bool {
     let now: BTreeMap<String, &String> = rendered
         .inputs
         .iter()
         .map(|(workload, digest)| (workload.to_string(), digest))
         .collect();
     !restored.is_empty()
-        && restored
-            .iter()
-            .all(|(workload, digest)| now.get(workload) == Some(&digest))
+        && restored.iter().all(|(workload, digest)| {
+            now.get(workload).copied().or(rendered.shape.as_ref()) == Some(digest)
+        })
 }
 
 fn have_same_files(one: &SourceTree, other: &SourceTree) -> bool {

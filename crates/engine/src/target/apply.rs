@@ -187,6 +187,7 @@ impl Engine {
         union
             .installation
             .clone_from(&request.inventory.installation);
+        union.notes.begin_release(&request.inventory.notes);
         union.entries.extend(request.inventory.entries.clone());
         let inventories = observed.inventories.get_or_insert_default();
         inventories.insert(target.application.0.clone(), union);
@@ -199,7 +200,7 @@ impl Engine {
         effects: &mut Vec<Effect>,
     ) {
         let target = outcome.target.clone();
-        if let Some(rendered) = self.rendered.get(&target.application) {
+        if let Some(rendered) = self.rendered.of(&target) {
             locate(&mut outcome.failures, &rendered.locations);
         }
         let Some(memory) = self.targets.get_mut(&target) else {

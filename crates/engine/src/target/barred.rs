@@ -275,10 +275,9 @@ impl Engine {
             }
             return Some(Look::of(SyncState::Blocked, "SourceUnreadable", message));
         }
-        let (Some(rendered), Some(observed)) = (
-            self.rendered.get(&target.application),
-            self.observed.get(&target.cluster),
-        ) else {
+        let (Some(rendered), Some(observed)) =
+            (self.rendered.of(target), self.observed.get(&target.cluster))
+        else {
             return unknown("NotReadYet", "its files are being read".to_owned());
         };
         if rendered.tree != *tree || *rendered.application != *application {

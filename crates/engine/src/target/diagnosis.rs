@@ -49,7 +49,7 @@ struct Look<'a> {
 impl Engine {
     /// The notices that no action answers.
     pub(super) fn page_only(&self, now: Timestamp, status: &TargetStatus) -> Vec<Signal> {
-        let rendered = self.rendered.get(&status.key.application);
+        let rendered = self.rendered.of(&status.key);
         let Some((rendered, observed)) = rendered.zip(self.observed.get(&status.key.cluster))
         else {
             return Vec::new();

@@ -103,7 +103,7 @@ impl Engine {
             SyncState::Unknown | SyncState::Unreachable => false,
         };
         let parts = (
-            self.rendered.get(&status.key.application),
+            self.rendered.of(&status.key),
             self.observed.get(&status.key.cluster),
             self.application(&status.key.application),
         );
@@ -476,7 +476,7 @@ pub(super) fn verify_revision(
         return None;
     }
     let application = engine.application(&status.key.application)?;
-    let rendered = engine.rendered.get(&status.key.application)?;
+    let rendered = engine.rendered.of(&status.key)?;
     if rendered.tree != applied.tree {
         return None;
     }

@@ -1,6 +1,7 @@
 //! What one target lacks to be what Git says.
 
 use super::apply::{APPLYING, Work};
+use super::release::{being_prepared, record};
 use super::waves::is_at_work;
 use super::{Look, TargetMemory};
 use crate::Engine;
@@ -60,7 +61,10 @@ impl Engine {
         if let Some(look) = self.not_to_be_touched(now, target, effects) {
             return look;
         }
-        if let Some(rendered) = self.rendered.get(&target.application) {
+        if let Some(look) = self.prepare_release(now, target, memory, effects) {
+            return look;
+        }
+        if let Some(rendered) = self.rendered.of(target) {
             memory.read_anew(rendered);
         }
         let Some((rendered, inventory, mut comparison, unfinished)) =
@@ -79,7 +83,12 @@ impl Engine {
         if (unfinished.is_some() || changes_something(&comparison))
             && let Some(held) = self.held(now, target, rendered, memory)
         {
+            memory.release.note_held();
             return unrendered(rendered).unwrap_or(held);
+        }
+        if memory.release.forget_stale_inspection() {
+            memory.wake = now;
+            return being_prepared();
         }
         let (shared, is_known) = self.shared(target, rendered);
         comparison.notices.extend(shared);
@@ -93,7 +102,7 @@ impl Engine {
         let waits = comparison.waits_for_neighbours || !is_known;
         let mut look = judge(rendered, &comparison);
         if let Some(unfinished) = &unfinished {
-            self.between_waves(target, rendered, unfinished, &mut look);
+            self.between_waves(memory.release.occasion(), unfinished, &mut look);
         }
         memory.unsent = unfinished.map(|it| it.later).unwrap_or_default();
         if rendered.has_errors() && rendered.release.is_some() {
@@ -122,9 +131,10 @@ impl Engine {
             return look;
         };
         let target = &request.target.clone();
-        let rendered = self.rendered.get(&target.application);
+        let rendered = self.rendered.of(target);
         let was_synced = rendered.is_some_and(|it| {
-            self.has_applied(target, &it.tree) || self.repeats_waves(&request, &it.tree)
+            (self.has_applied(target, &it.tree) && memory.release.occasion().is_none())
+                || self.repeats_waves(&request, &it.tree)
         });
         let has_errors = rendered.is_some_and(Rendered::has_errors);
         // Only an object that is not what it was is drift; what leaves is handed over or ends in its own time.
@@ -221,7 +231,7 @@ impl Engine {
         memory: &TargetMemory,
     ) -> Option<(&Rendered, Inventory, Comparison, Option<Unfinished>)> {
         let application = self.application(&target.application)?;
-        let rendered = self.rendered.get(&target.application)?;
+        let rendered = self.rendered.of(target)?;
         let observed = self.observed.get(&target.cluster)?;
         let inventory = self.inventory_of(target);
         let desired = Desired {
@@ -243,20 +253,29 @@ impl Engine {
             ceded: memory.rivals.ceded(),
         };
         let token = self.confirmed_token(target, &occasion_of(rendered));
-        let (comparison, unfinished) = match &rendered.release {
+        let mut release = memory.release.wanted.clone();
+        let ordered = release.as_ref().filter(|_| rendered.release.is_some());
+        let (mut comparison, unfinished) = match ordered {
             None => (compare(&desired, &cluster, &inventory, token), None),
             Some(release) => {
                 let rules = self.rules(&application.repository);
                 let progress = Progress {
-                    release,
+                    release: &release.id,
+                    namesakes: &observed.placed(&rendered.namesakes),
+                    is_retry: release.number > 1,
                     inputs: &rendered.tree,
-                    occasion: self.occasion(target, rendered),
+                    occasion: release.due(),
                     is_at_work: &|hook| is_at_work(observed, hook),
                     judge: &|live| rules.judge(live, Profile::Regraft, now).health,
                 };
                 compare_in_waves(&desired, &cluster, &inventory, token, &progress)
             }
         };
+        if let Some(release) = &mut release {
+            release.is_finished |=
+                unfinished.is_none() && !rendered.has_errors() && is_unhindered(&comparison);
+        }
+        record(&mut comparison, release, target, rendered, &inventory);
         Some((rendered, inventory, comparison, unfinished))
     }
 
@@ -314,9 +333,13 @@ fn changes_something(comparison: &Comparison) -> bool {
 /// Whether all that Git says is in the cluster. What left Git and waits for a person may stay for days: what is applied
 /// beside it is judged and healed like any other.
 fn is_applied(look: &Look, comparison: &Comparison) -> bool {
+    look.sync.state == SyncState::Synced || is_unhindered(comparison)
+}
+
+/// Whether nothing keeps an object of Git from the cluster. Deletions may wait.
+fn is_unhindered(comparison: &Comparison) -> bool {
     let mut blocked = comparison.blocked.iter();
-    let only_leaving = !comparison.waits_for_neighbours && blocked.all(|it| it.token.is_some());
-    look.sync.state == SyncState::Synced || only_leaving
+    !comparison.waits_for_neighbours && blocked.all(|it| it.token.is_some())
 }
 
 /// What a confirmation of deletions is given for besides their list: the same list at other files is another question.

@@ -16,6 +16,7 @@ mod nodes;
 mod notices;
 mod operate;
 mod pause;
+mod release;
 mod replace;
 mod retire;
 mod rivals;
@@ -67,6 +68,7 @@ pub(crate) struct TargetMemory {
     known_equal: BTreeMap<ObjectKey, KnownEqual>,
     dwell: Dwell,
     excuses: regraft_detect::clues::Excuses,
+    release: release::ReleaseMemory,
     /// The edge has confirmed that the inventory is empty.
     released: bool,
     /// Writes that failed.
@@ -137,6 +139,7 @@ impl TargetMemory {
         self.operating.interrupt();
         self.in_flight = None;
         self.known_equal.clear();
+        self.release = release::ReleaseMemory::default();
         self.noticed = notices::Noticed::default();
         self.health = None;
         self.well_since = None;
@@ -296,6 +299,7 @@ impl Engine {
 
     /// Forgets what was remembered of a target that another member has now; it would be old if it ever came back.
     pub(crate) fn forget_target(&mut self, target: &TargetKey) {
+        self.rendered.forget_build(target);
         let memory = self.targets.remove(target);
         if memory.is_some_and(|memory| memory.is_writing()) {
             self.dirty.lost.insert(target.clone());
@@ -315,7 +319,7 @@ impl Engine {
             let credentials = credentials.unwrap_or(target.cluster.as_str()).to_owned();
             let entry = wanted.entry(target.cluster.clone()).or_default();
             entry.0 = credentials;
-            if let Some(rendered) = self.rendered.get(&target.application) {
+            if let Some(rendered) = self.rendered.of(target) {
                 entry.1.extend(rendered.kinds.iter().cloned());
             }
             entry.1.extend(self.inventory_kinds(target));

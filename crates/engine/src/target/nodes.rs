@@ -55,8 +55,7 @@ impl Engine {
                 && it.sees_nodes()
                 && it.hidden_pods().is_none()
         });
-        let (Some(observed), Some(rendered)) = (observed, self.rendered.get(&target.application))
-        else {
+        let (Some(observed), Some(rendered)) = (observed, self.rendered.of(target)) else {
             return Vec::new();
         };
         let named = |(node, victims): (&str, Vec<&str>)| {

@@ -51,10 +51,7 @@ impl Engine {
         target: &TargetKey,
         memory: &TargetMemory,
     ) -> Vec<PodToReplace> {
-        let parts = (
-            self.rendered.get(&target.application),
-            self.observed.get(&target.cluster),
-        );
+        let parts = (self.rendered.of(target), self.observed.get(&target.cluster));
         let (Some(rendered), Some(observed)) = parts else {
             return Vec::new();
         };

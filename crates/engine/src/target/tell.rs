@@ -164,7 +164,7 @@ impl Engine {
     /// Why nobody can say how a target's workloads are, though the cluster and what Git says are seen. What Git says is
     /// applied all the same.
     fn unjudged(&self, target: &TargetKey, state: SyncState) -> Option<String> {
-        let rendered = self.rendered.get(&target.application)?;
+        let rendered = self.rendered.of(target)?;
         let is_unseen = matches!(state, SyncState::Unknown | SyncState::Unreachable);
         if rendered.inputs.is_empty() || is_unseen {
             return None;

@@ -3,39 +3,21 @@
 use super::{Look, sync};
 use crate::Engine;
 use crate::observed::ObservedCluster;
-use crate::source::Rendered;
 use regraft_diff::waves::Unfinished;
-use regraft_model::finding::{AppliedInputs, SyncState, TargetStatus};
+use regraft_model::Object;
+use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::Occasion;
-use regraft_model::{Object, TargetKey};
 use regraft_state::command::TROUBLE_FORMAT;
 
 /// Reason of a target whose hook needs a person.
 pub(super) const HOOK_FAILED: &str = "HookFailed";
-/// The current release and two before it. A return to an older one is a new release.
+/// The current release and two before it.
 const MAX_RELEASES: usize = 3;
 
 impl Engine {
-    /// The occasion for which hooks run. There is none for drift, and none on the way back to a recent release: as in
-    /// `helm rollback`, an old migration must not run against a newer database.
-    pub(super) fn occasion(&self, target: &TargetKey, rendered: &Rendered) -> Option<Occasion> {
-        let status = self.view.statuses.get(target);
-        let Some(status) = status.filter(|it| it.applied.is_some()) else {
-            return Some(Occasion::Install);
-        };
-        let is_this = |inputs: &Option<AppliedInputs>| {
-            inputs.as_ref().is_some_and(|it| it.tree == rendered.tree)
-        };
-        let is_known = rendered.release.as_ref().is_some_and(|it| status.releases.contains(it))
-            || (is_this(&status.verified) && !is_this(&status.applied))
-            // Members before format 3 record no releases.
-            || (status.releases.is_empty() && self.has_applied(target, &rendered.tree));
-        (!is_known).then_some(status.unfinished.unwrap_or(Occasion::Upgrade))
-    }
-
     /// Records that a target has completed the release in Git.
     pub(super) fn note_release(&self, status: &mut TargetStatus) {
-        let rendered = self.rendered.get(&status.key.application);
+        let rendered = self.rendered.of(&status.key);
         if let Some(release) = rendered.and_then(|it| it.release.as_ref())
             && self.view.format >= TROUBLE_FORMAT
         {
@@ -50,12 +32,11 @@ impl Engine {
     /// Reports that later waves wait. The earlier ones count as applied: regraft blames and heals their failures.
     pub(super) fn between_waves(
         &self,
-        target: &TargetKey,
-        rendered: &Rendered,
+        occasion: Option<Occasion>,
         unfinished: &Unfinished,
         look: &mut Look,
     ) {
-        look.unfinished = self.occasion(target, rendered);
+        look.unfinished = occasion;
         if self.view.format < TROUBLE_FORMAT {
             look.in_sync_with = None;
         }

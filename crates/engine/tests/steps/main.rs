@@ -26,6 +26,7 @@ mod nodes;
 mod operations;
 mod order;
 mod proposals;
+mod releases;
 mod repairs;
 mod replacing;
 mod restored;

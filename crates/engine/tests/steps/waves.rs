@@ -5,17 +5,17 @@ use regraft_sim::fleet::{Fleet, configured, deployment};
 use serde_json::{Value, json};
 
 const PRE_SYNC: &str = "argocd.argoproj.io/hook: PreSync";
-const NOTHING: [&str; 0] = [];
+pub(crate) const NOTHING: [&str; 0] = [];
 
-struct Shop(Fleet);
+pub(crate) struct Shop(pub(crate) Fleet);
 
 /// Each step returns the changes of the cluster within the next 40 seconds.
 impl Shop {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self::with("Follow")
     }
 
-    fn with(waves_and_hooks: &str) -> Self {
+    pub(crate) fn with(waves_and_hooks: &str) -> Self {
         let mut fleet = Fleet::default();
         let objects = [
             configured("Policy", "default", "confirmFor: 10s, verifyFor: 20s"),
@@ -33,7 +33,7 @@ impl Shop {
     }
 
     /// With a migration that has run for version 1, and has started for version 2.
-    fn migrating() -> Self {
+    pub(crate) fn migrating() -> Self {
         let mut shop = Self::new();
         assert_eq!(shop.release("1"), ["write Job migrate"]);
         assert_eq!(shop.end("migrate", "Complete"), ["write Deployment web"]);
@@ -44,17 +44,17 @@ impl Shop {
         shop
     }
 
-    fn release(&mut self, tag: &str) -> Vec<String> {
+    pub(crate) fn release(&mut self, tag: &str) -> Vec<String> {
         self.commit(&[job("migrate", PRE_SYNC), deployment("web", tag)])
     }
 
-    fn commit(&mut self, objects: &[String]) -> Vec<String> {
+    pub(crate) fn commit(&mut self, objects: &[String]) -> Vec<String> {
         self.0
             .commit([("shop/all.yaml".to_owned(), objects.concat())]);
         self.changes()
     }
 
-    fn end(&mut self, job: &str, condition: &str) -> Vec<String> {
+    pub(crate) fn end(&mut self, job: &str, condition: &str) -> Vec<String> {
         self.set(
             job,
             json!({"conditions": [{"type": condition, "status": "True"}]}),
@@ -70,17 +70,17 @@ impl Shop {
         self.changes()
     }
 
-    fn delete(&mut self, name: &str) -> Vec<String> {
+    pub(crate) fn delete(&mut self, name: &str) -> Vec<String> {
         self.0.edit("eu", name, |_| None);
         self.changes()
     }
 
-    fn restart(&mut self) -> Vec<String> {
+    pub(crate) fn restart(&mut self) -> Vec<String> {
         self.0.restart();
         self.changes()
     }
 
-    fn changes(&mut self) -> Vec<String> {
+    pub(crate) fn changes(&mut self) -> Vec<String> {
         self.0.wait(Seconds(40));
         self.0
             .changes
@@ -89,7 +89,7 @@ impl Shop {
             .collect()
     }
 
-    fn told(&self) -> String {
+    pub(crate) fn told(&self) -> String {
         let status = self.0.status("shop", "eu");
         format!(
             "{}, {}: {}",
@@ -98,7 +98,7 @@ impl Shop {
     }
 }
 
-fn job(name: &str, annotations: &str) -> String {
+pub(crate) fn job(name: &str, annotations: &str) -> String {
     format!(
         "---
 apiVersion: batch/v1
@@ -157,7 +157,7 @@ fn a_failing_wave_holds_later_waves_and_pruning_opens_an_incident_and_gives_way_
 }
 
 #[test]
-fn a_hook_runs_once_for_a_release_and_not_for_restarts_drift_or_scaling() {
+fn a_hook_runs_once_for_a_release_and_not_for_restarts_drift_or_comments() {
     let mut shop = Shop::migrating();
     assert_eq!(shop.restart(), NOTHING);
     assert_eq!(
@@ -170,12 +170,14 @@ fn a_hook_runs_once_for_a_release_and_not_for_restarts_drift_or_scaling() {
     assert_eq!(shop.delete("migrate"), NOTHING);
     assert_eq!(shop.restart(), NOTHING);
     assert_eq!(shop.delete("web"), ["write Deployment web"]);
+    let commented = deployment("web", "2") + "# The shop.\n";
+    assert_eq!(shop.commit(&[job("migrate", PRE_SYNC), commented]), NOTHING);
+    assert_eq!(shop.told(), "Healthy, Synced: ");
     let scaled = deployment("web", "2").replace("replicas: 1", "replicas: 2");
     assert_eq!(
         shop.commit(&[job("migrate", PRE_SYNC), scaled]),
-        ["write Deployment web"]
+        ["write Job migrate"]
     );
-    assert_eq!(shop.told(), "Healthy, Synced: ");
 }
 
 #[test]
@@ -194,10 +196,14 @@ fn a_failed_hook_pages_and_runs_again_only_after_a_deletion_or_a_commit() {
 }
 
 #[test]
-fn a_revert_to_the_verified_revision_runs_no_hook_and_clears_the_failed_one() {
+fn a_persons_revert_to_the_verified_revision_runs_the_hook() {
     let mut shop = Shop::migrating();
     shop.end("migrate", "Failed");
-    assert_eq!(shop.release("1"), ["delete Job migrate"]);
+    assert_eq!(
+        shop.release("1"),
+        ["delete Job migrate", "write Job migrate"]
+    );
+    assert_eq!(shop.end("migrate", "Complete"), NOTHING);
     assert_eq!(shop.told(), "Healthy, Synced: ");
 }
 
@@ -264,7 +270,7 @@ fn a_mistake_in_one_manifest_holds_all_waves() {
 }
 
 #[test]
-fn a_return_to_the_previous_release_runs_no_hook_after_the_newer_one_was_verified() {
+fn a_persons_return_to_the_previous_release_runs_the_hook_after_the_newer_one_was_verified() {
     let mut shop = Shop::migrating();
     shop.end("migrate", "Complete");
     let status = shop.0.status("shop", "eu");
@@ -279,7 +285,11 @@ fn a_return_to_the_previous_release_runs_no_hook_after_the_newer_one_was_verifie
         deployment("web", "2"),
         "# back\n".to_owned(),
     ];
-    assert_eq!(shop.commit(&other_file), ["write Deployment web"]);
+    assert_eq!(
+        shop.commit(&other_file),
+        ["delete Job migrate", "write Job migrate"]
+    );
+    assert_eq!(shop.end("migrate", "Complete"), ["write Deployment web"]);
 }
 
 #[test]

@@ -58,6 +58,12 @@ pub(super) fn run(args: &RenderArgs, config: Option<&Path>) -> Result<(), Failur
         Shape::Yaml => yaml(&rendered)?,
         Shape::Json => output::plain_json(&list(&rendered))?,
     })?;
+    let assumed = sources.assumed(&application, args.release.as_deref())?;
+    if !assumed.is_empty() {
+        complain(&format!(
+            "note: without a cluster, regraft assumed {assumed}; in a cluster, the chart gets the real values\n"
+        ));
+    }
     for problem in &rendered.problems {
         complain(&format!("{problem}\n"));
     }
@@ -128,7 +134,7 @@ fn none_configured() -> Failure {
 /// One document for each object, with where it is written.
 fn yaml(rendered: &Rendered) -> Result<String, Failure> {
     let mut text = String::new();
-    for object in &rendered.objects {
+    for object in rendered.objects.iter().chain(&rendered.namesakes) {
         let document = output::plain_yaml(&object.object.0)?;
         // Writing to a String cannot fail.
         let _ = write!(text, "---\n# {}\n{document}", object.location);
@@ -137,7 +143,8 @@ fn yaml(rendered: &Rendered) -> Result<String, Failure> {
 }
 
 fn list(rendered: &Rendered) -> Value {
-    let items: Vec<&Value> = rendered.objects.iter().map(|it| &it.object.0).collect();
+    let objects = rendered.objects.iter().chain(&rendered.namesakes);
+    let items: Vec<&Value> = objects.map(|it| &it.object.0).collect();
     json!({"apiVersion": "v1", "kind": "List", "items": items})
 }
 
@@ -234,6 +241,22 @@ data:
           name: cart
           namespace: default
         ");
+    }
+
+    #[test]
+    fn render_says_what_it_assumed_only_if_the_chart_reads_it() {
+        let assumed = |name: &str| {
+            let map = format!("apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: '{name}'}}\n");
+            let folder = folder_of(&[
+                ("Chart.yaml", "{apiVersion: v2, name: a, version: 1.0.0}\n"),
+                ("templates/a.yaml", map.as_str()),
+            ]);
+            let application = alone(String::new(), NAMESPACE_DEFAULT).unwrap();
+            let sources = Sources::read(folder.path()).unwrap();
+            sources.assumed(&application, None).unwrap()
+        };
+        assert_eq!(assumed("{{ .Release.Name }}"), "");
+        assert!(assumed("a-{{ .Release.Revision }}").starts_with("a first install"));
     }
 
     #[test]

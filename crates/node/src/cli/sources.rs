@@ -199,7 +199,17 @@ impl Sources {
         }
     }
 
-    /// The same for whoever wants to know of every mistake.
+    /// What the build of a chart assumes of its release and its cluster; empty if the chart reads neither.
+    pub(super) fn assumed(
+        &self,
+        application: &Application,
+        release: Option<&str>,
+    ) -> Result<String, Failure> {
+        let made = self.build(application, release)?;
+        Ok(made.map(|made| made.assumed).unwrap_or_default())
+    }
+
+    /// As [`Self::render`], for whoever wants to know of every mistake.
     fn check_one(&self, application: &Application) -> Result<Rendered, Failure> {
         let mut checked = match self.build(application, None)? {
             Some(made) => {

@@ -21,6 +21,7 @@ use regraft_model::apply::{
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::object::{Object, ObjectKey};
 use regraft_model::packed::Packed;
+use regraft_model::release::InspectRequest;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -248,6 +249,34 @@ impl Clusters {
         if let Some(running) = running {
             running.cancel.cancel();
         }
+    }
+
+    /// Asks a cluster what a new release has to know.
+    pub(super) fn inspect(&self, request: InspectRequest) -> Option<Event> {
+        let (target, number) = (request.target.clone(), request.number);
+        let links = locked(&self.links);
+        let link = links.get(&target.cluster);
+        let begun = match link.and_then(|link| link.connection.as_ref()) {
+            Some(Connection { cluster, hand, .. }) => {
+                let (cluster, engine) = (cluster.clone(), self.engine.clone());
+                let begun = hand.begin(move || async move {
+                    let outcome = cluster.inspect(&request).await;
+                    let event = Event::Inspected {
+                        target: request.target,
+                        number,
+                        outcome,
+                    };
+                    engine.tell(event).await;
+                });
+                begun.map_err(|busy| busy.to_string())
+            }
+            None => Err(NO_CONNECTION.to_owned()),
+        };
+        begun.err().map(|reason| Event::Inspected {
+            target,
+            number,
+            outcome: Err(reason),
+        })
     }
 
     /// What the server would make of these objects; nothing is written.

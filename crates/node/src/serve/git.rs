@@ -299,6 +299,15 @@ impl Worker {
                 application: application.name,
                 revision,
             },
+            Work::Build(request) => Event::Built {
+                outcome: self
+                    .counted(GitOperation::Read, |worker| {
+                        worker.read(&request.revision, &request.application)
+                    })
+                    .and_then(read::whole)
+                    .map(|(_, files)| files),
+                request,
+            },
             Work::History {
                 incident,
                 from,

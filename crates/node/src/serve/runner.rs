@@ -53,6 +53,11 @@ impl Runner {
                 };
                 self.ask(&repository, work)
             }
+            Effect::Build(request) => {
+                let repository = request.application.repository.clone();
+                self.ask(&repository, Work::Build(request))
+            }
+            Effect::Inspect(request) => self.clusters.inspect(*request),
             Effect::History {
                 incident,
                 repository,

@@ -12,6 +12,7 @@
 mod ask;
 mod built;
 mod heal;
+mod helm;
 mod kill;
 mod load;
 mod lost_disk;

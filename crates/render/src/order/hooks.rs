@@ -2,8 +2,11 @@
 
 use crate::manifests::RenderedObject;
 use crate::yaml::{Content, Node, problem};
-use regraft_diff::waves::{is_hook_annotation, misleading_mark};
-use regraft_model::{Problem, Severity};
+use regraft_diff::waves::{
+    is_hook, is_hook_annotation, may_share_name, misleading_mark, precedence,
+};
+use regraft_model::{ObjectKey, Problem, Severity};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Turns the `generateName` of a hook into its name: regraft deletes each run before the next one.
 pub(crate) fn name_hook(object: &mut Node) {
@@ -28,6 +31,28 @@ pub(crate) fn name_hook(object: &mut Node) {
         "name".clone_into(&mut key.text);
         name.truncate(name.trim_end_matches(['-', '.']).len());
     }
+}
+
+/// Takes out the hooks that share their name with a hook of another occasion or phase. Of each name, the one for upgrades stays.
+/// Hooks that would run at the same time stay too: they are duplicates.
+pub(crate) fn split_namesakes(found: &mut Vec<RenderedObject>) -> Vec<RenderedObject> {
+    let mut by_key = BTreeMap::<ObjectKey, Vec<usize>>::new();
+    for (index, rendered) in found.iter().enumerate() {
+        if is_hook(&rendered.object) {
+            by_key.entry(rendered.object.key()).or_default().push(index);
+        }
+    }
+    let mut namesakes = BTreeSet::new();
+    for mut indices in by_key.into_values() {
+        if may_share_name(indices.iter().map(|index| &found[*index].object)) {
+            indices.sort_by_key(|index| precedence(&found[*index].object));
+            namesakes.extend(indices.into_iter().skip(1));
+        }
+    }
+    let mut indices = 0_usize..;
+    let is_namesake =
+        |_: &mut RenderedObject| indices.next().is_some_and(|it| namesakes.contains(&it));
+    found.extract_if(.., is_namesake).collect()
 }
 
 /// A warning for a wave or a hook that regraft does not follow.

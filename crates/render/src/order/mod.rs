@@ -6,7 +6,7 @@ mod rollout;
 mod windows;
 
 pub(crate) use dependencies::check_dependencies;
-pub(crate) use hooks::{check_marks, name_hook};
+pub(crate) use hooks::{check_marks, name_hook, split_namesakes};
 pub use windows::{Closed, closed};
 
 use crate::closest::did_you_mean;

@@ -78,7 +78,7 @@ pub(super) const FIELDS: &[Field] = &[
         "Follow or Ignore",
         "Follow",
         "Ignore",
-        "`Ignore` applies objects with the annotations for [waves and hooks](order.md#waves-and-hooks) like all others",
+        "`Ignore` applies all [waves and hooks](order.md#waves-and-hooks) at once; Jobs that are hooks still run once for each release",
     ),
     field(
         "ignoreDifferences",
@@ -99,7 +99,7 @@ pub(super) const FIELDS: &[Field] = &[
         "map",
         "{}",
         "{releaseName: shop, valuesFiles: [values-east.yaml], values: {replicas: 3}}",
-        "for a [chart](repository.md#kustomize-and-helm) in `path`. `releaseName`: the Application's name without it. `valuesFiles`: from the chart's folder, or from the root of the repository with a `/` before them; they win over the chart's own `values.yaml`, and later ones over earlier ones. `valuesFrom`: [ConfigMaps and Secrets in Git](secrets.md#values-from-configmaps-and-secrets). `values`: win over both. `skipCRDs`: leaves out `crds/`. `kubeVersion` and `apiVersions`: the `.Capabilities` of templates. `seedFile`: for [generated passwords](secrets.md#passwords-that-a-chart-generates)",
+        "for a [chart](repository.md#kustomize-and-helm) in `path`. `releaseName`: the Application's name without it. `valuesFiles`: from the chart's folder, or from the root of the repository with a `/` before them; they win over the chart's own `values.yaml`, and later ones over earlier ones. `valuesFrom`: [ConfigMaps and Secrets in Git](secrets.md#values-from-configmaps-and-secrets). `values`: win over both. `skipCRDs`: leaves out `crds/`. `kubeVersion` replaces the version that [templates see](repository.md#what-templates-see), and `apiVersions` adds APIs. `seedFile`: for [generated passwords](secrets.md#passwords-that-a-chart-generates)",
     ),
     field(
         "kustomize",

@@ -133,3 +133,25 @@ fn a_wave_or_a_hook_without_effect_gets_a_warning() {
         );
     }
 }
+
+#[test]
+fn hooks_share_a_name_unless_they_run_at_the_same_time() {
+    for (first, second, may_share) in [
+        ("post-install", "post-upgrade", true),
+        ("post-upgrade", "pre-upgrade", true),
+        ("'pre-install,pre-upgrade'", "pre-upgrade", false),
+        ("''", "pre-upgrade", false),
+    ] {
+        let [first, second] = [first, second].map(|events| {
+            format!(
+                "{{apiVersion: v1, kind: ConfigMap, metadata: {{name: a, annotations: {{helm.sh/hook: {events}}}}}}}"
+            )
+        });
+        let rendered = render(&[("apps/shop/a.yaml", &first), ("apps/shop/b.yaml", &second)]);
+        assert_eq!(
+            (rendered.namesakes.len(), rendered.problems.is_empty()),
+            (usize::from(may_share), may_share),
+            "{first} {second}"
+        );
+    }
+}

@@ -8,11 +8,13 @@ use regraft_model::apply::{
     ActOutcome, ActRequest, ApplyOutcome, ApplyRequest, ClusterEvent, KindScope, KindVersion,
     Write, Written,
 };
+use regraft_model::release::{Capabilities, InspectRequest, Inspection, Predecessor};
 use regraft_model::{ClusterName, Object, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) struct Site {
     cluster: Cluster,
+    pub(super) version: String,
     /// The kinds that each connected member watches.
     watched: BTreeMap<usize, BTreeSet<KindVersion>>,
     rng: Rng,
@@ -22,6 +24,7 @@ impl Site {
     pub(super) fn new(name: &ClusterName) -> Self {
         Self {
             cluster: Cluster::new(name.as_str(), 1),
+            version: "v1.34.0".to_owned(),
             watched: BTreeMap::new(),
             rng: Rng::new(name.as_str().bytes().map(u64::from).sum()),
         }
@@ -33,7 +36,7 @@ impl Site {
         );
         let mut events = Vec::new();
         let known = self.watched.remove(&member).unwrap_or_else(|| {
-            let (uid, version) = (self.cluster.uid.clone(), "v1.34.0".to_owned());
+            let (uid, version) = (self.cluster.uid.clone(), self.version.clone());
             events.push(ClusterEvent::Ready { uid, version });
             events.push(ClusterEvent::Inventories(self.cluster.inventories.clone()));
             BTreeSet::new()
@@ -84,6 +87,33 @@ impl Site {
             objects,
             pruned,
             ..ApplyOutcome::default()
+        }
+    }
+
+    /// Answers an inspection. Helm has never been here.
+    pub(super) fn inspect(&self, request: &InspectRequest) -> Event {
+        let live = &self.cluster.objects;
+        let query = request.predecessor.as_ref();
+        let query = query.filter(|it| it.witnesses.iter().any(|(key, _)| live.contains_key(key)));
+        let predecessor = query.map(|query| {
+            let keys = query.witnesses.iter().chain(&query.others);
+            let objects = keys.map(|(key, _)| (key.clone(), live.get(key).cloned()));
+            Predecessor {
+                helm_revision: None,
+                objects: objects.collect(),
+            }
+        });
+        let capabilities = Capabilities {
+            version: self.version.clone(),
+            ..Capabilities::default()
+        };
+        Event::Inspected {
+            target: request.target.clone(),
+            number: request.number,
+            outcome: Ok(Inspection {
+                capabilities,
+                predecessor,
+            }),
         }
     }
 

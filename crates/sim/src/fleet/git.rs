@@ -4,6 +4,7 @@ use data_encoding::HEXLOWER;
 use regraft_engine::{Effect, Event};
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_model::git::{Relation, Snapshot};
+use regraft_model::release::ChartContext;
 use regraft_model::source::FileMode;
 use regraft_model::{BlobId, Revision, SourceFile, SourceTree, TreeId};
 use sha2::{Digest as _, Sha256};
@@ -76,14 +77,38 @@ impl Git {
                 revision,
             } => {
                 let tree = self.0.get(&revision)?.get(&application.path)?;
-                let outcome = Ok((tree.id.clone(), tree.clone()));
+                let outcome = Ok((tree.id.clone(), filled(tree, &ChartContext::default())));
                 Event::SourceRead {
                     application: application.name,
                     revision,
                     outcome,
                 }
             }
+            Effect::Build(request) => {
+                let application = &request.application;
+                let tree = self.0.get(&request.revision)?.get(&application.path)?;
+                let outcome = Ok(filled(tree, application.build.helm.context.as_ref()?));
+                Event::Built { request, outcome }
+            }
             _ => return None,
         })
     }
+}
+
+/// Stands in for Helm: fills `$OCCASION`, `$REVISION`, `$TIME` and `$VERSION` into the files.
+fn filled(tree: &SourceTree, context: &ChartContext) -> SourceTree {
+    let mut tree = tree.clone();
+    let release = context.release;
+    let version = context.cluster.as_ref().map_or("", |it| &it.version);
+    for file in tree.files.values_mut() {
+        let text = String::from_utf8_lossy(&file.bytes);
+        let of_release = text
+            .replace("$OCCASION", release.occasion.as_str())
+            .replace("$REVISION", &release.revision.to_string())
+            .replace("$TIME", &release.time.to_rfc3339());
+        tree.reads.release |= of_release != text;
+        tree.reads.cluster |= text.contains("$VERSION");
+        file.bytes = of_release.replace("$VERSION", version).into_bytes();
+    }
+    tree
 }

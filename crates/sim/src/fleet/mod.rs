@@ -154,6 +154,11 @@ impl Fleet {
         }
     }
 
+    /// Changes the version of Kubernetes that a cluster reports.
+    pub fn upgrade(&mut self, cluster: &str, version: &str) {
+        version.clone_into(&mut self.site(&cluster.into()).version);
+    }
+
     fn step(&mut self) {
         self.now.0 += STEP_MS;
         self.log.step(self.now, &mut self.members);
@@ -215,6 +220,9 @@ impl Fleet {
                     .map(|(verb, key)| format!("{cluster}: {verb} {} {}", key.kind, key.name));
                 self.changes.extend(changes);
                 return vec![Event::Applied(outcome)];
+            }
+            Effect::Inspect(request) => {
+                return vec![self.site(&request.target.cluster).inspect(&request)];
             }
             Effect::Act(request) => {
                 let (now, cluster) = (self.now, request.target.cluster.clone());

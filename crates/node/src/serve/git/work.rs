@@ -1,6 +1,6 @@
 //! What can be asked of a repository, and the answer to what is not done.
 
-use regraft_engine::Event;
+use regraft_engine::{BuildRequest, Event};
 use regraft_model::config::Application;
 use regraft_model::git::{CommitOutcome, CommitRequest, HistoryError, Removal, RemovalOutcome};
 use regraft_model::id::{Fence, IncidentId, RepositoryName};
@@ -23,6 +23,7 @@ pub(in crate::serve) enum Work {
         application: Box<Application>,
         revision: Revision,
     },
+    Build(Box<BuildRequest>),
     History {
         incident: IncidentId,
         from: Revision,
@@ -79,6 +80,7 @@ impl Work {
             | Work::DiffText {
                 parent: revision, ..
             } => Some(revision),
+            Work::Build(request) => Some(&request.revision),
             Work::Replay(replay) => Some(&replay.record.to),
             Work::Try { request, .. } => Some(&request.parent),
             Work::Fetch { .. } | Work::Commit { .. } | Work::Remove { .. } => None,
@@ -120,6 +122,10 @@ impl Work {
             } => Event::SourceRead {
                 application: application.name,
                 revision,
+                outcome: Err(reason),
+            },
+            Work::Build(request) => Event::Built {
+                request,
                 outcome: Err(reason),
             },
             Work::History {

@@ -84,6 +84,8 @@ impl Metrics {
             Effect::Fetch { .. } => "fetch",
             Effect::Load { .. } => "load",
             Effect::Read { .. } => "read",
+            Effect::Build(_) => "build",
+            Effect::Inspect(_) => "inspect",
             Effect::History { .. } => "history",
             Effect::Try { .. } => "try",
             Effect::Admit { .. } => "admit",

@@ -1,0 +1,97 @@
+//! Hooks that do not run, such as the ServiceAccount, the RoleBinding or the ConfigMap of a Job.
+//!
+//! Expected flow, as in Helm: on its occasion, delete the hook of the last release and create it again. If its policy says so,
+//! delete it when the Jobs of its phase have ended, also if one failed.
+//! Guarantees: no policy deletes a namespace, a kind, a volume, a lasting generated password, or an object that an annotation
+//! protects. regraft updates these in place.
+
+use super::marks::{due_waves, is_due, is_passing, leaves_after_success, serves};
+use super::{Need, Step, Wave, Waves};
+use crate::order::is_dangerous;
+use regraft_model::Object;
+use regraft_model::confidential::GENERATED_ANNOTATION;
+use regraft_model::object::DIGEST_ANNOTATION;
+use regraft_model::order::Occasion;
+use regraft_model::release::HOOK_RELEASE_ANNOTATION;
+
+impl<'a> Waves<'a> {
+    /// The step of a hook, given the `runs` that have not succeeded yet.
+    pub(super) fn step_of_resource(
+        &mut self,
+        hook: &'a Object,
+        runs: &[Step<'_>],
+    ) -> Option<Step<'a>> {
+        let (key, release) = (hook.key(), self.progress.release);
+        let Some((wave, due)) = self.turn_of_resource(hook, runs) else {
+            self.demand.ran.insert(key, release.to_owned());
+            return self.between_turns(hook);
+        };
+        if is_protected(due) {
+            return Some(self.step_of_kept(hook, wave));
+        }
+        let is_current = |live: &Object| {
+            live.annotation(HOOK_RELEASE_ANNOTATION) == Some(release)
+                && live.annotation(DIGEST_ANNOTATION) == due.annotation(DIGEST_ANNOTATION)
+        };
+        let need = match self.own(&key) {
+            None => self.need_of_foreign(&key).unwrap_or(Need::Write),
+            Some(live) if is_terminating(live) => Need::Time("is being deleted".to_owned()),
+            Some(live) if is_current(live) => self.need_of_written(Some(live)),
+            Some(live) if is_protected(live) => Need::Write,
+            Some(_) => Need::Delete,
+        };
+        let step = Step::of_hook(wave, due, need, release.to_owned());
+        if step.has_work() {
+            self.keep_note(&key);
+        } else {
+            self.demand.ran.insert(key, release.to_owned());
+        }
+        Some(step)
+    }
+
+    /// The turn for which the hook has to exist now.
+    fn turn_of_resource(&self, hook: &'a Object, runs: &[Step<'_>]) -> Option<(Wave, &'a Object)> {
+        let turns = self.turns(hook);
+        let noted = self.inventory.notes.ran.get(&hook.key());
+        if noted.is_none_or(|it| it != self.progress.release) {
+            return turns.first().copied();
+        }
+        let has_failed = runs.iter().any(|it| matches!(it.need, Need::Person(_)));
+        let needed = turns.iter().find(|(wave, due)| {
+            !has_failed && runs.iter().any(|it| serves(due, wave.phase, it.wave.phase))
+        });
+        let lasting = turns.last().filter(|(_, due)| !leaves_after_success(due));
+        needed.or(lasting).copied()
+    }
+
+    /// Deletes a hook that has served. One that lasts and is due at every upgrade stays as Git describes it.
+    fn between_turns(&mut self, hook: &'a Object) -> Option<Step<'a>> {
+        let live = self.own(&hook.key());
+        let has_served = |live: &Object| {
+            leaves_after_success(live)
+                && live.annotation(HOOK_RELEASE_ANNOTATION).is_some()
+                && !is_protected(live)
+                && !is_terminating(live)
+        };
+        if live.is_some_and(has_served) {
+            self.delete(hook);
+            return None;
+        }
+        let is_kept = self.progress.occasion.is_none()
+            && !is_passing(hook)
+            && self.namesakes(hook).next().is_none()
+            && (live.is_some() || is_due(hook, Occasion::Install));
+        let wave = *due_waves(hook, Occasion::Upgrade).first()?;
+        is_kept.then(|| self.step_of_kept(hook, wave))
+    }
+}
+
+fn is_protected(hook: &Object) -> bool {
+    is_dangerous(&hook.key())
+        || hook.is_kept()
+        || (hook.annotation(GENERATED_ANNOTATION).is_some() && !leaves_after_success(hook))
+}
+
+fn is_terminating(live: &Object) -> bool {
+    !live.text("/metadata/deletionTimestamp").is_empty()
+}

@@ -1,0 +1,268 @@
+//! Releases: what templates see, and which hooks run. The fleet fills `$REVISION` and the like into manifests, as Helm would.
+
+use crate::waves::{NOTHING, Shop, job};
+use regraft_model::plan::{Action, Delivery, Rollback};
+use regraft_model::{Mode, Plan, Seconds};
+use regraft_sim::fleet::{configured, deployment};
+use regraft_state::command::{Command, Transition};
+
+const WEB: &str = "write Deployment web";
+
+/// A Deployment whose pods carry a text.
+fn web(tag: &str, text: &str) -> String {
+    let labels = "labels: {app: web}}\n    spec";
+    let annotated = format!("annotations: {{seen: '{text}'}}, {labels}");
+    deployment("web", tag).replace(labels, &annotated)
+}
+
+fn helm_job(name: &str, events: &str) -> String {
+    job(name, &format!("helm.sh/hook: '{events}'"))
+}
+
+fn helm_map(name: &str, events: &str, policy: &str) -> String {
+    format!(
+        "---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}, annotations: {{helm.sh/hook: '{events}', helm.sh/hook-delete-policy: '{policy}'}}}}}}\n"
+    )
+}
+
+impl Shop {
+    /// The text that the pods carry.
+    fn seen(&mut self) -> String {
+        let mut seen = String::new();
+        self.0.edit("eu", "web", |web| {
+            seen = web.text("/spec/template/metadata/annotations/seen").into();
+            Some(web)
+        });
+        seen
+    }
+
+    fn configure(&mut self, name: &str, spec: &str) -> Vec<String> {
+        let spec = format!("path: shop, clusters: [eu], prune: true, {spec}");
+        let objects = configured("Cluster", "eu", "") + &configured("Application", name, &spec);
+        self.0.commit([(".regraft/fleet.yaml".to_owned(), objects)]);
+        self.changes()
+    }
+
+    /// Gives the open incident a plan to restore the verified inputs. Its commit is then under way.
+    fn plan_rollback(&mut self) {
+        let status = self.0.status("shop", "eu");
+        let incident = self.0.view().incidents.values().next().unwrap().clone();
+        let plan = Plan {
+            id: format!("{}.1", incident.id).as_str().into(),
+            installation: self.0.view().installation.clone().unwrap(),
+            incident: incident.id.clone(),
+            application: incident.application,
+            repository: incident.repository,
+            branch: incident.branch,
+            action: Action::Rollback(Rollback {
+                restored_inputs: status.verified_inputs,
+                ..Rollback::default()
+            }),
+            parent: incident.seen_at,
+            edits: vec![],
+            message: String::new(),
+            diff_hash: "diff".to_owned(),
+            mode: Mode::Auto,
+            delivery: Delivery::Push,
+            guards: vec![],
+            rejected: vec![],
+            choice: None,
+        };
+        self.0.command(&Command::Advance {
+            incident: incident.id,
+            fence: incident.executor_fence,
+            transition: Box::new(Transition::Plan {
+                plan: Box::new(plan),
+                deadline: incident.deadline,
+            }),
+        });
+        self.0.wait(Seconds(2));
+    }
+}
+
+#[test]
+fn templates_see_each_release_and_nothing_else_changes_their_objects() {
+    let chart = |tag| [web(tag, "$OCCASION $REVISION $VERSION $TIME")];
+    let mut shop = Shop::new();
+    assert_eq!(shop.commit(&chart("1")), [WEB]);
+    let first = shop.seen();
+    let first_time = first.strip_prefix("install 1 v1.34.0 2026-").unwrap();
+    shop.0.upgrade("eu", "v1.35.1");
+    shop.0.commit([("other/a.txt".to_owned(), String::new())]);
+    assert_eq!(shop.changes(), NOTHING);
+    assert_eq!(shop.restart(), NOTHING);
+    assert_eq!(shop.delete("web"), [WEB]);
+    assert_eq!(shop.seen(), first);
+
+    assert_eq!(shop.commit(&chart("2")), [WEB]);
+    let second = shop.seen();
+    assert!(second.strip_prefix("upgrade 2 v1.35.1 2026-").unwrap() > first_time);
+    assert_eq!(shop.commit(&chart("1")), [WEB]);
+    assert!(shop.seen().starts_with("upgrade 3 "));
+    assert_eq!(shop.told(), "Healthy, Synced: ");
+}
+
+#[test]
+fn a_rollback_by_regraft_runs_no_hook_and_restores_the_pods_of_the_verified_release() {
+    let chart = |tag| {
+        [
+            helm_job("migrate", "pre-upgrade"),
+            web(tag, "$REVISION $TIME"),
+        ]
+    };
+    let mut shop = Shop::new();
+    assert_eq!(shop.commit(&chart("1")), [WEB]);
+    let verified = shop.seen();
+    assert_eq!(shop.commit(&chart("2-crash")), ["write Job migrate"]);
+    assert_eq!(shop.end("migrate", "Complete"), [WEB]);
+    shop.plan_rollback();
+    assert_eq!(shop.commit(&chart("1")), [WEB]);
+    assert_eq!(shop.seen(), verified);
+    assert_eq!(shop.restart(), NOTHING);
+
+    let again = ["delete Job migrate", "write Job migrate"];
+    assert_eq!(shop.commit(&chart("3")), again);
+    assert_eq!(shop.end("migrate", "Complete"), [WEB]);
+    assert!(shop.seen().starts_with("4 "));
+    assert_eq!(shop.commit(&chart("1")), again, "a person goes back");
+}
+
+#[test]
+fn a_renamed_application_runs_no_hook_until_its_next_release() {
+    let chart = |tag| {
+        [
+            helm_job("seed", "post-install"),
+            helm_job("migrate", "pre-upgrade"),
+            deployment("web", tag),
+        ]
+    };
+    let mut shop = Shop::new();
+    assert_eq!(shop.commit(&chart("1")), [WEB, "write Job seed"]);
+    shop.end("seed", "Complete");
+    shop.delete("seed");
+    assert_eq!(shop.configure("store", ""), [WEB]);
+    assert_eq!(shop.commit(&chart("2")), ["write Job migrate"]);
+}
+
+#[test]
+fn a_commit_during_the_install_repeats_only_the_install_hooks_that_failed() {
+    let chart = |tag| {
+        [
+            helm_job("create", "pre-install"),
+            helm_job("seed", "post-install"),
+            deployment("web", tag),
+        ]
+    };
+    let mut shop = Shop::new();
+    assert_eq!(shop.commit(&chart("1")), ["write Job create"]);
+    assert_eq!(shop.end("create", "Complete"), [WEB, "write Job seed"]);
+    shop.end("seed", "Failed");
+    assert_eq!(
+        shop.commit(&chart("2")),
+        [WEB, "delete Job seed", "write Job seed"]
+    );
+}
+
+#[test]
+fn hooks_that_do_not_run_follow_their_occasion_and_their_delete_policy() {
+    let chart = |tag| {
+        [
+            helm_map("first", "pre-install", ""),
+            helm_map("rights", "pre-install,pre-upgrade", "hook-succeeded"),
+            helm_map("script", "pre-upgrade", "before-hook-creation"),
+            helm_job("setup", "pre-install,pre-upgrade"),
+            deployment("web", tag),
+        ]
+    };
+    let (write, delete) = ("write ConfigMap rights", "delete ConfigMap rights");
+    let mut shop = Shop::new();
+    assert_eq!(
+        shop.commit(&chart("1")),
+        ["write ConfigMap first", write, "write Job setup"]
+    );
+    assert_eq!(shop.end("setup", "Complete"), [WEB, delete]);
+    assert_eq!(shop.restart(), NOTHING);
+    assert_eq!(shop.told(), "Healthy, Synced: ");
+
+    let script = "write ConfigMap script";
+    assert_eq!(
+        shop.commit(&chart("2")),
+        [write, script, "delete Job setup", "write Job setup"]
+    );
+    assert_eq!(shop.end("setup", "Failed"), [delete]);
+    assert_eq!(shop.delete("setup"), [write, "write Job setup"]);
+    assert_eq!(shop.end("setup", "Complete"), [WEB, delete]);
+    assert_eq!(
+        shop.commit(&chart("3"))[..3],
+        [write, "delete ConfigMap script", script]
+    );
+}
+
+#[test]
+fn a_failed_hook_that_its_policy_deletes_runs_again_only_after_a_commit() {
+    let marks = "helm.sh/hook: pre-install, helm.sh/hook-delete-policy: hook-failed";
+    let chart = |comment: &str| [job("create", marks), deployment("web", "1") + comment];
+    let mut shop = Shop::new();
+    shop.commit(&chart(""));
+    assert_eq!(shop.end("create", "Failed"), ["delete Job create"]);
+    assert_eq!(shop.restart(), NOTHING);
+    assert!(shop.told().contains("HookFailed"), "{}", shop.told());
+    assert_eq!(shop.commit(&chart("# again\n")), ["write Job create"]);
+}
+
+#[test]
+fn hooks_with_one_name_each_run_at_their_time() {
+    let chart = |tag| {
+        [
+            helm_job("announce", "post-install").replace("tools", "installed"),
+            helm_job("announce", "pre-upgrade").replace("tools", "upgrading"),
+            helm_job("announce", "post-upgrade").replace("tools", "upgraded"),
+            deployment("web", tag),
+        ]
+    };
+    let image = |shop: &mut Shop| {
+        let mut image = String::new();
+        shop.0.edit("eu", "announce", |job| {
+            image = job.list("/spec/template/spec/containers")[0]["image"].to_string();
+            Some(job)
+        });
+        image.replace('"', "")
+    };
+    let (delete, write) = ("delete Job announce", "write Job announce");
+    let mut shop = Shop::new();
+    assert_eq!(shop.commit(&chart("1")), [WEB, write]);
+    assert_eq!(image(&mut shop), "installed");
+    assert_eq!(shop.end("announce", "Complete"), NOTHING);
+    assert_eq!(shop.commit(&chart("2")), [delete, write]);
+    assert_eq!(image(&mut shop), "upgrading");
+    assert_eq!(shop.end("announce", "Complete"), [WEB, delete, write]);
+    assert_eq!(image(&mut shop), "upgraded");
+    assert_eq!(shop.end("announce", "Complete"), NOTHING);
+    assert_eq!(shop.told(), "Healthy, Synced: ");
+}
+
+#[test]
+fn a_wait_for_pods_names_the_hook_behind_it_and_a_way_out_that_also_upgrades() {
+    let chart = |tag| {
+        [
+            helm_job("migrate", "post-install,post-upgrade"),
+            helm_job("seed", "post-install"),
+            deployment("web", tag),
+        ]
+    };
+    let mut shop = Shop::new();
+    assert_eq!(shop.commit(&chart("1-missing")), [WEB]);
+    let way_out = "Job.batch default/migrate waits for it; if it needs that first, set `wavesAndHooks: Ignore` in the Application";
+    let message = shop.0.status("shop", "eu").sync.message;
+    assert!(message.ends_with(way_out), "{message}");
+    assert_eq!(
+        shop.configure("shop", "wavesAndHooks: Ignore"),
+        ["write Job migrate", "write Job seed"]
+    );
+    shop.end("migrate", "Complete");
+    shop.end("seed", "Complete");
+    assert_eq!(
+        shop.commit(&chart("2-missing")),
+        [WEB, "delete Job migrate", "write Job migrate"]
+    );
+}
