@@ -56,6 +56,8 @@ type guesses struct {
 	installing map[string]bool
 	// apis are assumed without a cluster, because the chart fails without them.
 	apis []string
+	// warnings are those of the pass before the first run.
+	warnings []problem
 }
 
 // maxRuns bounds the runs of a chart's templates. Each may fail at one more template that calls `lookup`.
@@ -66,7 +68,7 @@ func (p *pass) helm() ([]object, []problem) {
 	if wrong := p.readSeed(); wrong != nil {
 		return nil, []problem{*wrong}
 	}
-	known := guesses{installing: map[string]bool{}}
+	known := guesses{installing: map[string]bool{}, warnings: p.warnings}
 	for run := 1; ; run++ {
 		before := len(known.installing)
 		h := p.newHelmBuild(known)

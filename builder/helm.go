@@ -70,6 +70,8 @@ func (p *pass) newHelmBuild(known guesses) *helmBuild {
 // run runs the templates once.
 func (h *helmBuild) run() ([]object, []problem) {
 	p, options := h.pass, h.options
+	// Each run finds the same warnings again.
+	p.warnings = slices.Clone(h.guesses.warnings)
 	values, problems := h.prepare()
 	if len(problems) > 0 {
 		return nil, problems

@@ -300,7 +300,11 @@ impl Rendered {
             application: Arc::clone(&self.application),
             release: built.release.and(self.shape.clone()),
             shape: self.shape.clone(),
-            files: SourceTree::default(),
+            // The edge builds a seeded chart again before a write, and needs the same context.
+            files: SourceTree {
+                seeded_chart: built.files.seeded_chart.clone(),
+                ..SourceTree::default()
+            },
             ..built
         }
     }
