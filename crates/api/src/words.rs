@@ -76,6 +76,10 @@ pub fn next(document: &IncidentDocument) -> String {
             advice::left_to_people(incident)
         }
         (Phase::Ended, _) => "nothing.".to_owned(),
+        _ if regraft_engine::is_held_by_storm(incident) => {
+            "a person: look for what the failing workloads have in common. regraft decides again when the storm is over."
+                .to_owned()
+        }
         (Phase::Proposed, _) if incident.is_approved() => format!(
             "regraft commits the approved plan when its guards and the Git server allow it, and gives up at {}",
             incident.deadline

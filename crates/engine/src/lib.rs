@@ -47,6 +47,8 @@ mod wanted;
 pub use effect::{BuildRequest, Effect, Level};
 pub use event::{Event, Proof, ProposalId, ProposeOutcome, Role};
 pub use exchange::SHARES_A_MINUTE;
+pub use heal::is_blocked;
+pub use heal::storm::is_held as is_held_by_storm;
 pub use lead::SILENT_MS;
 pub use measured::{LOOKS_AN_INTERVAL, SURVEY_INTERVALS, Scope, ServiceMetrics};
 pub use objects::ObjectHealth;

@@ -3,10 +3,11 @@
 
 use crate::Engine;
 use regraft_model::apply::{ClusterEvent, KindScope};
+use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::git::History;
 use regraft_model::id::IncidentId;
 use regraft_model::plan::{Action, TakeBack};
-use regraft_model::{Incident, Signal, Timestamp};
+use regraft_model::{Incident, Policy, Signal, TargetKey, Timestamp};
 use regraft_remedy::INCIDENT_TRAILER;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -28,6 +29,10 @@ pub enum Bug {
     VetoForgotten,
     /// The storm guard is skipped.
     StormIgnored,
+    /// The bad releases of two applications count as a storm.
+    ReleasesAreStorm,
+    /// A storm ends the incidents that it holds.
+    StormIsFinal,
     /// What is to be proposed is committed.
     ConsentIgnored,
     /// A failure is put down to whatever was applied last.
@@ -100,6 +105,24 @@ impl Engine {
             limit_at: hurried.or(signal.limit_at),
             ..signal.clone()
         }
+    }
+
+    /// What a storm is recognised by: a bug may forget that releases explain failures.
+    pub(crate) fn storm_inputs<'a>(
+        &'a self,
+        policy: &'a Policy,
+    ) -> (Cow<'a, BTreeMap<TargetKey, TargetStatus>>, Cow<'a, Policy>) {
+        let (mut statuses, mut policy) =
+            (Cow::Borrowed(&self.view.statuses), Cow::Borrowed(policy));
+        if self.is_planted(Bug::ReleasesAreStorm) {
+            let all = statuses.to_mut().values_mut();
+            for finding in all.flat_map(|status| &mut status.findings) {
+                finding.change = Change::Unknown;
+            }
+            let policy = policy.to_mut();
+            (policy.storm_workloads, policy.storm_percent) = (2, 1);
+        }
+        (statuses, policy)
     }
 
     /// An incident as the stages are told: a bug may pass its last rung off as taken back.

@@ -73,6 +73,9 @@ impl Words {
             Turn::WouldRepair | Turn::Proposed | Turn::Repaired => {
                 repair.map(|it| format!("The repair {}.", it.change))
             }
+            Turn::Escalated if story.outcome.is_none() && !story.detail.is_empty() => {
+                Some(format!("regraft {}", story.detail))
+            }
             Turn::Escalated | Turn::Ended | Turn::Resolved => story
                 .outcome
                 .map(|it| format!("{it}{}", after_colon(&story.detail))),

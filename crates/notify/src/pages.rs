@@ -23,6 +23,8 @@ const OF_TARGETS: [Kind; 3] = [Kind::ClusterChanged, Kind::HookFailed, Kind::Hel
 /// The engine's reasons in a status. The test `the_engine_gives_the_reasons_that_page` keeps them in step.
 const CLUSTER_CHANGED: &str = "ClusterChanged";
 const HOOK_FAILED: &str = "HookFailed";
+/// The first word of the engine's page for an incident that stays open.
+const BLOCKED: &str = "Blocked";
 
 /// A page of one member, such as a command that is too large.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +68,7 @@ pub fn is_in_the_state(subject: &str, message: &str) -> bool {
     let words = [
         OutcomeKind::Escalated.as_str(),
         Phase::Proposed.as_str(),
+        BLOCKED,
         RejectionReason::ClusterChanged.as_str(),
     ];
     is_target

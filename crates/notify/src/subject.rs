@@ -3,7 +3,7 @@
 use crate::message::Words;
 use crate::record::Record;
 use crate::{escalation, pages};
-use regraft_api::{Severity, severity};
+use regraft_api::{Severity, is_blocked, severity};
 use regraft_model::SignalClass;
 use regraft_model::config::Mode;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
@@ -211,8 +211,10 @@ impl Subject {
 /// The mode, chosen as the story chooses it.
 fn mode(view: &View, incident: &Incident) -> Option<Mode> {
     let outcome = incident.outcome.as_ref();
-    // Only the severity of an escalation depends on it.
-    outcome.filter(|it| it.kind == OutcomeKind::Escalated)?;
+    // Only the severity of a page depends on it.
+    if !is_blocked(incident) {
+        outcome.filter(|it| it.kind == OutcomeKind::Escalated)?;
+    }
     let decided_in = regraft_api::vetoable(incident).map(|plan| plan.mode);
     decided_in.or_else(|| Some(view.application(&incident.application)?.mode))
 }
@@ -249,6 +251,7 @@ fn turn(view: &View, incident: &Incident, about: &About, now: Timestamp) -> (Tur
         }
         (Phase::Ended, _) => return (Turn::Ended, Standing::Over),
         (Phase::Committed, _) => Turn::Repaired,
+        _ if is_blocked(incident) && delivery != Some(Delivery::Observe) => Turn::Escalated,
         _ if incident.is_approved() => Turn::Approved,
         (Phase::Proposed, _) => Turn::Proposed,
         _ if delivery == Some(Delivery::Observe) => Turn::WouldRepair,

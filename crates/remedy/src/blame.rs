@@ -2,7 +2,8 @@
 
 use crate::adjust::first_full;
 use crate::case::{Basis, Case, Stop};
-use crate::diagnosis::{Graph, current, excuse};
+use crate::diagnosis::{current, excuse};
+use crate::storm::failing_since;
 use regraft_model::finding::Change;
 use regraft_model::{ClusterName, Finding, ObjectKey, Trouble};
 use std::collections::BTreeSet;
@@ -13,16 +14,7 @@ pub(crate) fn failing_workloads(case: &Case<'_>) -> Result<BTreeSet<ObjectKey>, 
     if blamed.is_empty() {
         return Err(no_commit_to_blame(case));
     }
-    match unchanged_companion(case) {
-        Some((cluster, finding)) => Err(Stop::escalate(
-            "NoCommitToBlame",
-            format!(
-                "{} in {cluster} fails the same way and no commit changed it; look at what both depend on",
-                finding.symptom.workload
-            ),
-        )),
-        None => Ok(blamed),
-    }
+    Ok(blamed)
 }
 
 /// The workloads that a rollback has to give back what they ran on.
@@ -73,8 +65,8 @@ pub(crate) fn findings<'a>(
 /// Whether a failure began together with those that a commit changed: then they may have one cause.
 pub(crate) fn began_together(case: &Case<'_>, finding: &Finding) -> bool {
     let window_ms = case.application.policy.storm_window.as_millis();
-    blamed(case)
-        .any(|(_, other)| finding.since.0.abs_diff(other.since.0) <= window_ms.unsigned_abs())
+    let apart_ms = |other| failing_since(finding).0.abs_diff(failing_since(other).0);
+    blamed(case).any(|(_, other)| apart_ms(other) <= window_ms.unsigned_abs())
 }
 
 fn no_commit_to_blame(case: &Case<'_>) -> Stop {
@@ -102,16 +94,4 @@ fn no_commit_to_blame(case: &Case<'_>) -> Stop {
              depend on{stay}"
         ),
     )
-}
-
-/// A workload of the same incident that nobody changed and that began to fail at the same time, unless it calls
-/// the changed one.
-fn unchanged_companion<'a>(case: &Case<'a>) -> Option<(&'a ClusterName, &'a Finding)> {
-    let graph = Graph::of(case.statuses);
-    findings(case).find(|(cluster, finding)| {
-        case.basis == Basis::Verified
-            && finding.change == Change::Unchanged
-            && !graph.is_victim(current(case, cluster, finding))
-            && began_together(case, finding)
-    })
 }

@@ -3,7 +3,7 @@
 use crate::admission::Admissions;
 use crate::line::{changed_paths, same_file};
 use crate::message::{ACTION_TRAILER, INSTALLATION_TRAILER};
-use crate::storm::Storm;
+use crate::storm::{Storm, storm_ended_at};
 use crate::trial::Trials;
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
@@ -62,7 +62,7 @@ impl Case<'_> {
         PlanId(format!("{}.{attempt}", self.incident.id))
     }
 
-    /// When waiting for other clusters ends. Each rung has the same time.
+    /// When waiting for other clusters ends. Each rung has the same time, and so has the decision after a storm.
     pub(crate) fn rollout_deadline(&self) -> Timestamp {
         let policy = &self.application.policy;
         let began = match self.incident.attempts.last() {
@@ -72,7 +72,8 @@ impl Case<'_> {
                 .plus(policy.verify_deadline),
             None => self.incident.opened_at,
         };
-        began.plus(policy.rollout_wait)
+        let released = storm_ended_at(self.incident).unwrap_or_default();
+        began.max(released).plus(policy.rollout_wait)
     }
 
     /// The history that a decision is made from: what metrics say is answered by us, and that is looked for.

@@ -11,7 +11,7 @@ use crate::guards;
 use crate::line::{self, Line};
 use crate::message;
 use regraft_model::plan::{Action, Answer, Delivery, Rejected, Rollback};
-use regraft_model::{Commit, Edit, GuardResult, Mode, Plan, Timestamp};
+use regraft_model::{Commit, Edit, Guard, GuardResult, Mode, Plan, Timestamp};
 
 /// Decides what to do about an incident now. The same case gives the same decision.
 pub fn decide(case: &Case<'_>) -> Decision {
@@ -51,7 +51,7 @@ pub fn decide(case: &Case<'_>) -> Decision {
     if let Err(stop @ (Stop::Superseded { .. } | Stop::Try(_))) = draft {
         return stopped(stop, asked);
     }
-    asked.extend(guards::before_plan(case, &line, draft.as_ref().ok()));
+    asked.extend(guards::before_plan(case, &line));
     if !guards::let_on(&asked) {
         return held_back(asked);
     }
@@ -107,8 +107,17 @@ pub(crate) fn stopped(stop: Stop, guards: Vec<GuardResult>) -> Decision {
     }
 }
 
-/// What to do when a guard said wait or no: no wins.
-pub(crate) fn held_back(guards: Vec<GuardResult>) -> Decision {
+/// What to do when a guard said wait or no: no wins, except in a storm.
+pub(crate) fn held_back(mut guards: Vec<GuardResult>) -> Decision {
+    let is_storm = |result: &GuardResult| result.guard == Guard::Storm;
+    let is_passed = |result: &GuardResult| result.answer == Answer::Passed;
+    if guards
+        .iter()
+        .any(|result| is_storm(result) && !is_passed(result))
+    {
+        // A storm distorts the evidence. The other guards object again after it, if they still have a reason.
+        guards.retain(|result| is_storm(result) || is_passed(result));
+    }
     if let Some(refusal) = guards.iter().find(|one| one.answer == Answer::Refused) {
         return Decision::Escalate {
             reason: refusal.guard.to_string(),

@@ -55,7 +55,7 @@ pub use difference::rendered_difference;
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
 pub use hindsight::done_by_hand;
 pub use ladder::{left_standing, owed};
-pub use nodes::{Objection, Standing, storm_for};
+pub use nodes::{Objection, Standing, storm_against, storm_for};
 pub use record::{Decided, Record};
 pub use regraft_model::git::{INCIDENT_TRAILER, PLAN_TRAILER};
 /// Ranking has a crate of its own; this name was here first.
@@ -63,5 +63,5 @@ pub use regraft_signals::rank;
 pub use revisions::{Reads, Revisions, built_history, try_out};
 pub use set::{Obstacle, Refusal, candidates, differs_only_in, set, set_all};
 pub use splice::blob_id;
-pub use storm::{Storm, storm, storm_beside};
+pub use storm::{STORM_HOLD, STORM_OVER, Storm, storm, storm_beside, storm_step};
 pub use trial::{Trial, TrialRequest, Trials};

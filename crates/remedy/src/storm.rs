@@ -1,134 +1,186 @@
-//! Whether many things are wrong at once: then nothing is touched (I10).
+//! Recognises a storm: many workloads that begin to fail together, without a cause of their own. regraft repairs nothing
+//! during one (I10).
+//!
+//! Guarantees: `stormWorkloads` and `stormPercent` are the only thresholds. A workload counts once, however many clusters
+//! and applications run it. A failure is as old as its trouble, whichever class it has now.
 
-use crate::diagnosis::Graph;
-use regraft_model::finding::{Change, TargetStatus};
+use crate::diagnosis::{Graph, excuse_in, outside};
+use regraft_model::finding::{Change, TargetStatus, Template};
+use regraft_model::incident::Step;
 use regraft_model::{
-    ApplicationName, ClusterName, Finding, ObjectKey, Policy, TargetKey, Timestamp,
+    ApplicationName, Cause, ClusterName, Finding, Incident, ObjectKey, Policy, TargetKey, Timestamp,
 };
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Fewest clusters with failures that no single suspect explains.
-const STORM_CLUSTERS: usize = 2;
+/// Reason of an incident's step that says that a storm holds its repair.
+pub const STORM_HOLD: &str = "StormHold";
+/// Reason of an incident's step that says that this storm is over.
+pub const STORM_OVER: &str = "StormOver";
 
-/// Failures that no single suspect explains, in too many places at once.
+/// Most workloads that a storm's reason names: it is replicated, and has to fit a page.
+const MAX_NAMED: usize = 10;
+
+/// Too many failures without a cause of their own.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Storm {
-    /// Why it counts as one, with the figures.
+    /// Why it counts as one, with the figures and the failing workloads.
     pub reason: String,
-    /// Clusters with unexplained failures.
+    /// Clusters with such failures.
     pub clusters: BTreeSet<ClusterName>,
-    /// Workloads with unexplained failures.
+    /// Different workloads with such failures.
     pub failing: u32,
-    /// All workloads of the fleet.
+    /// Different workloads of the fleet.
     pub total: u32,
 }
 
-/// Looks for a storm in where the whole fleet stands.
+/// A finding, and the target that reports it.
+type Failure<'a> = (&'a TargetStatus, &'a Finding);
+
+/// Looks for a storm in the whole fleet.
 ///
-/// Explained are the failures that commits to one application explain, the one with the most of them; all other
-/// failures that began within the window are not. (By application, not by revision: while a later commit rolls out,
-/// clusters run the same suspect with different inputs.) They make a storm in two clusters or more, or above the
-/// policy's share and number of workloads.
+/// A failure has a cause of its own if a release of its workload or of a callee explains it, or if it has a cause outside Git
+/// that no other workload shares. All others count for `stormWindow` from their beginning.
 pub fn storm(
     statuses: &BTreeMap<TargetKey, TargetStatus>,
     policy: &Policy,
     now: Timestamp,
 ) -> Option<Storm> {
-    storm_beside(statuses, policy, now, &BTreeSet::new())
+    storm_without(statuses, policy, now, |_, _| false)
 }
 
-/// The same, where one commit to shared files explains the failures of these applications: they count as one.
+/// The same as [`storm`]: releases never count, so it does not matter which applications share a commit.
+#[doc(hidden)]
 pub fn storm_beside(
     statuses: &BTreeMap<TargetKey, TargetStatus>,
     policy: &Policy,
     now: Timestamp,
-    together: &BTreeSet<&ApplicationName>,
+    _together: &BTreeSet<&ApplicationName>,
 ) -> Option<Storm> {
-    storm_without(statuses, policy, now, together, |_, _| false)
+    storm(statuses, policy, now)
 }
 
-/// The same, without the failures that something else explains.
+/// The newest step of an incident that is [`STORM_HOLD`] or [`STORM_OVER`].
+#[must_use]
+pub fn storm_step(incident: &Incident) -> Option<&Step> {
+    let mut steps = incident.steps.iter().rev();
+    steps.find(|step| step.reason == STORM_HOLD || step.reason == STORM_OVER)
+}
+
+/// When the storm that held an incident ended.
+pub(crate) fn storm_ended_at(incident: &Incident) -> Option<Timestamp> {
+    let over = storm_step(incident).filter(|step| step.reason == STORM_OVER);
+    over.map(|step| step.at)
+}
+
+/// When a workload began to fail. [`Finding::since`] starts again with each class.
+pub(crate) fn failing_since(finding: &Finding) -> Timestamp {
+    let trouble = finding.trouble.as_ref();
+    trouble.map_or(finding.since, |trouble| trouble.since.min(finding.since))
+}
+
+/// Looks for a storm among the failures that the caller cannot explain.
 pub(crate) fn storm_without(
     statuses: &BTreeMap<TargetKey, TargetStatus>,
     policy: &Policy,
     now: Timestamp,
-    together: &BTreeSet<&ApplicationName>,
     is_explained: impl Fn(&TargetStatus, &Finding) -> bool,
 ) -> Option<Storm> {
-    let recent: Vec<(&TargetStatus, &Finding)> = statuses
+    let graph = LazyCell::new(|| Graph::of(statuses));
+    let failures = statuses
         .values()
         .flat_map(|status| status.findings.iter().map(move |finding| (status, finding)))
-        .filter(|(_, finding)| now.millis_since(finding.since) <= policy.storm_window.as_millis())
-        .filter(|(status, finding)| !is_explained(status, finding))
-        .collect();
-    let graph = Graph::of(statuses);
-    let suspect = |status, finding| suspect(&graph, status, finding, together);
-    let suspects = recent
+        .filter(|&failure| now.millis_since(began(failure)) <= policy.storm_window.as_millis())
+        .filter(|&(status, finding)| !is_explained(status, finding))
+        .filter(|&(_, finding)| {
+            let is_release = finding.change == Change::Changed
+                && finding.symptom.template == Template::Newest
+                && excuse_in(&graph, finding).is_none();
+            !is_release && !graph.is_victim(finding)
+        });
+    let failures = without_single_causes(failures.collect());
+    let workloads: BTreeSet<&ObjectKey> = failures
         .iter()
-        .filter_map(|(status, finding)| suspect(status, finding));
-    let explained = most_frequent(suspects);
-    let unexplained: BTreeSet<(&TargetKey, &ObjectKey)> = recent
-        .iter()
-        .filter(|(status, finding)| suspect(status, finding).is_none_or(|s| Some(s) != explained))
-        .map(|(status, finding)| (&status.key, &finding.symptom.workload))
+        .map(|(_, finding)| &finding.symptom.workload)
         .collect();
-    let clusters: BTreeSet<ClusterName> = unexplained
-        .iter()
-        .map(|(target, _)| target.cluster.clone())
-        .collect();
-    let failing = u32::try_from(unexplained.len()).unwrap_or(u32::MAX);
-    let total = statuses
-        .values()
-        .fold(0u32, |sum, status| sum.saturating_add(status.workloads));
-    let above_share = u64::from(failing) * 100 > u64::from(total) * u64::from(policy.storm_percent);
-    let reason = if clusters.len() >= STORM_CLUSTERS {
-        format!(
-            "{failing} workloads in {} clusters began to fail within {} and no single commit explains them",
-            clusters.len(),
-            policy.storm_window
-        )
-    } else if above_share && failing >= policy.storm_workloads {
-        format!(
-            "{failing} of {total} workloads (more than {} %) began to fail within {} and no single commit explains \
-             them",
-            policy.storm_percent, policy.storm_window
-        )
-    } else {
+    let failing = count(workloads.len());
+    if failing < policy.storm_workloads {
         return None;
-    };
+    }
+    let total = total_workloads(statuses).max(failing);
+    if u64::from(failing) * 100 <= u64::from(total) * u64::from(policy.storm_percent) {
+        return None;
+    }
     Some(Storm {
-        reason,
-        clusters,
+        reason: format!(
+            "{failing} of {total} workloads (more than {} %) began to fail within {} without a cause of their own: {}",
+            policy.storm_percent,
+            policy.storm_window,
+            named(&workloads)
+        ),
+        clusters: failures
+            .iter()
+            .map(|(status, _)| status.key.cluster.clone())
+            .collect(),
         failing,
         total,
     })
 }
 
-/// The application whose commits a failure is put down to, if any: that of a broken callee, or else its own.
-fn suspect<'a>(
-    graph: &Graph<'a>,
-    status: &'a TargetStatus,
-    finding: &'a Finding,
-    together: &BTreeSet<&'a ApplicationName>,
-) -> Option<&'a ApplicationName> {
-    let own = (finding.change == Change::Changed).then_some(status);
-    let name = &graph.culprit(finding).or(own)?.key.application;
-    let first = together
-        .first()
-        .copied()
-        .filter(|_| together.contains(name));
-    Some(first.unwrap_or(name))
+/// When the workload of a failure began to fail in its cluster, in any way.
+fn began((status, finding): Failure<'_>) -> Timestamp {
+    let findings = status.findings.iter();
+    let same = findings.filter(|other| other.symptom.workload == finding.symptom.workload);
+    same.map(failing_since).fold(finding.since, Timestamp::min)
 }
 
-fn most_frequent<'a>(
-    suspects: impl Iterator<Item = &'a ApplicationName>,
-) -> Option<&'a ApplicationName> {
-    let mut sizes: BTreeMap<&ApplicationName, usize> = BTreeMap::new();
-    for suspect in suspects {
-        *sizes.entry(suspect).or_default() += 1;
+/// Drops the failures whose cause outside Git hits no other workload, such as its own certificate.
+fn without_single_causes(mut failures: Vec<Failure<'_>>) -> Vec<Failure<'_>> {
+    fn cause(finding: &Finding) -> Option<(Cause, &str)> {
+        outside(finding).map(|clue| (clue.cause, clue.subject.as_str()))
     }
-    sizes
-        .into_iter()
-        .max_by_key(|(suspect, size)| (*size, std::cmp::Reverse(*suspect)))
-        .map(|(suspect, _)| suspect)
+    let mut victims: BTreeMap<_, BTreeSet<&ObjectKey>> = BTreeMap::new();
+    for &(_, finding) in &failures {
+        let hit = victims.entry(cause(finding)).or_default();
+        hit.insert(&finding.symptom.workload);
+    }
+    failures.retain(|&(_, finding)| {
+        let cause = cause(finding);
+        cause.is_none() || victims.get(&cause).is_some_and(|hit| hit.len() > 1)
+    });
+    failures
+}
+
+/// The number of different workloads. A status names only the verified ones, so any other counts once for each application.
+fn total_workloads(statuses: &BTreeMap<TargetKey, TargetStatus>) -> u32 {
+    let mut applications: BTreeMap<&ApplicationName, (u32, BTreeSet<&str>)> = BTreeMap::new();
+    for status in statuses.values() {
+        let (most, verified) = applications.entry(&status.key.application).or_default();
+        *most = status.workloads.max(*most);
+        let keys = status.verified_inputs.keys().map(String::as_str);
+        // Services have verified inputs too.
+        verified.extend(keys.filter(|key| !key.starts_with("Service ")));
+    }
+    let mut seen = BTreeSet::new();
+    let mut total = 0u32;
+    for (most, verified) in applications.into_values() {
+        let repeated = verified.into_iter().filter(|key| !seen.insert(*key));
+        total = total.saturating_add(most.saturating_sub(count(repeated.count())));
+    }
+    total
+}
+
+fn named(workloads: &BTreeSet<&ObjectKey>) -> String {
+    let first = workloads.iter().take(MAX_NAMED);
+    let names: Vec<String> = first
+        .map(|workload| format!("{}/{}", workload.namespace, workload.name))
+        .collect();
+    match workloads.len() - names.len() {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
+}
+
+fn count(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
 }

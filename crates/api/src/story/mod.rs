@@ -178,6 +178,9 @@ pub fn severity(incident: &Incident, mode: Option<Mode>) -> Severity {
             Severity::Warning
         }
         (_, Some(_)) => Severity::Info,
+        (_, None) if regraft_engine::is_blocked(incident) && mode != Some(Mode::Observe) => {
+            Severity::Critical
+        }
         (_, None) if signal.is_some_and(SignalClass::is_routine) => Severity::Info,
         (_, None) => Severity::Warning,
     };

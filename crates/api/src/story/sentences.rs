@@ -60,6 +60,9 @@ pub(super) fn headline(incident: &Incident) -> String {
         (_, Some(OutcomeKind::Expired)) => format!("regraft found no repair for {name} in time"),
         (Phase::Committed, None) if is_step_back => format!("regraft {done}, which did not help"),
         (Phase::Committed, None) => format!("regraft {done}, and verifies it now"),
+        (_, None) if regraft_engine::is_held_by_storm(incident) && !is_silenced(incident) => {
+            format!("A storm holds the repair of {name}")
+        }
         (Phase::Proposed, None) => format!("regraft proposes to {to_do}"),
         (_, None) if is_silenced(incident) => format!("A silence holds the repair of {name}"),
         (_, None) if is_shadow => format!("regraft would {to_do}, but only observes"),

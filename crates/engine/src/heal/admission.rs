@@ -134,6 +134,13 @@ impl DryRuns {
             };
         }
         let now = step.now;
+        if step.incident.is_approved() {
+            // An approved plan outlives a refusal, and somebody may have changed the policy since.
+            let open = &self.open;
+            self.answers.retain(|hash, answer| {
+                open.contains_key(hash) || now.millis_since(answer.since) < RECENT_MS
+            });
+        }
         for open in self.open.values_mut().filter(|it| it.again <= now) {
             open.again = ask(step, view, &open.request);
         }

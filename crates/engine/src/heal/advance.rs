@@ -1,12 +1,14 @@
 //! Proposes the next step of an incident, and tells people about it.
 
-use super::{intent, ladder, operation, propose};
+use super::review::APPROVAL_BLOCKED;
+use super::{can_page, intent, is_blocked, ladder, operation, propose};
 use crate::Engine;
 use crate::effect::{Effect, Level, say};
 use regraft_model::config::Mode;
 use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::signal::SignalClass;
 use regraft_model::time::Timestamp;
+use regraft_remedy::STORM_HOLD;
 use regraft_state::command::{Command, Transition};
 
 impl Engine {
@@ -61,11 +63,43 @@ impl Engine {
             let level = if is_quiet { Level::Info } else { Level::Page };
             say(effects, level, incident.id.as_str(), told);
         }
+        self.page_if_blocked(incident, &transition, effects);
         let command = Command::Advance {
             incident: incident.id.clone(),
             fence: incident.executor_fence,
             transition: Box::new(transition),
         };
         self.propose(now, intent(incident), command, effects);
+    }
+
+    /// Pages once when an incident stays open, but cannot go on.
+    fn page_if_blocked(
+        &self,
+        incident: &Incident,
+        transition: &Transition,
+        effects: &mut Vec<Effect>,
+    ) {
+        let Transition::Wait {
+            reason, message, ..
+        } = transition
+        else {
+            return;
+        };
+        let blocks = reason == STORM_HOLD || reason == APPROVAL_BLOCKED;
+        if !blocks || is_blocked(incident) || !can_page(incident) {
+            return;
+        }
+        let level = match self
+            .application(&incident.application)
+            .map(|found| found.mode)
+        {
+            Some(Mode::Observe) => Level::Warning,
+            _ => Level::Page,
+        };
+        let mut page = format!("Blocked: the repair waits for {message}");
+        if let Some(standing) = ladder::not_taken_back(incident) {
+            page = format!("{page}; {standing}");
+        }
+        say(effects, level, incident.id.as_str(), page);
     }
 }

@@ -359,9 +359,9 @@ impl Engine {
         if let Some(objection) = self.objection(step) {
             return Some(objection);
         }
-        let storm = self.storm(step, step.incident.plan.as_ref())?;
+        let storm = self.storm(step)?;
         step.effects.push(prevented(InvariantId::I10));
-        Some(storm.reason)
+        Some(format!("a storm has begun: {}", storm.reason))
     }
 
     /// A cluster of an incident that was lost since its evidence was taken.
@@ -451,7 +451,7 @@ pub(super) enum Keeping {
     ClocksDiffer,
 }
 
-fn replan(message: impl Into<String>) -> Transition {
+pub(super) fn replan(message: impl Into<String>) -> Transition {
     let message = message.into();
     Transition::Replan { message }
 }

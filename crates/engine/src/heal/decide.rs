@@ -1,6 +1,8 @@
 //! From evidence to a plan: what phase Open does.
 
 use super::propose::{as_allowed, proposal_branch};
+use super::review::{is_approval_pending, keep_approval};
+use super::storm::is_storm_wait;
 use super::{DECIDE_AGAIN_MS, PUSH_DEADLINE, Step, count_guards, end, wait};
 use crate::Engine;
 use crate::effect::{Effect, prevented};
@@ -17,7 +19,7 @@ use regraft_model::source::Revision;
 use regraft_model::text::counted;
 use regraft_model::time::Timestamp;
 use regraft_model::{Diagnosis, InvariantId};
-use regraft_remedy::{Basis, Case, Decision, Storm, decide, diagnose, storm_for};
+use regraft_remedy::{Basis, Case, Decision, decide, diagnose};
 use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -38,6 +40,9 @@ impl Engine {
         }
         let case = self.cases.get_mut(&incident.id);
         if let Some(message) = case.and_then(|memory| memory.no_history.take()) {
+            if is_approval_pending(incident) {
+                return keep_approval(step, &message, vec![]);
+            }
             return Some(end(OutcomeKind::Escalated, message, incident.blamed()));
         }
         let Some(history) = self.history(step) else {
@@ -73,6 +78,9 @@ impl Engine {
             Decision::Try(edits) => self.try_out(step, edits),
             Decision::Wait {
                 message, guards, ..
+            } if is_storm_wait(&guards) => self.hold_for_storm(step, message, guards),
+            Decision::Wait {
+                message, guards, ..
             } => wait(step, message, guards),
             Decision::AlreadyCommitted { revision } => {
                 step.effects.push(prevented(InvariantId::I11));
@@ -85,6 +93,14 @@ impl Engine {
                 }
                 let message = format!("{}: {message}", by.short());
                 Some(end(OutcomeKind::Superseded, message, vec![]))
+            }
+            Decision::Escalate {
+                reason,
+                message,
+                guards,
+                ..
+            } if is_approval_pending(incident) => {
+                keep_approval(step, &format!("{reason}: {message}"), guards)
             }
             Decision::Escalate {
                 reason,
@@ -201,7 +217,7 @@ impl Engine {
         let incidents: Vec<&Incident> = incidents.values().collect();
         let vetoes = self.view.vetoes.keys().cloned().collect();
         let closed = self.view.closed.keys().cloned().collect();
-        let storm = self.storm(step, None);
+        let storm = self.storm(step);
         let statuses = self.statuses();
         let history = self.told(incident, history);
         let fleet = self.effective.get(&application.repository);
@@ -227,17 +243,6 @@ impl Engine {
             trials: self.trials(step, &history),
             admissions: self.admissions(step, &history),
         })
-    }
-
-    /// The storm, if there is one. The applications that a plan repairs together count as one.
-    pub(super) fn storm(&self, step: &Step<'_>, plan: Option<&Plan>) -> Option<Storm> {
-        let (now, application, statuses) = (step.now, step.application, &self.view.statuses);
-        let others = plan
-            .into_iter()
-            .flat_map(|it| it.undoes().also_restores.keys());
-        let together = others.chain([&application.name]).collect();
-        storm_for(step.incident, statuses, &application.policy, now, &together)
-            .filter(|_| !self.is_planted(Bug::StormIgnored))
     }
 
     /// Where every target stands.

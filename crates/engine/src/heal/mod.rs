@@ -23,6 +23,7 @@ mod review;
 mod score;
 mod signals;
 pub(crate) mod silence;
+pub(crate) mod storm;
 mod trial;
 mod verify;
 
@@ -221,6 +222,10 @@ impl Engine {
         if can_pass && let Some(over) = self.without_us(step) {
             return self.unless_pushed(step, over);
         }
+        let noted = self.release_after_storm(step);
+        if let Some(noted) = noted.or_else(|| review::approval_overdue(step)) {
+            return Some(noted);
+        }
         match incident.phase {
             Phase::Open => self.step_open(step),
             Phase::Planned => self.step_planned(step),
@@ -270,6 +275,20 @@ impl Engine {
             .unwrap_or_default();
         now.plus(policy.verify_for).plus(policy.verify_deadline)
     }
+}
+
+/// Whether an open incident needs a person: a storm keeps it from a decision, or regraft cannot carry out its approval.
+#[must_use]
+pub fn is_blocked(incident: &Incident) -> bool {
+    can_page(incident)
+        && !silence::is_silenced(incident)
+        && (storm::is_undecided(incident) || review::is_approval_blocked(incident))
+}
+
+/// Nothing is broken while a routine change or a clean-up waits.
+fn can_page(incident: &Incident) -> bool {
+    let signal = incident.class.signal();
+    !signal.is_some_and(|class| class.is_routine() || class.is_quiet())
 }
 
 /// How long an incident may be open without a plan.

@@ -59,8 +59,7 @@ impl Engine {
             );
             return wait(step, message, vec![]);
         }
-        let approval = incident.approval.as_ref();
-        if approval.is_none_or(|it| !it.is_by_person()) && !incident.has_timed_out() {
+        if !incident.is_approved() && !incident.has_timed_out() {
             return self.other_first(step, plan);
         }
         let history = self.history(step)?;
@@ -70,7 +69,12 @@ impl Engine {
                     true => "nobody answered in time",
                     false => "approved",
                 };
-                let message = format!("{settled}, but the plan now is to {}", plan.delivery);
+                let message = format!(
+                    "a person to merge {} or to veto it: {settled}, but the plan now is to {} the diff {}",
+                    proposal_branch(&plan),
+                    plan.delivery,
+                    plan.diff_hash
+                );
                 wait(step, message, plan.guards)
             }
             decision => self.follow(step, decision),

@@ -1,16 +1,21 @@
-//! The end of a proposal that nobody answered.
+//! How long a proposal and its approval last.
 //!
-//! Guarantees: `onApprovalTimeout: Proceed` settles only the mode `propose`. The plan is then decided again on fresh evidence,
-//! and passes every guard like one in the mode `auto`.
+//! Guarantees: no guard ends an approved proposal. It waits, says for what, and pages once; only the end of the failure, a
+//! commit, a veto or a second `approvalTimeout` ends it. `onApprovalTimeout: Proceed` settles only the mode `propose`. The plan is
+//! then decided again on fresh evidence, and passes every guard like one in the mode `auto`.
 
-use super::commit::refusal_of;
-use super::{PUSH_DEADLINE, Step, end};
+use super::commit::{noted, refusal_of, replan};
+use super::propose::proposal_branch;
+use super::{PUSH_DEADLINE, Step, count_guards, end};
 use crate::Engine;
 use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::Answer;
-use regraft_model::{Guard, Plan, Remedy, Timestamp};
+use regraft_model::{Guard, GuardResult, Plan, Policy, Remedy, Timestamp};
 use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
+
+/// Reason of the step that says that regraft cannot carry out an approval for now.
+pub(super) const APPROVAL_BLOCKED: &str = "ApprovalBlocked";
 
 impl Engine {
     /// Until when a new proposal waits for a person.
@@ -53,10 +58,70 @@ impl Engine {
 }
 
 /// Until when an approved plan may be pushed: an approval in the last second counts too.
-pub(super) fn grace(incident: &Incident) -> Option<Timestamp> {
-    let approval = incident.approval.as_ref()?;
-    let is_due = incident.is_approved() || incident.has_timed_out();
-    (is_due && incident.committed.is_none()).then(|| approval.at.plus(PUSH_DEADLINE))
+pub(super) fn grace(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
+    let approved_at = incident.approval.as_ref()?.at;
+    if is_approval_pending(incident) {
+        return Some(approved_at.plus(policy.review.timeout.max(PUSH_DEADLINE)));
+    }
+    let is_due = incident.has_timed_out() && incident.committed.is_none();
+    is_due.then(|| approved_at.plus(PUSH_DEADLINE))
+}
+
+/// Whether a person approved the plan, and regraft has still to commit it.
+pub(super) fn is_approval_pending(incident: &Incident) -> bool {
+    incident.is_open() && incident.is_approved() && incident.committed.is_none()
+}
+
+/// Whether a pending approval has met a refusal, or has waited for long.
+pub(super) fn is_approval_blocked(incident: &Incident) -> bool {
+    let approved_at = incident.approval.as_ref().map(|approval| approval.at);
+    let mut steps = incident.steps.iter();
+    is_approval_pending(incident)
+        && steps.any(|step| step.reason == APPROVAL_BLOCKED && Some(step.at) >= approved_at)
+}
+
+/// The wait that takes the place of an escalation, which would remove the approved proposal.
+pub(super) fn keep_approval(
+    step: &mut Step<'_>,
+    obstacle: &str,
+    guards: Vec<GuardResult>,
+) -> Option<Transition> {
+    let incident = step.incident;
+    let branch = proposal_branch(incident.plan.as_ref()?);
+    let message = format!(
+        "the guards to allow the approved repair, or a person to merge {branch}: {obstacle}"
+    );
+    if incident.waits_for == message {
+        return None;
+    }
+    count_guards(&guards, step.effects);
+    Some(Transition::Wait {
+        reason: APPROVAL_BLOCKED.to_owned(),
+        message,
+        plan: None,
+        guards,
+        rejected: vec![],
+    })
+}
+
+/// The step for an approval that has waited as long as a push may take. The approver believes that the repair is under way, and
+/// other repairs may need the lock.
+pub(super) fn approval_overdue(step: &Step<'_>) -> Option<Transition> {
+    let (now, incident) = (step.now, step.incident);
+    let approved_at = incident.approval.as_ref()?.at;
+    if !is_approval_pending(incident) || now <= approved_at.plus(PUSH_DEADLINE) {
+        return None;
+    }
+    if !is_approval_blocked(incident) {
+        let message = match incident.waits_for.as_str() {
+            "" => "the commit of the approved repair",
+            waits_for => waits_for,
+        };
+        return Some(noted(APPROVAL_BLOCKED, message.to_owned()));
+    }
+    let is_stuck = matches!(incident.phase, Phase::Planned | Phase::Locked)
+        && now > incident.phase_since.plus(PUSH_DEADLINE);
+    is_stuck.then(|| replan("the approved repair was not pushed in time"))
 }
 
 /// Why no timeout can stand in for a person.

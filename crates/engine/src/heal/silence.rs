@@ -22,7 +22,8 @@ const SILENCED_MAX: Seconds = Seconds(7 * 24 * 3600);
 const SILENCED: &str = "Silenced";
 const UNSILENCED: &str = "Unsilenced";
 
-/// When an incident gives up. That is later than [`Incident::deadline`] during and after a silence, and after a late approval.
+/// When an incident gives up. That is later than [`Incident::deadline`] during and after a silence or a storm, and after an
+/// approval.
 #[must_use]
 pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {
     let latest = incident.opened_at.plus(SILENCED_MAX);
@@ -33,7 +34,9 @@ pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {
         }
         _ => None,
     });
-    let moved = moved.max(super::review::grace(incident));
+    let moved = moved
+        .max(super::review::grace(incident, policy))
+        .max(super::storm::deadline(incident, policy));
     moved.unwrap_or_default().max(incident.deadline)
 }
 

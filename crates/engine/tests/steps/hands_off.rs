@@ -320,7 +320,7 @@ fn an_outage_of_nodes_stops_the_repair_of_a_release_for_an_hour() {
         );
         if commits == 0 {
             says(
-                &release.incident().outcome.unwrap().message,
+                &release.incident().waits_for,
                 "half of the nodes in zone a are unhealthy in eu",
             );
         }

@@ -325,7 +325,10 @@ fn the_victims_of_a_node_are_no_storm_for_its_cordon_but_other_failures_are() {
         yard.press("n1", "DiskPressure");
         assert_eq!(yard.desk.view().statuses[&target()].findings.len(), 2);
         match fail_everywhere {
-            true => says(&yard.page(), "a storm"),
+            true => {
+                says(&yard.incident().waits_for, "a storm");
+                assert_eq!(yard.commits, []);
+            }
             false => assert_eq!(yard.operation(), "cordon n1"),
         }
     }

@@ -1,7 +1,7 @@
 //! What a receiver hears, case by case.
 
 use crate::world::Event::{
-    self, Approve, Become, Commit, End, Lock, Observe, Open, Propose, Withdraw,
+    self, Approve, Become, Commit, End, Lock, Note, Observe, Open, Propose, Withdraw,
 };
 use crate::world::{HOUR_MS, Listener, MINUTE_MS, World};
 use globset::{Glob, GlobSet};
@@ -62,6 +62,36 @@ fn an_approval_ends_the_page_and_a_feed_hears_the_rest() {
         "ended info resolved",
     ];
     check(Mode::Propose, (Feed, Critical), &life, &feed);
+}
+
+#[test]
+fn a_storm_pages_until_the_repair_goes_on() {
+    let held = [Open, Note("StormHold"), Note("StormOver")];
+    check(Mode::Auto, (Pager, Critical), &held, &PAGE);
+    check(Mode::Observe, (Pager, Critical), &held, &[]);
+    let life = [&held[..], &[Lock]].concat();
+    let told = [PAGE[0], "opened critical resolved"];
+    check(Mode::Auto, (Pager, Critical), &life, &told);
+    let message = crate::world::message_after(&held[..2], |_| {});
+    assert_eq!(message.words.headline, "A storm holds the repair of shop");
+    assert!(
+        message
+            .words
+            .why
+            .ends_with("regraft waits for the end of a storm")
+    );
+    assert!(is_in_the_state("shop-1", "Blocked: the repair waits"));
+}
+
+#[test]
+fn an_approval_that_cannot_be_carried_out_pages_again() {
+    let life = [Open, Propose('a'), Approve, Note("ApprovalBlocked")];
+    let told = [
+        "proposed critical firing",
+        "approved critical resolved",
+        PAGE[0],
+    ];
+    check(Mode::Propose, (Pager, Critical), &life, &told);
 }
 
 #[test]

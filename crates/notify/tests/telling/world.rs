@@ -4,7 +4,7 @@ use regraft_api::{Severity, Story};
 use regraft_model::config::{Application, Fleet, Mode};
 use regraft_model::finding::{FailureClass, SyncState, TargetStatus};
 use regraft_model::id::{Fence, MemberId, TargetKey};
-use regraft_model::incident::{Approval, Incident, Outcome, OutcomeKind, Phase};
+use regraft_model::incident::{Approval, Incident, Outcome, OutcomeKind, Phase, Step};
 use regraft_model::plan::{Action, Delivery, Plan, Rollback};
 use regraft_model::{Health, Location, Revision, Timestamp, TreeId};
 use regraft_notify::{
@@ -28,6 +28,8 @@ pub(crate) enum Event {
     Propose(char),
     Withdraw,
     Approve,
+    /// The engine records a step with this reason.
+    Note(&'static str),
     Lock,
     Commit,
     End(OutcomeKind),
@@ -108,6 +110,16 @@ impl World {
                 let opened = incident(self.view.incidents.len() + 1, now);
                 self.view.incidents.insert(opened.id.clone(), opened);
                 return self.play(Event::Become(Health::Degraded));
+            }
+            Event::Note(reason) => {
+                let incident = self.incident();
+                "the end of a storm".clone_into(&mut incident.waits_for);
+                return incident.steps.push(Step {
+                    at: now,
+                    actor: "member/1".to_owned(),
+                    reason: reason.to_owned(),
+                    message: String::new(),
+                });
             }
             Event::Observe | Event::Withdraw => Phase::Open,
             Event::Propose(_) | Event::Approve => Phase::Proposed,

@@ -6,6 +6,7 @@ use crate::guards::{clusters, status};
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::{Change, Template};
 use regraft_model::{Cause, Clue, ClusterName, Finding, Ratio};
+use std::cell::LazyCell;
 
 /// A finding of the incident as its cluster reports it now. The incident keeps the findings of its opening.
 pub(crate) fn current<'a>(
@@ -25,13 +26,20 @@ pub(crate) fn current<'a>(
 
 /// Why no commit is to blame for a failure, whatever it changed.
 pub(crate) fn excuse(case: &Case<'_>, finding: &Finding) -> Option<String> {
+    excuse_in(&LazyCell::new(|| Graph::of(case.statuses)), finding)
+}
+
+/// The same for any failure of the fleet. Few of them need the graph.
+pub(crate) fn excuse_in<'a>(
+    graph: &LazyCell<Graph<'a>, impl FnOnce() -> Graph<'a>>,
+    finding: &'a Finding,
+) -> Option<String> {
     if finding.outside.is_empty() {
         // The same address fails for a workload that nobody changed, so no commit misspelt it.
         let clue = finding
             .clues
             .iter()
             .find(|it| it.cause == Cause::Dependency && !it.against)?;
-        let graph = Graph::of(case.statuses);
         let witness = graph
             .witness(clue)
             .filter(|it| **it != finding.symptom.workload)?;
@@ -42,7 +50,7 @@ pub(crate) fn excuse(case: &Case<'_>, finding: &Finding) -> Option<String> {
     }
     let may_be_circle =
         finding.change == Change::Changed && outside(finding).is_some_and(|it| is_callee(it.cause));
-    let is_circle = may_be_circle && Graph::of(case.statuses).is_in_circle(finding);
+    let is_circle = may_be_circle && graph.is_in_circle(finding);
     (!is_circle).then(|| finding.outside.clone())
 }
 

@@ -27,7 +27,7 @@ impl<'a> Graph<'a> {
     }
 
     /// The target whose commit broke a service that a finding's workload calls, directly or through others.
-    pub(crate) fn culprit(&self, finding: &'a Finding) -> Option<&'a TargetStatus> {
+    fn culprit(&self, finding: &'a Finding) -> Option<&'a TargetStatus> {
         let mut callees = self.behind(finding).into_iter();
         let found = callees.find(|(_, it)| it.change == Change::Changed && it.outside.is_empty());
         found.map(|(status, _)| status)
@@ -76,7 +76,7 @@ impl<'a> Graph<'a> {
 }
 
 /// The clue behind `outside`: the heaviest one about a node or a dependency.
-pub(super) fn outside(finding: &Finding) -> Option<&Clue> {
+pub(crate) fn outside(finding: &Finding) -> Option<&Clue> {
     let mut clues = finding.clues.iter().filter(|_| !finding.outside.is_empty());
     clues.find(|it| !it.against && is_outside(it.cause))
 }

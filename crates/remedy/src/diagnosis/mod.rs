@@ -11,8 +11,8 @@ mod change;
 mod graph;
 mod page;
 
-pub(crate) use change::{current, excuse};
-pub(crate) use graph::Graph;
+pub(crate) use change::{current, excuse, excuse_in};
+pub(crate) use graph::{Graph, outside};
 pub use page::ALREADY_PAGED;
 pub(crate) use page::{once, without_commit};
 

@@ -3,22 +3,29 @@
 use super::{passed, propose, refused, wait};
 use crate::blame::{began_together, blamed, troubles};
 use crate::case::{Basis, Case};
-use crate::diagnosis::Graph;
+use crate::diagnosis::{Graph, current};
 use crate::line::Line;
+use crate::storm::storm_ended_at;
 use regraft_model::finding::{Change, SyncState, TargetStatus, Template};
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{
-    ClusterName, Evidence, Finding, Guard, GuardResult, Health, Seconds, TargetKey, Timestamp,
+    Cause, ClusterName, Evidence, Finding, Guard, GuardResult, Health, Seconds, TargetKey,
+    Timestamp,
 };
 
 /// Failures that begin this close to each other may have one cause.
 const TOGETHER: Seconds = Seconds(10);
+/// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
+const RESTARTS_WITHIN: Seconds = Seconds(330);
 
 /// Waits for clusters that cannot be seen and for a failure that is not there just now, then refuses: unknown is not
-/// healthy and not sick, and what was is not what is. It refuses as well when what
-/// nobody changed fails the same way. Where only the evidence of one workload speaks for another cause too, a person
-/// decides.
+/// healthy and not sick, and what was is not what is. A person decides if the evidence speaks for another cause too. If that
+/// evidence is a workload that nobody changed, a commit that is only a likely cause gets no proposal.
 pub(super) fn evidence(case: &Case<'_>, line: &Line<'_>) -> GuardResult {
+    if let Some(until) = victims_recover_by(case).filter(|until| case.now < *until) {
+        let reason = "the failure to outlast the storm, whose victims are still recovering";
+        return wait(Guard::Evidence, case.now, until, reason);
+    }
     let unseen: Vec<&ClusterName> = clusters(case)
         .filter(|cluster| !is_seen(status(case, cluster)))
         .collect();
@@ -34,8 +41,11 @@ pub(super) fn evidence(case: &Case<'_>, line: &Line<'_>) -> GuardResult {
         let reason = "nothing of it fails just now: what failed before is no evidence any more";
         return wait_for(case, case.incident.targets.keys(), reason.to_owned());
     }
-    if let Some(companion) = companion(case) {
-        return refused(Guard::Evidence, companion);
+    if let Some(companion) = companion(case).filter(|_| !older_pods_work(case)) {
+        if case.basis == Basis::Earlier && !case.incident.is_approved() {
+            return refused(Guard::Evidence, companion);
+        }
+        return propose(Guard::Evidence, companion);
     }
     if let Some((until, reason)) = possible_companion(case) {
         return wait(Guard::Evidence, case.now, until, reason);
@@ -78,6 +88,26 @@ pub(super) fn evidence(case: &Case<'_>, line: &Line<'_>) -> GuardResult {
 /// Waits for trouble in the incident's clusters to pass, as long as for a rollout, and then refuses.
 pub(crate) fn for_clusters(case: &Case<'_>, reason: String) -> GuardResult {
     wait_for(case, case.incident.targets.keys(), reason)
+}
+
+/// Until when a failure may only be what is left of the storm that held its incident. An approval does not wait for that.
+fn victims_recover_by(case: &Case<'_>) -> Option<Timestamp> {
+    let ended_at = storm_ended_at(case.incident).filter(|_| !case.incident.is_approved())?;
+    let policy = &case.application.policy;
+    Some(ended_at.plus(match case.basis {
+        Basis::Verified => policy.confirm_for,
+        // Verified inputs failed, so the workload probably is a victim. Half of the incident's time is left for a proposal.
+        Basis::Earlier => RESTARTS_WITHIN.min(Seconds(policy.rollout_wait.0.saturating_mul(3))),
+    }))
+}
+
+/// Whether the older pods of every blamed workload are ready beside its failing ones. Then the release is the difference,
+/// whatever else fails.
+fn older_pods_work(case: &Case<'_>) -> bool {
+    blamed(case).all(|(cluster, finding)| {
+        let mut clues = current(case, cluster, finding).clues.iter();
+        clues.any(|clue| clue.cause == Cause::Change && !clue.against)
+    })
 }
 
 /// Why the commits are likely causes only, which a person has to weigh.
@@ -185,26 +215,28 @@ fn possible_companion(case: &Case<'_>) -> Option<(Timestamp, String)> {
     })
 }
 
-/// A workload of another application in one of the incident's clusters that nobody changed and that began to fail in
-/// the same way at the same time. The callers of a service that a commit broke do not count.
+/// A workload in one of the incident's clusters that nobody changed, that began to fail at the same time, and that still
+/// fails. One of another application has to fail in the same way. The callers of a service that a commit broke do not count.
 fn companion(case: &Case<'_>) -> Option<String> {
     let graph = Graph::of(case.statuses);
     case.statuses
         .values()
-        .filter(|status| {
-            status.key.application != case.application.name
-                && case.incident.targets.contains_key(&status.key.cluster)
-        })
+        .filter(|status| case.incident.targets.contains_key(&status.key.cluster))
         .flat_map(|status| status.findings.iter().map(move |finding| (status, finding)))
-        .find(|(_, finding)| {
+        .find(|(status, finding)| {
+            let is_related = if status.key.application == case.application.name {
+                case.basis == Basis::Verified
+            } else {
+                case.incident.class == finding.symptom.class.into()
+            };
             finding.change == Change::Unchanged
-                && case.incident.class == finding.symptom.class.into()
+                && is_related
                 && !graph.is_victim(finding)
                 && began_together(case, finding)
         })
         .map(|(status, finding)| {
             format!(
-                "{} of {} fails the same way since about the same time in {} and no commit changed it; look at what both \
+                "{} of {} fails too since about the same time in {} and no commit changed it; look at what both \
                  depend on",
                 finding.symptom.workload, status.key.application, status.key.cluster
             )

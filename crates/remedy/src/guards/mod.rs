@@ -22,7 +22,6 @@ use crate::adjust;
 use crate::case::Case;
 use crate::draft::Draft;
 use crate::line::Line;
-use crate::nodes::storm_for;
 use regraft_model::plan::{Action, Answer, Choice, Rollback};
 use regraft_model::{Edit, Guard, GuardResult, Seconds, Timestamp};
 
@@ -37,25 +36,14 @@ pub(crate) fn before_blame(case: &Case<'_>) -> Vec<GuardResult> {
 }
 
 /// Asked once a commit may be to blame.
-pub(crate) fn before_plan(
-    case: &Case<'_>,
-    line: &Line<'_>,
-    draft: Option<&Draft<'_>>,
-) -> Vec<GuardResult> {
-    let others = draft
-        .map(|it| also_restored(case, &it.edits))
-        .unwrap_or_default();
-    let storm = match case.storm {
-        Some(_) if !others.is_empty() => {
-            let together = others.keys().chain([&case.application.name]).collect();
-            let policy = &case.application.policy;
-            storm_for(case.incident, case.statuses, policy, case.now, &together)
-        }
-        storm => storm.cloned(),
-    };
+pub(crate) fn before_plan(case: &Case<'_>, line: &Line<'_>) -> Vec<GuardResult> {
+    let suspects = line.suspects().into_iter();
+    let suspects: Vec<_> = suspects
+        .filter_map(|index| line.after[index].commit)
+        .collect();
     vec![
         evidence::evidence(case, line),
-        standing::storm(storm.as_ref()),
+        standing::storm(case, &suspects),
     ]
 }
 
@@ -163,7 +151,7 @@ pub(crate) fn chosen(case: &Case<'_>, choice: &Choice) -> GuardResult {
 
 /// Whether too much is wrong at once.
 pub(crate) fn storm(case: &Case<'_>) -> GuardResult {
-    standing::storm(case.storm)
+    standing::storm(case, &[])
 }
 
 /// Asked of a change of one value. What is about commits that broke something has nothing to say to it.

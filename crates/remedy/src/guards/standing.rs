@@ -9,8 +9,8 @@ use crate::edit::{adjustment_identity, fingerprint};
 use crate::ladder::is_kept;
 use crate::line::{Line, digests};
 use crate::message::{INSTALLATION_TRAILER, PLAN_TRAILER, while_same};
-use crate::storm::Storm;
 use regraft_model::plan::Action;
+use regraft_model::text::{counted, one_line, truncate};
 use regraft_model::{Commit, Edit, Guard, GuardResult, Incident, IncidentId, Mode, SourceTree};
 
 /// A pause ends when a person resumes; until then the incident waits, at most until its own deadline.
@@ -47,18 +47,24 @@ pub(super) fn frozen(case: &Case<'_>) -> GuardResult {
     }
 }
 
-/// I10.
-pub(super) fn storm(storm: Option<&Storm>) -> GuardResult {
-    match storm {
-        Some(storm) => refused(
-            Guard::Storm,
-            format!("a storm: {}; nothing is touched", storm.reason),
-        ),
-        None => passed(
+/// I10. The incident waits, and names the commits that it would revert without the storm.
+pub(super) fn storm(case: &Case<'_>, suspects: &[&Commit]) -> GuardResult {
+    let Some(storm) = case.storm else {
+        return passed(
             Guard::Storm,
             "there is no storm of failures that this commit does not explain",
-        ),
+        );
+    };
+    let mut message = format!("the end of a storm: {}", storm.reason);
+    if let Some((newest, earlier)) = suspects.split_last() {
+        let subject = truncate(&one_line(newest.subject()), 80);
+        let revision = newest.revision.short();
+        message += &format!("; the suspect is commit {revision} ({subject})");
+        if !earlier.is_empty() {
+            message += &format!(", with {}", counted(earlier.len(), "earlier commit"));
+        }
     }
+    wait(Guard::Storm, case.now, case.now, message)
 }
 
 pub(super) fn mode(case: &Case<'_>) -> GuardResult {

@@ -7,7 +7,7 @@ mod objection;
 mod storm;
 
 pub use objection::{Objection, Standing};
-pub use storm::storm_for;
+pub use storm::{storm_against, storm_for};
 
 use crate::adjust::Need;
 use crate::case::{Case, Stop};

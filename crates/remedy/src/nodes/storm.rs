@@ -9,14 +9,13 @@ use regraft_model::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The storm that keeps an incident from its repair. The failures of the applications in `together` count as one.
+/// The storm that keeps an incident from its repair.
 #[must_use]
-pub fn storm_for(
+pub fn storm_against(
     incident: &Incident,
     statuses: &BTreeMap<TargetKey, TargetStatus>,
     policy: &Policy,
     now: Timestamp,
-    together: &BTreeSet<&ApplicationName>,
 ) -> Option<Storm> {
     let status =
         |cluster: &ClusterName| statuses.get(&TargetKey::new(&incident.application, cluster));
@@ -53,8 +52,21 @@ pub fn storm_for(
         })
     });
     outage.or_else(|| {
-        storm_without(statuses, policy, now, together, |of, it| {
-            cause.is_some() && is_victim(of, it)
+        storm_without(statuses, policy, now, |status, finding| {
+            cause.is_some() && is_victim(status, finding)
         })
     })
+}
+
+/// The same as [`storm_against`]: releases never count, so it does not matter which applications share a commit.
+#[doc(hidden)]
+#[must_use]
+pub fn storm_for(
+    incident: &Incident,
+    statuses: &BTreeMap<TargetKey, TargetStatus>,
+    policy: &Policy,
+    now: Timestamp,
+    _together: &BTreeSet<&ApplicationName>,
+) -> Option<Storm> {
+    storm_against(incident, statuses, policy, now)
 }

@@ -335,20 +335,20 @@ fn the_same_failure_in_a_workload_nobody_changed_speaks_for_another_cause() {
     let mut other: Finding = super::scenario::finding("eu-west");
     other.symptom.workload.name = "api".to_owned();
     other.change = Change::Unchanged;
-    scenario
-        .incident
-        .targets
-        .get_mut(&"eu-west".into())
-        .expect("a target")
-        .push(other.clone());
-    escalated(&scenario, "NoCommitToBlame", "shop/api in eu-west");
+    scenario.status("eu-west", |status| status.findings.push(other.clone()));
+    let plan = scenario.plan();
+    assert_eq!(plan.delivery, Delivery::Propose);
+    assert!(
+        plan.guards
+            .iter()
+            .any(|said| said.message.contains("shop/api of storefront"))
+    );
     // One that fails since yesterday is another story.
-    scenario
-        .incident
-        .targets
-        .get_mut(&"eu-west".into())
-        .expect("a target")[1]
-        .since = at(-86_400);
+    other.since = at(-86_400);
+    scenario.status("eu-west", |status| {
+        status.findings.pop();
+        status.findings.push(other);
+    });
     assert_eq!(scenario.plan().delivery, Delivery::Push);
 }
 

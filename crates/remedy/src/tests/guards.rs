@@ -81,7 +81,15 @@ fn in_a_storm_nothing_is_touched() {
         failing: 12,
         total: 20,
     });
-    Asked(Guard::Storm).check(&scenario, Answer::Refused, "12 workloads");
+    let waits = Answer::Wait(scenario.now.plus(regraft_model::Seconds(10)));
+    let named = "12 workloads; the suspect is commit aaaaaaaa";
+    Asked(Guard::Storm).check(&scenario, waits, named);
+    // What another guard would refuse may be the storm's doing.
+    scenario.status("us-east", |status| {
+        status.sync.state = SyncState::Unreachable
+    });
+    scenario.now = at(720);
+    Asked(Guard::Storm).check(&scenario, Answer::Wait(at(730)), named);
 }
 
 #[test]
@@ -146,6 +154,12 @@ fn evidence_for_another_cause_is_proposed_or_escalated() {
     scenario.application.name = "cart".into();
     scenario.status("eu-west", |status| status.findings.push(other));
     scenario.application.name = "storefront".into();
+    asked.check(&scenario, Answer::Propose, "shop/cart of cart");
+    // A commit that is only a likely cause is not worth a proposal then.
+    scenario.basis = crate::Basis::Earlier;
+    for cluster in ["eu-west", "us-east"] {
+        scenario.finding(cluster).change = Change::Unchanged;
+    }
     asked.check(&scenario, Answer::Refused, "shop/cart of cart");
 }
 

@@ -2,9 +2,7 @@
 
 use super::scenario::{Scenario, at, blob, deployment, finding, put, web};
 use crate::line::{digests, inputs, is_broken};
-use crate::{
-    Decision, Reads, Revisions, TrialRequest, Trials, built_history, diff_hash, storm, try_out,
-};
+use crate::{Decision, Reads, Revisions, TrialRequest, Trials, built_history, diff_hash, try_out};
 use regraft_build::{
     Builder, Entry, Failure, Files, Found, Input, Limits, Program, Tool, Variables, tool_of,
 };
@@ -183,11 +181,6 @@ impl Repository {
                 (status.health, status.troubles) = (Health::Healthy, BTreeMap::new());
             }
         }
-        scenario.storm = storm(
-            &scenario.statuses,
-            &scenario.application.policy,
-            scenario.now,
-        );
         scenario
     }
 

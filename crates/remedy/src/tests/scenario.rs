@@ -220,6 +220,13 @@ impl Scenario {
             .expect("a target")[0]
     }
 
+    /// Looks for a storm as if one workload were enough for it.
+    pub(super) fn find_smallest_storm(&mut self) {
+        let mut policy = self.application.policy.clone();
+        policy.storm_workloads = 1;
+        self.storm = crate::storm(&self.statuses, &policy, self.now);
+    }
+
     pub(super) fn with<R>(&self, ask: impl FnOnce(&Case<'_>) -> R) -> R {
         let incidents: Vec<&Incident> = self.others.iter().chain([&self.incident]).collect();
         ask(&Case {

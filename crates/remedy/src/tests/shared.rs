@@ -45,7 +45,7 @@ fn check(repository: &mut Repository, scenario: &mut Scenario, expected: &str, w
 fn one_commit_repairs_all_readers_and_their_failures_are_no_storm() {
     let mut repository = bad_base();
     let mut scenario = repository.failing(&OTHERS);
-    assert!(scenario.storm.is_some());
+    scenario.find_smallest_storm();
     let plan = repository.plan(&mut scenario);
     assert_eq!(plan.delivery, Delivery::Push);
     assert!(
@@ -60,7 +60,11 @@ fn failures_that_the_base_does_not_explain_are_still_a_storm() {
     let mut repository = bad_base();
     let mut scenario = repository.failing(&OTHERS);
     outlet(&mut scenario).for_each(|it| it.findings[0].change = Change::Unknown);
-    assert!(repository.escalation(&mut scenario).starts_with("Storm"));
+    scenario.find_smallest_storm();
+    let Decision::Wait { message, .. } = repository.decide(&mut scenario) else {
+        panic!("it does not wait");
+    };
+    assert!(message.starts_with("the end of a storm"), "{message}");
 }
 
 #[test]

@@ -1,116 +1,148 @@
-use super::scenario::{NOON, at, finding};
+use super::scenario::{at, finding};
 use crate::{Storm, storm};
-use regraft_model::finding::{AppliedInputs, Change, TargetStatus};
-use regraft_model::{Finding, Policy, Revision, TargetKey, TreeId};
-use std::collections::BTreeMap;
+use regraft_model::finding::{Change, FailureClass, TargetStatus, Template};
+use regraft_model::{Cause, Clue, Finding, Policy, TargetKey, Trouble};
 
-/// (application, cluster, workloads, failing ones with their change and since when)
-type Row<'a> = (&'a str, &'a str, u32, &'a [(&'a str, Change, i64)]);
+const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
+const CLUSTERS: [&str; 5] = ["ap", "au", "eu", "sa", "us"];
 
-fn storm_in(rows: &[Row<'_>]) -> Option<Storm> {
-    let mut statuses: BTreeMap<TargetKey, TargetStatus> = BTreeMap::new();
-    for (application, cluster, workloads, failing) in rows {
-        let key = TargetKey {
-            application: (*application).into(),
-            cluster: (*cluster).into(),
-        };
-        let findings = failing.iter().map(|(name, change, since)| {
-            let mut one: Finding = finding(cluster);
-            one.symptom.workload.name = (*name).to_owned();
-            (one.change, one.since) = (*change, at(*since));
-            one
-        });
-        let status = TargetStatus {
-            key: key.clone(),
-            applied: Some(AppliedInputs {
-                revision: Revision::from("a"),
-                tree: TreeId(format!("{application}-tree")),
-                at: NOON,
-            }),
-            workloads: *workloads,
-            findings: findings.collect(),
-            ..TargetStatus::default()
-        };
-        statuses.insert(key, status);
+/// A workload that began to fail 130 seconds ago.
+fn failing(name: &str, change: Change) -> Finding {
+    let mut failing = finding("eu");
+    name.clone_into(&mut failing.symptom.workload.name);
+    (failing.change, failing.since, failing.trouble) = (change, at(0), None);
+    failing
+}
+
+/// As many failures as a storm needs.
+fn five(change: Change) -> Vec<Finding> {
+    NAMES.map(|name| failing(name, change)).into()
+}
+
+fn target(application: &str, cluster: &str, workloads: u32, findings: &[Finding]) -> TargetStatus {
+    TargetStatus {
+        key: TargetKey::new(&application.into(), &cluster.into()),
+        workloads,
+        findings: findings.to_vec(),
+        ..TargetStatus::default()
     }
-    storm(&statuses, &Policy::default(), at(130))
 }
 
-const CHANGED: Change = Change::Changed;
-const UNCHANGED: Change = Change::Unchanged;
+fn storm_in(targets: impl IntoIterator<Item = TargetStatus>) -> Option<Storm> {
+    let statuses = targets
+        .into_iter()
+        .map(|status| (status.key.clone(), status));
+    storm(&statuses.collect(), &Policy::default(), at(130))
+}
 
-#[test]
-fn one_bad_release_is_no_storm_however_many_clusters_it_breaks() {
-    let failing: &[_] = &[("web", CHANGED, 0), ("api", CHANGED, 5)];
-    assert_eq!(
-        storm_in(&[
-            ("shop", "eu", 2, failing),
-            ("shop", "us", 2, failing),
-            ("shop", "ap", 2, failing)
-        ]),
-        None
-    );
+/// Whether five failures with this edit are a storm.
+fn is_storm(change: Change, edit: impl FnMut(&mut Finding)) -> bool {
+    let mut findings = five(change);
+    findings.iter_mut().for_each(edit);
+    storm_in([target("shop", "eu", 5, &findings)]).is_some()
 }
 
 #[test]
-fn one_failure_that_nobody_changed_in_one_cluster_is_no_storm() {
-    assert_eq!(
-        storm_in(&[("shop", "eu", 1, &[("web", UNCHANGED, 0)])]),
-        None
-    );
-    assert_eq!(
-        storm_in(&[
-            ("shop", "eu", 2, &[("web", CHANGED, 0)]),
-            ("shop", "us", 2, &[("web", CHANGED, 0)]),
-            ("cart", "eu", 2, &[("cart", UNCHANGED, 0)])
-        ]),
-        None
-    );
+fn bad_releases_are_no_storm_however_many_there_are() {
+    let targets = NAMES.into_iter().flat_map(|name| {
+        CLUSTERS.map(|cluster| target(name, cluster, 1, &[failing(name, Change::Changed)]))
+    });
+    assert_eq!(storm_in(targets), None);
 }
 
 #[test]
-fn failures_nobody_changed_in_two_clusters_are_a_storm() {
-    let found = storm_in(&[
-        ("shop", "eu", 10, &[("web", UNCHANGED, 0)]),
-        ("cart", "us", 10, &[("cart", Change::Unknown, 60)]),
-    ]);
-    let found = found.expect("a storm");
-    insta::assert_snapshot!(found.reason, @"2 workloads in 2 clusters began to fail within 5m and no single commit explains them");
+fn a_storm_needs_both_the_number_and_the_share_of_workloads() {
+    let findings = five(Change::Unchanged);
+    let found = storm_in([target("shop", "eu", 24, &findings)]).expect("a storm");
+    insta::assert_snapshot!(found.reason, @"5 of 24 workloads (more than 20 %) began to fail within 5m without a cause of their own: shop/a, shop/b, shop/c, shop/d, shop/e");
+    assert_eq!(storm_in([target("shop", "eu", 25, &findings)]), None);
+    assert_eq!(storm_in([target("shop", "eu", 5, &findings[..4])]), None);
+}
+
+#[test]
+fn a_workload_counts_once_in_all_clusters() {
+    let findings = five(Change::Unchanged);
+    let everywhere =
+        |failing| CLUSTERS.map(|cluster| target("shop", cluster, 24, &findings[..failing]));
+    assert_eq!(storm_in(everywhere(4)), None);
+    let found = storm_in(everywhere(5)).expect("a storm");
     assert_eq!(
         (found.clusters.len(), found.failing, found.total),
-        (2, 2, 20)
+        (5, 5, 24)
     );
 }
 
 #[test]
-fn two_bad_releases_of_different_applications_are_not_one_cause() {
-    let rows: &[Row<'_>] = &[
-        ("shop", "eu", 10, &[("web", CHANGED, 0)]),
-        ("shop", "us", 10, &[("web", CHANGED, 0)]),
-        ("cart", "eu", 10, &[("cart", CHANGED, 0)]),
-        ("cart", "us", 10, &[("cart", CHANGED, 0)]),
-    ];
-    assert!(storm_in(rows).is_some());
-    assert_eq!(storm_in(&rows[..3]), None);
+fn a_workload_counts_once_where_each_cluster_has_its_own_application() {
+    let findings = five(Change::Unchanged);
+    let keys = findings
+        .iter()
+        .map(|found| found.symptom.workload.to_string());
+    let keys = keys.chain(["Service shop/a".to_owned()]);
+    let everywhere = |failing| {
+        CLUSTERS.map(|cluster| TargetStatus {
+            verified_inputs: keys.clone().map(|key| (key, String::new())).collect(),
+            ..target(&format!("shop-{cluster}"), cluster, 5, &findings[..failing])
+        })
+    };
+    assert_eq!(storm_in(everywhere(1)), None);
+    let found = storm_in(everywhere(5)).expect("a storm");
+    assert_eq!((found.failing, found.total), (5, 5));
 }
 
 #[test]
-fn a_share_of_all_workloads_is_a_storm_from_the_fewest_on() {
-    let names = ["a", "b", "c", "d", "e"];
-    let failing: Vec<_> = names.iter().map(|name| (*name, UNCHANGED, 0)).collect();
-    let found = storm_in(&[("shop", "eu", 24, &failing)]).expect("a storm");
-    insta::assert_snapshot!(found.reason, @"5 of 24 workloads (more than 20 %) began to fail within 5m and no single commit explains them");
-    assert_eq!(storm_in(&[("shop", "eu", 25, &failing)]), None);
-    assert_eq!(storm_in(&[("shop", "eu", 5, &failing[..4])]), None);
+fn a_release_explains_nothing_without_a_verified_revision_or_if_older_pods_fail_too() {
+    assert!(is_storm(Change::Unknown, |_| {}));
+    assert!(is_storm(Change::Changed, |found| {
+        found.symptom.template = Template::AlsoOlder;
+    }));
 }
 
 #[test]
-fn what_fails_for_long_is_no_storm() {
-    let old = [("web", UNCHANGED, -171)];
-    assert_eq!(
-        storm_in(&[("shop", "eu", 1, &old), ("shop", "us", 1, &old)]),
-        None
-    );
-    let fresh = [("web", UNCHANGED, -170)];
-    assert!(storm_in(&[("shop", "eu", 1, &fresh), ("shop", "us", 1, &fresh)]).is_some());
+fn a_cause_outside_git_counts_only_if_workloads_share_it() {
+    let blame = |found: &mut Finding, cause, subject: &str| {
+        found.outside = "it is broken".to_owned();
+        found.clues = vec![Clue::of(cause, subject, 90, "it is broken")];
+    };
+    for change in [Change::Changed, Change::Unchanged] {
+        assert!(is_storm(change, |found| blame(
+            found,
+            Cause::Registry,
+            "r.example.com"
+        )));
+        assert!(!is_storm(change, |found| {
+            let own = found.symptom.workload.name.clone();
+            blame(found, Cause::Certificate, &own);
+        }));
+    }
+}
+
+#[test]
+fn a_failure_counts_from_its_beginning_whichever_class_it_has_now() {
+    for (began, counts) in [(-170, true), (-171, false)] {
+        assert_eq!(
+            is_storm(Change::Unchanged, |found| found.since = at(began)),
+            counts
+        );
+        let trouble = Trouble {
+            since: at(began),
+            inputs: String::new(),
+            applied: None,
+        };
+        assert_eq!(
+            is_storm(Change::Unchanged, |found| found.trouble =
+                Some(trouble.clone())),
+            counts
+        );
+        // Older members report no troubles, but both classes.
+        let mut findings = five(Change::Unchanged);
+        for mut first in five(Change::Unchanged) {
+            (first.symptom.class, first.since) = (FailureClass::ImagePull, at(began));
+            findings.push(first);
+        }
+        assert_eq!(
+            storm_in([target("shop", "eu", 5, &findings)]).is_some(),
+            counts
+        );
+    }
 }

@@ -123,7 +123,7 @@ fn failures_that_no_callee_explains_are_still_a_storm() {
     town.crash("db", BUG);
     town.wait(8);
     assert_eq!(town.pushes, [""; 0]);
-    let message = town.incidents("db")[0].outcome.clone().unwrap().message;
+    let message = town.incidents("db")[0].waits_for.clone();
     assert!(message.contains("a storm"), "{message}");
 }
 

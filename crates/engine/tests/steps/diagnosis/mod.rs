@@ -3,4 +3,5 @@
 mod callers;
 mod causes;
 mod notices;
+mod storms;
 mod town;

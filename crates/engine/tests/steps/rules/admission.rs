@@ -129,7 +129,7 @@ fn a_rollback_goes_on_unchecked_where_nobody_answers_or_can_be_asked() {
 }
 
 #[test]
-fn a_policy_that_came_during_the_review_stops_an_approved_plan() {
+fn an_approved_plan_waits_for_a_policy_that_came_during_the_review() {
     let mut scene = scene("propose", "", ACCEPTS).crashes();
     scene.wait(60);
     scene.shop.desk.admission = DENIES;
@@ -139,8 +139,14 @@ fn a_policy_that_came_during_the_review_stops_an_approved_plan() {
         diff_hash: incident.plan.unwrap().diff_hash,
     });
     scene.answer(asked);
-    says(&outcome(&scene.incident()), "Escalated: Admission");
+    scene.wait(5);
+    let incident = scene.incident();
+    says(&incident.waits_for, "Admission: the dry run is refused");
+    assert!(incident.is_open() && regraft_engine::is_blocked(&incident));
     assert!(!scene.has_pushed());
+    scene.shop.desk.admission = ACCEPTS;
+    scene.wait(40);
+    assert!(scene.has_pushed(), "{:#?}", scene.incident().steps);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use std::collections::VecDeque;
 
 impl Town {
-    pub(super) fn answer(&mut self, asked: Vec<Effect>) {
+    pub(in crate::diagnosis) fn answer(&mut self, asked: Vec<Effect>) {
         let mut asked = VecDeque::from(asked);
         while let Some(effect) = asked.pop_front() {
             let head = self.line.len() - 1;

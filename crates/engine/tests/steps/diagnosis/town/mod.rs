@@ -54,6 +54,11 @@ spec:
 impl Town {
     /// These applications run in the mode `auto`, and are verified.
     pub(super) fn of(applications: &[(&str, String)]) -> Self {
+        Self::with("auto", "", applications)
+    }
+
+    /// The same in any mode. `policy` continues the policy's fields, and begins with a comma.
+    pub(super) fn with(mode: &str, policy: &str, applications: &[(&str, String)]) -> Self {
         let mut desk = Desk::new("main");
         desk.members = 1;
         desk.raise_format();
@@ -61,12 +66,12 @@ impl Town {
         let mut documents = vec![
             format!("{head} Cluster\nmetadata: {{name: eu}}\n"),
             format!(
-                "{head} Policy\nmetadata: {{name: quick}}\nspec: {{confirmFor: 5s, verifyFor: 10s, rolloutWait: 60s}}\n"
+                "{head} Policy\nmetadata: {{name: quick}}\nspec: {{confirmFor: 5s, verifyFor: 10s, rolloutWait: 60s{policy}}}\n"
             ),
         ];
         documents.extend(applications.iter().map(|(name, _)| {
             let spec = format!(
-                "path: apps/{name}, clusters: [eu], namespace: shop, mode: auto, policy: quick"
+                "path: apps/{name}, clusters: [eu], namespace: shop, mode: {mode}, policy: quick"
             );
             format!("{head} Application\nmetadata: {{name: {name}}}\nspec: {{{spec}}}\n")
         }));

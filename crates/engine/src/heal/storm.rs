@@ -1,0 +1,99 @@
+//! What a storm does to an incident.
+//!
+//! Expected flow: step `StormHold` and a page, no plan and no deadline while the storm lasts, step `StormOver`, a new decision.
+//! Guarantees: the hold and the deadline follow from the replicated steps, so they hold on a member that takes over. Storms keep
+//! an incident open for [`HELD_MAX`] at most (I8).
+
+use super::commit::noted;
+use super::{DECIDE_AGAIN_MS, Step, count_guards, end, patience};
+use crate::Engine;
+use crate::planted::Bug;
+use regraft_model::config::Policy;
+use regraft_model::incident::{Incident, OutcomeKind, Phase};
+use regraft_model::plan::{Answer, Guard, GuardResult};
+use regraft_model::time::{Seconds, Timestamp};
+use regraft_remedy::{STORM_HOLD, STORM_OVER, Storm, storm_against, storm_step};
+use regraft_state::command::Transition;
+
+/// How long storms can keep an incident from its deadline.
+const HELD_MAX: Seconds = Seconds(7 * 24 * 3600);
+/// Longest pause before a held incident names the failing workloads anew. Each text is a step, and an incident keeps few.
+const RETELL_MAX_MS: i64 = 600_000;
+
+impl Engine {
+    /// The storm that keeps an incident from its repair, if there is one.
+    pub(super) fn storm(&self, step: &Step<'_>) -> Option<Storm> {
+        let (statuses, policy) = self.storm_inputs(&step.application.policy);
+        storm_against(step.incident, &statuses, &policy, step.now)
+            .filter(|_| !self.is_planted(Bug::StormIgnored))
+    }
+
+    /// Records that the storm that holds an incident is over.
+    pub(super) fn release_after_storm(&self, step: &Step<'_>) -> Option<Transition> {
+        let is_over = is_held(step.incident) && self.storm(step).is_none();
+        is_over.then(|| noted(STORM_OVER, "a new decision: the storm is over".to_owned()))
+    }
+
+    /// Records that a storm holds an incident. A storm keeps changing, so the pauses between new texts double.
+    pub(super) fn hold_for_storm(
+        &self,
+        step: &mut Step<'_>,
+        message: String,
+        guards: Vec<GuardResult>,
+    ) -> Option<Transition> {
+        let incident = step.incident;
+        if self.is_planted(Bug::StormIsFinal) {
+            return Some(end(OutcomeKind::Escalated, message, incident.blamed()));
+        }
+        let last = incident.steps.last();
+        let is_too_soon = last.is_some_and(|last| {
+            let held_ms = last.at.millis_since(incident.phase_since);
+            let pause_ms = held_ms.clamp(DECIDE_AGAIN_MS, RETELL_MAX_MS);
+            last.reason == STORM_HOLD && step.now.millis_since(last.at) < pause_ms
+        });
+        if !is_held(incident) {
+            count_guards(&guards, step.effects);
+        } else if is_too_soon || incident.waits_for == message {
+            return None;
+        }
+        Some(Transition::Wait {
+            reason: STORM_HOLD.to_owned(),
+            message,
+            plan: None,
+            guards,
+            rejected: vec![],
+        })
+    }
+}
+
+/// Whether an incident waits for the end of a storm.
+#[must_use]
+pub fn is_held(incident: &Incident) -> bool {
+    matches!(incident.phase, Phase::Open | Phase::Proposed)
+        && storm_step(incident).is_some_and(|step| step.reason == STORM_HOLD)
+}
+
+/// Whether a storm holds an incident, or held it and no decision has moved it since.
+pub(super) fn is_undecided(incident: &Incident) -> bool {
+    let is_released = storm_step(incident).is_some_and(|step| step.at >= incident.phase_since);
+    is_held(incident) || (incident.phase == Phase::Open && is_released)
+}
+
+/// Whether guard Storm makes a decision wait.
+pub(super) fn is_storm_wait(guards: &[GuardResult]) -> bool {
+    let mut results = guards.iter();
+    results.any(|result| result.guard == Guard::Storm && matches!(result.answer, Answer::Wait(_)))
+}
+
+/// The earliest deadline of an incident during and after a storm.
+pub(super) fn deadline(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
+    let latest = incident.opened_at.plus(HELD_MAX);
+    let step = storm_step(incident)?;
+    match incident.phase {
+        _ if is_held(incident) => Some(latest),
+        Phase::Committed | Phase::Ended => None,
+        // A proposal that came after the storm has its own time.
+        Phase::Proposed if incident.approval.is_none() => None,
+        _ => Some(step.at.plus(patience(policy)).min(latest)),
+    }
+}
