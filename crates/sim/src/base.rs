@@ -1,12 +1,12 @@
 //! Worlds in which two applications are overlays of one base, and people release good and bad images there.
 
-use crate::Options;
 use crate::content::{Content, Flavour, Image, Workload};
 use crate::git::{BASE, Push, Tree};
 use crate::people::has_arrangements;
 use crate::plant::PlantedBug;
 use crate::rng::Rng;
 use crate::world::{EPOCH_MS, World};
+use crate::{Options, Troubles};
 use regraft_model::{Mode, Plan};
 
 /// Promised beside the invariants.
@@ -24,7 +24,7 @@ impl World {
     /// The files of the base and its overlays, in a world that has them.
     pub(crate) fn found_base(&mut self, seed: u64, options: &Options) -> Tree {
         let mut rng = Rng::new(seed ^ SALT);
-        let is_drawn = rng.chance(SHARE);
+        let is_drawn = rng.chance(SHARE) && options.troubles != Troubles::Teams;
         let is_wanted = options
             .plant
             .map_or(is_drawn, |bug| bug == PlantedBug::ReadersUnseen);
@@ -63,14 +63,6 @@ impl World {
                 &format!("Deploy the base ({flavour:?})"),
                 [(BASE.to_owned(), Some(blob))],
             );
-        }
-    }
-
-    /// The application whose commits may explain a failure: one for all overlays.
-    pub(crate) fn suspect_for<'a>(&self, application: &'a str) -> &'a str {
-        match self.is_overlay(application) {
-            true => OVERLAYS[0],
-            false => application,
         }
     }
 

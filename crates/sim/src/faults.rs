@@ -65,6 +65,11 @@ pub(crate) enum Fault {
     Storm {
         for_ms: i64,
     },
+    /// These unchanged workloads crash in every cluster.
+    Crashes {
+        workloads: Vec<String>,
+        for_ms: i64,
+    },
     /// Members may not see something.
     Blur(Blur),
     /// The memory of pods that leak is full.
@@ -72,7 +77,7 @@ pub(crate) enum Fault {
 }
 
 /// The first seconds belong to the first sync.
-const START_MS: i64 = 24_000;
+pub(crate) const START_MS: i64 = 24_000;
 /// Longest quiet phase before liveness is judged.
 pub(crate) const CALM_MS: i64 = 400_000;
 /// After this the world is asked for the first time whether it has come to rest.
@@ -88,6 +93,10 @@ impl World {
         for member in 0..MEMBERS {
             let skew = self.rng.range(-MAX_SKEW_MS / 2, MAX_SKEW_MS / 2);
             self.members[member].skew_ms = skew;
+        }
+        if self.scenario.theme == Theme::Teams {
+            let end = self.schedule_teams();
+            return self.at(EPOCH_MS + end, Occurrence::Calm);
         }
         let end = self.scenario.chaos_ms;
         let mut at = START_MS;
@@ -110,7 +119,7 @@ impl World {
         // How much of each kind a theme has: (repairs, people, pruning, clusters, members), the rest is Git.
         let shares = match self.scenario.theme {
             _ if self.plant == Some(PlantedBug::NewestBlamed) => [25, 3, 2, 66, 2],
-            Theme::Mixed => [25, 20, 15, 20, 15],
+            Theme::Mixed | Theme::Teams => [25, 20, 15, 20, 15],
             Theme::Repairs => [82, 8, 2, 4, 2],
             Theme::People => [45, 45, 2, 4, 2],
             Theme::Clusters => [30, 3, 2, 61, 2],
@@ -250,7 +259,7 @@ impl World {
         self.at(at, occurrence);
     }
 
-    /// A bad commit just before or in the middle of a storm: of failures that nobody's commit brought, or of releases
+    /// A bad commit just before or in the middle of many failures: a storm that nobody's commit brought, or releases
     /// that all go wrong, each by a commit of its own.
     fn draw_storm(&mut self, at: i64, for_ms: i64) -> Occurrence {
         let bad = at + self.rng.range(-2_000, 12_000);
@@ -266,7 +275,7 @@ impl World {
         Occurrence::Begin(Fault::Storm { for_ms })
     }
 
-    fn draw_member(&mut self, at: i64) {
+    pub(crate) fn draw_member(&mut self, at: i64) {
         let member = self.rng.below(MEMBERS);
         let for_ms = self.rng.range(1_000, 20_000);
         let fault = match self.rng.below(6) {
@@ -344,6 +353,11 @@ impl World {
             }
             Fault::Trouble { for_ms } => self.begin_trouble(for_ms, 1),
             Fault::Storm { for_ms } => self.begin_trouble(for_ms, usize::MAX),
+            Fault::Crashes { workloads, for_ms } => {
+                for cluster in 0..self.clusters.len() {
+                    self.add_trouble(cluster, workloads.clone(), self.now + for_ms);
+                }
+            }
             Fault::Blur(blur) => self.blur(blur),
             Fault::MemoryFull => self.kill_what_is_full(),
             Fault::Rejoin { .. } | Fault::ClusterUp { .. } | Fault::MendLink { .. } => {
@@ -416,21 +430,24 @@ impl World {
             1 => self.expect_mitigation(&workloads[0]),
             _ => 0,
         };
-        let (from, until) = (self.now, self.now + for_ms.max(longer));
+        let until = self.now + for_ms.max(longer);
         let first = self.rng.below(self.clusters.len());
         // Where only one cluster fails, a revert is left to people anyway.
         let is_single = most == 1 && longer == 0;
         let count = if is_single { 1 } else { self.clusters.len() };
         for offset in 0..count {
             let cluster = (first + offset) % self.clusters.len();
-            let workloads = workloads.clone();
-            self.clusters[cluster].troubles.push(Trouble {
-                from,
-                until,
-                workloads,
-            });
-            self.wake_controllers(cluster, self.now + 1);
+            self.add_trouble(cluster, workloads.clone(), until);
         }
+    }
+
+    fn add_trouble(&mut self, cluster: usize, workloads: Vec<String>, until: i64) {
+        self.clusters[cluster].troubles.push(Trouble {
+            from: self.now,
+            until,
+            workloads,
+        });
+        self.wake_controllers(cluster, self.now + 1);
     }
 
     /// Faults end; people put everything in order; from here on the trio must come to rest.

@@ -37,6 +37,7 @@ mod runner_git;
 mod scenario;
 mod sight;
 mod silences;
+mod teams;
 mod trace;
 mod traffic;
 mod world;
@@ -72,6 +73,8 @@ pub enum Troubles {
     Some,
     /// Every one.
     All,
+    /// None. Instead, several teams release bad images at the same time in every world.
+    Teams,
 }
 
 /// How much of a trace is kept.
@@ -121,6 +124,7 @@ impl Outcome {
         let troubles = match self.troubles {
             Troubles::Some => "",
             Troubles::All => " --troubles",
+            Troubles::Teams => " --teams",
         };
         format!(
             "BROKEN {promise}\n  {}\n  seed {}, step {}\n\nlast lines of the trace:\n{}\n\nreproduce it with\n  \

@@ -1,4 +1,4 @@
-//! `sim --seeds N [--seed S] [--plant BUG] [--troubles] [--steps N] [--trace]`: see `cargo xtask sim`.
+//! `sim --seeds N [--seed S] [--plant BUG] [--troubles | --teams] [--steps N] [--trace]`: see `cargo xtask sim`.
 
 #![expect(
     clippy::print_stdout,
@@ -8,11 +8,12 @@
 use regraft_sim::{OnBroken, Options, PlantedBug, TraceLength, Troubles, run, run_many};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles] [--steps N] [--threads N] [--trace] [--all]\n\n  \
+const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles | --teams] [--steps N] [--threads N] [--trace] [--all]\n\n  \
                      --seeds N    run N seeds (default 100), from --seed on\n  \
                      --seed S     without --seeds: run this seed alone\n  \
                      --plant BUG  put a known bug back\n  \
                      --troubles   what only some worlds have happens in all: refused pushes, rearranged files, lost sight, load, leaks, silences\n  \
+                     --teams      only worlds in which several teams release bad images at the same time\n  \
                      --steps N    cut each run short after N occurrences\n  \
                      --threads N  threads (default: the machine's)\n  \
                      --trace      print the whole trace of a single seed\n  \
@@ -137,6 +138,7 @@ fn arguments(mut words: impl Iterator<Item = String>) -> Result<Option<Arguments
                 found.options.plant = Some(bug);
             }
             "--troubles" => found.options.troubles = Troubles::All,
+            "--teams" => found.options.troubles = Troubles::Teams,
             "--trace" => found.options.trace = TraceLength::Whole,
             "--all" => found.on_broken = OnBroken::Continue,
             _ => return Err(format!("{word} is not known")),

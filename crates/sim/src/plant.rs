@@ -24,6 +24,10 @@ pub enum PlantedBug {
     VetoForgotten,
     /// The storm guard is skipped.
     StormIgnored,
+    /// The bad releases of two applications count as a storm.
+    ReleasesAreStorm,
+    /// A storm ends the incidents that it holds.
+    StormIsFinal,
     /// What is to be proposed is committed.
     ConsentIgnored,
     /// A failure is put down to whatever was applied last.
@@ -93,6 +97,8 @@ impl PlantedBug {
         PlantedBug::DoubleRevertAfterCrash,
         PlantedBug::VetoForgotten,
         PlantedBug::StormIgnored,
+        PlantedBug::ReleasesAreStorm,
+        PlantedBug::StormIsFinal,
         PlantedBug::ConsentIgnored,
         PlantedBug::NewestBlamed,
         PlantedBug::RefusalForgotten,
@@ -151,6 +157,14 @@ impl PlantedBug {
         )
     }
 
+    /// Whether the worlds with several teams show it best.
+    pub(crate) fn is_about_storms(self) -> bool {
+        matches!(
+            self,
+            PlantedBug::StormIgnored | PlantedBug::ReleasesAreStorm | PlantedBug::StormIsFinal
+        )
+    }
+
     /// Whether only people who arrange files otherwise show it.
     pub(crate) fn is_about_arrangements(self) -> bool {
         matches!(
@@ -172,6 +186,8 @@ impl PlantedBug {
             PlantedBug::DoubleRevertAfterCrash => Some(Bug::DoubleRevertAfterCrash),
             PlantedBug::VetoForgotten => Some(Bug::VetoForgotten),
             PlantedBug::StormIgnored => Some(Bug::StormIgnored),
+            PlantedBug::ReleasesAreStorm => Some(Bug::ReleasesAreStorm),
+            PlantedBug::StormIsFinal => Some(Bug::StormIsFinal),
             PlantedBug::ConsentIgnored => Some(Bug::ConsentIgnored),
             PlantedBug::NewestBlamed => Some(Bug::NewestBlamed),
             PlantedBug::RefusalForgotten => Some(Bug::RefusalForgotten),
@@ -198,6 +214,8 @@ impl PlantedBug {
             PlantedBug::DoubleRevertAfterCrash => "double-revert-after-crash",
             PlantedBug::VetoForgotten => "veto-forgotten",
             PlantedBug::StormIgnored => "storm-ignored",
+            PlantedBug::ReleasesAreStorm => "releases-are-storm",
+            PlantedBug::StormIsFinal => "storm-is-final",
             PlantedBug::ConsentIgnored => "consent-ignored",
             PlantedBug::NewestBlamed => "newest-blamed",
             PlantedBug::RefusalForgotten => "refusal-forgotten",

@@ -48,6 +48,8 @@ pub(crate) enum Theme {
     Pruning,
     /// Leaders, partitions, crashes.
     Members,
+    /// Bad releases of several teams at once, and storms.
+    Teams,
 }
 
 impl Scenario {

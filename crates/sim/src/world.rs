@@ -15,6 +15,7 @@ use crate::raft::Raft;
 use crate::reviews::Reviews;
 use crate::rng::Rng;
 use crate::silences::Silences;
+use crate::teams::{self, Teams};
 use crate::trace::Trace;
 use crate::traffic::Traffic;
 use crate::{Options, faults::Fault, scenario::Scenario};
@@ -136,6 +137,8 @@ pub(crate) enum Occurrence {
     Do(Deed),
     /// The clusters show their ailments.
     Tend,
+    /// The checker looks at the bad releases that are not healed yet.
+    CheckHealing,
     /// Days pass without regraft.
     Away,
     Calm,
@@ -163,6 +166,7 @@ pub(crate) struct World {
     pub(crate) traffic: Traffic,
     pub(crate) past: Past,
     pub(crate) ailments: Ailments,
+    pub(crate) teams: Teams,
     pub(crate) runs: BTreeMap<u64, ApplyRun>,
     pub(crate) next_run: u64,
     pub(crate) checks: Checks,
@@ -180,6 +184,7 @@ impl World {
     pub(crate) fn new(seed: u64, options: &Options, keep_lines: usize) -> Self {
         let mut rng = Rng::new(seed);
         let mut scenario = Scenario::drawn(&mut rng);
+        let options = &teams::draw(seed, options, &mut scenario);
         let mut ailments = Ailments::drawn(seed, options, &mut scenario);
         let mut traffic = Traffic::drawn(seed, options, scenario.clusters.len(), scenario.chaos_ms);
         let past = Past::drawn(seed, options);
@@ -211,6 +216,7 @@ impl World {
             traffic,
             past,
             ailments,
+            teams: Teams::default(),
             runs: BTreeMap::new(),
             next_run: 0,
             checks: Checks::default(),
@@ -395,6 +401,7 @@ impl World {
             Occurrence::End(fault) => self.end(fault),
             Occurrence::Do(deed) => self.carry_out(deed),
             Occurrence::Tend => self.tend(),
+            Occurrence::CheckHealing => self.check_healing(),
             Occurrence::Away => self.be_away(),
             Occurrence::Calm => self.calm_down(),
             Occurrence::Rest => self.rest(),

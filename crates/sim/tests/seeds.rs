@@ -36,6 +36,8 @@ fn every_invariant_holds_in_fifty_worlds() {
         ("vetoes", tally.vetoes),
         ("writes", tally.writes),
         ("objects that move", tally.handovers),
+        ("healed releases of teams", tally.releases_healed),
+        ("decisions after a storm", tally.storms_outlasted),
         ("unseen kinds", tally.unseen),
         ("refused writes", tally.unauthorized),
         ("reports of refused credentials", tally.refused_tokens),

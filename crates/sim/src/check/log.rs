@@ -118,6 +118,9 @@ impl World {
                     .or_default() += 1;
             }
             Transition::Commit { .. } => self.spite_commit(incident),
+            Transition::Wait { reason, .. } if reason == regraft_remedy::STORM_OVER => {
+                self.checks.tally.storms_outlasted += 1;
+            }
             _ => {}
         }
     }
@@ -196,6 +199,7 @@ impl World {
                     self.check_plan(member, plan);
                 }
                 self.check_merged(member, command);
+                self.check_given_up(member, command);
             }
             Effect::Commit {
                 incident,
@@ -306,54 +310,57 @@ impl World {
         })
     }
 
-    /// Workloads that fail in two clusters, whichever one application's commits are left out; all of it known to this
-    /// member and true. The victims of an ailing node do not count against the repair of that node.
+    /// A storm that is true and that this member knows of: enough different workloads began to fail within the window, with
+    /// nothing to explain it or on one ailing node. The victims of a node do not count against the repair of a node.
     fn storm_seen_by(&self, member: usize, incident: &IncidentId) -> Option<String> {
         let view = self.members[member].engine.as_ref()?.view();
-        let signals = view.incidents.get(incident).into_iter();
-        let signals = signals.flat_map(|it| it.signals.values().flatten());
-        let nodes: Vec<&str> = signals
-            .filter_map(|it| Some(it.node.as_ref()?.name.as_str()))
-            .collect();
-        let window = i64::try_from(self.scenario.policy.storm_window).unwrap_or(0) * 1000;
-        let clock = self.clock(member);
-        // Each failure's cluster, with the application whose commits explain it.
-        let mut failures = BTreeSet::new();
+        let signals = view.incidents.get(incident)?.signals.values();
+        let repairs_node = signals.flatten().any(|signal| signal.node.is_some());
+        let policy = &self.scenario.policy;
+        let window = i64::try_from(policy.storm_window).unwrap_or(0) * 1000;
+        let is_recent = |since| self.clock(member).millis_since(since) + CLOCKS_APART_MS < window;
+        let mut failing = BTreeSet::new();
+        let mut victims: BTreeMap<_, BTreeSet<String>> = BTreeMap::new();
+        let mut sizes = BTreeMap::new();
         for status in view.statuses.values() {
+            let size = sizes.entry(&status.key.application).or_insert(0);
+            *size = status.workloads.max(*size);
             let Some(cluster) = self.cluster_number(&status.key.cluster) else {
                 continue;
             };
-            let is_repaired =
-                |node: &str| nodes.contains(&node) && self.ailments.has_hit(cluster, node);
-            let recent = status.findings.iter().filter(|finding| {
-                let is_victim = !finding.outside.is_empty()
-                    && finding.clues.iter().any(|it| is_repaired(&it.subject));
-                !is_victim
-                    && clock.millis_since(finding.since) + CLOCKS_APART_MS < window
-                    && self.clusters[cluster]
-                        .failing_since
-                        .contains_key(&finding.symptom.workload)
-            });
-            failures.extend(recent.map(|finding| {
-                let explained = finding.change == Change::Changed;
-                let by = explained.then(|| self.suspect_for(status.key.application.as_str()));
-                (status.key.cluster.as_str(), by)
-            }));
+            for finding in &status.findings {
+                let workload = &finding.symptom.workload;
+                let classes = status.findings.iter();
+                let mut classes = classes.filter(|other| other.symptom.workload == *workload);
+                let is_new = classes.all(|other| {
+                    is_recent(other.since)
+                        && other.trouble.iter().all(|trouble| is_recent(trouble.since))
+                });
+                if !is_new || !self.clusters[cluster].failing_since.contains_key(workload) {
+                    continue;
+                }
+                if finding.outside.is_empty() {
+                    failing
+                        .extend((finding.change != Change::Changed).then(|| workload.to_string()));
+                } else if let Some(clue) = finding.clues.iter().find(|clue| !clue.against)
+                    && self.ailments.has_hit(cluster, &clue.subject)
+                    && !repairs_node
+                {
+                    let hit = victims.entry((clue.cause, &clue.subject)).or_default();
+                    hit.insert(workload.to_string());
+                }
+            }
         }
-        let left = |explained: Option<&str>| -> BTreeSet<&str> {
-            let others = failures
-                .iter()
-                .filter(|(_, by)| by.is_none() || *by != explained);
-            others.map(|(cluster, _)| *cluster).collect()
-        };
-        let suspects = failures.iter().map(|(_, by)| *by);
-        let fewest = suspects.map(left).min_by_key(BTreeSet::len)?;
-        let names: Vec<_> = fewest.into_iter().collect();
-        (names.len() >= 2).then(|| {
-            format!(
-                "workloads fail in {} and no one application's commits explain it",
-                names.join(" and ")
-            )
+        failing.extend(victims.into_values().filter(|hit| hit.len() > 1).flatten());
+        let (count, total) = (
+            u32::try_from(failing.len()).ok()?,
+            sizes.values().sum::<u32>(),
+        );
+        let is_storm =
+            count >= policy.storm_workloads && count * 100 > total * policy.storm_percent;
+        is_storm.then(|| {
+            let names = Vec::from_iter(failing).join(", ");
+            format!("{count} of {total} workloads fail without a cause of their own: {names}")
         })
     }
 

@@ -9,6 +9,8 @@ mod moves;
 mod rest;
 mod sight;
 
+pub(crate) use rest::is_settled;
+
 use regraft_model::id::{IncidentId, TargetKey};
 use regraft_model::object::ObjectKey;
 use regraft_model::plan::{Action, Edit};
@@ -109,6 +111,10 @@ pub struct Tally {
     pub answers_reverted: u64,
     /// Shared bases that were reverted without a person.
     pub bases_reverted: u64,
+    /// Bad releases that were healed in the worlds with several teams.
+    pub releases_healed: u64,
+    /// Incidents that were decided again after a storm.
+    pub storms_outlasted: u64,
     /// Log entries.
     pub entries: u64,
 }
@@ -145,6 +151,8 @@ impl Tally {
         self.killed += other.killed;
         self.leaks_reverted += other.leaks_reverted;
         self.answers_reverted += other.answers_reverted;
+        self.releases_healed += other.releases_healed;
+        self.storms_outlasted += other.storms_outlasted;
         self.entries += other.entries;
     }
 }

@@ -206,7 +206,7 @@ impl World {
     }
 }
 
-fn is_settled(status: &TargetStatus) -> bool {
+pub(crate) fn is_settled(status: &TargetStatus) -> bool {
     status.sync.state == SyncState::Synced
         && status.health == Health::Healthy
         && status.findings.is_empty()

@@ -22,6 +22,9 @@ pub(crate) enum Deed {
     BreakImage {
         application: String,
     },
+    ReleaseBad {
+        application: String,
+    },
     FixImage {
         application: String,
     },
@@ -115,6 +118,7 @@ impl World {
                 self.set_image(&application, Flavour::Good);
             }
             Deed::BreakImage { application } => self.break_image(&application),
+            Deed::ReleaseBad { application } => self.release_bad(&application),
             Deed::TouchConfig { application } => self.touch_config(&application),
             Deed::TouchOther { than } => self.touch_other(&than),
             Deed::AddExtra { application } => self.add_extra(&application),

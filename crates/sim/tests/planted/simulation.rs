@@ -96,6 +96,22 @@ fn check_beside(bug: PlantedBug, promise: &str) {
 }
 
 #[test]
+fn bad_releases_that_count_as_a_storm_are_found() {
+    check_beside(PlantedBug::ReleasesAreStorm, "healing");
+}
+
+#[test]
+fn an_incident_that_a_storm_ends_is_found() {
+    let violation = found(PlantedBug::StormIsFinal);
+    // Its repair may have been approved.
+    let is_broken = |promise: &str| violation.promise.starts_with(promise);
+    assert!(
+        is_broken("healing") || is_broken("approvals"),
+        "{violation:?}"
+    );
+}
+
+#[test]
 fn a_fix_that_is_taken_for_the_cause_is_found() {
     let violation = found(PlantedBug::NewestBlamed);
     // Failing pods show it, or metrics: whichever comes first.

@@ -15,6 +15,7 @@ pub(super) fn incidents() -> Vec<Incident> {
         change_during_outage(),
         release_on_lost_node(),
         busy_repository(),
+        two_teams(),
         fails_once_verified(
             "verified-then-dead",
             "a release hangs after a while",
@@ -125,6 +126,26 @@ fn busy_repository() -> Incident {
         Incidents(&["Verified"]),
         Runs("web", "1.0"),
         Runs("cart", "1.1"),
+    ])
+}
+
+/// Each failure has a cause of its own, so they are no storm, however few workloads make one.
+fn two_teams() -> Incident {
+    incident(
+        "two-teams",
+        "two teams push unrelated bad releases at the same time",
+        [server("web", "1.0").file(), server("cart", "1.0").file()],
+    )
+    .policy("stormWorkloads", "1")
+    .until(Sight::Verified)
+    .commit("Release cart 2.0", [server("cart", "2.0-crash").file()])
+    .push(BAD_RELEASE, [server("web", "2.0-crash").file()])
+    .expect([
+        Repairs(2),
+        Incidents(&["Verified", "Verified"]),
+        Pages(0),
+        Runs("web", "1.0"),
+        Runs("cart", "1.0"),
     ])
 }
 
