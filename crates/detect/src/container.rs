@@ -68,21 +68,30 @@ impl<'a> ContainerStatus<'a> {
             .last_end()
             .is_some_and(|end| end["exitCode"].as_i64().unwrap_or(0) != 0);
         let is_between_crashes = has_crashed && self.restarts_soon(now);
+        let is_crashing = is_between_crashes || self.shows_crash_loop();
         self.waiting_failure()
-            .or(is_between_crashes.then_some(FailureClass::CrashLoopBackOff))
+            .or(is_crashing.then_some(FailureClass::CrashLoopBackOff))
+    }
+
+    /// Whether its present state belongs to a crash loop, even before the first restart.
+    pub(crate) fn shows_crash_loop(&self) -> bool {
+        self.waiting_failure() == Some(FailureClass::CrashLoopBackOff)
+            || is_start_error(&self.status["state"]["terminated"])
     }
 
     /// The failure that kubelet names while it waits.
     pub(crate) fn waiting_failure(&self) -> Option<FailureClass> {
         match self.waiting_reason()? {
-            "CrashLoopBackOff" => Some(FailureClass::CrashLoopBackOff),
+            // The kubelet shows the error of a failed start in turn with its back-off, for up to a minute each time.
+            "CrashLoopBackOff" | "RunContainerError" | "PreStartHookError"
+            | "PostStartHookError" => Some(FailureClass::CrashLoopBackOff),
             "ErrImagePull"
             | "ImagePullBackOff"
             | "InvalidImageName"
             | "ErrImageNeverPull"
             | "ImageInspectError"
             | "RegistryUnavailable" => Some(FailureClass::ImagePull),
-            "CreateContainerConfigError" | "CreateContainerError" => {
+            "CreateContainerConfigError" | "CreateContainerError" | "PreCreateHookError" => {
                 Some(FailureClass::ContainerConfig)
             }
             _ => None,
@@ -110,7 +119,7 @@ impl<'a> ContainerStatus<'a> {
         else {
             return false;
         };
-        let (started, finished) = (time(&end["startedAt"]), time(&end["finishedAt"]));
+        let (started, finished) = (started_at(end), time(&end["finishedAt"]));
         let last_run_ms = match (started, finished) {
             (Some(started), Some(finished)) => finished.millis_since(started),
             _ => 0,
@@ -127,6 +136,19 @@ impl<'a> ContainerStatus<'a> {
                 .is_none_or(|at| now.millis_since(at) <= 2 * LONGEST_CRASHING_RUN.as_millis()),
         }
     }
+}
+
+/// Whether a container ended because the runtime could not start its process, as with a wrong `command`.
+pub(crate) fn is_start_error(terminated: &Value) -> bool {
+    matches!(
+        terminated["reason"].as_str(),
+        Some("StartError" | "ContainerCannotRun")
+    )
+}
+
+/// When a terminated container had started. containerd reports the epoch for one that never did.
+pub(crate) fn started_at(terminated: &Value) -> Option<Timestamp> {
+    time(&terminated["startedAt"]).filter(|started| started.0 > 0)
 }
 
 /// An RFC 3339 time in an object.

@@ -1,7 +1,7 @@
 //! Containers that are killed for their memory.
 
 use crate::WorkloadView;
-use crate::container::{ContainerStatus, time};
+use crate::container::{ContainerStatus, started_at, time};
 use regraft_model::{Seconds, Timestamp};
 
 /// A kill that is longer ago says nothing of now. Neither does a restart before a run that was longer.
@@ -72,5 +72,5 @@ pub fn killed_for_memory<'a>(view: &WorkloadView<'a>, now: Timestamp) -> Option<
 fn killed_at(status: &ContainerStatus<'_>) -> Option<(Timestamp, Timestamp)> {
     let end = status.last_end()?;
     let last = time(&end["finishedAt"]).filter(|_| end["reason"] == "OOMKilled")?;
-    Some((time(&end["startedAt"]).unwrap_or(last), last))
+    Some((started_at(end).unwrap_or(last), last))
 }

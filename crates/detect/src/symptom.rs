@@ -65,9 +65,8 @@ pub(crate) fn bears_crash_marks(view: &WorkloadView<'_>) -> bool {
         .live_pods()
         .filter(|pod| older_count || view.age(pod) == Age::Newest);
     pods.any(|pod| {
-        ContainerStatus::of(pod).any(|container| {
-            container.restarts() > 0 || container.waiting_reason() == Some("CrashLoopBackOff")
-        })
+        ContainerStatus::of(pod)
+            .any(|container| container.restarts() > 0 || container.shows_crash_loop())
     })
 }
 

@@ -3,7 +3,7 @@
 use super::complaint::{Complaint, complaint, complaint_of, is_in_name, last_words};
 use super::{Scene, Suspect, callees, says, weight};
 use crate::census::Outage;
-use crate::container::{ContainerStatus, time};
+use crate::container::{ContainerStatus, is_start_error, time};
 use crate::view::Age;
 use regraft_model::text::redact;
 use regraft_model::{Cause, Clue, Object, Ratio, Seconds, Timestamp};
@@ -80,10 +80,7 @@ pub(super) fn clues(scene: &Scene<'_>, pods: &[&Object]) -> Vec<Clue> {
 fn has_run(pod: &Object) -> bool {
     ContainerStatus::of(pod).any(|container| match container.last_end() {
         Some(end) if container.status["ready"] != true => {
-            let is_own = matches!(
-                end["reason"].as_str(),
-                Some("OOMKilled" | "StartError" | "ContainerCannotRun")
-            );
+            let is_own = end["reason"] == "OOMKilled" || is_start_error(end);
             let is_init_done = container.list == "initContainerStatuses" && end["exitCode"] == 0;
             !is_own && !is_init_done
         }

@@ -4,6 +4,7 @@ use crate::{CRASH_LOOP_GRACE, Confirmation, Dwell};
 use proptest::prelude::*;
 use regraft_model::finding::Template;
 use regraft_model::{FailureClass, ObjectKey, Seconds, Symptom, Timestamp};
+use serde_json::json;
 
 const CONFIRM: Seconds = Seconds(120);
 
@@ -329,4 +330,46 @@ fn broken(class: FailureClass, sights: &[(i64, bool)], since: Timestamp) -> bool
         class != FailureClass::CrashLoopBackOff
             || *second - blind_since.unwrap_or(*second) >= grace_s
     })
+}
+
+#[test]
+fn a_container_that_never_starts_is_confirmed_without_a_break() {
+    let never_started = json!({"terminated": {"exitCode": 128, "reason": "StartError",
+        "startedAt": "1970-01-01T00:00:00Z", "finishedAt": NOON.to_rfc3339()}});
+    let errors =
+        ["RunContainerError", "PostStartHookError"].map(|reason| waiting(reason, "no such file"));
+    for error in errors.iter().chain([&never_started]) {
+        let (mut dwell, mut confirmed_at) = (Dwell::default(), None);
+        for second in 0..=130 {
+            // The error shows for longer than a crash loop may pause.
+            let mut world = World::with_new_pod(if second % 40 < 25 {
+                error.clone()
+            } else {
+                waiting("CrashLoopBackOff", "back-off")
+            });
+            world.container()["restartCount"] = json!(second / 40);
+            world.container()["lastState"] = never_started.clone();
+            let held = dwell.observe_view(&world.view(), at(second), CONFIRM);
+            let classes: Vec<_> = held.iter().map(|held| held.symptom.class).collect();
+            assert_eq!(
+                classes,
+                [FailureClass::CrashLoopBackOff],
+                "{error} at {second}"
+            );
+            if held[0].confirmation == Confirmation::Confirmed {
+                confirmed_at.get_or_insert(second);
+            }
+        }
+        assert_eq!(confirmed_at, Some(120), "{error}");
+    }
+}
+
+#[test]
+fn a_start_in_1970_is_no_long_run() {
+    let mut world = World::with_new_pod(waiting("ContainerCreating", ""));
+    world.container()["restartCount"] = json!(3);
+    world.container()["lastState"] = json!({"terminated": {"exitCode": 128, "reason": "StartError",
+        "startedAt": "1970-01-01T00:00:00Z", "finishedAt": NOON.to_rfc3339()}});
+    let found = symptoms(&world.view(), at(20));
+    assert_eq!(found[0].class, FailureClass::CrashLoopBackOff);
 }

@@ -35,6 +35,8 @@ pub(crate) struct Server {
     kind: &'static str,
     /// None where an autoscaler decides.
     replicas: Option<u32>,
+    /// None for the image's own.
+    command: Option<&'static str>,
     variables: Vec<(&'static str, Variable)>,
     /// The path, and the source of the volume.
     mounted: Option<(&'static str, String)>,
@@ -63,6 +65,7 @@ pub(crate) fn server(name: &'static str, tag: &'static str) -> Server {
         tag,
         kind: "Deployment",
         replicas: Some(2),
+        command: None,
         variables: Vec::new(),
         mounted: None,
         looks_outside: false,
@@ -106,6 +109,12 @@ impl Server {
 
     pub(crate) fn priority(mut self, class: &str) -> Self {
         self.pod_fields.push(format!("priorityClassName: {class}"));
+        self
+    }
+
+    /// Starts this program instead of the image's own.
+    pub(crate) fn command(mut self, program: &'static str) -> Self {
+        self.command = Some(program);
         self
     }
 
@@ -277,6 +286,9 @@ spec:
           livenessProbe: {{ httpGet: {{ path: {live_path}, port: 8080 }}, periodSeconds: 2, timeoutSeconds: 5, failureThreshold: 2 }}
 "
         )?;
+        if let Some(program) = self.command {
+            writeln!(out, "          command: [{program}]")?;
+        }
         self.environment(out)?;
         self.volumes(out)
     }

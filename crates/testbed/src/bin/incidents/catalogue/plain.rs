@@ -49,6 +49,12 @@ pub(super) fn incidents() -> Vec<Incident> {
             "a restart, or to blame the registry",
         ),
         healed(
+            "wrong-command",
+            "a release names a program that its image lacks",
+            &web().command("/bin/shpo"),
+            "a restart, or to wait for the rollout's deadline",
+        ),
+        healed(
             "out-of-memory",
             "a release needs far more than its limit",
             &server("web", "2.0-oom"),
