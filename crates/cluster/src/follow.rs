@@ -257,9 +257,7 @@ impl KindWatch {
     fn start(&self, resource: &Resource) -> (Changes, watch::Receiver<Heard>) {
         let config = watcher::Config::default().page_size(PAGE_SIZE);
         let config = match self.selection {
-            Selection::Foreign(row) if !row.name.is_empty() => {
-                config.fields(&format!("metadata.name={}", row.name))
-            }
+            Selection::Foreign(row) if !row.selector.is_empty() => config.fields(row.selector),
             Selection::All | Selection::Foreign(_) => config,
             Selection::Ours => config.labels(APPLICATION_LABEL),
             Selection::Warnings => config.fields(&format!("type=Warning,source!={EVENT_SOURCE}")),

@@ -4,7 +4,7 @@
 //! no target Unknown. These objects never mix with the live objects of an application.
 
 use crate::discovery::Discovery;
-use crate::reports;
+use crate::{autoscaler, reports};
 use regraft_model::apply::KindVersion;
 use regraft_model::text::truncate;
 use serde_json::{Map, Value};
@@ -32,8 +32,8 @@ pub(crate) struct Foreign {
     fields: &'static [&'static str],
     /// Changes an object before the fields are taken, such as to drop the elements of a list that do not matter.
     sift: fn(&mut Value),
-    /// The only name to watch; empty for all.
-    pub(crate) name: &'static str,
+    /// The field selector of the objects to watch; empty for all.
+    pub(crate) selector: &'static str,
     /// Whether it matters only where an application looks after the nodes.
     is_about_nodes: bool,
 }
@@ -44,7 +44,7 @@ const fn row(group: &'static str, kind: &'static str, fields: &'static [&'static
         kind,
         fields,
         sift: |_| {},
-        name: "",
+        selector: "",
         is_about_nodes: false,
     }
 }
@@ -125,8 +125,20 @@ static FOREIGN: &[Foreign] = &[
             &["spec.limits", "status.resources"],
         )
     },
+    // The watch of warnings misses it: its type is Normal.
     Foreign {
-        name: "kured",
+        selector: "reason=TriggeredScaleUp",
+        is_about_nodes: true,
+        ..row("", "Event", &["involvedObject.uid"])
+    },
+    Foreign {
+        selector: "metadata.name=cluster-autoscaler-status",
+        sift: autoscaler::sift,
+        is_about_nodes: true,
+        ..row("", "ConfigMap", &[autoscaler::GROWABLE_GROUPS])
+    },
+    Foreign {
+        selector: "metadata.name=kured",
         is_about_nodes: true,
         ..row(
             "apps",

@@ -20,6 +20,7 @@ mod advice;
 mod agent;
 mod apply;
 mod attempt;
+mod autoscaler;
 mod classify;
 mod connection;
 mod credentials;

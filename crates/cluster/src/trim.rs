@@ -46,6 +46,9 @@ const POD_SPEC: &[&str] = &[
     "affinity",
     "tolerations",
     "volumes",
+    "resourceClaims",
+    "resources",
+    "overhead",
 ];
 /// Volumes that hold data which an eviction would leave behind, or that tie a pod to a zone.
 const VOLUMES: &[&str] = &["persistentVolumeClaim", "ephemeral", "hostPath", "emptyDir"];
@@ -325,6 +328,16 @@ mod tests {
                         "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]},
             }),
         );
+    }
+
+    #[test]
+    fn a_pod_keeps_its_devices_and_what_it_requests_as_a_whole() {
+        let pod = json!({"spec": {
+            "resourceClaims": [{"name": "gpu", "resourceClaimTemplateName": "one-gpu"}],
+            "resources": {"requests": {"memory": "6Gi"}},
+            "overhead": {"memory": "120Mi"},
+        }});
+        check("Pod", pod.clone(), &pod);
     }
 
     #[test]

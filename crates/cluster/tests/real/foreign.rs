@@ -76,3 +76,33 @@ async fn a_network_policy_keeps_its_selector_and_only_whether_it_has_rules() {
         .await;
     world.cluster.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_cluster_autoscaler_is_seen_where_an_application_looks_after_the_nodes() {
+    let plane = shared();
+    let mut world = World::ready(plane.regraft_kubeconfig(), &[("v1", "Node")]).await;
+    let pod =
+        json!({"kind": "Pod", "namespace": "default", "name": "waits", "uid": "uid-of-waits"});
+    let event = json!({"metadata": {"name": "waits.1"}, "type": "Normal", "reason": "TriggeredScaleUp", "involvedObject": pod});
+    let status =
+        "nodeGroups:\n- name: web\n  health:\n    cloudProviderTarget: 2\n    maxSize: 3\n";
+    let config_map =
+        json!({"metadata": {"name": "cluster-autoscaler-status"}, "data": {"status": status}});
+    for (plural, object, field, kept) in [
+        (
+            "events",
+            event,
+            "involvedObject",
+            json!({"uid": "uid-of-waits"}),
+        ),
+        ("configmaps", config_map, "growableGroups", json!(["web"])),
+    ] {
+        let path = format!("/api/v1/namespaces/default/{plural}");
+        plane.api().create(&path, &object).unwrap();
+        let is_kept = |event: &ClusterEvent| matches!(event, ClusterEvent::Seen(seen) if seen.0[field] == kept);
+        world
+            .until(plural, |event| is_foreign(event, is_kept))
+            .await;
+    }
+    world.cluster.stop().await;
+}

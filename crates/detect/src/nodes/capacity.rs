@@ -1,7 +1,8 @@
 //! Pools of nodes that are full, or nearly so.
 
+use super::autoscaler::Autoscaler;
 use super::eviction::room_for;
-use super::node::Node;
+use super::node::{Holder, Node};
 use super::pod::Pod;
 use super::resources::Resources;
 use super::room::admits;
@@ -28,6 +29,8 @@ const MAX_WAITING: usize = 100;
 pub struct Pools<'a> {
     /// Karpenter's NodePools, as they are live.
     pub karpenter: &'a [&'a Object],
+    /// What the cluster-autoscaler reports.
+    pub autoscaler: &'a Autoscaler<'a>,
     /// The objects of the application in Git.
     pub files: &'a [Object],
     /// The notices that were reported last.
@@ -41,6 +44,8 @@ struct Pool<'a> {
     /// All of its nodes, in service or not.
     size: usize,
     has_joining: bool,
+    /// Whether the cluster-autoscaler removes one of its nodes, or plans to.
+    is_shrinking: bool,
     waiting: Vec<(&'a Pod, &'a str)>,
 }
 
@@ -56,10 +61,17 @@ pub fn shortages(now: Timestamp, roster: &Roster, bounds: Pools<'_>) -> Vec<Sign
         let pool = pools.entry(&node.pool).or_default();
         pool.size += 1;
         pool.has_joining |= node.is_joining;
+        pool.is_shrinking |= matches!(
+            node.holder,
+            Some(Holder::AutoscalerPlans | Holder::Autoscaler)
+        );
         pool.nodes
             .extend(Some(node).filter(|it| it.is_in_service()));
     }
-    let mut waiting: Vec<_> = roster.pending.values().filter(|(it, _)| it.moves).collect();
+    let pending = roster.pending.values();
+    let mut waiting: Vec<_> = pending
+        .filter(|(pod, _)| pod.moves && !pod.is_placeholder())
+        .collect();
     waiting.sort_by_key(|(it, _)| Reverse(it.priority));
     waiting.truncate(MAX_WAITING);
     // The pods of one workload ask for the same.
@@ -100,16 +112,7 @@ impl Pool<'_> {
         };
         let fullest = shares.iter().max_by_key(|(_, share)| *share).copied();
         let share = fullest.map(|(_, share)| share).unwrap_or_default();
-        let growth = match pool_in(bounds.files, key).and_then(max_size) {
-            _ if self.has_joining => Some("a new node is joining the pool"),
-            _ if is_karpenter && share < ROOMY => {
-                Some("regraft sees no limit that keeps Karpenter from adding nodes")
-            }
-            Some(most) if self.size < most => {
-                Some("the cluster-autoscaler has not reached the maximum size of the pool")
-            }
-            _ => None,
-        };
+        let growth = self.growth(key, share, bounds);
         if self.waiting.is_empty() && (share < floor || growth.is_some()) {
             return None;
         }
@@ -158,9 +161,35 @@ impl Pool<'_> {
         Some(signal)
     }
 
-    /// The share of each resource that running and waiting pods request.
+    /// Why the pool can get more nodes without a person, given its fullest share.
+    fn growth(&self, key: &ObjectKey, share: Ratio, bounds: Pools<'_>) -> Option<&'static str> {
+        let autoscaler = bounds.autoscaler;
+        let is_below_maximum = match pool_in(bounds.files, key).and_then(max_size) {
+            Some(most) => self.size < most,
+            None => self.nodes.iter().any(|node| autoscaler.can_add_like(node)),
+        };
+        if self.has_joining {
+            Some("a new node is joining the pool")
+        } else if self
+            .waiting
+            .iter()
+            .any(|(pod, _)| autoscaler.scales_up_for(pod))
+        {
+            Some("the cluster-autoscaler has begun to add a node")
+        } else if key.kind == NODE_POOL.1 {
+            (share < ROOMY)
+                .then_some("regraft sees no limit that keeps Karpenter from adding nodes")
+        } else if self.is_shrinking {
+            Some("the cluster-autoscaler finds a node of the pool unneeded")
+        } else {
+            is_below_maximum
+                .then_some("the cluster-autoscaler has not reached the maximum size of the pool")
+        }
+    }
+
+    /// The share of each resource that running and waiting pods request. Placeholders leave their room to others.
     fn requested_shares(&self, roster: &Roster) -> Vec<(&'static str, Ratio)> {
-        let running = self.nodes.iter().map(|it| roster.requested(it));
+        let running = self.nodes.iter().map(|it| roster.needed(it));
         let requested: Resources = running
             .chain(self.waiting.iter().map(|(it, _)| it.requests))
             .sum();

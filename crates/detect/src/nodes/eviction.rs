@@ -72,6 +72,10 @@ pub(super) fn lowest<'a>(roster: &'a Roster, node: &Node) -> Vec<Entry<'a>> {
 /// The scheduler places the successor of an evicted pod while that pod still runs. So the successor must not fit into the free
 /// room. Several pods never do: the successor of one would take the room of the first that ends.
 pub(super) fn room_for<'a>(roster: &'a Roster, waiting: &Pod) -> Option<(&'a Node, Entry<'a>)> {
+    // regraft cannot tell which node has a free device for it.
+    if waiting.has_devices {
+        return None;
+    }
     let nodes = roster.nodes.values();
     let nodes =
         nodes.filter(|it| it.is_in_service() && !it.is_control_plane && admits(it, waiting));

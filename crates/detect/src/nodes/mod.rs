@@ -10,6 +10,7 @@
 //! Guarantees: the same objects give the same notices. Their facts hold no figures that change with each pod, because every
 //! change is replicated. If regraft cannot tell whether a pod fits elsewhere, it does not.
 
+mod autoscaler;
 mod capacity;
 mod eviction;
 mod node;
@@ -19,6 +20,7 @@ mod room;
 mod roster;
 mod trouble;
 
+pub use autoscaler::Autoscaler;
 pub use capacity::{Pools, shortages};
 pub(crate) use node::{Holder, Sickness};
 pub use pod::Pod;

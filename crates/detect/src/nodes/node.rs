@@ -219,9 +219,11 @@ impl Node {
         self.fails_since().and(Some(self.not_ready.as_ref()?.since))
     }
 
-    /// Whether it is healthy, takes new pods, and is there to stay.
+    /// Whether it is healthy and takes new pods. A candidate for scale-down does: it stays once pods need it.
     pub(super) fn is_in_service(&self) -> bool {
-        self.sickness.is_none() && !self.is_ours && self.holder.is_none()
+        self.sickness.is_none()
+            && !self.is_ours
+            && matches!(self.holder, None | Some(Holder::AutoscalerPlans))
     }
 }
 

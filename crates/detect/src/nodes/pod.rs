@@ -16,7 +16,7 @@ const ORDINARY: [&str; 3] = ["cpu", "memory", "ephemeral-storage"];
 /// A pod that has not finished.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pod {
-    uid: Box<str>,
+    pub(super) uid: Box<str>,
     /// The kind and name of its Deployment, or else of its controller.
     owner: (Box<str>, Box<str>),
     pub(super) priority: i64,
@@ -51,11 +51,6 @@ impl Pod {
         let volumes = pod.list("/spec/volumes");
         let has_volume = |kind: &str| volumes.iter().any(|it| it.get(kind).is_some());
         let has_claims = has_volume("persistentVolumeClaim");
-        let containers = pod.list("/spec/containers").iter();
-        let requested = containers.filter_map(|it| it["resources"]["requests"].as_object());
-        let has_devices = requested
-            .flatten()
-            .any(|(name, _)| !ORDINARY.contains(&name.as_str()));
         let workload = workload_of(pod);
         let is_placed = ["nodeSelector", "affinity", "tolerations"]
             .iter()
@@ -70,7 +65,7 @@ impl Pod {
             moves: !stays_with_node(pod) && pod.text("/metadata/deletionTimestamp").is_empty(),
             protection: protection_of(pod),
             has_claims,
-            has_devices,
+            has_devices: has_devices(pod),
             is_stateless: matches!(workload.kind.as_str(), "Deployment" | "ReplicaSet")
                 && !has_claims
                 && !has_volume("hostPath"),
@@ -82,6 +77,11 @@ impl Pod {
     /// Whether regraft may evict it to help other pods.
     pub(super) fn is_expendable(&self) -> bool {
         self.moves && self.is_stateless && self.protection.is_none() && !self.is_critical()
+    }
+
+    /// Whether it only holds room for an autoscaler. Any ordinary pod preempts it.
+    pub(super) fn is_placeholder(&self) -> bool {
+        self.priority < 0
     }
 
     pub(super) fn is_critical(&self) -> bool {
@@ -135,17 +135,41 @@ pub(super) fn lack_of_room(pod: &Object) -> Option<String> {
     (is_full && pod.text("/status/nominatedNodeName").is_empty()).then(|| quote(said))
 }
 
-/// As the scheduler counts: sidecars run beside the containers, and other init containers before them.
+/// Whether a pod claims a device by dynamic resource allocation, or requests a resource that regraft does not count.
+fn has_devices(pod: &Object) -> bool {
+    let containers = pod.list("/spec/containers").iter();
+    let requesters = containers
+        .chain(pod.list("/spec/initContainers"))
+        .chain([&pod.0["spec"]]);
+    let requests =
+        requesters.filter_map(|requester| requester["resources"]["requests"].as_object());
+    let mut names = requests.flatten().map(|(name, _)| name.as_str());
+    !pod.list("/spec/resourceClaims").is_empty() || names.any(|name| !ORDINARY.contains(&name))
+}
+
+/// As the scheduler counts. A request of the whole pod replaces those of its containers, and the runtime's overhead is added.
 fn requests_of(pod: &Object) -> Resources {
-    let of = |container: &Value| Resources::of(&container["resources"]["requests"]);
-    let first = pod.list("/spec/initContainers").iter();
-    let (sidecars, first): (Vec<_>, Vec<_>) = first.partition(|it| it["restartPolicy"] == "Always");
-    let running = pod.list("/spec/containers").iter().chain(sidecars);
-    let running: Resources = running.map(of).sum();
-    let most = first
-        .into_iter()
-        .fold(running, |most, it| most.each(of(it), i64::max));
-    Resources { pods: 1, ..most }
+    let of = |requester: &Value| Resources::of(&requester["resources"]["requests"]);
+    let (mut sidecars, mut init_peak) = (Resources::default(), Resources::default());
+    for container in pod.list("/spec/initContainers") {
+        // An init container runs beside the sidecars that started before it.
+        let running = sidecars + of(container);
+        init_peak = init_peak.each(running, i64::max);
+        if container["restartPolicy"] == "Always" {
+            sidecars = running;
+        }
+    }
+    let containers: Resources = pod.list("/spec/containers").iter().map(of).sum();
+    let of_containers = (containers + sidecars).each(init_peak, i64::max);
+    let spec = &pod.0["spec"];
+    let requested = of(spec).each(
+        of_containers,
+        |whole, parts| if whole > 0 { whole } else { parts },
+    );
+    Resources {
+        pods: 1,
+        ..requested + Resources::of(&spec["overhead"])
+    }
 }
 
 fn workload_of(pod: &Object) -> ObjectKey {

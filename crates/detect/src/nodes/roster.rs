@@ -72,6 +72,8 @@ struct Zone {
 struct Load {
     pods: BTreeMap<ObjectKey, Pod>,
     requested: Resources,
+    /// The part of `requested` that placeholders hold.
+    reserved: Resources,
     evictions: BTreeMap<ObjectKey, Eviction>,
 }
 
@@ -193,9 +195,16 @@ impl Roster {
         self.irregular.iter().filter_map(|it| self.nodes.get(it))
     }
 
-    pub(super) fn requested(&self, node: &Node) -> Resources {
+    fn requested(&self, node: &Node) -> Resources {
         let load = self.loads.get(node.name());
         load.map(|it| it.requested).unwrap_or_default()
+    }
+
+    /// The requests on a node without those of placeholders.
+    pub(super) fn needed(&self, node: &Node) -> Resources {
+        let load = self.loads.get(node.name());
+        load.map(|load| load.requested - load.reserved)
+            .unwrap_or_default()
     }
 
     pub(super) fn free(&self, node: &Node) -> Resources {
@@ -261,6 +270,9 @@ impl Roster {
         } else {
             let load = self.loads.entry(node.to_owned()).or_default();
             load.requested = load.requested + pod.requests;
+            if pod.is_placeholder() {
+                load.reserved = load.reserved + pod.requests;
+            }
             load.pods.insert(object.key(), pod);
         }
         Some(state)
@@ -274,6 +286,9 @@ impl Roster {
         load.evictions.remove(&key);
         let pod = load.pods.remove(&key);
         load.requested = load.requested - pod.as_ref().map(|it| it.requests).unwrap_or_default();
+        if let Some(placeholder) = pod.as_ref().filter(|pod| pod.is_placeholder()) {
+            load.reserved = load.reserved - placeholder.requests;
+        }
         if load.pods.is_empty() && load.evictions.is_empty() {
             self.loads.remove(node);
         }

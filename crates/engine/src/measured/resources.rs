@@ -48,7 +48,8 @@ pub(super) fn signal(
     };
     let in_pod = scene.running().find_map(of_pod).unwrap_or_default();
     let has = |kind: &str, resource: &str| {
-        let values = [container, &in_pod].map(|it| &it["resources"][kind][resource]);
+        let whole_pod = &scene.view.workload.0["spec"]["template"]["spec"];
+        let values = [container, &in_pod, whole_pod].map(|it| &it["resources"][kind][resource]);
         values.into_iter().find(|it| !it.is_null())
     };
     let usage = scene.measured.monitor.usage(scene.key, scene.now, patience);

@@ -133,7 +133,10 @@ impl ObservedCluster {
     fn named_by(&self, object: &Object) -> Touched {
         let owner = |key: &ObjectKey| self.live.get(key).map(|it| self.owner_of(it));
         let namespace = object.namespace();
-        if matches!(object.kind(), "NodePool" | "DaemonSet") {
+        if matches!(
+            object.kind(),
+            "NodePool" | "DaemonSet" | "Event" | "ConfigMap"
+        ) {
             return self.keeper();
         }
         if let Some(named) = REFERENCES.iter().find_map(|it| object.0.pointer(it)) {

@@ -2,7 +2,7 @@
 
 use crate::Engine;
 use regraft_detect::claims::{self, CLAIMANTS};
-use regraft_detect::nodes::{Pools, Survey, shortages, troubles};
+use regraft_detect::nodes::{Autoscaler, Pools, Survey, shortages, troubles};
 use regraft_model::boundary::{Claim, Duty};
 use regraft_model::finding::TargetStatus;
 use regraft_model::measure::Metric;
@@ -77,7 +77,9 @@ impl Engine {
             notice.since = known.unwrap_or(notice.since);
         }
         let karpenter: Vec<&Object> = observed.foreign.of(NODE_POOL.0, NODE_POOL.1).collect();
+        let last_known = |kind| observed.foreign.last_known("", kind, None);
         let pools = Pools {
+            autoscaler: &Autoscaler::of(last_known("Event"), last_known("ConfigMap")),
             karpenter: &karpenter,
             files: &rendered.objects,
             reported: self.view.statuses.get(target).map_or(&[], |it| &it.notices),

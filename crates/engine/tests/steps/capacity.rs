@@ -149,20 +149,22 @@ fn a_pod_with_a_low_priority_makes_room_for_a_waiting_one() {
 
 #[test]
 fn a_page_for_a_nearly_full_pool_does_not_cover_pods_that_wait_later() {
-    let mut yard = filled("", "5632Mi");
-    let low = json!({"spec": {"priority": -10}});
-    yard.sees(with(pod("batch-1", "n2", "2Gi"), low));
-    yard.sees(pod("cart-1", "n1", "2Gi"));
+    let high = |pod| with(pod, json!({"spec": {"priority": 10}}));
+    let mut yard = Yard::of(2);
+    yard.sees(high(pod("api-1", "n1", "5632Mi")));
+    yard.sees(high(pod("api-2", "n2", "5632Mi")));
+    yard.sees(pod("batch-1", "n2", "2Gi"));
+    yard.sees(high(pod("cart-1", "n1", "2Gi")));
     yard.wait(6);
     says(&yard.page(), "memory is at 93 % of its allocatable");
     let (warning, warned_at) = (yard.incident().id, yard.notices()[0].since);
-    yard.sees(waiting("api-3", "2Gi"));
+    yard.sees(high(waiting("api-3", "2Gi")));
     yard.wait(2);
     let failed = json!({"status": {"phase": "Failed"}});
     yard.sees(with(pod("api-3", "", "2Gi"), failed.clone()));
     yard.wait(10);
     assert_eq!(yard.incident().id, warning, "a short wait is no news");
-    yard.sees(waiting("api-4", "2Gi"));
+    yard.sees(high(waiting("api-4", "2Gi")));
     yard.wait(8);
     assert_eq!(yard.operation(), "evict batch-1 from n2");
     yard.sees(with(pod("api-4", "", "2Gi"), failed));
@@ -190,5 +192,98 @@ fn a_pod_that_fits_on_no_empty_node_asks_for_none() {
     let mut yard = filled(&machines("", 2), "1Gi");
     yard.sees(waiting("huge-1", "64Gi"));
     yard.wait(10);
+    assert_eq!(yard.notices(), []);
+}
+
+/// The eviction of `batch-1` would make room for `api-3`, which waits.
+fn crowded(waiting_pod: Value) -> Yard {
+    let mut yard = filled("", "5Gi");
+    yard.sees(with(
+        pod("batch-1", "n2", "2Gi"),
+        json!({"spec": {"priority": -10}}),
+    ));
+    yard.sees(pod("cart-1", "n1", "2Gi"));
+    yard.sees(with(waiting("api-3", "3Gi"), waiting_pod));
+    yard
+}
+
+fn scale_up_for(uid: &str) -> Value {
+    json!({"apiVersion": "v1", "kind": "Event", "metadata": {"name": "api-3.17", "namespace": "others"},
+        "involvedObject": {"uid": uid}})
+}
+
+#[test]
+fn a_scale_up_under_way_gets_its_time_before_any_eviction() {
+    let mut yard = crowded(json!({}));
+    yard.sees_foreign(scale_up_for("uid-api-3"));
+    yard.wait(25);
+    assert_eq!(yard.notices(), []);
+    yard.wait(10);
+    assert_eq!(yard.operation(), "evict batch-1 from n2", "no node came");
+
+    let mut yard = crowded(json!({}));
+    yard.sees_foreign(scale_up_for("uid-of-an-earlier-pod"));
+    yard.wait(6);
+    assert_eq!(yard.operation(), "evict batch-1 from n2");
+}
+
+#[test]
+fn no_pod_is_evicted_for_one_that_needs_a_device() {
+    let mut yard = crowded(json!({"spec": {"resourceClaims": [{"name": "gpu"}]}}));
+    yard.wait(6);
+    says(&yard.page(), "no eviction makes room");
+}
+
+#[test]
+fn a_node_group_of_a_cloud_is_full_only_once_its_autoscaler_cannot_grow_it() {
+    let status = |groups: &[&str]| {
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "growableGroups": groups,
+            "metadata": {"name": "cluster-autoscaler-status", "namespace": "kube-system"}})
+    };
+    let mut yard = Yard::of(0);
+    yard.sees_foreign(status(&["eks-db-00cbe66c", "eks-web-4ecbd857"]));
+    let labels = json!({"metadata": {"labels": {"eks.amazonaws.com/nodegroup": "web"}}});
+    yard.sees(with(node("n1"), labels));
+    yard.sees(pod("api-1", "n1", "7900Mi"));
+    yard.wait(40);
+    assert_eq!(yard.notices(), []);
+    yard.sees_foreign(status(&["eks-db-00cbe66c"]));
+    yard.wait(6);
+    says(&yard.page(), "add nodes by hand");
+}
+
+#[test]
+fn a_scale_down_pages_nobody() {
+    let mut yard = filled("", "7500Mi");
+    for (key, effect) in [
+        ("DeletionCandidateOfClusterAutoscaler", "PreferNoSchedule"),
+        ("ToBeDeletedByClusterAutoscaler", "NoSchedule"),
+    ] {
+        let taint = json!({"spec": {"taints": [{"key": key, "effect": effect}]}});
+        yard.sees(with(node("n3"), taint));
+        yard.wait(40);
+        assert_eq!(yard.notices(), [], "{key}");
+    }
+}
+
+#[test]
+fn a_candidate_for_scale_down_takes_the_pods_of_a_drained_node() {
+    let mut yard = Yard::of(1);
+    let taint =
+        json!({"key": "DeletionCandidateOfClusterAutoscaler", "effect": "PreferNoSchedule"});
+    yard.sees(with(node("n2"), json!({"spec": {"taints": [taint]}})));
+    yard.sees(pod("api-1", "n1", "1Gi"));
+    yard.press("n1", "MemoryPressure");
+    assert_eq!(yard.operation(), "drain n1");
+}
+
+#[test]
+fn placeholders_neither_fill_a_pool_nor_wait_for_it() {
+    let placeholder = |pod| with(pod, json!({"spec": {"priority": -1}}));
+    let mut yard = filled("", "4Gi");
+    yard.sees(placeholder(pod("spare-1", "n1", "4Gi")));
+    yard.sees(placeholder(pod("spare-2", "n2", "4Gi")));
+    yard.sees(placeholder(waiting("spare-3", "4Gi")));
+    yard.wait(40);
     assert_eq!(yard.notices(), []);
 }

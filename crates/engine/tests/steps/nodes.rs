@@ -237,6 +237,7 @@ fn a_drain_needs_a_node_that_each_pod_may_run_on() {
         json!([{"topologyKey": "kubernetes.io/hostname"}]),
     );
     let claim = json!({"spec": {"volumes": [{"persistentVolumeClaim": {}}]}});
+    let whole_pod = |memory: &str| json!({"spec": {"resources": {"requests": {"memory": memory}}}});
     let device =
         json!({"spec": {"containers": [{"resources": {"requests": {"nvidia.com/gpu": "1"}}}]}});
     let (no_room, kept) = (
@@ -254,6 +255,23 @@ fn a_drain_needs_a_node_that_each_pod_may_run_on() {
         (with(apart, tolerant), None),
         (claim, no_room),
         (device, Some("regraft cannot tell")),
+        (
+            json!({"spec": {"resourceClaims": [{"name": "gpu"}]}}),
+            Some("regraft cannot tell"),
+        ),
+        (
+            json!({"spec": {"initContainers": [{"resources": {"requests": {"example.com/fpga": "1"}}}]}}),
+            Some("regraft cannot tell"),
+        ),
+        (whole_pod("7Gi"), None),
+        (whole_pod("7200Mi"), no_room),
+        (
+            with(
+                whole_pod("7Gi"),
+                json!({"spec": {"overhead": {"memory": "120Mi"}}}),
+            ),
+            no_room,
+        ),
         (
             json!({"metadata": {"ownerReferences": []}}),
             Some("no controller would replace it"),
