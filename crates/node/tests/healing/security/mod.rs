@@ -214,8 +214,11 @@ impl Stage {
 
     fn a_runtime_result_of_a_policy_report_is_an_event(&self) {
         let pods = self.get("/api/v1/namespaces/lab/pods?labelSelector=app%3Dapi");
+        // As Falcosidekick writes it: the timestamp holds only the second of the minute.
+        let at_s = unix_time_s() - 1;
         let result = json!({"source": "Falco", "rule": "Reverse shell", "result": "fail", "severity": "critical",
-            "message": "mysql -phunter2", "timestamp": {"seconds": unix_time_s() - 1},
+            "message": "mysql -phunter2", "timestamp": {"seconds": at_s % 60},
+            "properties": {"evt.time": format!("{at_s}000000001"), "proc.cmdline": "mysql -phunter2"},
             "resources": [{"kind": "Pod", "name": pods[0]["metadata"]["name"]}]});
         // More passing results come first than regraft keeps of a list.
         let results = [vec![json!({"result": "pass"}); 50], vec![result]].concat();
