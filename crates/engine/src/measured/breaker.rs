@@ -8,7 +8,7 @@ use regraft_signals::monitor::Slowness;
 
 const GROUP: &str = "networking.istio.io";
 const KIND: &str = "DestinationRule";
-/// The breaker admits so many times the requests that were under way at once on the day before (Little's law).
+/// A pod admits so many times its share of the requests that were under way at once on the day before (Little's law).
 const HEADROOM: f32 = 4.0;
 /// It never admits fewer than so many.
 const REQUESTS_MIN: u32 = 16;
@@ -19,20 +19,20 @@ pub(super) fn describe(scene: &Scene<'_>, slow: &Slowness, signal: &mut Signal) 
     match service(scene) {
         Err(why) => note(facts::NO_BREAKER, why),
         Ok(service) => {
-            let at_once = Ratio::from(f64::from(
-                HEADROOM * slow.baseline.requests * slow.baseline.latency_s,
-            ));
+            let at_once = slow.baseline.requests * slow.baseline.latency_s;
+            let limit = limit_per_proxy(at_once, scene.running().count());
             note(facts::SERVICE, service.to_owned());
-            note(
-                facts::REQUESTS_AT_ONCE,
-                at_once
-                    .0
-                    .div_ceil(Ratio::ONE.0)
-                    .max(REQUESTS_MIN)
-                    .to_string(),
-            )
+            note(facts::REQUESTS_AT_ONCE, limit.to_string())
         }
     };
+}
+
+/// Istio applies one limit to the proxy of each pod and to that of each caller. A single caller, such as a gateway, may send all
+/// requests. So the limit never falls below the usual load of the whole workload.
+fn limit_per_proxy(usual_at_once: f32, pods: usize) -> u32 {
+    let of_pod = HEADROOM * usual_at_once / pods.max(1) as f32;
+    let limit = Ratio::from(f64::from(of_pod.max(usual_at_once)));
+    limit.0.div_ceil(Ratio::ONE.0).max(REQUESTS_MIN)
 }
 
 fn service<'a>(scene: &Scene<'a>) -> Result<&'a str, String> {

@@ -187,10 +187,35 @@ fn the_ladder_climbs_from_more_pods_to_a_restart_to_a_circuit_breaker() {
     );
 }
 
+const ONLY_BREAKER: &str = "playbook: breaker}}\n---\n{apiVersion: regraft.dev/v1alpha1, kind: Playbook, metadata: {name: breaker}, spec: {rules: [{issue: high_latency, action: enable_circuit_breaker, confidence: 0.6}]";
+
+#[test]
+fn a_breaker_limits_each_proxy_and_changes_no_routing() {
+    // 30 requests are usually under way. At ten times the latency, each of 3 pods has 100, and each of 8 has 37.
+    let busy = |vitals| Vitals {
+        requests: 240.0,
+        ..vitals
+    };
+    for (pods, limit) in [(3, 40), (8, 30)] {
+        let manifest = MANIFEST.replace("replicas: 2", &format!("replicas: {pods}"));
+        let mut ward = Ward::new(&manifest, ONLY_BREAKER);
+        let usual = busy(slow(0.125));
+        ward.remember(30, usual).play(2, |_| usual);
+        with_istio(&mut ward);
+        ward.play(6, |now| busy(spinning(now)));
+        let plan = ward.incidents()[0].plan.clone().unwrap();
+        let task = serde_json::to_value(&plan.action.operation().unwrap().task).unwrap();
+        assert_eq!(
+            task["breakCircuit"]["object"]["spec"]["trafficPolicy"],
+            json!({"connectionPool": {"tcp": {"maxConnections": limit},
+                "http": {"http1MaxPendingRequests": limit, "http2MaxRequests": limit}}})
+        );
+    }
+}
+
 #[test]
 fn a_host_with_a_rule_of_its_own_or_without_istio_gets_no_breaker() {
-    let only = "playbook: breaker}}\n---\n{apiVersion: regraft.dev/v1alpha1, kind: Playbook, metadata: {name: breaker}, spec: {rules: [{issue: high_latency, action: enable_circuit_breaker, confidence: 0.6}]";
-    let mut covered = learned(MANIFEST, only);
+    let mut covered = learned(MANIFEST, ONLY_BREAKER);
     with_istio(&mut covered);
     let rule = json!({"apiVersion": "networking.istio.io/v1", "kind": "DestinationRule",
         "metadata": {"name": "tls", "namespace": "istio-system"}, "spec": {"host": "*.local"}});
@@ -199,7 +224,7 @@ fn a_host_with_a_rule_of_its_own_or_without_istio_gets_no_breaker() {
     )))));
     for (mut ward, why) in [
         (covered, "istio-system/tls already covers Service web"),
-        (learned(MANIFEST, only), "no Istio sidecar"),
+        (learned(MANIFEST, ONLY_BREAKER), "no Istio sidecar"),
     ] {
         ward.play(6, spinning);
         let outcome = ward.incidents()[0].outcome.clone().unwrap();

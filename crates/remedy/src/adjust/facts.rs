@@ -6,7 +6,7 @@ pub const PODS: &str = "pods";
 pub const BOUND: &str = "bound";
 /// The Service that a circuit breaker would guard.
 pub const SERVICE: &str = "service";
-/// The requests that the breaker admits at once.
+/// The requests that the breaker admits at once in each proxy.
 pub const REQUESTS_AT_ONCE: &str = "requestsAtOnce";
 /// Why the workload can get no circuit breaker.
 pub const NO_BREAKER: &str = "noBreaker";

@@ -79,7 +79,10 @@ pub(crate) fn new_pod(case: &Case<'_>, (cluster, signal): Told<'_>) -> Need {
     }
 }
 
-/// A DestinationRule that refuses requests beyond a limit, and takes failing pods out of the pool.
+/// A DestinationRule that refuses requests beyond a limit in each proxy.
+///
+/// It has no `outlierDetection`. That would switch on Istio's locality failover, which starves the zones without callers. It
+/// would also eject the pods that shed load.
 pub(crate) fn circuit_breaker(case: &Case<'_>, (cluster, signal): Told<'_>) -> Need {
     let (Some(service), Some(at_once)) = (
         signal.facts.get(facts::SERVICE),
@@ -104,7 +107,6 @@ pub(crate) fn circuit_breaker(case: &Case<'_>, (cluster, signal): Told<'_>) -> N
                     "tcp": {"maxConnections": at_once},
                     "http": {"http1MaxPendingRequests": at_once, "http2MaxRequests": at_once},
                 },
-                "outlierDetection": {"consecutive5xxErrors": 5, "interval": "10s", "baseEjectionTime": "30s", "maxEjectionPercent": 50},
             },
         },
     });
