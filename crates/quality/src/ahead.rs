@@ -138,7 +138,7 @@ fn told_of(service: Service, start: Timestamp, who: Who) -> Told {
         let started = lagging.copied().min().unwrap_or(wanted);
         let git = match moment {
             Moment::Past => None,
-            Moment::Now => Some(git.get_or_insert_with(|| Git::new(fewest))),
+            Moment::Early | Moment::Now => Some(git.get_or_insert_with(|| Git::new(fewest))),
         };
         let least = git.as_ref().map_or(fewest, |git| git.least);
         let there = match (who, moment) {

@@ -357,8 +357,8 @@ fn measured(
         for (index, run) in runs.iter().enumerate() {
             #[expect(clippy::cast_precision_loss, reason = "a few pods")]
             let (own, times) = match moment {
-                Moment::Now if run.pods == 0 => continue,
-                Moment::Now => (run.pods as f64, vec![now]),
+                Moment::Early | Moment::Now if run.pods == 0 => continue,
+                Moment::Early | Moment::Now => (run.pods as f64, vec![now]),
                 Moment::Past => {
                     let from = if index == 0 { i64::MIN } else { run.since };
                     let until = runs.get(index + 1).map_or(i64::MAX, |next| next.since);

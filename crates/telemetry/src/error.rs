@@ -148,6 +148,21 @@ impl Error {
         }
     }
 
+    /// Whether the same query over a shorter range may succeed. Services and proxies report a timeout or a limit with many
+    /// statuses, and a server that runs out of memory reports nothing.
+    pub(crate) fn may_be_overload(&self) -> bool {
+        matches!(
+            self,
+            Self::TooLarge { .. }
+                | Self::NoAnswer { .. }
+                | Self::Partial { .. }
+                | Self::Refused {
+                    status: 400 | 408 | 413 | 422 | 499..,
+                    ..
+                }
+        )
+    }
+
     /// Of an answer that cannot be read.
     pub(crate) fn reading(place: &str, body: &[u8], error: &serde_json::Error) -> Self {
         if !body.trim_ascii_start().starts_with(b"<") {

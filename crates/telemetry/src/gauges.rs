@@ -1,5 +1,6 @@
 //! Questions about single pods, volumes and clocks, in PromQL. Each answer has one series for each of them.
 
+use crate::attribution::{Attributed, Scope, TARGET_INFO};
 use crate::query::{self, HELD, LIMITS, MEMORY, PERIODS, THROTTLED};
 use crate::source::{SOURCES, Unit};
 use regraft_model::measure::Gauge;
@@ -39,24 +40,34 @@ pub(crate) fn of_pods(
         .join("|");
     let (window, has) = (window.0, |name: &str| names.contains(name));
     let mut queries = Vec::new();
+    let scope = Scope {
+        labels,
+        namespaces: &namespaces,
+        pods: Some(&pods),
+        has_target_info: has(TARGET_INFO),
+    };
     for source in SOURCES.iter().filter(|it| has(it.latency)) {
-        let (namespace, pod) = (source.namespace, source.pod);
-        let selector = format!(
-            "{labels}{}{namespace}=~\"{namespaces}\",{pod}=~\"{pods}\"",
-            source.only
-        );
-        let buckets = format!(
-            "sum by({namespace},{pod},le)(irate({}{{{selector}}}[{window}s]))",
-            source.latency
-        );
+        let rate = |selector: &str| format!("irate({}{{{selector}}}[{window}s])", source.latency);
         let unit = match source.unit {
             Unit::Seconds => "",
             Unit::Milliseconds => "/1000",
         };
-        queries.push((
-            Gauge::Latency,
-            format!("histogram_quantile(0.95,{buckets}){unit}"),
-        ));
+        for Attributed {
+            series,
+            namespace,
+            pod,
+        } in scope.attribute(source, rate)
+        {
+            let buckets = format!("sum by({namespace},{pod},le)({series})");
+            let query = (
+                Gauge::Latency,
+                format!("histogram_quantile(0.95,{buckets}){unit}"),
+            );
+            // Two sources may share a histogram.
+            if !queries.contains(&query) {
+                queries.push(query);
+            }
+        }
     }
     let own = format!(
         "{labels}namespace=~\"{namespaces}\",pod=~\"{pods}\",container!=\"\",container!=\"POD\""
@@ -80,7 +91,6 @@ pub(crate) fn of_pods(
             format!("{}/{}", rate(THROTTLED), rate(PERIODS)),
         ));
     }
-    queries.dedup();
     queries
 }
 

@@ -14,6 +14,7 @@
 
 mod answer;
 mod ask;
+mod attribution;
 mod direct;
 mod discover;
 mod error;

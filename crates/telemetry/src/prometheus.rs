@@ -20,8 +20,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// Most values that are given at once, 16 bytes each.
 const MAX_VALUES: usize = 2_000_000;
-/// Steps of the first part of a history. The next ones are as long as the values in it suggest.
+/// Steps of the first part of a history. A part is at most twice as long as the one before: an empty or small answer says
+/// little about the server's work for the next one.
 const FIRST_STEPS: i64 = 288;
+/// Parts that keep their size after a failure. The failure may have had another cause, so they grow again later.
+const PARTS_WITHOUT_GROWTH: u32 = 16;
 /// How often it is asked again which metrics there are, while none is missing. One that is may come at any moment.
 const LOOK_EVERY: Seconds = Seconds(10 * 60);
 /// Metrics of this time before a moment count as there.
@@ -176,6 +179,7 @@ impl Prometheus {
             names: None,
             rest: range.aligned(),
             steps: FIRST_STEPS,
+            parts_until_growth: 0,
         }
     }
 
@@ -261,9 +265,16 @@ pub struct History<'a> {
     names: Option<Arc<BTreeSet<String>>>,
     rest: Range,
     steps: i64,
+    parts_until_growth: u32,
 }
 
 impl History<'_> {
+    /// The first moment that has not been read.
+    #[must_use]
+    pub fn position(&self) -> Timestamp {
+        self.rest.start
+    }
+
     /// The next part; none after the last one. After an error the same part may be asked for again.
     ///
     /// # Errors
@@ -274,20 +285,39 @@ impl History<'_> {
         }
         let names = match &self.names {
             Some(names) => Arc::clone(names),
-            None => Arc::clone(self.names.insert(self.service.look(self.rest).await?)),
+            None => {
+                let names = self.find_names().await?;
+                Arc::clone(self.names.insert(names))
+            }
         };
         loop {
             let part = self.rest.first(self.steps);
             match self.service.part(&names, &self.namespaces, part).await {
                 // It halves at most as often as the steps have digits in binary.
-                Err(Error::TooLarge { .. }) if self.steps > 1 => self.steps /= 2,
+                Err(error) if error.may_be_overload() && part.steps() > 1 => {
+                    self.steps = part.steps() / 2;
+                    self.parts_until_growth = PARTS_WITHOUT_GROWTH;
+                }
                 Err(error) => return Err(error),
                 Ok(read) => {
+                    let growth = if self.parts_until_growth == 0 { 2 } else { 1 };
+                    self.parts_until_growth = self.parts_until_growth.saturating_sub(1);
                     self.rest = self.rest.after(&part);
-                    self.steps = steps_after(&read, part.steps());
+                    self.steps = steps_after(&read, part.steps()).min(growth * part.steps());
                     return Ok(Some(read));
                 }
             }
+        }
+    }
+
+    /// The metrics of the whole range, or those of its end if that search is too much for the service.
+    async fn find_names(&self) -> Result<Arc<BTreeSet<String>>, Error> {
+        match self.service.look(self.rest).await {
+            Err(error) if error.may_be_overload() => {
+                let start = self.rest.end;
+                self.service.look(Range { start, ..self.rest }).await
+            }
+            names => names,
         }
     }
 }
@@ -358,11 +388,13 @@ mod tests {
         Service { asked, prometheus }
     }
 
+    fn number(path: &str, key: &str) -> i64 {
+        let value = path.split(['?', '&']).find_map(|it| it.strip_prefix(key));
+        value.unwrap().split('.').next().unwrap().parse().unwrap()
+    }
+
     fn matrix(path: &str) -> Result<String, AskError> {
-        let of = |key: &str| -> i64 {
-            let value = path.split(['?', '&']).find_map(|it| it.strip_prefix(key));
-            value.unwrap().split('.').next().unwrap().parse().unwrap()
-        };
+        let of = |key| number(path, key);
         let (start, end, step) = (of("start="), of("end="), of("step="));
         if (end - start) / step >= 100 {
             return Err(AskError::TooLarge);
@@ -418,6 +450,50 @@ mod tests {
             seen.extend(values.iter().map(|(at, _)| at.0 / 60_000));
         }
         assert_eq!(seen, (1..=500).collect::<Vec<_>>());
+    }
+
+    /// The steps of each query for two weeks, from a service whose answers are empty, and which fails above 600 steps.
+    async fn steps_asked(failure: AskError) -> (Vec<i64>, Result<(), Error>) {
+        let asked = Arc::new(Mutex::new(Vec::new()));
+        let recorded = Arc::clone(&asked);
+        let ask: Ask = Arc::new(move |path: String| {
+            let data = if path.contains("/query_range") {
+                let steps = (number(&path, "end=") - number(&path, "start=")) / 60 + 1;
+                recorded.lock().unwrap().push(steps);
+                (steps <= 600).then_some(r#"{"resultType":"matrix","result":[]}"#)
+            } else {
+                Some(r#"["http_requests_total"]"#)
+            };
+            let answer = data.map(|data| format!(r#"{{"status":"success","data":{data}}}"#).into());
+            std::future::ready(answer.ok_or_else(|| failure.clone())).boxed()
+        });
+        let prometheus = Prometheus::new(ask, "Prometheus", "");
+        let mut history = prometheus.history(shop(), minutes(1, 4032));
+        let outcome = loop {
+            match history.next().await {
+                Ok(Some(_)) => {}
+                end => break end.map(drop),
+            }
+        };
+        let steps = asked.lock().unwrap().clone();
+        (steps, outcome)
+    }
+
+    #[tokio::test]
+    async fn a_part_at_most_doubles_and_is_halved_after_a_timeout() {
+        let refused = |status| AskError::Refused {
+            status,
+            said: String::new(),
+        };
+        let silence = AskError::NoAnswer {
+            reason: "nothing came within 30 s".to_owned(),
+        };
+        for failure in [refused(503), refused(504), refused(422), silence] {
+            let expected = vec![288, 576, 1152, 576, 576, 576, 576, 576, 288];
+            assert_eq!(steps_asked(failure).await, (expected, Ok(())));
+        }
+        let (steps, outcome) = steps_asked(refused(401)).await;
+        assert_eq!((steps, outcome.is_err()), (vec![288, 576, 1152], true));
     }
 
     #[tokio::test]

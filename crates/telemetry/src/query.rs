@@ -1,5 +1,6 @@
 //! What is asked, in PromQL. Every query sums on the server, so that its answer has one series for each controller.
 
+use crate::attribution::{Attributed, Scope, TARGET_INFO};
 use crate::source::{SOURCES, Source, Unit};
 use regraft_model::Seconds;
 use regraft_model::config::{Hurts, OwnQuery};
@@ -61,7 +62,7 @@ pub(crate) fn names() -> BTreeSet<&'static str> {
         .iter()
         .flat_map(|source| [source.requests, source.latency]);
     of_requests
-        .chain([CPU, MEMORY, HELD, PERIODS, THROTTLED])
+        .chain([CPU, MEMORY, HELD, PERIODS, THROTTLED, TARGET_INFO])
         .chain(LIMITS.map(|(name, _)| name))
         .collect()
 }
@@ -118,12 +119,24 @@ pub(crate) fn all(names: &BTreeSet<String>, selection: &Selection) -> Vec<Query>
             queries.push(query);
         }
     };
+    let scope = Scope {
+        labels: selection.labels,
+        namespaces: &selection.namespaces,
+        pods: None,
+        has_target_info: has(TARGET_INFO),
+    };
     for source in &SOURCES {
-        if has(source.requests) {
-            add(Gives::Requests, selection.requests(source));
+        let rates = |counter: &str| {
+            if !has(counter) {
+                return Vec::new();
+            }
+            scope.attribute(source, |selector| selection.rate(counter, selector))
+        };
+        for rate in rates(source.requests) {
+            add(Gives::Requests, requests(source, &rate));
         }
-        if has(source.latency) {
-            add(Gives::Metric(Metric::Latency), selection.latency(source));
+        for rate in rates(source.latency) {
+            add(Gives::Metric(Metric::Latency), latency(source, &rate));
         }
     }
     if has(CPU) {
@@ -175,38 +188,33 @@ pub(crate) fn given(names: &BTreeSet<String>) -> BTreeSet<Metric> {
     given.collect()
 }
 
+fn requests(source: &Source, rate: &Attributed) -> String {
+    let (namespace, pod, rate) = (rate.namespace, rate.pod, &rate.series);
+    let outcomes: Vec<&str> = source.outcomes.iter().map(|(label, _)| *label).collect();
+    let outcomes = outcomes.join(",");
+    // Two jobs may scrape the same port of a pod: what both tell counts once.
+    let told = format!("sum by({namespace},{pod},instance,job,{outcomes})({rate})");
+    let told = format!("max by({namespace},{pod},instance,{outcomes})({told})");
+    let mut each = format!("sum by({namespace},{pod},{outcomes})({told})");
+    for (label, pattern) in source.outcomes {
+        // `known` for an answer, `known5` for one that is the server's fault, nothing where the outcome is not told.
+        each = format!("label_replace({each},\"{OUTCOME}\",\"known$1\",\"{label}\",\"{pattern}\")");
+    }
+    let each = by_controller(&each, pod);
+    format!("sum by({namespace},{CONTROLLER},{OUTCOME})({each})")
+}
+
+fn latency(source: &Source, rate: &Attributed) -> String {
+    let (namespace, pod, rate) = (rate.namespace, rate.pod, &rate.series);
+    let each = by_controller(&format!("sum by({namespace},{pod},le)({rate})"), pod);
+    let quantile = format!("histogram_quantile(0.95,sum by({namespace},{CONTROLLER},le)({each}))");
+    match source.unit {
+        Unit::Seconds => quantile,
+        Unit::Milliseconds => format!("{quantile}/1000"),
+    }
+}
+
 impl Selection<'_> {
-    fn requests(&self, source: &Source) -> String {
-        let (namespace, pod) = (source.namespace, source.pod);
-        let outcomes: Vec<&str> = source.outcomes.iter().map(|(label, _)| *label).collect();
-        let outcomes = outcomes.join(",");
-        let rate = self.rate(source.requests, &self.of_source(source));
-        // Two jobs may scrape the same port of a pod: what both tell counts once.
-        let told = format!("sum by({namespace},{pod},instance,job,{outcomes})({rate})");
-        let told = format!("max by({namespace},{pod},instance,{outcomes})({told})");
-        let mut each = format!("sum by({namespace},{pod},{outcomes})({told})");
-        for (label, pattern) in source.outcomes {
-            // `known` for an answer, `known5` for one that is the server's fault, nothing where the outcome is not told.
-            each = format!(
-                "label_replace({each},\"{OUTCOME}\",\"known$1\",\"{label}\",\"{pattern}\")"
-            );
-        }
-        let each = by_controller(&each, pod);
-        format!("sum by({namespace},{CONTROLLER},{OUTCOME})({each})")
-    }
-
-    fn latency(&self, source: &Source) -> String {
-        let (namespace, pod) = (source.namespace, source.pod);
-        let rate = self.rate(source.latency, &self.of_source(source));
-        let each = by_controller(&format!("sum by({namespace},{pod},le)({rate})"), pod);
-        let quantile =
-            format!("histogram_quantile(0.95,sum by({namespace},{CONTROLLER},le)({each}))");
-        match source.unit {
-            Unit::Seconds => quantile,
-            Unit::Milliseconds => format!("{quantile}/1000"),
-        }
-    }
-
     fn cpu(&self) -> String {
         let rate = self.rate(CPU, &self.of_containers());
         // Two jobs may scrape the same kubelet, and a container that restarted has two rows for a while.
@@ -254,16 +262,6 @@ impl Selection<'_> {
 
     fn rate(&self, counter: &str, selector: &str) -> String {
         format!("rate({counter}{{{selector}}}[{}s])", self.window.0)
-    }
-
-    fn of_source(&self, source: &Source) -> String {
-        let Self {
-            labels, namespaces, ..
-        } = self;
-        let Source {
-            only, namespace, ..
-        } = source;
-        format!("{labels}{only}{namespace}=~\"{namespaces}\"")
     }
 
     /// Without the rows of whole pods and of the containers that only hold a pod's network.

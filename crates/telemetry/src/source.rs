@@ -17,6 +17,8 @@ pub(crate) struct Source {
     pub(crate) namespace: &'static str,
     /// Label with its name.
     pub(crate) pod: &'static str,
+    /// Selects the rows that a collector may have relayed under its own `namespace` and `pod`; none if no collector does.
+    pub(crate) relayed: Option<&'static str>,
 }
 
 /// Unit of a latency.
@@ -53,6 +55,7 @@ pub(crate) const SOURCES: [Source; 9] = [
         latency: "istio_request_duration_milliseconds_bucket",
         unit: Unit::Milliseconds,
         only: r#"reporter="destination","#,
+        relayed: None,
         namespace: "namespace",
         pod: "pod",
     },
@@ -63,6 +66,7 @@ pub(crate) const SOURCES: [Source; 9] = [
         latency: "response_latency_ms_bucket",
         unit: Unit::Milliseconds,
         only: r#"direction="inbound","#,
+        relayed: None,
         namespace: "namespace",
         pod: "pod",
     },
@@ -71,6 +75,7 @@ pub(crate) const SOURCES: [Source; 9] = [
         only: "",
         namespace: "k8s_namespace_name",
         pod: "k8s_pod_name",
+        relayed: None,
         ..OPENTELEMETRY
     },
     OPENTELEMETRY,
@@ -79,6 +84,7 @@ pub(crate) const SOURCES: [Source; 9] = [
         only: "",
         namespace: "k8s_namespace_name",
         pod: "k8s_pod_name",
+        relayed: None,
         ..OPENTELEMETRY_OLD
     },
     OPENTELEMETRY_OLD,
@@ -102,7 +108,9 @@ const OPENTELEMETRY: Source = Source {
     outcomes: &[("http_response_status_code", HTTP)],
     latency: "http_server_request_duration_seconds_bucket",
     unit: Unit::Seconds,
-    only: r#"k8s_pod_name="","#,
+    // A collector labels each row with a `job`, which a scrape renames. An SDK sets none.
+    only: r#"k8s_pod_name="",exported_job="","#,
+    relayed: Some(r#"k8s_pod_name="","#),
     namespace: "namespace",
     pod: "pod",
 };
@@ -121,6 +129,7 @@ const PROGRAM: Source = Source {
     latency: "http_request_duration_seconds_bucket",
     unit: Unit::Seconds,
     only: "",
+    relayed: Some(r#"exported_job!="","#),
     namespace: "namespace",
     pod: "pod",
 };

@@ -6,7 +6,7 @@
 )]
 
 use futures::FutureExt as _;
-use regraft_model::measure::{Sample, Series};
+use regraft_model::measure::{Metric, Sample, Series};
 use regraft_model::{ObjectKey, Seconds, Timestamp};
 use regraft_telemetry::{
     Ask, AskError, Credentials, Error, Prometheus, Range, choose, direct, discover,
@@ -157,6 +157,7 @@ fn workloads_are_read_with_the_numbers_that_they_have() {
     wait_for(&runtime, &prometheus, &["api requests 90.0"]);
 
     let ask = direct(&server.url(), &Credentials::default()).unwrap();
+    read_history_despite_timeouts(&runtime, Arc::clone(&ask), past.end_s());
     let prometheus = Prometheus::new(ask, "Prometheus", "");
     read_yesterday(&runtime, &prometheus);
     survey(&runtime, &prometheus, past.end_s());
@@ -384,4 +385,120 @@ fn read_yesterday(runtime: &Runtime, prometheus: &Prometheus) {
         web-old memory 104857600.00
         web-old pods 1.00
         ");
+}
+
+/// Prometheus times out on each query of more than 20 hours. The history has 14 days, and all but the last are empty.
+fn read_history_despite_timeouts(runtime: &Runtime, ask: Ask, end_s: i64) {
+    let impatient: Ask = Arc::new(move |path: String| {
+        let seconds = |key: &str| -> f64 {
+            let value = path.split('&').find_map(|part| part.strip_prefix(key));
+            value.unwrap().parse().unwrap()
+        };
+        let is_long = seconds("end=") - seconds("start=") > 20.0 * 3600.0;
+        ask(if is_long {
+            format!("{path}&timeout=0.000000001")
+        } else {
+            path
+        })
+    });
+    let prometheus = Prometheus::new(impatient, "Prometheus", "");
+    let range = Range {
+        start: Timestamp((end_s - 14 * 86_400) * 1000),
+        end: Timestamp(end_s * 1000),
+        step: Seconds(3600),
+        window: Seconds(600),
+    };
+    let (mut history, mut hours) = (prometheus.history(shop(), range), 0);
+    while let Some(part) = runtime.block_on(history.next()).unwrap() {
+        let is_meant =
+            |series: &&Series| series.controller == "web-old" && series.metric == Metric::Requests;
+        hours += part
+            .iter()
+            .filter(is_meant)
+            .map(|series| series.values.len())
+            .sum::<usize>();
+    }
+    assert!((26..=27).contains(&hours), "{hours}");
+}
+
+/// The labels of a target, those that its `target_info` adds, and the metric that counts its requests.
+const TARGETS: &str = r#"
+namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="renamed",exported_instance="1" | k8s_namespace_name="shop",k8s_pod_name="renamed-1-a" | http_server_request_duration_seconds
+namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="renamed",exported_instance="2" | k8s_namespace_name="shop",k8s_pod_name="renamed-1-b" | http_server_request_duration_seconds
+namespace="shop",pod="collector-1-a",job="honored",instance="1" | k8s_namespace_name="shop",k8s_pod_name="honored-1-a" | http_server_request_duration_seconds
+namespace="tracing",pod="gateway-1-a",job="otel",instance="g:1",exported_job="far" | k8s_namespace_name="shop",k8s_pod_name="far-1-a" | http_server_request_duration_seconds
+namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="spring" | k8s_namespace_name="shop",k8s_pod_name="spring-1-a" | http_server_requests_seconds
+namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="stranger" | k8s_namespace_name="bank",k8s_pod_name="stranger-1-a" | http_server_request_duration_seconds
+namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="nameless" | host_name="x" | http_server_request_duration_seconds
+namespace="shop",pod="collector-1-a",job="nameless",instance="2" | host_name="x" | http_server_request_duration_seconds
+namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="twice" | k8s_namespace_name="shop",k8s_pod_name="twice-1-a" | http_server_request_duration_seconds
+namespace="shop",pod="scraped-1-a",job="pods",instance="s:1" | host_name="x" | http_server_request_duration_seconds
+namespace="shop",pod="both-1-a",job="pods",instance="b:1" | k8s_namespace_name="shop",k8s_pod_name="both-1-a" | http_server_request_duration_seconds
+"#;
+/// The scrapes, and a second pod for the target `twice`.
+const BESIDE_TARGETS: [&str; 4] = [
+    r#"up{namespace="shop",pod="collector-1-a",job="otel",instance="c:1"}"#,
+    r#"up{namespace="shop",pod="scraped-1-a",job="pods",instance="s:1"}"#,
+    r#"up{namespace="shop",pod="both-1-a",job="pods",instance="b:1"}"#,
+    r#"target_info{namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="twice",k8s_namespace_name="bank",k8s_pod_name="twice-1-b"}"#,
+];
+
+#[test]
+fn requests_that_a_collector_relays_count_for_the_pods_that_served_them() {
+    let mut past = Past::of(Duration::from_secs(1200), Duration::from_secs(60));
+    for row in TARGETS.lines().filter(|row| !row.is_empty()) {
+        let [target, attributes, metric] = row.split(" | ").collect::<Vec<_>>()[..] else {
+            panic!("{row}");
+        };
+        past = past
+            .gauge(&format!("target_info{{{target},{attributes}}}"), |_| 1.0)
+            .counter(&format!("{metric}_count{{{target}}}"), |_| 10.0)
+            .counter(&format!("{metric}_bucket{{{target},le=\"2\"}}"), |_| 10.0)
+            .counter(&format!("{metric}_bucket{{{target},le=\"+Inf\"}}"), |_| {
+                10.0
+            });
+    }
+    for series in BESIDE_TARGETS {
+        past = past.gauge(series, |_| 1.0);
+    }
+    let runtime = Runtime::new().unwrap();
+    let _inside = runtime.enter();
+    let dir = TestDir::new("telemetry-collector").unwrap();
+    let server =
+        regraft_testbed::Prometheus::start_remembering(dir.path(), "{}", Some(&past)).unwrap();
+    let ask = direct(&server.url(), &Credentials::default()).unwrap();
+    let prometheus = Prometheus::new(ask, "Prometheus", "");
+    let end = Timestamp(past.end_s() * 1000);
+    let range = Range {
+        start: end,
+        end,
+        step: Seconds(1),
+        window: Seconds(300),
+    };
+    let read = runtime.block_on(prometheus.read(&shop(), range)).unwrap();
+    insta::assert_snapshot!(newest(&read).join("\n"), @r"
+        both requests 10.0
+        both latency 1.9
+        far requests 10.0
+        far latency 1.9
+        honored requests 10.0
+        honored latency 1.9
+        renamed requests 20.0
+        renamed latency 1.9
+        scraped requests 10.0
+        scraped latency 1.9
+        spring requests 10.0
+        spring latency 1.9
+        ");
+    let workloads = ["collector", "renamed"].map(|name| ObjectKey {
+        group: "apps".to_owned(),
+        kind: "Deployment".to_owned(),
+        namespace: "shop".to_owned(),
+        name: name.to_owned(),
+    });
+    let pods = runtime
+        .block_on(prometheus.pods(&workloads.into(), range))
+        .unwrap();
+    let names: Vec<&str> = pods.iter().map(|sample| sample.name.as_str()).collect();
+    assert_eq!(names, ["renamed-1-a", "renamed-1-b"]);
 }

@@ -191,7 +191,7 @@ impl Engine {
             Err(problem) => measured.problem = problem,
         }
         self.measured.insert(cluster.clone(), measured);
-        if moment == Moment::Now {
+        if moment != Moment::Past {
             self.focus(now, cluster, effects);
         }
         self.touch_changed_signals(now, cluster, |_, _| true);

@@ -264,6 +264,27 @@ spec: {replicas: 1, selector: {matchLabels: {app: worker}}, template: {metadata:
     assert_eq!(signals(&shop), None);
 }
 
+#[test]
+fn live_values_count_while_the_history_is_late_and_do_not_hide_it() {
+    let mut shop = Shop::verified_with(AUTO);
+    shop.push(SECOND, "scaled", &scaled(2));
+    shop.wait(20);
+    let now = shop.desk.now;
+    let past: Vec<_> = (0..3 * 288)
+        .map(|step| (Timestamp(now - 3 * DAY_MS + step * 300_000), 40.0))
+        .collect();
+    for part in past.chunks(288) {
+        shop.wait(60);
+        let at = Timestamp(shop.desk.now);
+        measure(&mut shop, Moment::Early, Ok(series(&[(at, 40.0)], 2.0)));
+        measure(&mut shop, Moment::Past, Ok(series(part, 2.0)));
+        let services = shop.desk.services(&target()).unwrap();
+        assert_eq!(services[0].reading.as_ref().unwrap().at, at);
+    }
+    minutes(&mut shop, 6, 160.0, 2.0);
+    assert_eq!(signals(&shop), Some(vec![SignalClass::Surge]));
+}
+
 /// The shop's Deployment as it is in the cluster, with an annotation that somebody added there.
 fn announce(shop: &mut Shop, until: &str) {
     let mut web = shop.deployment().clone();

@@ -1,5 +1,7 @@
-//! Reads the metrics of clusters, for as long as the engine asks for them: what was first, then what is new. Where senders
+//! Reads the metrics of clusters, for as long as the engine asks for them: their history, and what is new. Where senders
 //! bring them there is no history: what is usual then comes from this member's own registers, and from other clusters.
+
+mod backfill;
 
 use super::clusters::Clusters;
 use super::engine::Engine;
@@ -7,6 +9,7 @@ use super::receive::Receiver;
 use crate::clock;
 use crate::config::MetricsService;
 use crate::failure::chain;
+use backfill::{Backfill, Recipient};
 use futures::FutureExt as _;
 use regraft_engine::{Event, LOOKS_AN_INTERVAL, Moment, SURVEY_INTERVALS};
 use regraft_model::ObjectKey;
@@ -14,7 +17,7 @@ use regraft_model::config::MetricsSpec;
 use regraft_model::id::{ApplicationName, ClusterName};
 use regraft_model::measure::{SCRAPES, Series};
 use regraft_model::text::counted;
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::time::Seconds;
 use regraft_telemetry::{
     Ask, AskError, Credentials, Found, Prometheus, Range, choose, direct, discover,
     resource_metrics,
@@ -24,12 +27,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
-
-/// Time between two values of what was: every day of two weeks shows, and nobody's service is kept busy.
-const HISTORY_STEP: Seconds = Seconds(300);
-/// Longest pause before a history that could not be read is asked for again; the first is one interval, and each other twice as
-/// long as the one before.
-const HISTORY_AGAIN: Seconds = Seconds(600);
 
 /// Told where nobody may send.
 const NO_SENDER: &str = "this member's configuration has no sender for the cluster";
@@ -92,6 +89,12 @@ impl Meter {
         let (namespaces, wanted) = watch::channel(namespaces);
         let (suspects, focused) = watch::channel(BTreeSet::new());
         let current = CancellationToken::new();
+        let recipient = Recipient {
+            engine: self.engine.clone(),
+            cluster: cluster.clone(),
+            spec: spec.clone(),
+            turns: Arc::clone(&self.histories),
+        };
         let reader = Reader {
             services: Arc::clone(&self.services),
             receiver: Arc::clone(&self.receiver),
@@ -106,12 +109,7 @@ impl Meter {
             source: None,
             is_in_doubt: false,
             place: String::new(),
-            histories: Arc::clone(&self.histories),
-            known: Namespaces::new(),
-            back,
-            history_again: Timestamp::default(),
-            history_pause: Seconds(0),
-            history_problem: String::new(),
+            backfill: Backfill::new(recipient, back),
         };
         let _runtime = self.runtime.enter();
         clock::start(current.clone().run_until_cancelled_owned(reader.run()));
@@ -145,7 +143,7 @@ impl Meter {
 /// Where metrics come from.
 enum Source {
     /// A service like Prometheus.
-    Service(Prometheus),
+    Service(Arc<Prometheus>),
     /// Senders, which bring them.
     Senders,
     /// `metrics.k8s.io`: processors and memory of this moment.
@@ -171,15 +169,7 @@ struct Reader {
     is_in_doubt: bool,
     /// What it is, for people.
     place: String,
-    histories: Arc<Semaphore>,
-    /// What the history was read of.
-    known: Namespaces,
-    /// How much of it is read.
-    back: Seconds,
-    /// Not before this is it asked for again, because of this.
-    history_again: Timestamp,
-    history_pause: Seconds,
-    history_problem: String,
+    backfill: Backfill,
 }
 
 impl Reader {
@@ -208,6 +198,7 @@ impl Reader {
             false => None,
         };
         let aside = self.close_problem.as_ref().or(self.survey_problem.as_ref());
+        let aside = self.backfill.problem().or(aside);
         let problem = outcome.as_ref().err().or(own.as_ref()).or(aside);
         let (clusters, place) = (&self.clusters, &self.place);
         clusters.note_metrics(&self.cluster, place, problem.map(String::as_str));
@@ -258,10 +249,19 @@ impl Reader {
         };
         let series = match source {
             Source::Service(service) => {
-                let series = self.read_service(&service, &wanted).await?;
+                self.backfill.advance(&service, &wanted).await;
+                let namespaces = wanted.keys().cloned().collect();
+                let series = service.read(&namespaces, self.newest()).await;
+                let series = series.map_err(|error| error.to_string())?;
                 self.source = Some(Source::Service(service));
                 self.is_in_doubt = series.is_empty();
-                series
+                let (ready, early): (Vec<_>, Vec<_>) = series
+                    .into_iter()
+                    .partition(|series| self.backfill.is_complete(&series.namespace, &wanted));
+                if !early.is_empty() {
+                    self.tell(Moment::Early, Ok(early)).await;
+                }
+                ready
             }
             Source::Senders => self.read_received(&wanted)?,
             // A better source may come, so this one is not kept.
@@ -284,53 +284,6 @@ impl Reader {
             senders => format!("received from {}", counted(senders, "sender")),
         };
         received.read(now).map_err(|error| error.to_string())
-    }
-
-    async fn read_service(
-        &mut self,
-        service: &Prometheus,
-        wanted: &Namespaces,
-    ) -> Result<Vec<Series>, String> {
-        // What left is forgotten, and needs its history when it comes back.
-        self.known.retain(|namespace, known| {
-            let wanted = wanted.get(namespace);
-            known.retain(|it| wanted.is_some_and(|wanted| wanted.contains(it)));
-            !known.is_empty()
-        });
-        let now = clock::now();
-        let is_new = |(namespace, applications): &(&String, &BTreeSet<ApplicationName>)| {
-            let known = self.known.get(*namespace);
-            known.is_none_or(|known| !applications.is_subset(known))
-        };
-        let new: Namespaces = wanted
-            .iter()
-            .filter(is_new)
-            .map(|(namespace, applications)| (namespace.clone(), applications.clone()))
-            .collect();
-        if !new.is_empty() && now >= self.history_again {
-            match self.read_back(service, new.keys().cloned().collect()).await {
-                Ok(()) => {
-                    self.known.extend(new);
-                    // What comes later is new to this member.
-                    self.back = self.spec.history;
-                    self.history_pause = Seconds(0);
-                }
-                Err(problem) => {
-                    let twice = Seconds(2 * self.history_pause.0);
-                    self.history_pause = twice.max(self.spec.interval).min(HISTORY_AGAIN);
-                    self.history_again = now.plus(self.history_pause);
-                    self.history_problem = format!("its history cannot be read: {problem}");
-                }
-            }
-        }
-        // What is new would hide what was before.
-        let known = wanted.keys().filter(|it| self.known.contains_key(*it));
-        let known: BTreeSet<String> = known.cloned().collect();
-        if known.is_empty() {
-            return Err(self.history_problem.clone());
-        }
-        let read = service.read(&known, self.newest()).await;
-        read.map_err(|error| error.to_string())
     }
 
     /// Runs people's own queries. One that fails is told, and the others count.
@@ -375,32 +328,6 @@ impl Reader {
         }
     }
 
-    async fn read_back(
-        &self,
-        service: &Prometheus,
-        namespaces: BTreeSet<String>,
-    ) -> Result<(), String> {
-        let now = clock::now();
-        let range = Range {
-            start: Timestamp(now.0 - self.back.as_millis()),
-            end: Timestamp(now.0 - HISTORY_STEP.as_millis()),
-            step: HISTORY_STEP,
-            window: HISTORY_STEP.max(Seconds(self.spec.interval.0 * SCRAPES)),
-        };
-        let mut history = service.history(namespaces, range);
-        loop {
-            // Histories are long: clusters take turns, part by part. The semaphore is never closed.
-            let _turn = self.histories.acquire().await;
-            let part = history.next().await.map_err(|error| error.to_string())?;
-            let Some(part) = part else {
-                return Ok(());
-            };
-            self.tell(Moment::Past, Ok(part)).await;
-            // An answer comes once the part is learned.
-            self.engine.report().await;
-        }
-    }
-
     /// The service that the configuration names; else the senders; else a service that is found in the cluster; else the
     /// cluster itself.
     async fn find(&mut self) -> Result<Source, String> {
@@ -419,13 +346,14 @@ impl Reader {
                 let place = found.to_string();
                 if self.place != place {
                     // Another one may remember more.
-                    self.known.clear();
+                    self.backfill.forget();
                     self.place = place;
                 }
                 self.service(api, found.base())
             }
             None => {
                 "metrics.k8s.io".clone_into(&mut self.place);
+                self.backfill.forget();
                 Source::Resources(api)
             }
         })
@@ -467,7 +395,7 @@ impl Reader {
 
     fn service(&self, ask: Ask, base: impl Into<String>) -> Source {
         let service = Prometheus::new(ask, &*self.place, base);
-        Source::Service(service.with_labels(&self.spec.labels))
+        Source::Service(Arc::new(service.with_labels(&self.spec.labels)))
     }
 
     /// Asks the cluster's API server.

@@ -31,7 +31,10 @@ impl Monitor {
     /// Everything that takes days to learn, of the workloads whose history is complete, or was once.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        let known = self.services.iter();
+        // A workload that went live early must get its history after a restart too.
+        let services = self.services.iter();
+        let known =
+            services.map(|(key, service)| (key, self.backfills.get(key).unwrap_or(service)));
         let known = known.filter(|(_, it)| it.is_live || it.kept_until.is_some());
         let kept: BTreeMap<&ObjectKey, Kept> = known.map(|(key, it)| (key, it.kept())).collect();
         postcard::to_extend(&kept, vec![FORMAT])

@@ -11,7 +11,8 @@
 //!   ──> Strained         ──> Strain: slow answers, full memory, usage
 //! ```
 //!
-//! Expected flow: history first, then what is new, both with [`Monitor::take`]. Now and then others are told what
+//! Expected flow: history first, then what is new, both with [`Monitor::take`]; [`Moment::Early`] if the history is late.
+//! Now and then others are told what
 //! [`Monitor::summary`] makes of it; while [`Monitor::wants_peers`], what they told goes to [`Monitor::start_from`].
 //! Guarantees: nothing is said about a workload whose metrics are old. Nothing is said of its load or of a new version without
 //! requests, nor before two days of them are known, here or elsewhere. Assumptions: series of one answer have the same moments.
@@ -56,6 +57,7 @@ use rows::{by_workload, rows};
 use service::Service;
 pub use slow::Slowness;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 pub use strain::{Others, Strain, Thresholds};
 pub use trail::Rise;
 pub use workload::{Scaler, Workload};
@@ -78,6 +80,9 @@ const LOST_FOR: Seconds = Seconds(3600);
 pub enum Moment {
     /// Long ago: they are learned, and nothing is said about them.
     Past,
+    /// Now, while the history is still incomplete. The monitor judges with what it knows so far, and goes on learning the
+    /// history. The first values of [`Self::Now`] put that history to use.
+    Early,
     /// Now.
     Now,
 }
@@ -86,6 +91,8 @@ pub enum Moment {
 #[derive(Clone, Debug, Default)]
 pub struct Monitor {
     services: BTreeMap<ObjectKey, Service>,
+    /// For each workload that went live early, a copy that learns only the history. A service takes values only in order.
+    backfills: BTreeMap<ObjectKey, Service>,
     others: Others,
 }
 
@@ -122,20 +129,37 @@ impl Monitor {
         workloads: &BTreeMap<ObjectKey, Workload>,
     ) {
         self.services.retain(|key, _| workloads.contains_key(key));
+        self.backfills.retain(|key, _| workloads.contains_key(key));
         for (key, series) in by_workload(series, workloads.keys()) {
             let Some(workload) = workloads.get(key) else {
                 continue;
             };
-            let service = self.services.entry(key.clone());
-            let service = service.or_insert_with(Service::new);
+            let service = self.service_for(key, moment);
             for (at, pods) in rows(&series) {
-                if moment == Moment::Now {
+                if moment != Moment::Past {
                     service.go_live(at, patience);
                 }
                 service.take(key, at, &pods, moment, workload);
             }
         }
         self.look_around(patience);
+    }
+
+    /// The service that takes a workload's values of this moment.
+    fn service_for(&mut self, key: &ObjectKey, moment: Moment) -> &mut Service {
+        let service = self
+            .services
+            .entry(key.clone())
+            .or_insert_with(Service::new);
+        match (moment, self.backfills.entry(key.clone())) {
+            (Moment::Past, Entry::Occupied(backfill)) => return backfill.into_mut(),
+            (Moment::Early, Entry::Vacant(free)) if !service.is_live => {
+                free.insert(service.clone());
+            }
+            (Moment::Now, Entry::Occupied(backfill)) => *service = backfill.remove(),
+            _ => {}
+        }
+        service
     }
 
     /// What the metrics of a workload say, with the moment of the newest ones; none where nobody can tell, as without new ones

@@ -115,10 +115,10 @@ impl Service {
         }
         let row = pods.all();
         self.follow_pods(at, pods, workload);
-        if moment == Moment::Now && row.number(Metric::Requests).is_some() {
+        if moment != Moment::Past && row.number(Metric::Requests).is_some() {
             self.told_at = Some(at);
         }
-        if moment == Moment::Now && workload.is_tested {
+        if moment != Moment::Past && workload.is_tested {
             return self.sit_out(at, row, workload.detector);
         }
         self.answers.take(at, pods, self.carried.most());
@@ -128,7 +128,7 @@ impl Service {
         }
         // An incident of today says nothing of the days before.
         let workload = &match moment {
-            Moment::Now => workload.clone(),
+            Moment::Early | Moment::Now => workload.clone(),
             Moment::Past => workload.before(),
         };
         let held_back = self.watch.band(THROTTLING, at);
