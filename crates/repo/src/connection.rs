@@ -1,7 +1,7 @@
 //! One exchange with the remote: who we are, whom we trust, what went wrong in a word.
 
 use crate::address::{self, Address, Transport};
-use crate::certificate;
+use crate::certificate::{SentChain, Server};
 use crate::config::{Config, Proxy};
 use crate::credentials::Credentials;
 use crate::error::{Failure, OTHER_OWNER};
@@ -57,6 +57,7 @@ pub(crate) struct Connection {
     pub(crate) config: Config,
     pub(crate) address: Address,
     pub(crate) abandoned: Abandoned,
+    pub(crate) sent_chain: Arc<SentChain>,
 }
 
 /// What to bring home.
@@ -175,6 +176,17 @@ impl Connection {
         {
             host_keys::note(known_hosts, host, *port);
         }
+        if let (
+            Address::Http {
+                transport: Transport::Tls,
+                host,
+                ..
+            },
+            Some(_),
+        ) = (&self.address, &self.config.certificate_authority)
+        {
+            self.sent_chain.prefetch(self.server(host));
+        }
         let mut callbacks = RemoteCallbacks::new();
         callbacks
             .credentials(move |url, user, allowed| {
@@ -261,9 +273,20 @@ impl Connection {
             // The system's authorities decide, as libgit2 checked already.
             return Ok(CertificateCheckStatus::CertificatePassthrough);
         };
-        certificate::check(authority, certificate.data(), host)
+        self.sent_chain
+            .check(authority, certificate.data(), self.server(host))
             .map(|()| CertificateCheckStatus::CertificateOk)
             .map_err(Failure::Certificate)
+    }
+
+    /// libgit2 names only the host. After a redirect to another one, the port is a guess.
+    fn server<'a>(&'a self, host: &'a str) -> Server<'a> {
+        let port = match address::place(self.address.url()) {
+            Some((Transport::Tls, home, port)) if home.eq_ignore_ascii_case(host) => port,
+            _ => 443,
+        };
+        let proxy = &self.config.proxy;
+        Server { host, port, proxy }
     }
 
     fn trust_host_key(&self, offered: Offered<'_>, host: &str) -> Result<(), Failure> {

@@ -28,6 +28,7 @@ mod credentials;
 mod error;
 mod folders;
 mod handles;
+mod handshake;
 mod history;
 mod host_keys;
 mod known_hosts;

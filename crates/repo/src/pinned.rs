@@ -55,6 +55,7 @@ impl Remote {
             config,
             address,
             abandoned: hanging.0.clone(),
+            sent_chain: Arc::default(),
         })))
     }
 

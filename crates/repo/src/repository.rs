@@ -54,6 +54,7 @@ impl Repository {
                 config,
                 address,
                 abandoned: Abandoned::default(),
+                sent_chain: Arc::default(),
             }),
             store,
             proposals: Heads::new(),
@@ -82,6 +83,7 @@ impl Repository {
             config,
             address,
             abandoned: self.connection.abandoned.clone(),
+            sent_chain: Arc::clone(&self.connection.sent_chain),
         });
         Ok(())
     }

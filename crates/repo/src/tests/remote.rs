@@ -4,9 +4,10 @@ use super::world::World;
 use crate::{Config, Credentials, Error, Repository};
 use openssl::asn1::Asn1Time;
 use openssl::bn::BigNum;
+use openssl::ec::{EcGroup, EcKey};
 use openssl::hash::MessageDigest;
+use openssl::nid::Nid;
 use openssl::pkey::{PKey, Private};
-use openssl::rsa::Rsa;
 use openssl::ssl::{SslAcceptor, SslMethod};
 use openssl::x509::extension::{BasicConstraints, SubjectAlternativeName};
 use openssl::x509::{X509, X509Builder, X509NameBuilder};
@@ -15,6 +16,8 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+const HOME: &str = "127.0.0.1";
 
 /// Answers every request with the same bytes and keeps the requests. Its thread ends with the process.
 struct Server {
@@ -27,21 +30,24 @@ impl Server {
         Self::serve(answer.to_owned(), None)
     }
 
-    fn serve(answer: String, tls: Option<SslAcceptor>) -> Self {
+    /// Each connection gets its own thread, and the acceptor of that moment.
+    fn serve(answer: String, tls: Option<Arc<Mutex<SslAcceptor>>>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let heard = Arc::new(Mutex::new(String::new()));
         let hears = Arc::clone(&heard);
         std::thread::spawn(move || {
             while let Ok((stream, _)) = listener.accept() {
-                match &tls {
+                let tls = tls.as_ref().map(|tls| tls.lock().unwrap().clone());
+                let (answer, hears) = (answer.clone(), Arc::clone(&hears));
+                std::thread::spawn(move || match tls {
                     None => talk(stream, &answer, &hears),
                     Some(tls) => {
                         if let Ok(stream) = tls.accept(stream) {
                             talk(stream, &answer, &hears);
                         }
                     }
-                }
+                });
             }
         });
         Self { address, heard }
@@ -216,11 +222,8 @@ fn a_certificate_counts_only_if_the_named_authority_signed_it_for_this_host() {
     let empty = world.folder.path().join("empty.pem");
     std::fs::write(&empty, b"").unwrap();
     let serve = |name: &str| {
-        let (leaf, key) = certificate("leaf", Some((&authority, &authority_key)), name);
-        let mut tls = SslAcceptor::mozilla_intermediate(SslMethod::tls_server()).unwrap();
-        tls.set_private_key(&key).unwrap();
-        tls.set_certificate(&leaf).unwrap();
-        Server::serve(status("404 Not Found", ""), Some(tls.build()))
+        let tls = acceptor((&authority, &authority_key), name, &[]);
+        Server::serve(status("404 Not Found", ""), Some(Arc::new(Mutex::new(tls))))
     };
     let (right, wrong) = (serve("127.0.0.1"), serve("10.9.9.9"));
     let mut shown = String::new();
@@ -244,12 +247,118 @@ fn a_certificate_counts_only_if_the_named_authority_signed_it_for_this_host() {
     assert!(!wrong.heard.lock().unwrap().contains("GET"));
 }
 
+#[test]
+fn the_root_is_enough_if_the_server_sends_its_intermediate() {
+    let world = World::new();
+    let (root, root_key) = certificate("root", None, "");
+    let (stranger, stranger_key) = certificate("root", None, "");
+    let file = world.folder.path().join("root.pem");
+    std::fs::write(&file, root.to_pem().unwrap()).unwrap();
+    let below = |signer, address| certificate("issuing", Some(signer), address);
+    let (first, second) = (below((&root, &root_key), ""), below((&root, &root_key), ""));
+    let foreign = below((&stranger, &stranger_key), "");
+    let no_authority = below((&root, &root_key), "10.9.9.9");
+    let sending = |(issuer, key): &(X509, PKey<Private>), address, chain: &[&X509]| {
+        acceptor((issuer, key), address, chain)
+    };
+    let tls = Arc::new(Mutex::new(sending(&first, HOME, &[&first.0])));
+    let server = Server::serve(status("404 Not Found", ""), Some(Arc::clone(&tls)));
+    let mut config = config(&world, format!("https://{}/fleet.git", server.address));
+    config.certificate_authority = Some(file);
+    let mut repository = Repository::open(config).unwrap();
+    for (name, acceptor, is_trusted) in [
+        ("the intermediate", sending(&first, HOME, &[&first.0]), true),
+        (
+            "its successor",
+            sending(&second, HOME, &[&second.0, &root]),
+            true,
+        ),
+        ("no intermediate", sending(&first, HOME, &[]), false),
+        (
+            "another's intermediate",
+            sending(&foreign, HOME, &[&first.0]),
+            false,
+        ),
+        (
+            "another root",
+            sending(&foreign, HOME, &[&foreign.0, &stranger]),
+            false,
+        ),
+        (
+            "a leaf as issuer",
+            sending(&no_authority, HOME, &[&no_authority.0]),
+            false,
+        ),
+        (
+            "another host",
+            sending(&first, "10.9.9.9", &[&first.0]),
+            false,
+        ),
+    ] {
+        *tls.lock().unwrap() = acceptor;
+        server.heard.lock().unwrap().clear();
+        let error = repository.fetch(None).unwrap_err().chain();
+        let expected = if is_trusted {
+            "RepositoryNotFound"
+        } else {
+            "CertificateRefused"
+        };
+        assert!(error.starts_with(expected), "{name}: {error}");
+        assert_eq!(
+            server.heard.lock().unwrap().contains("GET"),
+            is_trusted,
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn the_intermediates_come_through_a_proxy_too() {
+    let (root, root_key) = certificate("root", None, "");
+    let tls = acceptor((&root, &root_key), HOME, &[&root]);
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let proxy = format!("bot:p%40ss@{}", listener.local_addr().unwrap());
+    // The proxy plays the server behind it too.
+    let asked = std::thread::spawn(move || {
+        let (mut stream, mut request) = (listener.accept().unwrap().0, [0; 1024]);
+        let length = stream.read(&mut request).unwrap();
+        stream.write_all(b"HTTP/1.1 200 Connected\r\n\r\n").unwrap();
+        drop(tls.accept(stream));
+        String::from_utf8_lossy(&request[..length]).into_owned()
+    });
+    let server = crate::certificate::Server {
+        host: HOME,
+        port: 8443,
+        proxy: &crate::Proxy::Direct,
+    };
+    let chain = crate::handshake::sent_chain_through(Some(&proxy), server).unwrap();
+    assert_eq!(chain[1..], [root]);
+    assert_eq!(
+        asked.join().unwrap(),
+        "CONNECT 127.0.0.1:8443 HTTP/1.1\r\nHost: 127.0.0.1:8443\r\nProxy-Authorization: Basic Ym90OnBAc3M=\r\n\r\n"
+    );
+}
+
+/// Shows a new leaf for this address, and sends these certificates after it.
+fn acceptor(signer: (&X509, &PKey<Private>), address: &str, chain: &[&X509]) -> SslAcceptor {
+    let (leaf, key) = certificate("leaf", Some(signer), address);
+    let mut tls = SslAcceptor::mozilla_intermediate(SslMethod::tls_server()).unwrap();
+    tls.set_private_key(&key).unwrap();
+    tls.set_certificate(&leaf).unwrap();
+    for certificate in chain {
+        tls.add_extra_chain_cert((*certificate).clone()).unwrap();
+    }
+    tls.build()
+}
+
+/// One without an address is an authority.
 fn certificate(
     name: &str,
     signer: Option<(&X509, &PKey<Private>)>,
     address: &str,
 ) -> (X509, PKey<Private>) {
-    let key = PKey::from_rsa(Rsa::generate(2048).unwrap()).unwrap();
+    let curve = EcGroup::from_curve_name(Nid::X9_62_PRIME256V1).unwrap();
+    let key = PKey::from_ec_key(EcKey::generate(&curve).unwrap()).unwrap();
     let mut subject = X509NameBuilder::new().unwrap();
     subject.append_entry_by_text("CN", name).unwrap();
     let subject = subject.build();
@@ -265,25 +374,17 @@ fn certificate(
     builder
         .set_not_after(&Asn1Time::days_from_now(2).unwrap())
         .unwrap();
-    match signer {
-        None => {
-            builder.set_issuer_name(&subject).unwrap();
-            let authority = BasicConstraints::new().critical().ca().build().unwrap();
-            builder.append_extension(authority).unwrap();
-            builder.sign(&key, MessageDigest::sha256()).unwrap();
-        }
-        Some((authority, authority_key)) => {
-            builder.set_issuer_name(authority.subject_name()).unwrap();
-            let context = builder.x509v3_context(Some(authority), None);
-            let names = SubjectAlternativeName::new()
-                .ip(address)
-                .build(&context)
-                .unwrap();
-            builder.append_extension(names).unwrap();
-            builder
-                .sign(authority_key, MessageDigest::sha256())
-                .unwrap();
-        }
-    }
+    let issuer = signer.map_or(&*subject, |(issuer, _)| issuer.subject_name());
+    builder.set_issuer_name(issuer).unwrap();
+    let extension = if address.is_empty() {
+        BasicConstraints::new().critical().ca().build()
+    } else {
+        SubjectAlternativeName::new()
+            .ip(address)
+            .build(&builder.x509v3_context(None, None))
+    };
+    builder.append_extension(extension.unwrap()).unwrap();
+    let signing_key = signer.map_or(&key, |(_, key)| key);
+    builder.sign(signing_key, MessageDigest::sha256()).unwrap();
     (builder.build(), key)
 }

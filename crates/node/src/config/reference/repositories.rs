@@ -134,7 +134,7 @@ pub(super) const CREDENTIALS: Part = Part {
             "file",
             "the system's",
             "git-ca.pem",
-            "authorities that alone may sign the server's certificate",
+            "authorities that alone may sign the server's certificate; the root is enough if the server sends its intermediates",
         ),
     ],
 };
