@@ -33,6 +33,7 @@ pub mod planted;
 mod planted;
 mod pods;
 mod proposal;
+pub mod pull_requests;
 mod reading;
 mod renderings;
 mod replicated;
@@ -135,6 +136,7 @@ pub struct Engine {
     exchange: exchange::Exchange,
     alertmanagers: Vec<alerts::Alertmanager>,
     journals: security::Journals,
+    pull_requests: pull_requests::PullRequests,
     targets: BTreeMap<TargetKey, TargetMemory>,
     /// Targets of all members that ask for an object of another application.
     contesting: BTreeSet<TargetKey>,
@@ -195,6 +197,7 @@ impl Engine {
             exchange: exchange::Exchange::default(),
             alertmanagers: Vec::new(),
             journals: security::Journals::default(),
+            pull_requests: pull_requests::PullRequests::default(),
             targets: BTreeMap::new(),
             contesting: BTreeSet::new(),
             applies: 0,

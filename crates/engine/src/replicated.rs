@@ -2,6 +2,7 @@
 
 use crate::Engine;
 use crate::effect::{Effect, Level};
+use crate::pull_requests::PullRequests;
 use crate::security::Journals;
 use regraft_model::finding::TargetStatus;
 use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
@@ -20,8 +21,10 @@ impl Engine {
         effects: &mut Vec<Effect>,
     ) {
         self.journals = Journals::default();
+        self.pull_requests = PullRequests::default();
         for (key, value) in pairs {
             self.journals.follow(key, Some(value));
+            self.pull_requests.follow(key, Some(value));
         }
         let pairs = pairs
             .iter()
@@ -72,8 +75,12 @@ impl Engine {
         self.look_afresh(now, &others, effects);
         self.proposals.reached(index);
         for write in writes {
-            self.follow_journal(write);
-            let (Write::Put { key, .. } | Write::Delete { key }) = write;
+            let (key, value) = match write {
+                Write::Put { key, value } => (key, Some(value.as_slice())),
+                Write::Delete { key } => (key, None),
+            };
+            self.follow_journal(key, value);
+            self.pull_requests.follow(key, value);
             let key = String::from_utf8_lossy(key);
             self.dirty.everything |= concerns_everything(&key);
             self.touch_written(&key);

@@ -18,7 +18,6 @@ use regraft_model::{
     Timestamp,
 };
 use regraft_state::memo::Memo;
-use regraft_state::store::Write;
 use regraft_state::table::prefix;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,12 +52,8 @@ impl Journals {
 
 impl Engine {
     /// Follows a write of the state, if it changes a journal.
-    pub(crate) fn follow_journal(&mut self, write: &Write) {
-        let changed = match write {
-            Write::Put { key, value } => self.journals.follow(key, Some(value)),
-            Write::Delete { key } => self.journals.follow(key, None),
-        };
-        let Some((cluster, namespace)) = changed else {
+    pub(crate) fn follow_journal(&mut self, key: &[u8], value: Option<&[u8]>) {
+        let Some((cluster, namespace)) = self.journals.follow(key, value) else {
             return;
         };
         let is_concerned = |target: &&TargetKey| {

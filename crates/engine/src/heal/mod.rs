@@ -199,7 +199,7 @@ impl Engine {
             application: &application,
             effects,
         };
-        if now > silence::deadline(incident, &application.policy) {
+        if now > silence::deadline(incident, &application.policy) && !self.awaits_forge(step) {
             let next = self.rung_timed_out(step);
             let next = next.or_else(|| self.review_timed_out(step));
             return Some(next.unwrap_or_else(|| give_up(incident)));

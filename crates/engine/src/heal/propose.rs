@@ -59,6 +59,9 @@ impl Engine {
             );
             return wait(step, message, vec![]);
         }
+        if let Some(why) = self.unconfirmed_pull_request(step) {
+            return wait(step, why, vec![]);
+        }
         if !incident.is_approved() && !incident.has_timed_out() {
             return self.other_first(step, plan);
         }

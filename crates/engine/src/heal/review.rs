@@ -2,7 +2,8 @@
 //!
 //! Guarantees: no guard ends an approved proposal. It waits, says for what, and pages once; only the end of the failure, a
 //! commit, a veto or a second `approvalTimeout` ends it. `onApprovalTimeout: Proceed` settles only the mode `propose`. The plan is
-//! then decided again on fresh evidence, and passes every guard like one in the mode `auto`.
+//! then decided again on fresh evidence, and passes every guard like one in the mode `auto`. A proposal with a pull request
+//! proceeds only once the forge has shown, after the deadline, that no person closed it.
 
 use super::commit::{noted, refusal_of, replan};
 use super::propose::proposal_branch;
@@ -11,8 +12,11 @@ use crate::Engine;
 use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::Answer;
-use regraft_model::{Guard, GuardResult, Plan, Policy, Remedy, Timestamp};
-use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
+use regraft_model::{Guard, GuardResult, Plan, Policy, Remedy, Seconds, Timestamp};
+use regraft_state::command::{Note, STATUS_FORMAT, TROUBLE_FORMAT, Transition};
+
+/// How long after its deadline a proposal waits for the forge. A closing may take five minutes to become a veto.
+const FORGE_WAIT: Seconds = Seconds(600);
 
 /// Reason of the step that says that regraft cannot carry out an approval for now.
 pub(super) const APPROVAL_BLOCKED: &str = "ApprovalBlocked";
@@ -32,7 +36,8 @@ impl Engine {
             && !incident.is_approved()
             && !incident.has_timed_out();
         let plan = incident.plan.as_ref().filter(|_| is_unanswered)?;
-        if self.proceeds(incident, plan) {
+        let unconfirmed = self.unconfirmed_pull_request(step);
+        if self.proceeds(incident, plan) && unconfirmed.is_none() {
             let diff_hash = plan.diff_hash.clone();
             return Some(Transition::Note(Note::ReviewTimedOut { diff_hash }));
         }
@@ -41,11 +46,35 @@ impl Engine {
             policy.name
         );
         if policy.review.on_timeout == OnTimeout::Proceed
-            && let Some(why) = needs_person(incident, plan)
+            && let Some(why) = needs_person(incident, plan).or(unconfirmed)
         {
             message = format!("{message}, and it cannot proceed without a person: {why}");
         }
         Some(end(OutcomeKind::Escalated, message, incident.blamed()))
+    }
+
+    /// Whether a proposal outlasts its deadline, because a person may have closed its pull request.
+    pub(super) fn awaits_forge(&self, step: &Step<'_>) -> bool {
+        step.now <= step.incident.deadline.plus(FORGE_WAIT)
+            && self.unconfirmed_pull_request(step).is_some()
+    }
+
+    /// Why a proposal that would proceed by now has to wait for the forge.
+    pub(super) fn unconfirmed_pull_request(&self, step: &Step<'_>) -> Option<String> {
+        let (incident, plan) = (step.incident, step.incident.plan.as_ref()?);
+        // Before this format, the leader may be a member that confirms nothing.
+        let is_due = self.view.format >= STATUS_FORMAT
+            && incident.phase == Phase::Proposed
+            && step.now > incident.deadline
+            && !incident.is_approved()
+            && self.proceeds(incident, plan);
+        let pull = self.pull_requests.of(&plan.id).filter(|_| is_due)?;
+        (pull.unanswered_at < Some(incident.deadline)).then(|| {
+            format!(
+                "the forge has not confirmed that pull request {} is still open",
+                pull.number
+            )
+        })
     }
 
     /// Whether regraft commits a proposal that nobody answers.

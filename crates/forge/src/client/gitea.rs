@@ -49,6 +49,14 @@ impl Api for Gitea<'_> {
         call.paged().get().map(pulls)
     }
 
+    fn closed_pulls(&self) -> Result<Vec<Pull>, Error> {
+        let call = self.0.project("list pull requests", &["pulls"]);
+        call.with("state", "closed")
+            .with("limit", "1")
+            .get()
+            .map(pulls)
+    }
+
     fn closed_by(&self, number: u64) -> Result<Option<Account>, Error> {
         #[derive(Deserialize)]
         struct Event {

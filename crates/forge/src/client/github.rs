@@ -180,6 +180,14 @@ impl Api for GitHub<'_> {
         call.paged().get().map(pulls)
     }
 
+    fn closed_pulls(&self) -> Result<Vec<Pull>, Error> {
+        let call = self.0.project("list pull requests", &["pulls"]);
+        call.with("state", "closed")
+            .with("per_page", "1")
+            .get()
+            .map(pulls)
+    }
+
     fn open(&self, branch: &str, base: &str, text: &Text<'_>) -> Result<Pull, Error> {
         let body = json!({"head": branch, "base": base, "title": text.title, "body": text.body});
         let call = self.0.project("open a pull request", &["pulls"]);
@@ -203,17 +211,20 @@ impl Api for GitHub<'_> {
         call.tell(Method::PATCH, &json!({"state": "closed"}))
     }
 
+    /// The issue itself names the user too, but reading it needs the permission for issues.
     fn closed_by(&self, number: u64) -> Result<Option<Account>, Error> {
         #[derive(Deserialize)]
-        struct Issue {
-            closed_by: Option<UserShape>,
+        struct Event {
+            event: String,
+            actor: Option<UserShape>,
         }
-        let action = "read who closed a pull request";
-        let issue: Issue = self
+        let path = ["issues", &number.to_string(), "events"];
+        let events: Vec<Event> = self
             .0
-            .project(action, &["issues", &number.to_string()])
-            .get()?;
-        Ok(issue.closed_by.map(Account::from))
+            .project("read who closed a pull request", &path)
+            .list()?;
+        let closed = events.into_iter().rfind(|event| event.event == "closed");
+        Ok(closed.and_then(|event| event.actor).map(Account::from))
     }
 
     /// GitHub creates the labels that it lacks.

@@ -157,6 +157,14 @@ impl Api for GitLab<'_> {
         call.with("order_by", "updated_at").paged().get().map(pulls)
     }
 
+    fn closed_pulls(&self) -> Result<Vec<Pull>, Error> {
+        let call = self.0.project("list merge requests", &["merge_requests"]);
+        call.with("state", "closed")
+            .with("per_page", "1")
+            .get()
+            .map(pulls)
+    }
+
     fn open(&self, branch: &str, base: &str, text: &Text<'_>) -> Result<Pull, Error> {
         let body = json!({
             "source_branch": branch,

@@ -93,6 +93,8 @@ pub(crate) trait Api {
     fn pulls_of(&self, branch: &str, base: &str) -> Result<Vec<Pull>, Error>;
     /// One page of open pull requests, the last updated first.
     fn open_pulls(&self, base: &str) -> Result<Vec<Pull>, Error>;
+    /// A closed pull request, if the project has any.
+    fn closed_pulls(&self) -> Result<Vec<Pull>, Error>;
     fn open(&self, branch: &str, base: &str, text: &Text<'_>) -> Result<Pull, Error>;
     fn describe(&self, number: u64, text: &Text<'_>) -> Result<(), Error>;
     fn close(&self, number: u64) -> Result<(), Error>;
@@ -151,6 +153,20 @@ impl Forge {
         let mut pulls = self.api().open_pulls(base)?;
         pulls.retain(|it| !it.is_fork && it.base == base && it.state == PullState::Open);
         Ok(pulls)
+    }
+
+    /// Makes the calls that find pull requests into `base`, and that find who closed one. A veto depends on them. The last
+    /// call needs any pull request in the project.
+    ///
+    /// # Errors
+    /// Any [`Error`].
+    pub fn check_pulls(&self, base: &str) -> Result<(), Error> {
+        let api = self.api();
+        let (open, closed) = (api.open_pulls(base)?, api.closed_pulls()?);
+        if let Some(pull) = closed.first().or(open.first()) {
+            api.closed_by(pull.number)?;
+        }
+        Ok(())
     }
 
     /// The newest state of each context of a commit.

@@ -16,6 +16,7 @@ use crate::text::{self, Note};
 use crate::{Account, Pull, PullState};
 use regraft_api::{Repair, Story};
 use regraft_model::incident::Phase;
+use regraft_model::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
 /// A closed pull request must stay closed this long to be a veto. People close and reopen one to run its checks again.
@@ -41,6 +42,13 @@ pub struct Record {
     pub told: String,
     /// The planning during which it was closed without a veto.
     pub left: Option<String>,
+    /// Whether a bot closed it. Any other closing may be a person's refusal, even if it is no veto.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_closed_by_bot: bool,
+    /// When the forge showed, after the proposal's deadline, that no person has closed or merged it. The engine waits for this
+    /// before `onApprovalTimeout: Proceed`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unanswered_at: Option<Timestamp>,
     /// Whether its incident has ended, and it says so.
     pub is_done: bool,
 }

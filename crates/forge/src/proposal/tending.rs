@@ -7,6 +7,7 @@ use crate::text::{self, Note};
 use crate::{Error, Forge, Pull, PullState};
 use regraft_api::{Repair, Story};
 use regraft_model::git::PROPOSAL_BRANCHES;
+use regraft_model::incident::Phase;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
 
@@ -20,6 +21,8 @@ pub struct Case {
     pub story: Story,
     /// The newest commit of the tracked branch that the engine has accepted.
     pub head: Option<Revision>,
+    /// The incident's deadline.
+    pub deadline: Timestamp,
     /// Its page in the dashboard.
     pub link: Option<String>,
     /// Labels to set.
@@ -98,7 +101,26 @@ impl Tending {
             repair,
             files,
         };
-        self.perform(step, &work, now).inspect_err(|_| self.begin())
+        let is_fresh = matches!(step, Step::Find | Step::Open);
+        let progress = self
+            .perform(step, &work, now)
+            .inspect_err(|_| self.begin())?;
+        if is_fresh && case.story.phase == Phase::Proposed {
+            self.note_unanswered(case.deadline, now);
+        }
+        Ok(progress)
+    }
+
+    /// Records whether the forge has just shown that nobody answered by the deadline. The first such moment stays, so that the
+    /// record does not change with each round.
+    fn note_unanswered(&mut self, deadline: Timestamp, now: Timestamp) {
+        let is_unanswered = match &self.seen {
+            Seen::Pull(pull, _) => pull.state == PullState::Open || self.record.is_closed_by_bot,
+            Seen::Nothing | Seen::Unknown => false,
+        };
+        let moments = [self.record.unanswered_at, Some(now)];
+        let first = moments.into_iter().flatten().find(|at| *at >= deadline);
+        self.record.unanswered_at = first.filter(|_| is_unanswered);
     }
 
     fn perform(&mut self, step: Step, work: &Work<'_>, now: Timestamp) -> Result<Progress, Error> {
@@ -140,6 +162,8 @@ impl Tending {
             Step::Leave(note) => {
                 work.tell(number, &note)?;
                 self.record.left = Some(text::version(repair));
+                self.record.is_closed_by_bot = matches!(&self.seen,
+                    Seen::Pull(_, Some(Closing { by: Some(by), .. })) if by.is_bot);
             }
             Step::Close => {
                 api.close(number)?;
@@ -173,6 +197,7 @@ impl Tending {
         self.record.merged_by.clone_from(&pull.merged_by);
         if pull.state != PullState::Closed {
             (self.record.left, self.closed) = (None, None);
+            self.record.is_closed_by_bot = false;
         }
         self.seen = Seen::Pull(pull, None);
     }

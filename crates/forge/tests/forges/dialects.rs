@@ -133,7 +133,15 @@ fn a_pull_request_lives_on_github() {
             "GET /pulls?head=acme%3Aregraft%2Fshop-42.1&state=all",
             ok(json!([pull("closed")])),
         ),
-        ("GET /issues/7", ok(json!({"closed_by": user("alice")}))),
+        (
+            "GET /issues/7/events?per_page=50&page=1",
+            ok(json!([
+                {"event": "closed", "actor": user("bob")},
+                {"event": "reopened", "actor": null},
+                {"event": "closed", "actor": user("alice")},
+                {"event": "labeled", "actor": user("carol")},
+            ])),
+        ),
         (
             "GET (site)/user",
             reply(

@@ -31,6 +31,8 @@ use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
 
 const OPENED_AT: Timestamp = Timestamp(1_800_000_000_000);
+/// Of every proposal; rounds count their time from 0.
+const DEADLINE: Timestamp = Timestamp(1_800_000);
 const BRANCH: &str = "regraft/shop-42.1";
 
 fn seeded() -> Config {
@@ -167,6 +169,7 @@ fn round(
     let case = Case {
         story,
         head: Some(commit("c")),
+        deadline: DEADLINE,
         link: None,
         labels: vec!["regraft".into()],
         reviewers: Vec::new(),

@@ -83,7 +83,7 @@ fn test(repository: &config::Repository) -> Option<Tested> {
     let mut ask = || -> Result<Option<bool>, Error> {
         user = forge.account()?.unwrap_or_default().name;
         let may_write = forge.may_write()?;
-        forge.open_pulls(repository.branch.as_str())?;
+        forge.check_pulls(repository.branch.as_str())?;
         Ok(may_write)
     };
     let message = match ask() {

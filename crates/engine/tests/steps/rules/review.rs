@@ -5,6 +5,8 @@ use crate::shop::running;
 use crate::yard::says;
 use regraft_model::incident::Phase;
 use regraft_state::command::Command;
+use regraft_state::memo::MemoWrite;
+use serde_json::json;
 
 const ESCALATES: &str = "approvalTimeout: 1m, ";
 const PROCEEDS: &str = "approvalTimeout: 1m, onApprovalTimeout: Proceed, ";
@@ -49,6 +51,43 @@ fn proceed_commits_it_after_a_new_dry_run_and_counts_as_no_person() {
         "Nobody answered in time, and the policy lets it proceed",
     );
     assert!(!message.contains("Approved by"), "{message}");
+}
+
+/// The leader records the pull request, and when the forge last showed it unanswered.
+fn record_pull_request(scene: &mut Scene, unanswered_at: Option<i64>) {
+    let key = format!("forge/pull/{}", scene.incident().id);
+    let write = MemoWrite {
+        expected: scene.shop.desk.memo_revision(&key),
+        text: Some(json!({"number": 7, "unansweredAt": unanswered_at}).to_string()),
+        key,
+    };
+    let asked = scene.shop.desk.replicate(&Command::WriteMemo(write));
+    scene.answer(asked);
+}
+
+#[test]
+fn proceed_waits_until_the_forge_shows_the_pull_request_open_after_the_deadline() {
+    let mut scene = proposed("propose", PROCEEDS, "");
+    let deadline = scene.incident().deadline.0;
+    record_pull_request(&mut scene, Some(deadline - 1));
+    scene.wait(30);
+    says(&scene.incident().waits_for, "pull request 7 is still open");
+    assert!(!scene.has_pushed());
+    record_pull_request(&mut scene, Some(deadline + 29_000));
+    scene.wait(3);
+    assert!(scene.has_pushed(), "{:#?}", scene.incident().steps);
+}
+
+#[test]
+fn proceed_never_commits_a_pull_request_whose_closing_stays_unresolved() {
+    let mut scene = proposed("propose", PROCEEDS, "");
+    record_pull_request(&mut scene, None);
+    scene.wait(605);
+    says(
+        &outcome(&scene.incident()),
+        "it cannot proceed without a person: the forge has not confirmed that pull request 7 is still open",
+    );
+    assert!(!scene.has_pushed());
 }
 
 #[test]

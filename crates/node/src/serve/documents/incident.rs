@@ -3,11 +3,9 @@
 use crate::serve::member::Member;
 use crate::serve::memos;
 use regraft_api::{IncidentDocument, PullRequestDocument};
-use regraft_model::id::{IncidentId, PlanId};
+use regraft_engine::pull_requests::pull_memo;
+use regraft_model::id::IncidentId;
 use std::time::Duration;
-
-/// The memos of pull requests.
-pub(in crate::serve) const PULL_MEMOS: &str = "forge/pull/";
 
 /// Most suspects that are read; a story names the others by their ids.
 const SUSPECTS_MAX: usize = 10;
@@ -26,12 +24,6 @@ pub(in crate::serve) async fn explained(
         tracing::debug!(%error, incident = %document.incident.id, "the plan's commits cannot be shown");
     }
     document
-}
-
-/// The key of a plan's memo. That of the first plan has the incident's id.
-pub(in crate::serve) fn pull_memo(plan: &PlanId) -> String {
-    let plan = plan.as_str();
-    format!("{PULL_MEMOS}{}", plan.strip_suffix(".1").unwrap_or(plan))
 }
 
 /// The pull request of an incident's newest plan. Its URL comes from the forge, and becomes a link.

@@ -3,7 +3,7 @@
 mod incident;
 mod members;
 
-pub(super) use incident::{GIT_BOUND, PULL_MEMOS, explained, pull_memo, pull_request};
+pub(super) use incident::{GIT_BOUND, explained, pull_request};
 pub(super) use members::{Asked, members};
 
 use super::git::Asks;

@@ -6,8 +6,8 @@
 //! own clone ───> reviews ───┘
 //! ```
 //!
-//! Guarantees: the three loops of a repository wait for no other, and the engine waits for none of them. So a dead forge
-//! delays no repair. Each loop starts from the state and from the forge whenever this member begins to lead.
+//! Guarantees: the three loops of a repository wait for no other, and a dead forge delays no repair but one that would
+//! proceed past its own pull request. Each loop starts from the state and from the forge whenever this member begins to lead.
 
 mod link;
 mod proposals;

@@ -7,11 +7,11 @@ use super::link::{Link, Retry, Work};
 use crate::clock;
 use crate::failure;
 use crate::serve::documents;
-use crate::serve::documents::PULL_MEMOS;
 use crate::serve::live::Follower;
 use crate::serve::memos::{self, Kept, Unwritten};
 use regraft_api::{IncidentDocument, Story};
 use regraft_engine::Event;
+use regraft_engine::pull_requests::{PULL_MEMOS, pull_memo};
 use regraft_forge::Kind;
 use regraft_forge::proposal::{Case, Files, Progress, Record, Tending, as_of, plans, was_proposed};
 use regraft_model::id::{IncidentId, PlanId};
@@ -154,7 +154,7 @@ impl Proposals<'_> {
 impl Entry {
     /// None if the incident needs no pull request now.
     fn of(link: &Link, plan: &PlanId, incident: &Incident) -> Option<Self> {
-        let (was_proposed, key) = (was_proposed(incident), documents::pull_memo(plan));
+        let (was_proposed, key) = (was_proposed(incident), pull_memo(plan));
         if incident.is_open() && !was_proposed {
             return None;
         }
@@ -256,6 +256,7 @@ impl Entry {
         let head = |view: &View| Some(view.heads.get(&link.repository.name)?.revision.clone());
         Arc::new(Case {
             head: follower.read(head),
+            deadline: self.incident.deadline,
             link: link.member.config.dashboard.link(&story.id),
             story,
             labels: link.settings.labels.clone(),
@@ -361,5 +362,29 @@ async fn prune(link: &Link) {
         {
             return tracing::debug!(%error, key, "a memo is not deleted");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_engine::pull_requests::PullRequest;
+
+    #[test]
+    fn the_engine_reads_the_record_of_a_pull_request() {
+        let (number, unanswered_at) = (7, Some(Timestamp(5)));
+        let record = Record {
+            number,
+            unanswered_at,
+            ..Record::default()
+        };
+        let read: PullRequest = serde_json::from_value(serde_json::json!(record)).unwrap();
+        assert_eq!(
+            read,
+            PullRequest {
+                number,
+                unanswered_at
+            }
+        );
     }
 }
