@@ -211,6 +211,8 @@ pub const PLACEMENT: &[&str] = &[
     "schedulerName",
     "hostNetwork",
     "volumes",
+    "resources",
+    "resourceClaims",
 ];
 /// Fields of a container that do so, too.
 pub const CONTAINER_PLACEMENT: &[&str] = &["resources", "ports"];
