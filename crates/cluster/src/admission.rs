@@ -1,27 +1,28 @@
 //! Asks the admission of a cluster about the writes of a plan.
 //!
-//! Guarantees: every write is a dry run. A warning is no objection, and neither is a disruption budget. Objects take all their
-//! fields by force, because the server reports a conflict before it asks any policy.
+//! Guarantees: every write is a dry run. An object gets the dry run of a sync, so it has an objection exactly if the sync would
+//! be refused. A warning is no objection. A write that has to wait for another one, or for a disruption budget, is unasked.
 
 use crate::classify::{failure, failure_of};
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::request::{self, Effect, Ownership};
 use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
-use crate::{Cluster, access, act, attempt};
+use crate::{Cluster, access, act, attempt, siblings};
 use futures::future::{join, join_all};
 use futures::{StreamExt, stream};
 use kube::client::Body;
 use regraft_model::admission::{Ground, Objection};
 use regraft_model::apply::{
-    Act, ActRequest, ApplyFailure, DISRUPTION_BUDGET, KindVersion, Retry, Write,
+    Act, ActRequest, ApplyFailure, DISRUPTION_BUDGET, KindVersion, Retry, StagedObject, Write,
 };
+use regraft_model::config::Conflicts;
 use regraft_model::object::FIELD_MANAGER;
 use regraft_model::{Object, ObjectKey};
 use serde_json::json;
 
-/// Reasons of failures that say nothing about admission: the object has gone or changed, or an eviction has to wait.
-const BESIDE_THE_POINT: [&str; 3] = ["NotFound", "Changed", DISRUPTION_BUDGET];
+/// Reasons why an act has nothing left to do: its object has gone, or another has its name.
+const OBSOLETE_ACT: [&str; 2] = ["NotFound", "Changed"];
 /// Reasons of failures that are not transient, and are no answer about the object either.
 const NO_ANSWER: [&str; 2] = ["Credentials", "Unauthorized"];
 
@@ -29,11 +30,26 @@ const NO_ANSWER: [&str; 2] = ["Credentials", "Unauthorized"];
 type Miss = Option<(Ground, String)>;
 
 impl Cluster {
-    /// The objections to applying these objects, and to these acts. Both run within the limits of `acts`. Nothing is written.
+    /// As [`Cluster::admit_staged`], for objects that take their fields from any other manager.
     pub async fn admit(&self, objects: &[Object], acts: &ActRequest) -> Vec<Objection> {
+        let staged = objects.iter().map(|object| StagedObject {
+            object: object.clone(),
+            conflicts: Conflicts::Force,
+            leave: Vec::new(),
+        });
+        self.admit_staged(&staged.collect::<Vec<_>>(), acts).await
+    }
+
+    /// The objections to applying these objects, and to these acts. Both run within the limits of `acts`. Nothing is written.
+    pub async fn admit_staged(
+        &self,
+        objects: &[StagedObject],
+        acts: &ActRequest,
+    ) -> Vec<Objection> {
         let misses = match self.link.connection() {
             Ok(connection) => {
-                let applies = stream::iter(objects).map(|it| apply(&connection, it));
+                let applies =
+                    stream::iter(objects).map(|staged| apply(&connection, staged, objects));
                 let applies = applies.buffered(MAX_STAGE_IN_FLIGHT).collect::<Vec<_>>();
                 let others = join_all(acts.acts.iter().map(|it| rehearse(&connection, acts, it)));
                 let both = access::within(acts.access.clone(), join(applies, others));
@@ -48,19 +64,61 @@ impl Cluster {
     }
 }
 
-async fn apply(connection: &Connection, object: &Object) -> Result<(), Miss> {
-    let key = object.key();
-    let told = |error: Error| missed(&error, &failure_of(&object.0, Some(object.key()), &error));
-    let kind = KindVersion::of(object);
-    let resource = connection.discovery.find(connection, &kind).await;
-    let resource = resource.map_err(told)?;
-    if let Some(refusal) = access::refusal(&key, resource.scope) {
-        return Err(Some((Ground::Unfit, refusal.message)));
+async fn apply(
+    connection: &Connection,
+    staged: &StagedObject,
+    all: &[StagedObject],
+) -> Result<(), Miss> {
+    let Err(failure) = attempt::try_out(connection, staged, Effect::DryRun).await else {
+        return Ok(());
+    };
+    let key = staged.object.key();
+    let objects = all.iter().map(|other| &other.object);
+    let mut others = objects.filter(|other| other.key() != key);
+    if let Some(needed) = others.find(|other| waits_for(&failure, &staged.object, other)) {
+        let message = format!(
+            "{key}: no dry run is possible before {} is applied",
+            needed.key()
+        );
+        return Err(Some((Ground::Unasked, message)));
     }
-    let path = request::object_path(&resource, &key).map_err(told)?;
+    // The server reports a conflict before it asks any policy, and the failure of a Secret does not say who refused it.
+    if failure.retry == Retry::Stalled
+        && let Err(error) = force(connection, &staged.object).await
+        && is_policy(&error)
+    {
+        return Err(Some(objection(
+            Ground::Denied,
+            &failure_of(&staged.object.0, Some(key), &error),
+        )));
+    }
+    Err(Some(objection(ground(&failure), &failure)))
+}
+
+/// Whether a sync would succeed where this dry run failed, because it applies `other` first.
+fn waits_for(failure: &ApplyFailure, object: &Object, other: &Object) -> bool {
+    match other.kind() {
+        "Namespace" => failure.reason == "NamespaceMissing" && other.name() == object.namespace(),
+        "CustomResourceDefinition" => {
+            (siblings::waits_for_its_kind(failure) || failure.reason == "Invalid")
+                && (other.text("/spec/group"), other.text("/spec/names/kind"))
+                    == (object.group(), object.kind())
+        }
+        _ => siblings::is_missed(failure, &other.key()),
+    }
+}
+
+/// A dry run that takes all fields from their managers.
+async fn force(connection: &Connection, object: &Object) -> Result<(), Error> {
+    let (key, kind) = (object.key(), KindVersion::of(object));
+    let resource = connection.discovery.find(connection, &kind).await?;
+    if access::refusal(&key, resource.scope).is_some() {
+        return Ok(());
+    }
+    let path = request::object_path(&resource, &key)?;
     let body = attempt::body(&resource, object);
     let request = request::apply(&path, FIELD_MANAGER, body, Effect::DryRun, Ownership::Take);
-    send(connection, &key, request).await.map_err(told)
+    send(connection, &key, request).await
 }
 
 /// Sends the write that the act would make now.
@@ -119,22 +177,38 @@ async fn send(
     answer.map(drop)
 }
 
-/// What a failure means for a plan.
+/// What the failure of an act means for a plan.
 fn missed(error: &Error, failure: &ApplyFailure) -> Miss {
-    // The failure of a Secret withholds the server's words.
-    let says =
-        |words| matches!(error, Error::Refused { status, .. } if status.message.contains(words));
-    let reason = failure.reason.as_str();
-    let is_policy = says("ValidatingAdmissionPolicy") && says("denied request");
-    let ground = match failure.retry {
-        _ if is_policy || reason == "WebhookDenied" => Ground::Denied,
-        _ if BESIDE_THE_POINT.contains(&reason) => return None,
+    let ground = match failure.reason.as_str() {
+        _ if is_policy(error) => Ground::Denied,
+        reason if OBSOLETE_ACT.contains(&reason) => return None,
+        // The eviction waits until the budget allows it.
+        DISRUPTION_BUDGET => Ground::Unasked,
         // The Eviction API never ends such a pod, and says so with a 500.
-        _ if says("more than one PodDisruptionBudget") => Ground::Unfit,
-        Retry::Transient => Ground::Unanswered,
-        _ if NO_ANSWER.contains(&reason) => Ground::Unanswered,
-        Retry::Waiting | Retry::Stalled => Ground::Unfit,
+        _ if says(error, "more than one PodDisruptionBudget") => Ground::Unfit,
+        _ => ground(failure),
     };
+    Some(objection(ground, failure))
+}
+
+fn ground(failure: &ApplyFailure) -> Ground {
+    match failure.retry {
+        Retry::Transient => Ground::Unanswered,
+        _ if NO_ANSWER.contains(&failure.reason.as_str()) => Ground::Unanswered,
+        Retry::Waiting | Retry::Stalled => Ground::Unfit,
+    }
+}
+
+fn objection(ground: Ground, failure: &ApplyFailure) -> (Ground, String) {
     let key = failure.key.clone().unwrap_or_default();
-    Some((ground, format!("{key}: {}", failure.message)))
+    (ground, format!("{key}: {}", failure.message))
+}
+
+fn is_policy(error: &Error) -> bool {
+    (says(error, "ValidatingAdmissionPolicy") && says(error, "denied request"))
+        || (says(error, "admission webhook") && says(error, "denied the request"))
+}
+
+fn says(error: &Error, words: &str) -> bool {
+    matches!(error, Error::Refused { status, .. } if status.message.contains(words))
 }

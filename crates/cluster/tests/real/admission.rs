@@ -3,7 +3,8 @@
 use crate::world::{BOUND, INSTALLATION, World, deployment, ours, shared};
 use regraft_model::access::ServiceAccount;
 use regraft_model::admission::Ground;
-use regraft_model::apply::{Act, ActRequest};
+use regraft_model::apply::{Act, ActRequest, StagedObject};
+use regraft_model::config::Conflicts;
 use regraft_model::operation::Incarnation;
 use regraft_model::{Object, TargetKey, Timestamp};
 use regraft_testbed::{ApiClient, Stopwatch, Webhook, wait};
@@ -43,6 +44,8 @@ fn policies_and_webhooks_judge_the_writes_of_a_plan_and_nothing_is_written() {
 
     gate.each_engine_is_heard_in_its_own_words();
     gate.a_conflict_hides_no_policy();
+    gate.what_a_sync_cannot_apply_is_refused();
+    gate.what_a_sync_resolves_is_not_refused();
     gate.a_secret_is_judged_without_words();
     gate.the_service_account_makes_the_requests();
     gate.operations_are_judged_and_not_carried_out();
@@ -204,6 +207,55 @@ impl Gate {
         );
     }
 
+    fn what_a_sync_cannot_apply_is_refused(&self) {
+        let mut other_selector = web("2");
+        other_selector.0["spec"]["selector"]["matchLabels"]["tier"] = json!("front");
+        other_selector.0["spec"]["template"]["metadata"]["labels"]["tier"] = json!("front");
+        check(&self.apply(other_selector), Ground::Unfit, "cannot change");
+        let staged = [StagedObject {
+            object: web("2"),
+            conflicts: Conflicts::Refuse,
+            leave: Vec::new(),
+        }];
+        let acts = acts("", vec![]);
+        let objections = self
+            .runtime
+            .block_on(self.world.cluster.admit_staged(&staged, &acts));
+        let told = Vec::from_iter(
+            objections
+                .into_iter()
+                .map(|objection| (objection.ground, objection.message)),
+        );
+        check(&told, Ground::Unfit, "owned by kustomize-controller");
+    }
+
+    fn what_a_sync_resolves_is_not_refused(&self) {
+        let mut recreated = web("2");
+        recreated.0["spec"]["strategy"] = json!({"type": "Recreate"});
+        assert_eq!(self.apply(recreated), []);
+        let namespace = ours(
+            NAMESPACE,
+            "v1",
+            "Namespace",
+            ("", "admitted-later"),
+            json!({}),
+        );
+        let settings = ours(
+            NAMESPACE,
+            "v1",
+            "ConfigMap",
+            ("admitted-later", "settings"),
+            json!({}),
+        );
+        check(&self.apply(settings.clone()), Ground::Unfit, "not found");
+        let told = self.admit(&[namespace, settings], &acts("", vec![]));
+        check(
+            &told,
+            Ground::Unasked,
+            "before Namespace admitted-later is applied",
+        );
+    }
+
     fn a_secret_is_judged_without_words(&self) {
         let data = json!({"stringData": {"password": "hunter2"}});
         let secret = ours(NAMESPACE, "v1", "Secret", (NAMESPACE, "taken"), data);
@@ -257,7 +309,8 @@ impl Gate {
             json!({"metadata": {"name": "web"}, "spec": {"minAvailable": 1, "selector": {}}});
         let budgets = "/apis/policy/v1/namespaces/admitted/poddisruptionbudgets";
         self.api.create(budgets, &budget).unwrap();
-        assert_eq!(self.admit(&[], &acts("a", vec![evict])), []);
+        let told = self.admit(&[], &acts("a", vec![evict]));
+        check(&told, Ground::Unasked, self.pod.name());
 
         assert!(
             !self

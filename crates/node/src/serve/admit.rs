@@ -141,8 +141,7 @@ pub(super) async fn here(member: &Member, question: Question) -> Vec<Objection> 
     let asking = async {
         let target = (application, cluster);
         let staged = staged(member, &question.installation, target, question.objects).await;
-        let staged = staged.ok_or("the member is stopping")?.objects.into_iter();
-        let objects = staged.map(|it| it.object).collect();
+        let objects = staged.ok_or("the member is stopping")?.objects;
         let acts = ActRequest {
             target: TargetKey::new(&application.name, cluster),
             operation: question.operation,

@@ -19,7 +19,7 @@ use regraft_model::apply::{
     StagedObject,
 };
 use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::object::{Object, ObjectKey};
+use regraft_model::object::ObjectKey;
 use regraft_model::packed::Packed;
 use regraft_model::release::InspectRequest;
 use std::collections::{BTreeMap, BTreeSet};
@@ -309,11 +309,11 @@ impl Clusters {
     /// The objections of a cluster's admission to these objects and acts; nothing is written.
     pub(super) async fn admit(
         &self,
-        objects: Vec<Object>,
+        objects: Vec<StagedObject>,
         acts: ActRequest,
     ) -> Result<Vec<Objection>, String> {
         let name = acts.target.cluster.clone();
-        let work = |cluster: Cluster| async move { cluster.admit(&objects, &acts).await };
+        let work = |cluster: Cluster| async move { cluster.admit_staged(&objects, &acts).await };
         self.ask(&name, work).await
     }
 
