@@ -2,7 +2,8 @@
 //!
 //! Expected flow: the caller takes a decided plan, runs its [`admission_request`], adds the answer to [`Case::admissions`], and
 //! decides again. Guard Admission is silent until then, so a plan that another guard holds back costs no request.
-//! Guarantees: only a policy can refuse a rollback, or the undoing of an earlier repair.
+//! Guarantees: the guard passes only if every cluster accepted every dry run. Any refusal, and any silence that lasts, stops
+//! any plan. If regraft has no way to try a write, the plan goes on without the guard, and [`unchecked`] says so.
 
 use crate::case::Case;
 use crate::draft::touched_objects;
@@ -11,19 +12,19 @@ use crate::guards::{is_seen, result, signals_of};
 use regraft_model::admission::{AdmissionRequest, Ground, Objection, Rehearsal};
 use regraft_model::apply::Act;
 use regraft_model::operation::{Incarnation, Operation, Task};
-use regraft_model::plan::{Action, Answer};
+use regraft_model::plan::{Action, Answer, Rejected};
 use regraft_model::text::counted;
 use regraft_model::{
-    Application, ClusterName, Edit, Guard, GuardResult, Object, Plan, Remedy, Seconds, Signal,
-    TargetKey, Timestamp,
+    Application, ClusterName, Edit, Guard, GuardResult, Object, Plan, Seconds, Signal, TargetKey,
+    Timestamp,
 };
 use regraft_render::manifests;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most objects of one application in a dry run. Workloads come first.
+/// Most objects of one application in a dry run. Workloads come first, with the namespaces and kinds that others need.
 const MAX_OBJECTS: usize = 200;
-/// Shortest wait for a cluster or webhook that does not answer: its pod may be restarting. An undo waits no longer.
+/// Shortest wait for a cluster or webhook that does not answer: its pod may be restarting.
 const LEAST_PATIENCE: Seconds = Seconds(30);
 
 /// The answers on one tip, by the [`diff_hash`] of the edits.
@@ -63,15 +64,56 @@ pub fn admission_request(case: &Case<'_>, plan: &Plan) -> Option<AdmissionReques
     })
 }
 
-/// The guard; silent until the clusters have been asked.
-pub(crate) fn guard(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Option<GuardResult> {
+/// The guard; silent until the clusters have been asked, and if a write is [`unchecked`].
+pub(crate) fn guard(case: &Case<'_>, edits: &[Edit]) -> Option<GuardResult> {
     let admission = case.admissions.get(&diff_hash(edits))?;
-    let is_undo = matches!(action.remedy(), None | Some(Remedy::RollbackDeployment));
-    let first = |ground| {
-        let objections = admission.objections.iter();
-        let mut objections = objections.filter(move |it| it.ground == ground).peekable();
+    let refusal = admission
+        .first(Ground::Denied)
+        .or_else(|| admission.first(Ground::Unfit));
+    let (answer, message) = if let Some(refusal) = refusal {
+        (
+            Answer::Refused,
+            format!("the dry run is refused in {refusal}"),
+        )
+    } else if let Some(silence) = admission.first(Ground::Unanswered) {
+        let patience = case.application.policy.rollout_wait.max(LEAST_PATIENCE);
+        let until = admission.since.plus(patience);
+        let answer = if case.now < until {
+            Answer::Wait(until)
+        } else {
+            Answer::Refused
+        };
+        (answer, format!("the dry run gets no answer in {silence}"))
+    } else if admission.objections.is_empty() {
+        let clusters = counted(admission.clusters, "cluster");
+        (
+            Answer::Passed,
+            format!("the dry run succeeds in {clusters}"),
+        )
+    } else {
+        return None;
+    };
+    Some(result(Guard::Admission, answer, message))
+}
+
+/// Why a plan goes on without a complete dry run; none if it had one.
+pub(crate) fn unchecked(case: &Case<'_>, diff_hash: &str) -> Option<Rejected> {
+    let reason = case.admissions.get(diff_hash)?.first(Ground::Unasked)?;
+    Some(Rejected {
+        alternative: "wait for admission".to_owned(),
+        message: format!("it is unchecked in {reason}"),
+    })
+}
+
+impl Admission {
+    /// The first objection of a kind, and the number of other clusters that have one.
+    fn first(&self, ground: Ground) -> Option<String> {
+        let objections = self.objections.iter();
+        let mut objections = objections
+            .filter(|objection| objection.ground == ground)
+            .peekable();
         let first = *objections.peek()?;
-        let clusters: BTreeSet<_> = objections.map(|it| &it.cluster).collect();
+        let clusters: BTreeSet<_> = objections.map(|objection| &objection.cluster).collect();
         Some(match clusters.len() - 1 {
             0 => format!("{}: {}", first.cluster, first.message),
             others => {
@@ -79,32 +121,7 @@ pub(crate) fn guard(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Option<
                 format!("{} and {others}: {}", first.cluster, first.message)
             }
         })
-    };
-    // The apply creates namespaces and CRDs first, and takes fields over. Its dry run may succeed where this one fails.
-    let unfit = first(Ground::Unfit);
-    let refusal = first(Ground::Denied).or_else(|| unfit.clone().filter(|_| !is_undo));
-    let patience = match is_undo {
-        true => LEAST_PATIENCE,
-        false => case.application.policy.rollout_wait.max(LEAST_PATIENCE),
-    };
-    let until = admission.since.plus(patience);
-    let silent = |told| format!("the dry run gets no answer in {told}");
-    let (answer, message) = match (refusal, first(Ground::Unanswered)) {
-        (Some(told), _) => (Answer::Refused, format!("the dry run is refused in {told}")),
-        (None, Some(told)) if case.now < until => (Answer::Wait(until), silent(told)),
-        (None, Some(told)) if !is_undo => (Answer::Refused, silent(told)),
-        (None, unanswered) => (
-            Answer::Passed,
-            match unanswered.or(unfit).or_else(|| first(Ground::Unasked)) {
-                Some(told) => format!("no policy refused it, but it is unchecked in {told}"),
-                None => format!(
-                    "the dry run succeeds in {}",
-                    counted(admission.clusters, "cluster")
-                ),
-            },
-        ),
-    };
-    Some(result(Guard::Admission, answer, message))
+    }
 }
 
 /// The objects that edits change, in the repaired application and in all others that read the files.
@@ -130,7 +147,10 @@ fn of_manifests(case: &Case<'_>, plan: &Plan) -> Option<Vec<Rehearsal>> {
 }
 
 fn rehearsal(case: &Case<'_>, application: &Application, mut objects: Vec<Object>) -> Rehearsal {
-    objects.sort_by_key(|it| it.0.pointer("/spec/template").is_none());
+    objects.sort_by_key(|object| {
+        object.0.pointer("/spec/template").is_none()
+            && !matches!(object.kind(), "Namespace" | "CustomResourceDefinition")
+    });
     objects.truncate(MAX_OBJECTS);
     Rehearsal {
         application: application.clone(),

@@ -2,13 +2,17 @@
 
 use crate::blame::repaired;
 use crate::case::Case;
+use crate::draft::touched_objects;
 use crate::edit::{diff_hash, restored};
 use crate::guards;
 use crate::line::{self, OPTIONS, changed_paths, path_of, same_file};
 use crate::message::{MAX_SUBJECT_CHARS, trailers};
-use regraft_model::plan::{Action, Answer, Delivery};
+use crate::partial::text_after;
+use crate::splice::blob_id;
+use regraft_model::plan::{Action, Answer, Delivery, Part};
 use regraft_model::{Guard, Mode, ObjectKey, Plan, Revision};
-use regraft_render::manifests;
+use regraft_render::{Rendered, manifests};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A broken promise of a plan.
@@ -56,7 +60,7 @@ pub enum Violation {
     /// A change by a commit that is no suspect would be lost.
     #[error("it loses the change of {path} by {by}, which is no suspect")]
     LosesChange {
-        /// The file.
+        /// The file; the object if only a part of a file goes back.
         path: String,
         /// The commit.
         by: Revision,
@@ -167,23 +171,40 @@ fn edits(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
             found.push(Violation::StaleBefore(path()));
         }
         let mode = base.files.get(&edit.path).map(|file| file.mode);
-        if path_of(tip, edit) == OPTIONS {
-            let trial = case.trial(&plan.edits);
-            if !trial.is_ok_and(|it| !it.reconfigures && same_file(&it.files, base, OPTIONS)) {
-                found.push(Violation::NotRestored(path()));
-            }
-        } else if !edit.parts.is_empty() {
-            found.extend(lost_beside(edit, case));
-        } else if edit.after != blob_in(base) || mode.is_some_and(|mode| mode != edit.mode) {
+        let is_restored = if edit.parts.is_empty() {
+            edit.after == blob_in(base) && mode.is_none_or(|mode| mode == edit.mode)
+        } else {
+            is_from_history(edit, case)
+        };
+        let reconfigures = path_of(tip, edit) == OPTIONS
+            && !case
+                .trial(&plan.edits)
+                .is_ok_and(|trial| !trial.reconfigures && !same_file(&trial.files, tip, OPTIONS));
+        if !is_restored || reconfigures {
             found.push(Violation::NotRestored(path()));
         }
-        if same_file(base, tip, path_of(tip, edit)) {
+        let is_unchanged = if edit.parts.is_empty() {
+            same_file(base, tip, &edit.path)
+        } else {
+            edit.before == edit.after
+        };
+        if is_unchanged {
             found.push(Violation::EditWithoutChange(path()));
         }
     }
 }
 
-/// What a file that is put together from parts would lose of the tip, besides what failing workloads run on.
+/// Whether an edit's parts make its blob, from versions of the same file and the separators between fields.
+fn is_from_history(edit: &regraft_model::Edit, case: &Case<'_>) -> bool {
+    let is_held = |part: &Part| match part {
+        Part::Held { .. } => true,
+        Part::New { text } => text.chars().all(|c| c == ',' || c.is_whitespace()),
+    };
+    let made = text_after(case.history, edit).map(|text| blob_id(&text.bytes));
+    made.is_some() && made == edit.after && edit.parts.iter().all(is_held)
+}
+
+/// What a plain manifest that only suspects changed would lose: each object must be the tip's or the verified one.
 fn lost_beside(edit: &regraft_model::Edit, case: &Case<'_>) -> Option<Violation> {
     let (tip, base) = (&case.history.tip, &case.history.base);
     let after = restored(tip, base, std::slice::from_ref(edit));
@@ -208,7 +229,7 @@ fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     let edited: BTreeSet<&str> = plan.edits.iter().map(|edit| path_of(tip, edit)).collect();
     let is_apart = |path: &str| {
         let mut apart = plan.edits.iter().filter(|edit| !edit.parts.is_empty());
-        apart.any(|edit| edit.path == path)
+        apart.any(|edit| path_of(tip, edit) == path)
     };
     let mut by_suspects: BTreeSet<&str> = BTreeSet::new();
     let mut foreign: Vec<(&Revision, &str)> = Vec::new();
@@ -234,9 +255,17 @@ fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
         found.push(Violation::NotBySuspect((*path).to_owned()));
     }
     for path in by_suspects.difference(&edited) {
-        if !same_file(base, tip, path) {
+        // Later commits may have replaced all that the suspects wrote.
+        let is_shared = foreign.iter().any(|(_, other)| other == path);
+        if !same_file(base, tip, path) && !is_shared {
             found.push(Violation::LeftUnrestored((*path).to_owned()));
         }
+    }
+    if foreign.iter().any(|(_, path)| is_apart(path)) {
+        found.extend(lost_values(plan, case));
+    } else if !case.is_built() && !foreign.iter().any(|(_, path)| by_suspects.contains(path)) {
+        let apart = plan.edits.iter().filter(|edit| !edit.parts.is_empty());
+        found.extend(apart.filter_map(|edit| lost_beside(edit, case)));
     }
     found.extend(
         foreign
@@ -247,6 +276,87 @@ fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
                 by: by.clone(),
             }),
     );
+}
+
+/// The single values of objects, by object and path.
+type Values = BTreeMap<(ObjectKey, String), Value>;
+
+/// The commits that are no suspects, and whose value a partial revert would replace with the one before it. This compares
+/// built objects, so it does not rely on the merge of texts.
+fn lost_values(plan: &Plan, case: &Case<'_>) -> BTreeSet<Violation> {
+    let render = |tree: &regraft_model::SourceTree| line::render(case.application, tree).ok();
+    let after = case.after(&plan.edits).ok().and_then(|tree| render(&tree));
+    let (Some(base), Some(tip), Some(after)) =
+        (render(&case.history.base), render(&case.history.tip), after)
+    else {
+        return BTreeSet::new();
+    };
+    let mut changed = touched_objects(&tip, &after);
+    changed.retain(|_, (_, after)| after.is_some());
+    let values = |rendered: &Rendered| {
+        let mut values = Values::new();
+        for object in rendered.objects.iter().map(|one| &one.object) {
+            if changed.contains_key(&object.key()) {
+                flatten(&mut values, &object.key(), "", &object.0);
+            }
+        }
+        values
+    };
+    let mut replaced = BTreeMap::new();
+    let mut before = values(&base);
+    for commit in &case.history.commits {
+        let Some(now) = render(&commit.tree).map(|rendered| values(&rendered)) else {
+            continue;
+        };
+        for field in before
+            .keys()
+            .chain(now.keys())
+            .filter(|field| before.get(*field) != now.get(*field))
+        {
+            if plan.undoes().suspects.contains(&commit.revision) {
+                replaced.remove(field);
+            } else {
+                replaced.insert(
+                    field.clone(),
+                    (before.get(field).cloned(), &commit.revision),
+                );
+            }
+        }
+        before = now;
+    }
+    let after = values(&after);
+    replaced
+        .into_iter()
+        .filter(|(field, (old, _))| after.get(field) == old.as_ref())
+        .map(|((object, _), (_, by))| Violation::LosesChange {
+            path: object.to_string(),
+            by: by.clone(),
+        })
+        .collect()
+}
+
+/// A list counts as one value unless its items have names: positions move when a revert removes an item.
+fn flatten(values: &mut Values, object: &ObjectKey, path: &str, value: &Value) {
+    let children: Option<Vec<(&str, &Value)>> = match value {
+        Value::Object(fields) => Some(
+            fields
+                .iter()
+                .map(|(name, field)| (name.as_str(), field))
+                .collect(),
+        ),
+        Value::Array(items) => items
+            .iter()
+            .map(|item| Some((item["name"].as_str()?, item)))
+            .collect(),
+        _ => None,
+    };
+    let Some(children) = children else {
+        values.insert((object.clone(), path.to_owned()), value.clone());
+        return;
+    };
+    for (name, child) in children {
+        flatten(values, object, &format!("{path}/{name}"), child);
+    }
 }
 
 fn effect(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {

@@ -160,7 +160,7 @@ pub(crate) fn restore(case: &Case<'_>, draft: &Draft<'_>, asked: Vec<GuardResult
         restored_inputs: line::digests(&draft.restored_inputs),
     });
     let mut plan = planned(case, action, draft.edits.clone(), asked);
-    plan.rejected = rejected(case, draft);
+    plan.rejected.extend(rejected(case, draft));
     plan.message = message::write(case, draft, &plan);
     plan
 }
@@ -187,9 +187,9 @@ pub(crate) fn planned(
         message: String::new(),
         mode: case.application.mode,
         delivery: delivery(case, &asked, &diff_hash),
+        rejected: Vec::from_iter(crate::admission::unchecked(case, &diff_hash)),
         diff_hash,
         guards: asked,
-        rejected: vec![],
         choice: None,
     }
 }

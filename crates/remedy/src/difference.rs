@@ -5,6 +5,7 @@
 
 use crate::case::Case;
 use crate::draft::touched_objects;
+use crate::hooks::without_hooks;
 use crate::message::cut;
 use regraft_model::field::Step;
 use regraft_model::text::{counted, one_line, redact};
@@ -35,7 +36,7 @@ pub(crate) fn write(text: &mut String, case: &Case<'_>, plan: &Plan) {
     let [before, after] =
         [&case.history.tip, &trial.files].map(|it| manifests(case.application, it));
     let mut lines = Vec::new();
-    for (key, sides) in touched_objects(&before, &after) {
+    for (key, sides) in without_hooks(case.application, touched_objects(&before, &after)) {
         match sides {
             (None, _) => lines.push(format!("{key}: created")),
             (_, None) => lines.push(format!("{key}: deleted")),

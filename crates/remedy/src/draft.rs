@@ -1,13 +1,15 @@
-//! From the history to the exact edits: which commits are suspects, and what restores their files.
+//! From the history to the exact edits: which commits are suspects, and what reverts them.
 //!
-//! Guarantees: the edits put exactly the files that suspects changed among the application's inputs back to the bytes of
-//! the last verified revision; the failing workloads' inputs then are those of that revision; no change by another
-//! commit is lost.
+//! Guarantees: the edits touch only files that suspects changed among the application's inputs. A file that nobody else changed
+//! goes back to the last verified revision, except for the releases of other workloads in it. In any other file, only the
+//! suspects' hunks go back. The failing workloads then have their verified inputs, and no change by another commit is lost.
 
 use crate::case::{Basis, Case, Stop};
 use crate::edit::restored;
-use crate::line::{self, Inputs, Line, OPTIONS, changed_paths, same_file};
+use crate::hooks::{self, HookRuns, without_hooks};
+use crate::line::{self, Inputs, Line, OPTIONS, changed_paths, path_of, same_file};
 use crate::options;
+use crate::partial::{is_read_by_pods, revert_hunks, spare_other_workloads};
 use crate::splice::{Sides, edit_of};
 use regraft_model::plan::{Touch, Touched};
 use regraft_model::text::{one_line, truncate};
@@ -27,6 +29,10 @@ pub(crate) struct Draft<'a> {
     /// Commits after the last verified revision that stay.
     pub(crate) kept: Vec<&'a Commit>,
     pub(crate) edits: Vec<Edit>,
+    /// Whether the edits revert hunks, and so do not restore the verified files or documents.
+    pub(crate) is_partial: bool,
+    /// The hooks that the suspects started.
+    pub(crate) hook_runs: HookRuns,
     /// What happens to objects.
     pub(crate) touched: Vec<Touched>,
     /// Objects as they are at the tip and as they would be, for the touched ones.
@@ -37,6 +43,14 @@ pub(crate) struct Draft<'a> {
     pub(crate) suspect_inputs: Inputs,
     /// The inputs of the same workloads once it is committed.
     pub(crate) restored_inputs: Inputs,
+}
+
+/// Edits that give the failing workloads their verified inputs.
+struct Revert {
+    edits: Vec<Edit>,
+    /// The objects after the edits.
+    after: Rendered,
+    is_partial: bool,
 }
 
 /// Drafts the repair, or says why there is none.
@@ -65,62 +79,45 @@ pub(crate) fn draft<'a>(
             ),
         ));
     }
-    let paths: BTreeSet<&str> = suspects
-        .iter()
-        .flat_map(|&index| changed_paths(line.before(index).files, line.after[index].files))
-        .collect();
     // A failed hook holds back the rest of its release. Restored alone, it would let the rest go out.
-    let release = |rendered| line::release(case.application, rendered);
+    let release = |rendered: &Rendered| line::release(case.application, rendered);
     let is_ordered = release(&tip).or_else(|| release(&base)).is_some();
-    let apart = match is_ordered {
-        true => Vec::new(),
-        false => apart(case, line, (&tip, &base), &failing, &paths),
+    let documents = if is_ordered {
+        Vec::new()
+    } else {
+        apart(case, line, (&tip, &base), &failing, &suspect_paths(line))
     };
-    let whole: BTreeSet<&str> = paths
-        .into_iter()
-        .filter(|path| !apart.iter().any(|edit| edit.path == *path))
-        .collect();
-    conflict(line, &suspects, &whole)?;
-    let mut edits = edits(case, &whole);
-    edits.extend(apart);
-    let blamed = commits(line, |index| suspects.contains(&index));
-    let has_options =
-        whole.contains(OPTIONS) && !same_file(&case.history.base, &case.history.tip, OPTIONS);
-    if has_options {
-        edits.push(restored_options(case).ok_or_else(|| not_spliced(case, &blamed))?);
-    }
-    edits.sort_by(|one, other| one.path.cmp(&other.path));
-    if edits.is_empty() {
-        return Err(nothing_to_restore(case, line, &suspects));
-    }
-    let after_files = case.after(&edits)?;
-    if has_options
-        && (case.trial(&edits)?.reconfigures
-            || !same_file(&after_files, &case.history.base, OPTIONS))
+    let mut revert = revert(case, line, &failing, &documents)?;
+    // Plain manifests are divided by documents. A leak is reverted with its whole commit, or not at all.
+    let is_divisible = case.is_built() || revert.is_partial;
+    if is_divisible && !is_ordered && case.knows_troubles && case.incident.class.signal().is_none()
     {
-        return Err(not_spliced(case, &blamed));
+        let spared = spare_other_workloads(case, &failing, &revert.edits, (&tip, &revert.after))?;
+        if let Some((edits, after)) = spared {
+            revert = Revert {
+                edits,
+                after,
+                is_partial: true,
+            };
+        }
     }
-    let after = render_or_stop(case, &after_files, "RestoreBroken", "the restored tree")?;
-    if line::inputs(&after, &failing) != line.base.inputs {
-        return Err(Stop::escalate(
-            "RestoreInsufficient",
-            format!(
-                "restoring the suspects' files does not give the failing workloads what they ran on at {}",
-                case.history.from.short()
-            ),
-        ));
-    }
-    let mixes_releases = match (release(&after), release(&base)) {
+    let mixes_releases = match (release(&revert.after), release(&base)) {
         // The suspect brought the first hook, and later commits may rely on it.
-        (None, None) => is_ordered && !touched_objects(&base, &after).is_empty(),
+        (None, None) => is_ordered && !touched_objects(&base, &revert.after).is_empty(),
         (after, base) => after != base,
     };
-    let objects = touched_objects(&tip, &after);
+    let objects = without_hooks(case.application, touched_objects(&tip, &revert.after));
     Ok(Draft {
+        hook_runs: if is_ordered {
+            hooks::runs(case, line, &failing)
+        } else {
+            HookRuns::new()
+        },
         failing,
-        suspects: blamed,
+        suspects: commits(line, |index| suspects.contains(&index)),
         kept: commits(line, |index| !suspects.contains(&index)),
-        edits,
+        edits: revert.edits,
+        is_partial: revert.is_partial,
         touched: objects.iter().map(touch).collect(),
         objects,
         mixes_releases,
@@ -129,17 +126,119 @@ pub(crate) fn draft<'a>(
     })
 }
 
+/// Reverts the suspects in each file that they changed. `documents` are the edits that restore single documents.
+fn revert(
+    case: &Case<'_>,
+    line: &Line<'_>,
+    failing: &BTreeSet<ObjectKey>,
+    documents: &[Edit],
+) -> Result<Revert, Stop> {
+    let suspects = line.suspects();
+    let in_documents = |path: &str| documents.iter().find(|edit| edit.path == path).cloned();
+    let (mut by_hunks, mut by_documents) = (Vec::new(), Vec::new());
+    let (mut conflict, mut is_partial) = (None, false);
+    for path in suspect_paths(line) {
+        let document = in_documents(path);
+        let Some(other) = other_change(line, &suspects, path) else {
+            let edit = match document {
+                Some(edit) => Some(edit),
+                None => whole_file(case, line, path)?,
+            };
+            by_hunks.extend(edit.clone());
+            by_documents.extend(edit);
+            continue;
+        };
+        let stop = conflict.get_or_insert_with(|| conflict_with(other, path));
+        if !case.knows_troubles {
+            return Err(stop.clone());
+        }
+        let hunks = revert_hunks(case.history, line, &suspects, path);
+        let is_same = |edit: &Edit| {
+            hunks
+                .as_ref()
+                .is_some_and(|hunks| hunks.after == edit.after)
+        };
+        let same = document.clone().filter(is_same);
+        is_partial |= same.is_none();
+        by_hunks.extend(same.or(hunks.clone()));
+        by_documents.extend(document.or(hunks));
+    }
+    // Hunks do not follow a document that a later commit has moved within its file.
+    let fallback = (by_documents != by_hunks).then_some(by_documents);
+    let mut failure = None;
+    for mut edits in [by_hunks].into_iter().chain(fallback) {
+        edits.sort_by(|one, other| one.path.cmp(&other.path));
+        match prove(case, line, failing, &edits) {
+            Ok(after) => {
+                return Ok(Revert {
+                    edits,
+                    after,
+                    is_partial,
+                });
+            }
+            Err(stop @ Stop::Try(_)) => return Err(stop),
+            Err(stop) => failure = Some(stop),
+        }
+    }
+    Err(conflict
+        .or(failure)
+        .unwrap_or_else(|| nothing_to_restore(case, line, &suspects)))
+}
+
+/// The objects after edits, if the failing workloads have their verified inputs among them.
+fn prove(
+    case: &Case<'_>,
+    line: &Line<'_>,
+    failing: &BTreeSet<ObjectKey>,
+    edits: &[Edit],
+) -> Result<Rendered, Stop> {
+    let suspects = line.suspects();
+    if edits.is_empty() {
+        return Err(nothing_to_restore(case, line, &suspects));
+    }
+    let files = case.after(edits)?;
+    if edits
+        .iter()
+        .any(|edit| path_of(&case.history.tip, edit) == OPTIONS)
+    {
+        let is_restored = same_file(&files, &case.history.base, OPTIONS)
+            || other_change(line, &suspects, OPTIONS).is_some();
+        if case.trial(edits)?.reconfigures || !is_restored {
+            return Err(not_spliced(case, line));
+        }
+    }
+    let after = render_or_stop(case, &files, "RestoreBroken", "the restored tree")?;
+    if line::inputs(&after, failing) != line.base.inputs {
+        return Err(Stop::escalate(
+            "RestoreInsufficient",
+            format!(
+                "restoring the suspects' files does not give the failing workloads what they ran on at {}",
+                case.history.from.short()
+            ),
+        ));
+    }
+    Ok(after)
+}
+
+fn suspect_paths<'a>(line: &Line<'a>) -> BTreeSet<&'a str> {
+    let suspects = line.suspects().into_iter();
+    suspects
+        .flat_map(|index| changed_paths(line.before(index).files, line.after[index].files))
+        .collect()
+}
+
 /// The edit that restores the Application's build options.
 fn restored_options(case: &Case<'_>) -> Option<Edit> {
     let (tip, base) = (&case.history.tip.definition, &case.history.base.definition);
     options::restore(tip.as_ref()?, base.as_ref()?).filter(|_| case.knows_troubles)
 }
 
-fn not_spliced(case: &Case<'_>, suspects: &[&Commit]) -> Stop {
+fn not_spliced(case: &Case<'_>, line: &Line<'_>) -> Stop {
+    let suspects = line.suspects();
     let message = format!(
         "{}: regraft cannot restore the build options and leave the rest of the file as it is: revert {} yourself",
         case.application.location,
-        named(suspects)
+        named(&commits(line, |index| suspects.contains(&index)))
     );
     Stop::escalate("CannotEdit", message)
 }
@@ -249,50 +348,51 @@ fn superseded(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Whether restoring would lose what a commit that is no suspect did to one of the files.
-fn conflict(line: &Line<'_>, suspects: &[usize], paths: &BTreeSet<&str>) -> Result<(), Stop> {
+/// The newest commit that is no suspect, and whose change would be lost if the whole file went back.
+fn other_change<'a>(line: &Line<'a>, suspects: &[usize], path: &str) -> Option<&'a Commit> {
     let first = suspects.first().copied().unwrap_or(0);
-    for path in paths {
-        let lost = (0..line.after.len()).rev().find(|&index| {
-            let (before, after) = (line.before(index).files, line.after[index].files);
-            let changed = !suspects.contains(&index) && !same_file(before, after, path);
-            // Before the first suspect only what was left of the changes counts.
-            let left = match index < first {
-                true => line.before(first).files,
-                false => after,
-            };
-            changed && !same_file(left, line.base.files, path)
-        });
-        if let Some(commit) = lost.and_then(|index| line.after[index].commit) {
-            return Err(Stop::escalate(
-                "Conflict",
-                format!(
-                    "{path} was also changed by {} ({}), which is no suspect and would be lost; repair it by hand",
-                    commit.revision.short(),
-                    truncate(&one_line(commit.subject()), 80),
-                ),
-            ));
-        }
-    }
-    Ok(())
+    let lost = (0..line.after.len()).rev().find(|&index| {
+        let (before, after) = (line.before(index).files, line.after[index].files);
+        let changed = !suspects.contains(&index) && !same_file(before, after, path);
+        // Before the first suspect only what was left of the changes counts.
+        let left = if index < first {
+            line.before(first).files
+        } else {
+            after
+        };
+        changed && !same_file(left, line.base.files, path)
+    });
+    line.after[lost?].commit
 }
 
-fn edits(case: &Case<'_>, paths: &BTreeSet<&str>) -> Vec<Edit> {
+fn conflict_with(commit: &Commit, path: &str) -> Stop {
+    let message = format!(
+        "{path} was also changed by {} ({}), which is no suspect and would be lost; repair it by hand",
+        commit.revision.short(),
+        truncate(&one_line(commit.subject()), 80),
+    );
+    Stop::escalate("Conflict", message)
+}
+
+/// The edit that restores a file, or the build options; none if the tip has the verified ones.
+fn whole_file(case: &Case<'_>, line: &Line<'_>, path: &str) -> Result<Option<Edit>, Stop> {
     let (base, tip) = (&case.history.base, &case.history.tip);
-    paths
-        .iter()
-        .filter(|path| **path != OPTIONS && !same_file(base, tip, path))
-        .map(|path| {
-            let (before, after) = (tip.files.get(*path), base.files.get(*path));
-            Edit {
-                path: (*path).to_owned(),
-                before: before.map(|file| file.blob.clone()),
-                after: after.map(|file| file.blob.clone()),
-                mode: after.or(before).map(|file| file.mode).unwrap_or_default(),
-                parts: Vec::new(),
-            }
-        })
-        .collect()
+    if same_file(base, tip, path) {
+        return Ok(None);
+    }
+    if path == OPTIONS {
+        return restored_options(case)
+            .map(Some)
+            .ok_or_else(|| not_spliced(case, line));
+    }
+    let (before, after) = (tip.files.get(path), base.files.get(path));
+    Ok(Some(Edit {
+        path: path.to_owned(),
+        before: before.map(|file| file.blob.clone()),
+        after: after.map(|file| file.blob.clone()),
+        mode: after.or(before).map(|file| file.mode).unwrap_or_default(),
+        parts: Vec::new(),
+    }))
 }
 
 /// Edits of files in which others have to stay as they are beside what fails.
@@ -312,14 +412,10 @@ fn apart(
             base: (good, base),
         };
         let changed = sides.changed();
-        let is_read = |key: &&ObjectKey| {
-            key.group.is_empty()
-                && matches!(key.kind.as_str(), "ConfigMap" | "Secret" | "ServiceAccount")
-        };
         let own: BTreeSet<ObjectKey> = changed.intersection(failing).cloned().collect();
         let with_read = changed
             .iter()
-            .filter(is_read)
+            .filter(|key| is_read_by_pods(key))
             .chain(&own)
             .cloned()
             .collect();

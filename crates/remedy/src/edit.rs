@@ -1,7 +1,9 @@
 //! Edits: their identity, and what they make of a tree.
 
+use crate::partial::text_after;
 use crate::splice::{assemble, blob_id};
 use data_encoding::HEXLOWER;
+use regraft_model::git::History;
 use regraft_model::plan::Action;
 use regraft_model::source::FileMode;
 use regraft_model::{ApplicationName, BlobId, Edit, ObjectKey, Plan, SourceFile, SourceTree};
@@ -108,6 +110,25 @@ pub fn restored(tip: &SourceTree, base: &SourceTree, edits: &[Edit]) -> SourceTr
                     tree.files.insert(edit.path.clone(), file);
                 }
             }
+        }
+    }
+    tree
+}
+
+/// As [`restored`], with parts from any version of a file in the history.
+pub(crate) fn restored_from(history: &History, edits: &[Edit]) -> SourceTree {
+    let mut tree = restored(&history.tip, &history.base, edits);
+    for commit in &history.commits {
+        tree.decrypted.extend(commit.tree.decrypted.clone());
+    }
+    for edit in edits.iter().filter(|edit| !edit.parts.is_empty()) {
+        if let Some(text) = text_after(history, edit) {
+            let file = SourceFile {
+                blob: blob_id(&text.bytes),
+                mode: edit.mode,
+                bytes: text.bytes,
+            };
+            tree.files.insert(edit.path.clone(), file);
         }
     }
     tree

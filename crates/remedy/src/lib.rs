@@ -4,7 +4,7 @@
 //! Case { incident, history, statuses, ... }
 //!   ── blame ──> failing workloads that a commit changed
 //!   ── line ───> what each commit made of their inputs
-//!   ── draft ──> suspects, edits that restore their files, objects touched
+//!   ── draft ──> suspects, edits that revert their hunks, objects touched
 //!   ── trial ──> the real build of those edits, which the caller makes on request
 //!   ── guards ─> Passed | Wait | Propose | Refused, each with its figures
 //!   ── check ──> every promise of a plan, derived again
@@ -25,10 +25,13 @@ mod check;
 mod decide;
 mod diagnosis;
 mod difference;
+mod directives;
 mod draft;
 mod edit;
 mod guards;
 mod hindsight;
+mod hooks;
+mod hunks;
 mod isolate;
 mod ladder;
 mod line;
@@ -36,6 +39,7 @@ mod message;
 mod nodes;
 pub mod operation;
 mod options;
+mod partial;
 mod record;
 mod revisions;
 mod set;
@@ -54,6 +58,7 @@ pub use diagnosis::{ALREADY_PAGED, diagnose};
 pub use difference::rendered_difference;
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
 pub use hindsight::done_by_hand;
+pub use hooks::hooks_not_undone;
 pub use ladder::{left_standing, owed};
 pub use nodes::{Objection, Standing, storm_against, storm_for};
 pub use record::{Decided, Record};

@@ -1,6 +1,7 @@
 //! The application's history as the failing workloads saw it: what each commit made of their inputs.
 
 use crate::case::Case;
+use crate::hooks::never_runs;
 use regraft_model::problem::Severity;
 use regraft_model::{Application, Commit, Edit, ObjectKey, SourceTree, TreeId, Trouble};
 use regraft_render::{Rendered, inputs_of, manifests};
@@ -168,11 +169,12 @@ pub(crate) fn render(application: &Application, files: &SourceTree) -> Result<Re
     error(&rendered).map_or(Ok(rendered), Err)
 }
 
-/// The digest for which hooks run once; none without hooks and waves.
+/// The digest for which hooks run once; none without waves, and without hooks that run.
 pub(crate) fn release(application: &Application, rendered: &Rendered) -> Option<String> {
     let objects: Vec<_> = rendered
         .objects
         .iter()
+        .filter(|one| !never_runs(&one.object))
         .map(|it| it.object.clone())
         .collect();
     regraft_diff::waves::release(&objects)

@@ -1,13 +1,16 @@
 //! The commit message: what failed, which commit is undone, how to veto. It fits on a screen; the incident has the rest.
 //!
 //! Guarantees: the trailers are the last paragraph and nobody else's text is in it; text from clusters and commits is
-//! on indented lines of its own, without line breaks, redacted and bounded, so that it can be no trailer.
+//! on indented lines of its own, without line breaks, redacted and bounded, so that it can be no trailer. No text before the
+//! trailers skips CI or refers to an issue.
 
 use crate::blame::blamed;
 use crate::case::{Basis, Case};
 use crate::difference;
+use crate::directives::defused;
 use crate::draft::Draft;
 use crate::guards::signals_of;
+use crate::hooks;
 pub(crate) use regraft_model::git::{INCIDENT_TRAILER, INSTALLATION_TRAILER, PLAN_TRAILER};
 use regraft_model::plan::{Action, Answer, Delivery, Purpose, Touch};
 use regraft_model::text::{counted, one_line, redact, truncate};
@@ -40,11 +43,18 @@ pub(crate) fn write(case: &Case<'_>, draft: &Draft<'_>, plan: &Plan) -> String {
     what_happened(&mut text, case, draft);
     what_is_undone(&mut text, case, draft);
     who_else_is_repaired(&mut text, plan);
+    hooks::write(&mut text, draft);
     difference::write(&mut text, case, plan);
     who_decides(&mut text, case, plan);
     how_to_veto(&mut text, case, plan);
-    text.push_str(&trailers(plan));
-    text
+    finish(&text, plan)
+}
+
+/// Ends the message of any plan: it defuses the subject and the body, and adds the trailers.
+pub(crate) fn finish(text: &str, plan: &Plan) -> String {
+    let (subject, body) = text.split_once('\n').unwrap_or((text, ""));
+    let subject = cut(&defused(subject), MAX_SUBJECT_CHARS);
+    format!("{subject}\n{}{}", defused(body), trailers(plan))
 }
 
 /// The trailers of a plan, exactly as they end its message.
@@ -76,13 +86,24 @@ fn subject(case: &Case<'_>, draft: &Draft<'_>, plan: &Plan) -> String {
         _ => candidates.extend(draft.failing.iter().next().map(|key| key.name.clone())),
     }
     candidates.push(counted(plan.edits.len(), "file"));
+    let undone = match draft.suspects.as_slice() {
+        [suspect] => suspect.revision.short().to_owned(),
+        suspects => counted(suspects.len(), "commit"),
+    };
+    let action = |what: &str| {
+        if draft.is_partial {
+            format!("undo {undone} in {what}")
+        } else {
+            format!("restore {what} to {to}")
+        }
+    };
     candidates
         .iter()
-        .map(|what| one_line(&format!("revert({application}): restore {what} to {to}")))
+        .map(|what| one_line(&format!("revert({application}): {}", action(what))))
         .find(|subject| subject.chars().count() <= MAX_SUBJECT_CHARS)
         .unwrap_or_else(|| {
             let cut: String = application.chars().take(MAX_SUBJECT_CHARS / 2).collect();
-            format!("revert({cut}…): restore files to {to}")
+            format!("revert({cut}…): {}", action("files"))
         })
 }
 
@@ -170,6 +191,9 @@ fn what_is_undone(text: &mut String, case: &Case<'_>, draft: &Draft<'_>) {
     let more = draft.suspects.len().saturating_sub(MAX_SUSPECTS);
     if more > 0 {
         let _ = writeln!(text, "    and {more} more");
+    }
+    if draft.is_partial {
+        wrap(text, "", "The other changes in these files stay.");
     }
     let others = draft.touched.iter();
     let others: Vec<String> = others
@@ -292,22 +316,9 @@ fn described(commit: &Commit) -> String {
     format!(
         "{} {} ({})",
         commit.revision.short(),
-        unlinked(&quote(subject)),
+        defused(&quote(subject)),
         quote(&commit.author)
     )
-}
-
-/// Breaks references to issues. A forge would read `fixes #9` again, and close the issue with the rollback of its fix.
-fn unlinked(text: &str) -> String {
-    let mut broken = String::new();
-    for character in text.chars() {
-        let marks = ["#", "!", "GH-", "/issues/", "/work_items/"];
-        if character.is_ascii_digit() && marks.iter().any(|mark| broken.ends_with(mark)) {
-            broken.push(' ');
-        }
-        broken.push(character);
-    }
-    broken
 }
 
 /// Somebody else's text: one line, redacted, bounded.
@@ -315,7 +326,7 @@ pub(crate) fn quote(text: &str) -> String {
     truncate(&redact(&one_line(text)), MAX_QUOTE_BYTES)
 }
 
-fn in_words<T: AsRef<str>>(names: &[T]) -> String {
+pub(crate) fn in_words<T: AsRef<str>>(names: &[T]) -> String {
     let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
     match names.as_slice() {
         [] => String::new(),

@@ -2,8 +2,9 @@
 
 use crate::case::{Case, Stop};
 use crate::draft::touched_objects;
-use crate::edit::{diff_hash, restored};
+use crate::edit::{diff_hash, restored_from};
 use crate::guards::{dangers, is_below};
+use crate::hooks::without_hooks;
 use crate::line;
 use regraft_model::{
     Application, ApplicationName, Edit, Object, ObjectKey, Revision, SourceTree, TreeId,
@@ -74,7 +75,7 @@ impl Reader {
             .collect();
         let (was, mut inputs) = (line::inputs(&old, &judged), line::inputs(&new, &judged));
         inputs.retain(|key, digest| was.get(key) != Some(digest));
-        let touched = touched_objects(&old, &new);
+        let touched = without_hooks(application, touched_objects(&old, &new));
         Self {
             name: application.name.clone(),
             tree: before.id.clone(),
@@ -137,11 +138,7 @@ impl<'a> Case<'a> {
     pub(crate) fn after(&self, edits: &[Edit]) -> Result<Cow<'a, SourceTree>, Stop> {
         match self.is_built() || self.trials.is_some() {
             true => Ok(Cow::Borrowed(&self.trial(edits)?.files)),
-            false => Ok(Cow::Owned(restored(
-                &self.history.tip,
-                &self.history.base,
-                edits,
-            ))),
+            false => Ok(Cow::Owned(restored_from(self.history, edits))),
         }
     }
 }

@@ -222,7 +222,7 @@ impl Content {
         }
     }
 
-    /// The same workload with another number of replicas or restarted, or JSON again, if that is what these bytes are.
+    /// The same workload with other values, or JSON again, if that is what these bytes are.
     pub(crate) fn adjusted(&self, bytes: &[u8]) -> Option<Content> {
         let text = std::str::from_utf8(bytes).ok()?;
         let Content::Deployment(workload) = self else {
@@ -231,7 +231,13 @@ impl Content {
         };
         let value = |key: &str| text.lines().find_map(|line| line.trim().strip_prefix(key));
         let restarted = value(&format!("{RESTART_ANNOTATION}: "));
+        let (_, tag) = value("image: ")?.rsplit_once(":v")?;
         let adjusted = Content::Deployment(Workload {
+            image: Image {
+                version: tag.split('-').next()?.parse().ok()?,
+                flavour: Flavour::of_tag(tag),
+            },
+            note: value("value: ")?.trim_matches('"').parse().ok()?,
             replicas: value("replicas: ")?.parse().ok()?,
             restarted: restarted.map(|it| it.trim_matches('"').to_owned()),
             ..workload.clone()

@@ -63,6 +63,13 @@ pub(super) fn change(plan: &Plan) -> String {
             let (plan, remedy, subject) = (&back.plan, back.remedy, &back.subject);
             format!("removes the operation {plan} (`{remedy}` of {subject}) from Git")
         }
+        (_, []) if plan.edits.iter().any(|edit| !edit.parts.is_empty()) => {
+            let suspects = plan.undoes().suspects.iter();
+            format!(
+                "reverts changes of {}",
+                listed(suspects.map(|suspect| suspect.short().to_owned()))
+            )
+        }
         (_, []) => format!("restores the files of {}", plan.undoes().restores.short()),
         (_, values) => format!("changes {}", listed(values.iter().map(value))),
     }

@@ -53,7 +53,7 @@ pub struct Story {
     pub title: String,
     /// The newest turn: `regraft rolled back storefront, and verifies it`.
     pub headline: String,
-    /// The fault and its suspects, in one or two sentences.
+    /// The fault, its suspects, and the hooks that a revert does not undo, in a few sentences.
     pub why: String,
     /// The reason for its end, or what it waits for; may be empty.
     pub detail: String,
@@ -217,7 +217,7 @@ impl Story {
             severity: severity(incident, mode),
             title: sentences::title(incident, &clusters),
             headline: sentences::headline(incident),
-            why: sentences::why(&seen, &suspects, diagnosis.as_ref()),
+            why: sentences::why(&seen, &suspects, diagnosis.as_ref(), incident.plan.as_ref()),
             detail: outcome.map_or_else(|| sentences::waits(incident), |it| it.message.clone()),
             since: seen
                 .iter()

@@ -78,6 +78,7 @@ pub(super) fn why(
     seen: &[Observation],
     suspects: &[CommitDocument],
     causes: Option<&Causes>,
+    plan: Option<&Plan>,
 ) -> String {
     let fault = seen.first().map(|first| {
         let alike = || seen.iter().filter(|it| it.class == first.class);
@@ -106,7 +107,8 @@ pub(super) fn why(
     // The suspects say more than the word `change`.
     let cause = causes.filter(|it| it.cause != Cause::Change && blame.is_none());
     let cause = cause.map(|it| it.summary.clone());
-    let sentences: Vec<String> = [fault, blame, cause].into_iter().flatten().collect();
+    let hooks = plan.and_then(regraft_remedy::hooks_not_undone);
+    let sentences: Vec<String> = [fault, blame, cause, hooks].into_iter().flatten().collect();
     sentences.join(" ")
 }
 

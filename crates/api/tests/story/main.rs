@@ -149,3 +149,14 @@ fn a_story_offers_only_what_would_change_something() {
         assert_eq!((told.can_approve, told.can_veto), offers, "{changes:?}");
     }
 }
+
+#[test]
+fn the_story_of_a_rollback_says_that_a_hook_stays() {
+    let message =
+        "revert(shop)\n\nNot undone:\n\n    Hook Job migrate ran in eu.\n    It stays.\n\nTo veto";
+    let why = story(&[("incident.plan.message", json!(message))]).why;
+    assert!(
+        why.ends_with("by alice. Hook Job migrate ran in eu. It stays."),
+        "{why}"
+    );
+}

@@ -103,8 +103,10 @@ impl Engine {
             return;
         };
         objections.sort();
-        let is_unanswered = objections.iter().any(|it| it.ground == Ground::Unanswered)
-            && objections.iter().all(|it| it.ground != Ground::Denied);
+        // A refusal sorts first, and ends the wait for the other clusters.
+        let is_unanswered = objections
+            .first()
+            .is_some_and(|first| first.ground == Ground::Unanswered);
         if is_unanswered {
             open.again = Timestamp(now.0 + DECIDE_AGAIN_MS);
             open.heard_at = Some(now);

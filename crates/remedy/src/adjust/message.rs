@@ -4,7 +4,7 @@ use crate::case::Case;
 use crate::difference;
 use crate::guards::signals_of;
 use crate::message::{
-    MAX_SUBJECT_CHARS, cut, how_to_veto, trailers, what_is_measured, who_decides, wrap,
+    MAX_SUBJECT_CHARS, cut, finish, how_to_veto, what_is_measured, who_decides, wrap,
 };
 use regraft_model::plan::{Action, Adjustment, Scale};
 use regraft_model::text::one_line;
@@ -52,8 +52,7 @@ pub(super) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String 
     difference::write(&mut text, case, plan);
     who_decides(&mut text, case, plan);
     how_to_veto(&mut text, case, plan);
-    text.push_str(&trailers(plan));
-    text
+    finish(&text, plan)
 }
 
 /// Each field with its old and its new value.

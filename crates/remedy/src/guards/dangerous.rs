@@ -1,5 +1,6 @@
 //! Does the repair touch what it must not touch by itself?
 
+use super::metadata::differ_only_in_description;
 use super::{passed, propose};
 use crate::adjust;
 use crate::case::Case;
@@ -79,6 +80,7 @@ fn danger(changes: &Changes, key: &ObjectKey) -> Option<String> {
         (_, None) if is_regenerated(changes, key) => return None,
         (_, None) => return Some(format!("deletes {key}")),
         (None, _) => "creates",
+        (Some(before), Some(after)) if differ_only_in_description(before, after) => return None,
         _ => "changes",
     };
     let is_delicate = match (key.group.as_str(), key.kind.as_str()) {

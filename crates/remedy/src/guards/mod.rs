@@ -5,6 +5,7 @@ mod boundaries;
 mod dangerous;
 mod evidence;
 mod hands_off;
+mod metadata;
 mod metrics;
 mod partial;
 mod rates;
@@ -113,7 +114,7 @@ fn of_rollback(
 pub(crate) fn of_any_plan(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Vec<GuardResult> {
     let asked = [
         boundaries::boundaries(case, action, edits),
-        crate::admission::guard(case, action, edits),
+        crate::admission::guard(case, edits),
     ];
     let asked = asked.into_iter().flatten();
     asked.filter_map(|it| for_all_members(case, it)).collect()

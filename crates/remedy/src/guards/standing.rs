@@ -7,11 +7,13 @@ use crate::case::Case;
 use crate::draft::Draft;
 use crate::edit::{adjustment_identity, fingerprint};
 use crate::ladder::is_kept;
-use crate::line::{Line, digests};
-use crate::message::{INSTALLATION_TRAILER, PLAN_TRAILER, while_same};
+use crate::line::{Line, digests, inputs};
+use crate::message::{ACTION_TRAILER, INSTALLATION_TRAILER, PLAN_TRAILER, while_same};
 use regraft_model::plan::Action;
 use regraft_model::text::{counted, one_line, truncate};
 use regraft_model::{Commit, Edit, Guard, GuardResult, Incident, IncidentId, Mode, SourceTree};
+use regraft_render::manifests;
+use std::collections::BTreeSet;
 
 /// A pause ends when a person resumes; until then the incident waits, at most until its own deadline.
 pub(super) fn suspended(case: &Case<'_>) -> GuardResult {
@@ -123,7 +125,15 @@ pub(super) fn veto(case: &Case<'_>, line: &Line<'_>, draft: &Draft<'_>) -> Guard
             ),
         );
     }
-    match undone_since(case, draft) {
+    if let Some(incident) = takes_vetoed_inputs_back(case, draft) {
+        return refused(
+            Guard::Veto,
+            format!(
+                "it would also undo what {incident} was about, which a person forbade; fix the newest commit by hand"
+            ),
+        );
+    }
+    match undone_since(case, draft).or_else(|| rolled_back_before(line, draft)) {
         Some((ours, path)) => refused(
             Guard::Veto,
             format!(
@@ -189,6 +199,37 @@ fn undoes_what_was_vetoed<'a>(
         })
 }
 
+/// The same by inputs: a partial revert makes other bytes after each commit to its file.
+fn takes_vetoed_inputs_back<'a>(case: &Case<'a>, draft: &Draft<'_>) -> Option<&'a IncidentId> {
+    let plans = case
+        .incidents
+        .iter()
+        .copied()
+        .filter_map(|incident| incident.plan.as_ref());
+    let mut vetoed = plans
+        .filter(|plan| {
+            plan.application == case.application.name
+                && !plan.undoes().restored_inputs.is_empty()
+                && case.vetoes.contains(&fingerprint(&plan.edits))
+        })
+        .peekable();
+    vetoed.peek()?;
+    let after = manifests(case.application, &*case.after(&draft.edits).ok()?);
+    let repeated = vetoed.find(|plan| {
+        let rollback = plan.undoes();
+        let keys = after.objects.iter().map(|one| one.object.key());
+        let workloads: BTreeSet<_> = keys
+            .filter(|key| rollback.restored_inputs.contains_key(&key.to_string()))
+            .collect();
+        digests(&inputs(&after, &workloads)) == rollback.restored_inputs && {
+            let line = Line::of(case, &workloads);
+            let mut suspects = line.suspects().into_iter();
+            suspects.any(|index| digests(&line.after[index].inputs) == rollback.suspect_inputs)
+        }
+    });
+    repeated.map(|plan| &plan.incident)
+}
+
 /// An earlier incident of the same inputs whose repair is on the branch, or that a person forbade: whatever else
 /// changed in the files since, somebody wants these inputs.
 fn inputs_put_back<'a>(case: &Case<'a>, draft: &Draft<'_>) -> Option<&'a IncidentId> {
@@ -229,6 +270,18 @@ fn undone_since<'a>(case: &Case<'a>, draft: &Draft<'a>) -> Option<(&'a Commit, S
         before = &commit.tree;
     }
     None
+}
+
+/// The same by inputs, for a file that other commits have changed since.
+fn rolled_back_before<'a>(line: &Line<'a>, draft: &Draft<'_>) -> Option<(&'a Commit, String)> {
+    let ours = line.after.iter().enumerate().find_map(|(index, point)| {
+        point.commit.filter(|commit| {
+            commit.trailer(ACTION_TRAILER) == Some("rollback")
+                && line.before(index).inputs == draft.suspect_inputs
+                && point.inputs == draft.restored_inputs
+        })
+    });
+    Some((ours?, draft.edits.first()?.path.clone()))
 }
 
 pub(super) fn ineffective(case: &Case<'_>) -> GuardResult {

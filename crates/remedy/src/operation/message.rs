@@ -5,7 +5,7 @@ use super::file::{does, undo};
 use crate::case::Case;
 use crate::guards::signals_of;
 use crate::message::{
-    MAX_SUBJECT_CHARS, cut, how_to_veto, quote, trailers, what_is_measured, who_decides, wrap,
+    MAX_SUBJECT_CHARS, cut, finish, how_to_veto, quote, what_is_measured, who_decides, wrap,
 };
 use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::{Action, TakeBack};
@@ -25,7 +25,7 @@ pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> Option<
     let mut text = format!("{}\n\n{body}", cut(&subject, MAX_SUBJECT_CHARS));
     who_decides(&mut text, case, plan);
     how_to_veto(&mut text, case, plan);
-    Some(text + &trailers(plan))
+    Some(finish(&text, plan))
 }
 
 fn addition(case: &Case<'_>, class: SignalClass, operation: &Operation) -> (String, String) {

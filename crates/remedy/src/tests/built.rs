@@ -188,13 +188,77 @@ fn a_later_change_of_the_options_is_not_lost() {
         .commit()
         .add(FLEET, "  helm:\n    values:\n      tag: bad\n");
     repository.commit().add(FLEET, "      server: {pods: 9}\n");
-    let told = repository.escalation(&mut repository.failing(&[]));
-    assert!(
-        told.starts_with(
-            "Conflict: the Application's build configuration was also changed by 22222222"
-        ),
-        "{told}"
+    let plan = pushed(&mut repository);
+    assert_eq!(
+        repository.edited(&plan.edits)[FLEET],
+        repository.tip()[FLEET].replace("      tag: bad\n", "")
     );
+}
+
+#[test]
+fn labels_and_annotations_need_a_person_only_where_they_may_grant_something() {
+    let rbac = "rbac.authorization.k8s.io/v1";
+    let (chart, aggregate) = (
+        "helm.sh/chart",
+        "rbac.authorization.k8s.io/aggregate-to-admin",
+    );
+    for (version, kind, section, key, delivery) in [
+        (rbac, "Role", "labels", chart, Delivery::Push),
+        (
+            rbac,
+            "RoleBinding",
+            "annotations",
+            "example.com/build",
+            Delivery::Push,
+        ),
+        (
+            rbac,
+            "ClusterRole",
+            "labels",
+            "app.kubernetes.io/version",
+            Delivery::Push,
+        ),
+        ("v1", "Secret", "labels", "build", Delivery::Push),
+        (
+            "v1",
+            "PersistentVolumeClaim",
+            "labels",
+            chart,
+            Delivery::Push,
+        ),
+        ("v1", "Namespace", "labels", chart, Delivery::Push),
+        (rbac, "ClusterRole", "labels", aggregate, Delivery::Propose),
+        (
+            "v1",
+            "Namespace",
+            "labels",
+            "pod-security.kubernetes.io/enforce-version",
+            Delivery::Propose,
+        ),
+        (
+            "v1",
+            "Secret",
+            "annotations",
+            "kubernetes.io/service-account.name",
+            Delivery::Propose,
+        ),
+        (
+            "v1",
+            "PersistentVolumeClaim",
+            "annotations",
+            "helm.sh/resource-policy",
+            Delivery::Propose,
+        ),
+    ] {
+        let mut repository = Repository::releases(&[]);
+        let object = format!(
+            "---\napiVersion: {version}\nkind: {kind}\nmetadata:\n  name: extra\n  {section}:\n    {key}: {{{{ .Values.tag }}}}\n"
+        );
+        repository.add(TEMPLATE, &object);
+        repository.commit().change(VALUES, "one", "bad");
+        let plan = repository.plan(&mut repository.failing(&[]));
+        assert_eq!(plan.delivery, delivery, "{kind} {key}: {}", plan.message);
+    }
 }
 
 #[test]

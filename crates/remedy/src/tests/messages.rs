@@ -88,6 +88,21 @@ fn a_rollback_closes_no_issue_that_its_suspect_names() {
 }
 
 #[test]
+fn no_quoted_text_skips_ci_or_names_a_ticket() {
+    let mut scenario = Scenario::quiet();
+    let changes: &[(&str, Option<&str>)] = &[(WEB, Some(&deployment("web", "2")))];
+    let commit = scenario.commit('a', "Fixes OPS-12 [skip ci]", changes);
+    commit.author = "bot ***NO_CI***".to_owned();
+    scenario.seen_at('a');
+    scenario.finding("eu-west").symptom.evidence[1].text = "[ci skip] closes #4".to_owned();
+    let plan = scenario.plan();
+    is_readable(&plan);
+    for expected in ["Fixes OPS\u{2011}12 […] (bot […])", "[…] closes # 4"] {
+        assert!(plan.message.contains(expected), "{}", plan.message);
+    }
+}
+
+#[test]
 fn a_rollback_that_is_proposed() {
     let mut scenario = Scenario::bad_release();
     let changes: &[(&str, Option<&str>)] = &[

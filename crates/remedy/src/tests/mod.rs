@@ -7,6 +7,7 @@ mod decision;
 mod edits;
 mod guards;
 mod messages;
+mod partial;
 mod properties;
 mod repository;
 mod scale;

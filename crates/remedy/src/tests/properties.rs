@@ -1,4 +1,5 @@
 use super::scenario::{API, SETTINGS, Scenario, WEB, deployment, revision, settings, web};
+use crate::edit::restored_from;
 use crate::{Decision, check, restored, undone};
 use proptest::prelude::*;
 use regraft_model::plan::Delivery;
@@ -113,6 +114,21 @@ proptest! {
             prop_assert_eq!(after.files.get(path), expected.files.get(path), "{}", path);
         }
         prop_assert!(undone(&plan, tip) && !undone(&plan, &after));
+    }
+
+    #[test]
+    fn a_partial_revert_keeps_its_promises(mut scenario in scenario()) {
+        scenario.knows_troubles = true;
+        scenario.began_with('z');
+        match scenario.decide() {
+            Decision::Act(plan) => {
+                let after = restored_from(&scenario.history, &plan.edits);
+                let (application, base) = (&scenario.application, &scenario.history.base);
+                prop_assert_eq!(inputs(application, &after, &web()), inputs(application, base, &web()));
+            }
+            Decision::Escalate { reason, message, .. } => prop_assert_ne!(reason, "BrokenPlan", "{}", message),
+            _ => {}
+        }
     }
 
     #[test]

@@ -250,29 +250,34 @@ impl Repository {
                 Decision::Try(edits) => edits,
                 decision => return decision,
             };
-            self.push(&edits);
-            let application = scenario.application.clone();
-            let others = scenario
-                .fleet
-                .applications
-                .values()
-                .filter(|it| **it != application)
-                .cloned()
-                .collect();
-            let request = TrialRequest {
-                application,
-                others,
-                parent: scenario.history.to.clone(),
-                edits,
-            };
-            let trial = try_out(self, &request, &numbered(self.revisions.len() - 1)).unwrap();
-            self.revisions.pop();
-            let known = scenario
-                .trials
-                .get_or_insert_default()
-                .insert(diff_hash(&request.edits), trial);
-            assert!(known.is_none(), "it asks for a trial twice");
+            self.try_out(scenario, edits);
         }
+    }
+
+    /// Adds the trial of edits to a scenario.
+    pub(super) fn try_out(&mut self, scenario: &mut Scenario, edits: Vec<Edit>) {
+        self.push(&edits);
+        let application = scenario.application.clone();
+        let others = scenario
+            .fleet
+            .applications
+            .values()
+            .filter(|it| **it != application)
+            .cloned()
+            .collect();
+        let request = TrialRequest {
+            application,
+            others,
+            parent: scenario.history.to.clone(),
+            edits,
+        };
+        let trial = try_out(self, &request, &numbered(self.revisions.len() - 1)).unwrap();
+        self.revisions.pop();
+        let known = scenario
+            .trials
+            .get_or_insert_default()
+            .insert(diff_hash(&request.edits), trial);
+        assert!(known.is_none(), "it asks for a trial twice");
     }
 
     #[track_caller]

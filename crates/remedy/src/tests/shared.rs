@@ -192,12 +192,11 @@ fn the_veto_of_one_applications_repair_holds_for_the_others() {
 #[test]
 fn a_repair_that_breaks_the_build_of_a_reader_is_refused() {
     let mut repository = bad_base();
-    repository
-        .add(BASE, "---\n")
-        .add(BASE, &deployment("api", "1"));
+    let account = "{apiVersion: v1, kind: ServiceAccount, metadata: {name: api}}";
+    repository.add(BASE, &format!("---\n{account}\n"));
     repository.add(
         "apps/outlet/kustomization.yaml",
-        "replicas: [{name: api, count: 2}]\n",
+        &format!("patches: [{{patch: '{account}'}}]\n"),
     );
     let told = repository.escalation(&mut repository.failing(&[]));
     assert!(

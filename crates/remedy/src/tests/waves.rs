@@ -1,8 +1,10 @@
 //! Rollbacks of releases that hooks or waves put into an order.
 
-use super::repository::{BASE, Repository};
+use super::repository::{BASE, Repository, TEMPLATE, VALUES};
 use super::scenario::{API, Scenario, WEB, blob, deployment, put};
+use crate::hooks_not_undone;
 use regraft_model::Plan;
+use regraft_model::order::Occasion;
 use regraft_model::plan::Delivery;
 
 const FIRST: &str = "metadata:\n  annotations: {argocd.argoproj.io/sync-wave: \"-1\"}\n";
@@ -65,4 +67,46 @@ fn a_shared_base_goes_back_by_itself_only_to_the_verified_release_of_each_reader
     assert!(is_proposed_as_a_mix(
         &repository.plan(&mut repository.failing(&["outlet"]))
     ));
+}
+
+/// A chart whose bad release has a new version of one hook for each of these events.
+fn with_hooks(hooks: &[(&str, &str)]) -> Repository {
+    let mut repository = Repository::releases(&[]);
+    for (name, events) in hooks {
+        let job = format!(
+            "---\napiVersion: batch/v1\nkind: Job\nmetadata:\n  name: {name}\n  annotations: {{helm.sh/hook: '{events}'}}\n\
+             spec:\n  template:\n    spec:\n      containers:\n      - name: main\n        image: tools:{{{{ .Values.tag }}}}\n"
+        );
+        repository.add(TEMPLATE, &job);
+    }
+    repository.commit().change(VALUES, "one", "bad");
+    repository
+}
+
+#[test]
+fn a_revert_says_that_a_migration_ran_and_does_not_show_it_as_going_back() {
+    for name in ["migrate", "migrate-{{ .Values.tag }}"] {
+        let mut repository =
+            with_hooks(&[(name, "pre-install, pre-upgrade"), ("seed", "post-install")]);
+        let plan = repository.plan(&mut repository.failing(&[]));
+        assert_eq!(plan.delivery, Delivery::Push, "{}", plan.message);
+        let expected = format!(
+            "Hook Job {} ran in eu-west and us-east. A revert does not undo a hook: a migration that ran stays.",
+            name.replace("{{ .Values.tag }}", "bad")
+        );
+        assert_eq!(hooks_not_undone(&plan), Some(expected));
+        assert!(!plan.message.contains("Job.batch"), "{}", plan.message);
+    }
+}
+
+#[test]
+fn a_revert_names_no_hook_that_an_unfinished_release_has_not_reached() {
+    let mut repository = with_hooks(&[("migrate", "pre-upgrade"), ("announce", "post-upgrade")]);
+    let mut scenario = repository.failing(&[]);
+    scenario.status("eu-west", |status| {
+        status.unfinished = Some(Occasion::Upgrade)
+    });
+    let told = hooks_not_undone(&repository.plan(&mut scenario)).unwrap();
+    let expected = "Hook Job announce ran in us-east. Hook Job migrate ran in eu-west and us-east.";
+    assert!(told.starts_with(expected), "{told}");
 }

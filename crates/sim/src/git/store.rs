@@ -150,13 +150,18 @@ impl Store {
         for edit in edits.iter().filter(|edit| !edit.parts.is_empty()) {
             let held = |blob: &BlobId| self.blobs.get(blob).map(|it| it.bytes.as_slice());
             let bytes = assemble(&edit.parts, held).map_err(|problem| problem.to_string())?;
+            // A partial revert may lead to a version that a commit has held.
+            let made = blob_id(&bytes);
+            if edit.after.as_ref() == Some(&made) && self.blobs.contains_key(&made) {
+                continue;
+            }
             let before = edit.before.as_ref().and_then(|blob| self.content(blob));
             let content = match edit.path.starts_with(OPERATIONS_FOLDER) {
                 true => String::from_utf8(bytes).ok().map(Content::Operation),
                 false => before.and_then(|before| before.adjusted(&bytes)),
             };
             let content =
-                content.ok_or_else(|| format!("{} is not only scaled or restarted", edit.path))?;
+                content.ok_or_else(|| format!("{} is no version of its object", edit.path))?;
             let made = self.blob(content);
             if edit.after.as_ref() != Some(&made) {
                 return Err(format!("the parts of {} make {}", edit.path, made.0));

@@ -63,17 +63,20 @@ fn a_plan_that_is_only_reported_is_not_tried_again_and_again() {
 }
 
 #[test]
-fn only_a_policy_refuses_a_rollback_but_any_refusal_stops_a_new_value() {
-    let unfit: Admission = |_| Some(objection(Ground::Unfit, "namespaces \"new\" not found"));
-    let rollback = scene("auto", "", unfit).crashes();
-    assert!(rollback.has_pushed());
-    says(
-        said(&rollback.incident(), Guard::Admission).1,
-        "unchecked in eu",
-    );
-    let raise = scene("auto", "", unfit).runs_out_of_memory();
-    assert!(!raise.has_pushed());
-    says(&outcome(&raise.incident()), "the dry run is refused in eu");
+fn a_refusal_by_no_policy_stops_a_rollback_and_a_new_value_alike() {
+    let unfit: Admission = |_| Some(objection(Ground::Unfit, "exceeded quota"));
+    for scene in [
+        scene("auto", "", unfit).crashes(),
+        scene("propose", "", unfit).crashes(),
+        scene("auto", "", unfit).runs_out_of_memory(),
+    ] {
+        let incident = scene.incident();
+        says(
+            &outcome(&incident),
+            "the dry run is refused in eu: exceeded quota",
+        );
+        assert_eq!((incident.plan, scene.pushes.len()), (None, 0));
+    }
 }
 
 #[test]
@@ -113,19 +116,36 @@ fn a_webhook_that_is_down_holds_a_new_value_until_it_answers_or_a_person_is_page
 }
 
 #[test]
-fn a_rollback_goes_on_unchecked_where_nobody_answers_or_can_be_asked() {
-    let mut down = scene("auto", "", IS_DOWN).crashes();
-    down.wait(20);
-    assert!(!down.has_pushed());
-    down.wait(15);
+fn a_rollback_waits_for_a_webhook_that_is_down_and_then_pages() {
+    let mut scene = scene("auto", "rolloutWait: 1m, ", IS_DOWN).crashes();
+    scene.wait(40);
+    says(
+        &scene.incident().waits_for,
+        "the dry run gets no answer in eu",
+    );
+    scene.wait(30);
+    says(
+        &outcome(&scene.incident()),
+        "Escalated: Admission: the dry run gets no answer",
+    );
+    assert!(!scene.has_pushed());
+}
+
+#[test]
+fn a_rollback_that_nobody_can_try_goes_on_and_has_not_passed_admission() {
     let closed: Admission = |_| Some(objection(Ground::Unasked, "connection refused"));
-    for scene in [down, scene("auto", "", closed).crashes()] {
-        assert!(scene.has_pushed(), "{:#?}", scene.incident().steps);
-        says(
-            said(&scene.incident(), Guard::Admission).1,
-            "unchecked in eu",
-        );
-    }
+    let scene = scene("auto", "", closed).crashes();
+    assert!(scene.has_pushed(), "{:#?}", scene.incident().steps);
+    let plan = scene.incident().plan.unwrap();
+    assert!(
+        plan.guards
+            .iter()
+            .all(|result| result.guard != Guard::Admission)
+    );
+    assert_eq!(
+        plan.rejected[0].message,
+        "it is unchecked in eu: connection refused"
+    );
 }
 
 #[test]

@@ -1,0 +1,155 @@
+//! The hooks that ran for a release. A rollback restores manifests: it cannot undo a migration, and says so.
+
+use crate::case::Case;
+use crate::draft::{Changes, Draft};
+use crate::guards::{clusters, status};
+use crate::line::Line;
+use crate::message::{in_words, quote, wrap};
+use regraft_diff::waves::{is_hook_annotation, is_passing};
+use regraft_model::text::counted;
+use regraft_model::{Application, Object, ObjectKey, Plan};
+use regraft_render::manifests;
+use std::collections::{BTreeMap, BTreeSet};
+
+const HEADING: &str = "\nNot undone:\n\n";
+const INDENT: &str = "    ";
+/// Most hooks named, and most clusters named for each.
+const MAX_NAMED: usize = 3;
+/// The events of an upgrade whose hooks have finished before regraft applies any workload.
+const EARLY_EVENTS: [&str; 2] = ["PreSync", "pre-upgrade"];
+/// Its other events. An unfinished release may not have reached their hooks.
+const LATE_EVENTS: [&str; 3] = ["Sync", "PostSync", "post-upgrade"];
+
+/// The events of a first sync.
+const INSTALL_EVENTS: [&str; 3] = ["crd-install", "pre-install", "post-install"];
+
+/// What a cluster's status shows of a hook.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum HookRun {
+    Ran,
+    Failed,
+    MayHaveRun,
+}
+
+/// The clusters of each hook.
+pub(crate) type HookRuns = BTreeMap<(HookRun, ObjectKey), BTreeSet<String>>;
+
+/// The sentences of a rollback's message on the hooks that it does not undo; none if no hook ran.
+#[must_use]
+pub fn hooks_not_undone(plan: &Plan) -> Option<String> {
+    let (_, rest) = plan.message.split_once(HEADING)?;
+    let lines = rest.lines().map_while(|line| line.strip_prefix(INDENT));
+    Some(lines.collect::<Vec<_>>().join(" "))
+}
+
+/// Leaves out the hooks: a repair neither applies them nor takes their work back.
+pub(crate) fn without_hooks(application: &Application, mut changes: Changes) -> Changes {
+    if application.hands_off.waves_and_hooks.are_followed() {
+        changes.retain(|_, (before, after)| !before.iter().chain(&*after).all(is_run_once));
+    }
+    changes
+}
+
+/// The hooks of the suspects' releases, in the clusters that have applied one.
+pub(crate) fn runs(case: &Case<'_>, line: &Line<'_>, failing: &BTreeSet<ObjectKey>) -> HookRuns {
+    let application = case.application;
+    let first = line.suspects().first().copied().unwrap_or(line.after.len());
+    let mut runs = HookRuns::new();
+    for point in &line.after[first..] {
+        let statuses: Vec<_> = clusters(case)
+            .filter_map(|cluster| status(case, cluster))
+            .filter(|status| {
+                status
+                    .applied
+                    .as_ref()
+                    .is_some_and(|applied| applied.tree == point.files.id)
+            })
+            .collect();
+        if statuses.is_empty() {
+            continue;
+        }
+        let rendered = manifests(application, point.files);
+        let objects = rendered.objects.iter().map(|one| &one.object);
+        let hooks: Vec<&Object> = objects.filter(|object| is_run_once(object)).collect();
+        let has_failed_hook = hooks.iter().any(|hook| failing.contains(&hook.key()));
+        for (hook, status) in hooks
+            .iter()
+            .flat_map(|hook| statuses.iter().map(move |status| (hook, status)))
+        {
+            let is_early = has_event(hook, &EARLY_EVENTS);
+            let is_failing = case.incident.targets.contains_key(&status.key.cluster);
+            let run = match status.unfinished {
+                _ if !is_early && !has_event(hook, &LATE_EVENTS) => continue,
+                _ if is_failing && failing.contains(&hook.key()) => HookRun::Failed,
+                None => HookRun::Ran,
+                Some(_) if is_early && is_failing && !has_failed_hook => HookRun::Ran,
+                // Hooks after the sync wait for the workload that fails.
+                Some(_) if !is_early && is_failing && !has_event(hook, &["Sync"]) => continue,
+                Some(_) => HookRun::MayHaveRun,
+            };
+            let clusters = runs.entry((run, hook.key())).or_default();
+            clusters.insert(status.key.cluster.to_string());
+        }
+    }
+    runs
+}
+
+/// Adds the paragraph to a commit message.
+pub(crate) fn write(text: &mut String, draft: &Draft<'_>) {
+    if draft.hook_runs.is_empty() {
+        return;
+    }
+    text.push_str(HEADING);
+    for ((run, hook), clusters) in draft.hook_runs.iter().take(MAX_NAMED) {
+        let verb = match run {
+            HookRun::Ran => "ran",
+            HookRun::Failed => "ran and failed",
+            HookRun::MayHaveRun => "may have run",
+        };
+        let clusters = match clusters.len() {
+            0..=MAX_NAMED => in_words(&Vec::from_iter(clusters)),
+            count => counted(count, "cluster"),
+        };
+        let sentence = format!("Hook {} {} {verb} in {clusters}.", hook.kind, hook.name);
+        wrap(text, INDENT, &quote(&sentence));
+    }
+    let more = draft.hook_runs.len().saturating_sub(MAX_NAMED);
+    if more > 0 {
+        wrap(
+            text,
+            INDENT,
+            &format!("{} may have run.", counted(more, "more hook")),
+        );
+    }
+    wrap(
+        text,
+        INDENT,
+        "A revert does not undo a hook: a migration that ran stays.",
+    );
+}
+
+/// Whether an object is a hook of no sync, such as the test of a chart. It orders no release.
+pub(crate) fn never_runs(object: &Object) -> bool {
+    let events: [&[&str]; 3] = [&EARLY_EVENTS, &LATE_EVENTS, &INSTALL_EVENTS];
+    is_passing(object) && !events.iter().any(|events| has_event(object, events))
+}
+
+fn is_run_once(object: &Object) -> bool {
+    matches!(object.kind(), "Job" | "Pod" | "Workflow") && is_passing(object)
+}
+
+fn has_event(hook: &Object, wanted: &[&str]) -> bool {
+    let annotations = hook.0["metadata"]["annotations"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    annotations
+        .filter(|(key, _)| is_hook_annotation(key))
+        .filter_map(|(_, events)| events.as_str())
+        .flat_map(|events| events.split(','))
+        .any(|event| {
+            wanted
+                .iter()
+                .any(|word| word.eq_ignore_ascii_case(event.trim()))
+        })
+}

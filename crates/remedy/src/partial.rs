@@ -1,0 +1,232 @@
+//! Partial reverts: edits that take some hunks of a file back and leave the others.
+//!
+//! Guarantees: a change by a commit that is no suspect stays. Every byte comes from a version of the same file.
+//! Assumptions: the caller builds the edits, and checks that the failing workloads get their verified inputs.
+
+use crate::case::{Case, Stop};
+use crate::edit::diff_hash;
+use crate::hunks::{Hunk, Text, hunks};
+use crate::line::{self, Line, OPTIONS, same_file};
+use crate::options;
+use crate::splice::blob_id;
+use crate::trial::affected;
+use regraft_model::git::History;
+use regraft_model::plan::assemble;
+use regraft_model::source::FileMode;
+use regraft_model::{BlobId, Edit, ObjectKey, SourceFile, SourceTree};
+use regraft_render::{Rendered, is_encrypted};
+use std::collections::BTreeSet;
+
+/// Most hunks of a revert that regraft tries one by one. Each costs a build.
+const MAX_TRIED_HUNKS: usize = 32;
+/// Most parts of one edit, about two for each hunk. Plans are replicated.
+const MAX_PARTS: usize = 512;
+
+/// The edit that reverts the suspects' hunks in a file that other commits changed too; none if the file has to stay as it is.
+pub(crate) fn revert_hunks(
+    history: &History,
+    line: &Line<'_>,
+    suspects: &[usize],
+    path: &str,
+) -> Option<Edit> {
+    let real_path = match path {
+        OPTIONS => &history.tip.definition.as_ref()?.location.file,
+        path => path,
+    };
+    // The outer none is a file whose text the history lacks, the inner one a file that is not there.
+    let text_in = |tree: &SourceTree| match file_in(tree, path) {
+        Some(file) => version(history, real_path, &file.blob).map(|file| Some(Text::of(file))),
+        None => Some(None),
+    };
+    let mut current = text_in(&history.tip)?;
+    for (before, after) in changes_by_suspects(line, suspects, path).into_iter().rev() {
+        let good = match path {
+            OPTIONS => {
+                let edit =
+                    options::restore(after.definition.as_ref()?, before.definition.as_ref()?);
+                Some(text_after(history, &edit?)?)
+            }
+            _ => text_in(before)?,
+        };
+        current = match (current, text_in(after)?, good) {
+            (Some(current), Some(bad), good) if current.bytes == bad.bytes => good,
+            (None, None, good) => good,
+            // SOPS signs a file as a whole.
+            (Some(current), Some(bad), Some(good)) if !is_encrypted(real_path, &bad.bytes) => {
+                Some(current.merge(&bad, &good))
+            }
+            (current, ..) => current,
+        };
+    }
+    let tip = file_in(&history.tip, path);
+    let mode = tip.or(file_in(&history.base, path)).map(|file| file.mode);
+    let unchanged = Edit {
+        path: real_path.to_owned(),
+        before: tip.map(|file| file.blob.clone()),
+        after: None,
+        mode: mode.unwrap_or_default(),
+        parts: Vec::new(),
+    };
+    edit_to(&unchanged, current?)
+}
+
+/// The same revert without the hunks that release other workloads, and its build. It is none unless that leaves all of those
+/// workloads untouched: half of a release is worse than the verified one.
+pub(crate) fn spare_other_workloads(
+    case: &Case<'_>,
+    failing: &BTreeSet<ObjectKey>,
+    edits: &[Edit],
+    (tip, reverted): (&Rendered, &Rendered),
+) -> Result<Option<(Vec<Edit>, Rendered)>, Stop> {
+    let changed = affected(tip, reverted);
+    let objects = tip.objects.iter().map(|one| &one.object);
+    let others: BTreeSet<ObjectKey> = objects
+        .filter(|object| {
+            object.0.pointer("/spec/template/spec").is_some() || object.kind() == "CronJob"
+        })
+        .map(|object| object.key())
+        .filter(|key| changed.contains(key) && !failing.contains(key))
+        .collect();
+    // A person may have approved the plan, so it keeps its extent.
+    let planned = case.incident.plan.as_ref().map(|plan| &plan.diff_hash);
+    if others.is_empty() || planned == Some(&diff_hash(edits)) {
+        return Ok(None);
+    }
+    let statuses = case.statuses.values();
+    let mut statuses = statuses.filter(|status| status.key.application == case.application.name);
+    let are_troubled = statuses.any(|status| {
+        others
+            .iter()
+            .any(|key| status.troubles.contains_key(&key.to_string()))
+    });
+    if are_troubled && planned.is_none() {
+        return Ok(None);
+    }
+    let Some(narrowed) = without_hunks_of(case, (failing, &others), edits, reverted)? else {
+        return Ok(None);
+    };
+    let Some(rendered) = build(case, &narrowed)? else {
+        return Ok(None);
+    };
+    let is_own = |key: &ObjectKey| failing.contains(key) || is_read_by_pods(key);
+    let is_complete = affected(tip, &rendered).iter().all(is_own)
+        && line::inputs(&rendered, failing) == line::inputs(reverted, failing);
+    Ok(is_complete.then_some((narrowed, rendered)))
+}
+
+/// Whether an object is of a kind that counts among a workload's inputs.
+pub(crate) fn is_read_by_pods(key: &ObjectKey) -> bool {
+    key.group.is_empty() && matches!(key.kind.as_str(), "ConfigMap" | "Secret" | "ServiceAccount")
+}
+
+/// The file that an edit makes; none if the history lacks the text of a part.
+pub(crate) fn text_after(history: &History, edit: &Edit) -> Option<Text> {
+    if edit.parts.is_empty() {
+        return version(history, &edit.path, edit.after.as_ref()?).map(Text::of);
+    }
+    let held = |blob: &BlobId| version(history, &edit.path, blob).map(|file| file.bytes.as_slice());
+    Some(Text {
+        bytes: assemble(&edit.parts, held).ok()?,
+        parts: edit.parts.clone(),
+    })
+}
+
+/// Builds the revert without each hunk in turn, and drops those that change other workloads and no failing one.
+fn without_hunks_of(
+    case: &Case<'_>,
+    (failing, others): (&BTreeSet<ObjectKey>, &BTreeSet<ObjectKey>),
+    edits: &[Edit],
+    reverted: &Rendered,
+) -> Result<Option<Vec<Edit>>, Stop> {
+    let divisible = edits.iter().enumerate().filter_map(|(index, edit)| {
+        let old = Text::of(version(case.history, &edit.path, edit.before.as_ref()?)?);
+        let new = text_after(case.history, edit)?;
+        let all = hunks(&old.bytes, &new.bytes);
+        (all.len() > 1 && !is_encrypted(&edit.path, &old.bytes)).then_some((index, old, new, all))
+    });
+    let divisible: Vec<(usize, Text, Text, Vec<Hunk>)> = divisible.collect();
+    if divisible.iter().map(|(.., all)| all.len()).sum::<usize>() > MAX_TRIED_HUNKS {
+        return Ok(None);
+    }
+    let mut narrowed = edits.to_vec();
+    for (index, old, new, all) in &divisible {
+        let mut needed = Vec::new();
+        for hunk in all {
+            let rest = old.with(new, all.iter().filter(|other| *other != hunk));
+            let mut tried = edits.to_vec();
+            let Some(edit) = edit_to(&edits[*index], rest) else {
+                return Ok(None);
+            };
+            tried[*index] = edit;
+            let changed = build(case, &tried)?.map(|built| affected(reverted, &built));
+            if !changed.is_some_and(|keys| keys.is_disjoint(failing) && !keys.is_disjoint(others)) {
+                needed.push(hunk);
+            }
+        }
+        if needed.len() < all.len() {
+            let Some(edit) = edit_to(&edits[*index], old.with(new, needed)) else {
+                return Ok(None);
+            };
+            narrowed[*index] = edit;
+        }
+    }
+    Ok((narrowed != edits).then_some(narrowed))
+}
+
+/// The objects after edits; none if they do not build, or change more of `.regraft/` than build options.
+fn build(case: &Case<'_>, edits: &[Edit]) -> Result<Option<Rendered>, Stop> {
+    let files = case.after(edits)?;
+    let reconfigures = case.trial(edits).is_ok_and(|trial| trial.reconfigures);
+    Ok(line::render(case.application, &files)
+        .ok()
+        .filter(|_| !reconfigures))
+}
+
+/// Another edit of the same file; none if it changes nothing, leaves nothing, or has too many parts.
+fn edit_to(edit: &Edit, text: Text) -> Option<Edit> {
+    let after = Some(blob_id(&text.bytes));
+    (after != edit.before && (1..=MAX_PARTS).contains(&text.parts.len())).then(|| Edit {
+        after,
+        parts: text.parts,
+        ..edit.clone()
+    })
+}
+
+/// The states before and after each run of suspects that changed a file, oldest first.
+fn changes_by_suspects<'a>(
+    line: &Line<'a>,
+    suspects: &[usize],
+    path: &str,
+) -> Vec<(&'a SourceTree, &'a SourceTree)> {
+    let changes: Vec<usize> = (0..line.after.len())
+        .filter(|&index| !same_file(line.before(index).files, line.after[index].files, path))
+        .collect();
+    changes
+        .chunk_by(|one, next| suspects.contains(one) == suspects.contains(next))
+        .filter_map(|run| Some((*run.first()?, *run.last()?)))
+        .filter(|(first, _)| suspects.contains(first))
+        .map(|(first, last)| (line.before(first).files, line.after[last].files))
+        .collect()
+}
+
+fn file_in<'t>(tree: &'t SourceTree, path: &str) -> Option<&'t SourceFile> {
+    match path {
+        OPTIONS => tree.definition.as_ref().map(|definition| &definition.file),
+        path => tree.files.get(path),
+    }
+}
+
+/// A version of a text file. In the history of a built application, only one tree holds its bytes.
+fn version<'h>(history: &'h History, path: &str, blob: &BlobId) -> Option<&'h SourceFile> {
+    let commits = history.commits.iter().map(|commit| &commit.tree);
+    let trees = [&history.tip, &history.base].into_iter().chain(commits);
+    let mut files = trees
+        .flat_map(|tree| [file_in(tree, path), file_in(tree, OPTIONS)])
+        .flatten();
+    files.find(|file| {
+        file.blob == *blob
+            && file.mode != FileMode::Link
+            && (!file.bytes.is_empty() || *blob == blob_id(b""))
+            && str::from_utf8(&file.bytes).is_ok()
+    })
+}
