@@ -87,6 +87,10 @@ fn templates_see_each_release_and_nothing_else_changes_their_objects() {
     assert_eq!(shop.commit(&chart("1")), [WEB]);
     let first = shop.seen();
     let first_time = first.strip_prefix("install 1 v1.34.0 2026-").unwrap();
+    assert_eq!(
+        shop.commit(&[chart("1").concat() + "# The shop.\n"]),
+        NOTHING
+    );
     shop.0.upgrade("eu", "v1.35.1");
     shop.0.commit([("other/a.txt".to_owned(), String::new())]);
     assert_eq!(shop.changes(), NOTHING);

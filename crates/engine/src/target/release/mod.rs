@@ -18,7 +18,9 @@ use regraft_diff::Comparison;
 use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::finding::SyncState;
 use regraft_model::order::Occasion;
-use regraft_model::release::{ChartContext, InspectRequest, Inspection, PredecessorQuery, Release};
+use regraft_model::release::{
+    ChartContext, InspectRequest, Inspection, PredecessorQuery, Release, ReleaseValues,
+};
 use regraft_model::{Application, Seconds, SourceTree, TargetKey, Timestamp};
 use succession::{Cause, successor};
 
@@ -26,6 +28,13 @@ use succession::{Cause, successor};
 const LOST_AFTER: Seconds = Seconds(60);
 /// Pause after a failed build. The chart may need an API that another application is installing.
 const BUILD_AGAIN: Seconds = Seconds(10);
+
+/// An upgrade that never happens. Its objects show whether a commit changes an upgrade.
+const PROBE: ReleaseValues = ReleaseValues {
+    occasion: Occasion::Upgrade,
+    revision: 2,
+    time: Timestamp(1_600_000_000_000),
+};
 
 /// What a member knows of the release for the newest inputs. All of it can be lost.
 #[derive(Debug, Default)]
@@ -38,10 +47,12 @@ pub(super) struct ReleaseMemory {
     inspection: Option<Box<Inspection>>,
     /// The objects of Git differ from those that the predecessor left.
     upgrades_predecessor: bool,
+    /// The context of the build with [`PROBE`], and the digest that it gave.
+    probed: Option<Box<(ChartContext, String)>>,
     was_held: bool,
     asked: Option<Box<Asked>>,
-    /// The state and the message of the last question that failed, until the release is ready.
-    failure: Option<(SyncState, String)>,
+    /// The state, the reason and the message of the last question that failed, until the release is ready.
+    failure: Option<(SyncState, &'static str, String)>,
 }
 
 /// What the release waits for.
@@ -120,7 +131,7 @@ impl Engine {
             Err(question) => {
                 *wake = (*wake).min(self.ask_for_release(now, target, memory, question, effects));
                 Some(match &memory.failure {
-                    Some((state, message)) => Look::of(*state, "SourceUnreadable", message),
+                    Some((state, reason, message)) => Look::of(*state, reason, message),
                     None => being_prepared(),
                 })
             }
@@ -135,21 +146,27 @@ impl Engine {
     ) -> Result<Release, Question> {
         let reads = base.files.reads;
         let mut last = self.last_release(target, base, memory.seen_at);
-        if let Some(last) = last.as_ref().filter(|it| it.tree == base.tree)
-            && (self.build_for(target, base, &last.context)?.digest == last.digest
-                || !reads.is_nothing())
-        {
-            memory.inspection = None;
-            return Ok(last.clone());
+        if let Some(last) = last.as_ref().filter(|it| it.tree == base.tree) {
+            if last.digest.is_empty() {
+                return self.completed(target, base, last.clone(), memory);
+            }
+            // Other fields of the Application, such as `exclude`, change plain manifests without their tree.
+            if !reads.is_nothing() || last.digest == base.digest {
+                self.build_for(target, base, &last.context)?;
+                memory.inspection = None;
+                return Ok(last.clone());
+            }
         }
         if last.is_none() {
             let query = || Question::Inspection(Some(self.predecessor_query(target, base)));
             let inspection = memory.inspection.as_deref().ok_or_else(query)?;
             last = takeover::predecessor_release(base, inspection, memory.seen_at);
-            if let Some(found) = last.as_ref().filter(|_| !memory.upgrades_predecessor) {
+            if let Some(found) = last.clone().filter(|_| !memory.upgrades_predecessor) {
+                let found = self.completed(target, base, found, memory)?;
                 let built = self.build_for(target, base, &found.context)?;
-                if takeover::is_live(built, inspection) {
-                    return Ok(with_objects(found.clone(), base, built));
+                let inspection = memory.inspection.as_deref();
+                if inspection.is_some_and(|it| takeover::is_live(built, it)) {
+                    return Ok(found);
                 }
                 memory.upgrades_predecessor = true;
             }
@@ -164,10 +181,9 @@ impl Engine {
             let inspection = inspection.ok_or(Question::Inspection(None))?;
             next.context.cluster = Some(inspection.capabilities.clone());
         }
-        let built = self.build_for(target, base, &next.context)?;
-        // A comment is no release. Of a chart that reads its release, only the next build could show what has changed.
-        let is_same = |last: &Release| last.digest == built.digest && !reads.release;
-        if let Some(last) = last.filter(|it| cause == Cause::Person && is_same(it)) {
+        // A comment, or a shared variable that only others read, is no release.
+        let digest = self.digest_for(target, base, &next.context, memory)?;
+        if let Some(last) = last.filter(|it| cause == Cause::Person && it.digest == digest) {
             let context = ChartContext {
                 release: last.context.release,
                 ..next.context
@@ -178,7 +194,49 @@ impl Engine {
                 ..last
             };
         }
-        Ok(with_objects(next, base, built))
+        self.completed(target, base, next, memory)
+    }
+
+    /// A release with the newest inputs, once its objects are built.
+    fn completed(
+        &self,
+        target: &TargetKey,
+        base: &Rendered,
+        release: Release,
+        memory: &mut ReleaseMemory,
+    ) -> Result<Release, Question> {
+        let digest = self.digest_for(target, base, &release.context, memory)?;
+        self.build_for(target, base, &release.context)?;
+        Ok(Release {
+            tree: base.tree.clone(),
+            shape: base.shape.clone().unwrap_or_default(),
+            digest,
+            ..release
+        })
+    }
+
+    /// A digest that changes with the objects of an install or an upgrade, but not with the revision or the time.
+    fn digest_for(
+        &self,
+        target: &TargetKey,
+        base: &Rendered,
+        context: &ChartContext,
+        memory: &mut ReleaseMemory,
+    ) -> Result<String, Question> {
+        let reads = base.files.reads;
+        if reads.is_nothing() {
+            return Ok(base.digest.clone());
+        }
+        let mut probe = context.clone();
+        probe.release = PROBE;
+        let probe = probe.limited_to(reads);
+        if let Some((_, digest)) = memory.probed.as_deref().filter(|(it, _)| *it == probe) {
+            return Ok(digest.clone());
+        }
+        let built = self.build_for(target, base, &probe)?;
+        let digest = format!("{}{}", base.digest, built.digest);
+        memory.probed = Some(Box::new((probe, digest.clone())));
+        Ok(digest)
     }
 
     /// The objects of a target with a context.
@@ -267,7 +325,7 @@ impl Engine {
                 asked.again_at = Timestamp(now.0 + READ_AGAIN_MS);
                 let message =
                     format!("regraft has to inspect the cluster before a release: {reason}");
-                memory.failure = Some((SyncState::Unknown, message));
+                memory.failure = Some((SyncState::Unknown, "InspectionFailed", message));
             }
         }
         self.dirty.targets.insert(target.clone());
@@ -302,11 +360,16 @@ impl Engine {
                 self.rendered.insert_build(target.clone(), build);
             }
             (Ok(_), Question::Inspection(_)) => {}
+            // A chart that refuses upgrades can still be installed. Each change of its files then counts.
+            (Err(_), Question::Build(context)) if context.release == PROBE => {
+                memory.probed = Some(Box::new((context, base.tree.0.clone())));
+                memory.asked = None;
+            }
             (Err(reason), _) => {
                 asked.again_at = now.plus(BUILD_AGAIN);
                 let (path, cluster) = (&request.application.path, &target.cluster);
                 let message = format!("{path} for {cluster}: {reason}");
-                memory.failure = Some((SyncState::Blocked, message));
+                memory.failure = Some((SyncState::Blocked, "SourceUnreadable", message));
             }
         }
         self.dirty.targets.insert(target.clone());
@@ -341,15 +404,6 @@ pub(super) fn record(
         ..ApplyRequest::default()
     });
     request.inventory.notes.release = release;
-}
-
-fn with_objects(release: Release, base: &Rendered, built: &Rendered) -> Release {
-    Release {
-        tree: base.tree.clone(),
-        shape: base.shape.clone().unwrap_or_default(),
-        digest: built.digest.clone(),
-        ..release
-    }
 }
 
 /// The name of an application's Helm release.

@@ -37,10 +37,10 @@ impl Engine {
         let status = self.view.statuses.get(target)?;
         let applied = status.applied.as_ref();
         let applied = applied.filter(|_| !inventory.entries.is_empty())?;
-        let (shape, digest) = if applied.tree == base.tree {
-            (base.shape.clone(), base.digest.clone())
+        let shape = if applied.tree == base.tree {
+            base.shape.clone()
         } else {
-            (status.releases.last().cloned(), String::new())
+            status.releases.last().cloned()
         };
         let shape = shape.unwrap_or_default();
         Some(Release {
@@ -49,7 +49,6 @@ impl Engine {
             id: shape.clone(),
             tree: applied.tree.clone(),
             seen_at: applied.at.min(seen_at),
-            digest,
             shape,
             hooks: status.unfinished,
             is_finished: status.unfinished.is_none(),
