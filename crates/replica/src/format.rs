@@ -97,6 +97,7 @@ pub(crate) async fn follow(
     let format = machine.format();
     loop {
         tokio::select! {
+            biased;
             () = stop.cancelled() => return,
             _ = every.tick() => {}
         }

@@ -33,6 +33,7 @@ pub(crate) async fn follow(leadership: Leadership, stop: CancellationToken) {
     let mut asked = BTreeMap::new();
     loop {
         tokio::select! {
+            biased;
             () = stop.cancelled() => return,
             _ = every.tick() => {}
         }

@@ -518,6 +518,7 @@ pub(crate) async fn follow(local: Arc<Local>, stop: CancellationToken) {
     let mut seen = None;
     loop {
         tokio::select! {
+            biased;
             () = stop.cancelled() => return,
             _ = every.tick() => {}
         }

@@ -579,6 +579,7 @@ impl Inner {
             let mut engine_runs = true;
             loop {
                 tokio::select! {
+                    biased;
                     () = stop.cancelled() => return,
                     _ = every.tick() => {}
                     gone = changed.changed(), if engine_runs => engine_runs = gone.is_ok(),
@@ -600,6 +601,7 @@ impl Inner {
         let stop = self.stop.clone();
         self.tasks.spawn(async move {
             tokio::select! {
+                biased;
                 () = stop.cancelled() => {}
                 done = raft.wait_for_recovery(None) => {
                     recovered.store(done.is_ok(), Ordering::Release);

@@ -173,6 +173,7 @@ pub(crate) async fn follow(room: Room, path: PathBuf) {
     every.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
+            biased;
             () = room.stop.cancelled() => return,
             _ = every.tick() => {}
         }

@@ -86,6 +86,7 @@ where
             let _ = tokio::time::timeout(STOP_GRACE, std::future::pending::<()>()).await;
         };
         tokio::select! {
+            biased;
             served = serving => if let Err(error) = served {
                 tracing::error!(%error, "the Raft listener failed");
             },

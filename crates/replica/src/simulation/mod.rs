@@ -20,7 +20,8 @@
 //!   done was made. At rest: no change is half-done, logs have no holes and say the same, and all members that the last
 //!   change left have applied the same; and what clients saw is judged by that alone, with and without the revisions they
 //!   were told (`regraft_history`).
-//! - Guarantees: the same seed is the same run. RocksDB's own threads change nothing that is seen.
+//! - Guarantees: the same seed is the same run, however busy the machine is. The system's clock stands still for libraries
+//!   that read it, each `select!` of this crate is `biased`, and RocksDB's own threads change nothing that is seen.
 //! - Left out: TLS (the pipe tells who is at its other end) and damage of what a disk holds, which tests of real processes
 //!   and those of the log have; backups. What a crash takes of RocksDB is what it has in memory.
 #![expect(
@@ -63,7 +64,10 @@ fn run(seed: u64, bug: Option<Bug>) -> Outcome {
         .prefix("regraft-simulation-")
         .tempdir_in(parent)
         .unwrap();
-    planted::with(bug, || {
-        runtime::simulate(seed, || world::run(seed, root.path()))
-    })
+    simulate(seed, bug, || world::run(seed, root.path()))
+}
+
+/// Runs `work` where neither real time nor real chance reaches it.
+fn simulate<T: Send>(seed: u64, bug: Option<Bug>, work: impl FnOnce() -> T + Send) -> T {
+    regraft_frozen_clock::run(|| planted::with(bug, || runtime::simulate(seed, work)))
 }

@@ -133,6 +133,17 @@ fn the_same_seed_is_the_same_run() {
     }
 }
 
+/// If it did, a busy machine would change a run: HTTP/2 forgets cancelled streams by this clock.
+#[test]
+fn real_time_does_not_pass_in_a_simulation() {
+    let passed = simulate(1, None, || {
+        let start = std::time::Instant::now();
+        std::thread::yield_now();
+        start.elapsed()
+    });
+    assert_eq!(passed, std::time::Duration::ZERO);
+}
+
 #[test]
 fn a_commit_without_a_quorum_is_found() {
     check_is_found(Bug::LostAnswerIsYes, "is another on");
