@@ -19,6 +19,8 @@ pub(super) const NEEDED: &[&str] = &[
     // bindgen loads libclang while RocksDB's bindings are made; its own headers come with -common.
     "libclang1-14",
     "libclang-common-14-dev",
+    // tar unpacks fixtures with it.
+    "xz-utils",
     // setpriv: ties servers of tests to the process that started them.
     "util-linux",
     // Networks and disks of tortured members; unshare and nsenter are of util-linux.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released/70a775f");
 /// All images are good here.
 const GOOD: &str = "579149c";
 /// A bad release of the catalog, whose repair a person reverted.

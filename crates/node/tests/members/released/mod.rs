@@ -1,12 +1,17 @@
-//! What the released version stored opens, whole: its data folder and its backup still hold all that it answered then, and
-//! its commits are known for ours. `tests/released/README.md` says how they were made.
+//! What a released version stored opens, whole: its data folder and its backup still hold all that it answered then, and
+//! regraft recognises its commits. `tests/released/README.md` says how the fixtures were made.
 
+mod answers;
+mod records;
+
+use self::answers::compare;
 use crate::support::{READY_BOUND, Single, command, regraft};
 use hyper_util::rt::TokioIo;
 use regraft_engine::baselines::peers;
 use regraft_model::git::{CommitOutcome, CommitRequest};
 use regraft_model::id::MemberId;
 use regraft_model::incident::{Incident, Phase};
+use regraft_model::plan::{Action, Plan};
 use regraft_model::time::Timestamp;
 use regraft_replica::backup::read_file;
 use regraft_replica::certs::Identity;
@@ -17,7 +22,7 @@ use regraft_state::view::{self, View};
 use regraft_testbed::{Member, MemberOptions, Port, wait};
 use regraft_wire::store::v1::ListRequest;
 use regraft_wire::store::v1::store_client::StoreClient;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
@@ -25,7 +30,10 @@ use std::sync::Arc;
 use tonic::transport::Endpoint;
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
-/// The cluster of members that it ran as.
+/// The released commits. Each has a folder of fixtures.
+const FIRST: &str = "70a775f";
+const SECOND: &str = "ed6f6503";
+/// The cluster of members that they ran as.
 const CLUSTER: &str = "testbed";
 
 /// What the released version answered, by the question.
@@ -63,7 +71,7 @@ impl Released {
     }
 
     /// Looks that every answer of then still holds.
-    fn still_knows(&self, answers: &Answers) {
+    fn still_knows(&self) {
         // What was open then waited for longer than it may by now.
         wait::until("what waited has run out", READY_BOUND, || {
             let incidents = self.ask("get incidents");
@@ -75,7 +83,7 @@ impl Released {
         })
         .unwrap();
         let mut differences = Vec::new();
-        for (question, before) in answers {
+        for (question, before) in &answers(self.single.folder.path()) {
             let now = match question.as_str() {
                 "records" => self.records(),
                 "baselines" => self.baselines(),
@@ -149,16 +157,17 @@ impl Released {
 }
 
 /// What the released version left, in a folder of its own, with certificates for members of today.
-fn unpacked() -> tempfile::TempDir {
+fn unpacked(release: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let fixture = |name: &str| format!("{FIXTURES}/{name}");
-    run(
-        "tar",
-        folder.path(),
-        &["--extract", "--file", &fixture("data.tar.gz")],
-    );
-    let bundle = fixture("fleet.bundle");
-    let clone = ["clone", "--quiet", "--mirror", &bundle, "fleet.git"];
+    for file in std::fs::read_dir(Path::new(FIXTURES).join(release)).unwrap() {
+        let file = file.unwrap();
+        let name = file.file_name().into_string().unwrap();
+        std::fs::copy(file.path(), folder.path().join(&name)).unwrap();
+        if name.contains(".tar.") {
+            run("tar", folder.path(), &["--extract", "--file", &name]);
+        }
+    }
+    let clone = ["clone", "--quiet", "--mirror", "fleet.bundle", "fleet.git"];
     run("git", folder.path(), &clone);
     let certs = folder.path().join("certs");
     for what in [
@@ -193,8 +202,8 @@ fn config(folder: &Path, data: &str, [raft, http, store]: &[Port; 3]) -> String 
     config.to_string()
 }
 
-fn answers() -> Answers {
-    let text = std::fs::read_to_string(Path::new(FIXTURES).join("answers.json"));
+fn answers(folder: &Path) -> Answers {
+    let text = std::fs::read_to_string(folder.join("answers.json"));
     serde_json::from_str(&text.unwrap()).unwrap()
 }
 
@@ -208,101 +217,48 @@ fn pairs(backup: &Path) -> Memory {
     memory
 }
 
-/// Tells what went or changed since `before`. More fields may have come, and more may have been done.
-fn compare(place: &str, before: &Value, now: &Value, differences: &mut Vec<String>) {
-    match (before, now) {
-        (Value::Object(before), Value::Object(now)) => {
-            let moving = moving(before);
-            for (name, value) in before
-                .iter()
-                .filter(|(name, _)| !moving.contains(&name.as_str()))
-            {
-                let place = format!("{place}.{name}");
-                match now.get(name) {
-                    Some(now) => compare(&place, value, now, differences),
-                    None => differences.push(format!("{place} is gone")),
-                }
-            }
-        }
-        (Value::Array(before), Value::Array(now))
-            if before.len() == now.len() || place.starts_with("audit") =>
-        {
-            for (number, value) in before.iter().enumerate() {
-                let now = now.get(number).unwrap_or(&Value::Null);
-                compare(&format!("{place}[{number}]"), value, now, differences);
-            }
-        }
-        _ if before == now => {}
-        _ => differences.push(format!("{place} was {before}, and is {now}")),
-    }
-}
-
-/// Fields that tell of the moment of the answer, by a field that only this kind of document has.
-fn moving(document: &Map<String, Value>) -> &'static [&'static str] {
-    let has = |name: &str| document.contains_key(name);
-    match document.get("phase").and_then(Value::as_str) {
-        Some("Ended") => return &[],
-        // It was open, and ended since.
-        Some(_) => {
-            return &[
-                "phase",
-                "phaseSince",
-                "waitsFor",
-                "lock",
-                "outcome",
-                "endedAt",
-                "guards",
-                "rejected",
-                "steps",
-            ];
-        }
-        None => {}
-    }
-    if has("appliedAt") {
-        // The cluster cannot be reached from here; and the branch has a commit that was never recorded.
-        return &[
-            "sync", "reason", "message", "health", "since", "failures", "incident", "head",
-        ];
-    }
-    if has("connection") {
-        return &["connection", "message", "version"];
-    }
-    if has("url") {
-        return &["url", "problem", "message", "head", "recordedAt"];
-    }
-    if has("frozen") {
-        return &["revision", "recordedAt", "fence"];
-    }
-    if has("startedAt") {
-        return &[
-            "startedAt",
-            "version",
-            "term",
-            "applied",
-            "confirmedAt",
-            "members",
-            "report",
-        ];
-    }
-    if has("whole") {
-        return &["entries", "newest", "hash"];
-    }
-    match has("diff") {
-        true => &["lock"],
-        false => &[],
-    }
+#[test]
+fn the_data_of_the_first_release_opens_whole() {
+    Released::start(unpacked(FIRST), "data-1").still_knows();
 }
 
 #[test]
-fn the_data_of_the_released_version_opens_whole() {
-    let released = Released::start(unpacked(), "data-1");
-    released.still_knows(&answers());
+fn the_data_of_the_second_release_opens_whole_and_its_decisions_can_be_replayed() {
+    let released = Released::start(unpacked(SECOND), "data-1");
+    released.still_knows();
+    let mut replayed = 0;
+    for incident in released.ask("get incidents").as_array().unwrap() {
+        let id = incident["id"].as_str().unwrap();
+        let replay = released.single.regraft(&["replay", id, "-o", "json"]);
+        for decision in replay.json()["decisions"].as_array().unwrap() {
+            // A newer version may decide otherwise, but it has to read the record.
+            assert_ne!(decision["result"], "failed", "{decision:#}");
+            replayed += usize::from(decision["result"] != "no record");
+        }
+    }
+    assert_eq!(replayed, 67, "the folder has so many records");
 }
 
 #[test]
-fn a_backup_of_the_released_version_is_whole_and_can_be_restored() {
-    let folder = unpacked();
-    let file = Path::new(FIXTURES).join("state.backup");
+fn a_backup_of_the_first_release_is_whole_and_can_be_restored() {
+    check_restore(FIRST);
+}
+
+#[test]
+fn a_backup_of_the_second_release_is_whole_and_can_be_restored() {
+    check_restore(SECOND);
+}
+
+#[test]
+fn regraft_recognises_the_commits_of_both_releases() {
+    // The first has two that are recorded, and one that is not.
+    assert_eq!(recognised_commits(FIRST), 3);
+    assert_eq!(recognised_commits(SECOND), 29);
+}
+
+fn check_restore(release: &str) {
+    let folder = unpacked(release);
+    let file = folder.path().join("state.backup");
     let checked = command().args(["backup", "--verify"]).arg(&file).output();
     let checked = checked.unwrap();
     assert!(checked.status.success(), "{checked:?}");
@@ -312,43 +268,43 @@ fn a_backup_of_the_released_version_is_whole_and_can_be_restored() {
     let (file, new) = (file.to_str().unwrap(), new.to_str().unwrap());
     let restored = regraft(&["restore", file, "--config", new]);
     assert_eq!(restored.code, 0, "{}", restored.err);
-    let released = Released::start(folder, "restored");
-    released.still_knows(&answers());
+    Released::start(folder, "restored").still_knows();
 }
 
-#[test]
-fn the_commits_of_the_released_version_are_known_for_ours() {
-    let folder = unpacked();
-    let state = pairs(&Path::new(FIXTURES).join("state.backup"));
-    let view = View::read(&state).unwrap();
+/// Commits each pushed plan again, and counts them. The repository has to answer that it has the commit already.
+fn recognised_commits(release: &str) -> usize {
+    let folder = unpacked(release);
+    let view = View::read(&pairs(&folder.path().join("state.backup"))).unwrap();
     let url = format!("file://{}", folder.path().join("fleet.git").display());
     let clone = folder.path().join("clone");
     let mut repository = Repository::open(Config::new("fleet", url, "main", clone)).unwrap();
     let never: Permit = Arc::new(|| Err("it is committed already".to_owned()));
     let mut found = 0;
     for incident in view.incidents.values() {
-        let Some(request) = request(incident) else {
-            continue;
-        };
-        let outcome = repository.commit(&request, Timestamp(0), &never);
-        let CommitOutcome::AlreadyThere(revision) = outcome else {
-            panic!("{}: {outcome:?}", incident.id);
-        };
-        if let Some(committed) = &incident.committed {
-            assert_eq!(revision, *committed, "{}", incident.id);
+        assert_eq!(incident.executor, MemberId(1));
+        let recorded = incident.repairs();
+        let recorded = recorded.map(|repair| (repair.plan, Some(repair.committed)));
+        let unrecorded = incident.plan.iter().map(|plan| (plan, None));
+        let unrecorded = unrecorded.filter(|_| incident.phase == Phase::Locked);
+        for (plan, committed) in recorded.chain(unrecorded) {
+            let outcome = repository.commit(&request(incident, plan), Timestamp(0), &never);
+            let CommitOutcome::AlreadyThere(revision) = outcome else {
+                panic!("{}: {outcome:?}", plan.id);
+            };
+            assert!(committed.is_none_or(|it| *it == revision), "{}", plan.id);
+            found += 1;
         }
-        found += 1;
     }
-    assert_eq!(found, 3, "two that are recorded, and one that is not");
-    assert!(view.incidents.values().all(|it| it.executor == MemberId(1)));
+    found
 }
 
-/// What the repair of an incident was committed by, where it was.
-fn request(incident: &Incident) -> Option<CommitRequest> {
-    let plan = incident.plan.clone()?;
-    let search_from = plan.undoes().restores.clone();
-    let is_pushed = incident.committed.is_some() || incident.phase == Phase::Locked;
-    is_pushed.then(|| CommitRequest {
+fn request(incident: &Incident, plan: &Plan) -> CommitRequest {
+    let plan = plan.clone();
+    CommitRequest {
+        search_from: match plan.action {
+            Action::Rollback(rollback) => rollback.restores,
+            _ => incident.seen_at.clone(),
+        },
         repository: plan.repository,
         push_to: plan.branch.clone(),
         branch: plan.branch,
@@ -357,6 +313,5 @@ fn request(incident: &Incident) -> Option<CommitRequest> {
         message: plan.message,
         key: plan.id.0,
         installation: plan.installation,
-        search_from,
-    })
+    }
 }
