@@ -157,8 +157,11 @@ scenario("markup in a commit, in a pod's message and in a veto stays text", asyn
   await page.getByLabel("Reason").and(page.locator(":invalid:focus")).waitFor();
   await button(page, "Cancel").click();
 
-  await confirm(page, "Veto", `on purpose ${MARKUP}`);
-  await heading(page, "A person vetoed the repair of catalog");
+  await confirm(page, "Veto", `on purpose ${MARKUP} \u202e \`reboot\``);
+  await heading(page, /^A person vetoed the repair of catalog; catalog still fails/);
+  await sees(page, "Still failing");
+  assert.equal(await page.locator("code", { hasText: "reboot" }).count(), 0);
+  assert(!(await page.locator("main").innerText()).includes("\u202e"));
   await sees(card(page, "Timeline"), `on purpose ${MARKUP}`);
   assert.equal((await incidentOf("catalog")).outcome?.kind, "Vetoed");
   assert.equal(await page.locator("main img").count(), 0);

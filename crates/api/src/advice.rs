@@ -5,7 +5,7 @@ use regraft_model::incident::Incident;
 use regraft_model::plan::{Action, Purpose};
 use regraft_model::{Remedy, SignalClass};
 
-/// After a verified repair.
+/// After a repair that stays.
 pub(crate) fn verified(incident: &Incident) -> String {
     let action = incident.plan.as_ref().map(|it| &it.action);
     let commit = incident.committed.as_ref().map_or("", |it| it.short());

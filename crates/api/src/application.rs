@@ -1,9 +1,10 @@
 //! Applications in their clusters.
 
-use crate::incident::newest_first;
+use crate::incident::ListedIncident;
 use crate::object::ObjectsDocument;
 use crate::operation::OperationDocument;
 use crate::status::{ReportDocument, StatusDocument};
+use crate::unresolved::newest_unresolved;
 use crate::waits;
 use regraft_model::SignalClass;
 use regraft_model::config::{Application, Mode};
@@ -62,6 +63,9 @@ pub struct ApplicationDocument {
     pub failures: Vec<String>,
     /// The open incident.
     pub incident: Option<IncidentId>,
+    /// The newest ended incident after which this target is not well yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unresolved_incident: Option<IncidentId>,
     /// Why a person paused it.
     pub suspended: Option<String>,
     /// What waits for a confirmation before it is deleted.
@@ -86,7 +90,7 @@ pub struct ApplicationStory {
     /// One for each of its clusters.
     pub targets: Vec<ApplicationDocument>,
     /// Newest first.
-    pub incidents: Vec<Incident>,
+    pub incidents: Vec<ListedIncident>,
     /// Of the files in its folder.
     pub problems: Vec<Problem>,
     /// Its objects in each of its clusters.
@@ -106,12 +110,11 @@ impl ApplicationStory {
         let problems = targets
             .first()
             .map(|target| report.problems_in(&target.repository, &target.path));
-        let mut incidents: Vec<Incident> = status
+        let incidents = status
             .incidents
             .into_iter()
             .filter(|incident| incident.application == name)
             .collect();
-        newest_first(&mut incidents);
         Self {
             name,
             targets,
@@ -160,16 +163,16 @@ fn documents(view: &View, is_wanted: impl Fn(&Application) -> bool) -> Vec<Appli
             .iter()
             .map(move |cluster| (&it.application, cluster))
     });
-    let mut open = BTreeMap::new();
+    let mut incidents = BTreeMap::new();
     let mut found: BTreeMap<TargetKey, ApplicationDocument> = BTreeMap::new();
     for (application, cluster) in retiring.chain(configured).filter(|(it, _)| is_wanted(it)) {
         let key = TargetKey {
             application: application.name.clone(),
             cluster: cluster.clone(),
         };
-        let incident = open.entry(&application.name);
-        let incident = *incident.or_insert_with(|| view.open_incident(&application.name));
-        found.insert(key.clone(), target(view, application, &key, incident));
+        let own = incidents.entry(&application.name);
+        let own = own.or_insert_with(|| incidents_of(view, &application.name));
+        found.insert(key.clone(), target(view, application, &key, own));
     }
     found.into_values().collect()
 }
@@ -210,7 +213,7 @@ pub fn escalated(view: &View) -> BTreeSet<ApplicationName> {
 }
 
 /// Whether it is a suggestion or a clean-up. Such an incident hides no escalation.
-pub(crate) fn is_quiet(incident: &Incident) -> bool {
+fn is_quiet(incident: &Incident) -> bool {
     incident.class.signal().is_some_and(SignalClass::is_quiet)
 }
 
@@ -235,28 +238,44 @@ fn goes_on(view: &View, incident: &Incident) -> bool {
     })
 }
 
+/// The open and the ended incidents of an application.
+pub(crate) fn incidents_of<'a>(view: &'a View, name: &ApplicationName) -> Vec<&'a Incident> {
+    let all = view.incidents.values();
+    all.filter(|incident| incident.application == *name)
+        .collect()
+}
+
+/// The status of a target that has none yet.
+fn not_reported(view: &View, key: &TargetKey) -> TargetStatus {
+    let message = if view.assignments.contains_key(key) {
+        "no member reported it yet"
+    } else {
+        "no member works on it yet"
+    };
+    TargetStatus {
+        key: key.clone(),
+        health: Health::Unknown,
+        sync: SyncStatus {
+            state: SyncState::Unknown,
+            reason: "NotReported".to_owned(),
+            message: message.to_owned(),
+        },
+        ..TargetStatus::default()
+    }
+}
+
 pub(crate) fn target(
     view: &View,
     application: &Application,
     key: &TargetKey,
-    open: Option<&Incident>,
+    incidents: &[&Incident],
 ) -> ApplicationDocument {
-    let status = view
-        .statuses
-        .get(key)
-        .cloned()
-        .unwrap_or_else(|| TargetStatus {
-            health: Health::Unknown,
-            sync: SyncStatus {
-                state: SyncState::Unknown,
-                reason: "NotReported".to_owned(),
-                message: match view.assignments.contains_key(key) {
-                    true => "no member reported it yet".to_owned(),
-                    false => "no member works on it yet".to_owned(),
-                },
-            },
-            ..TargetStatus::default()
-        });
+    let reported = view.statuses.get(key);
+    let unresolved = reported.and_then(|status| newest_unresolved(view, incidents, status));
+    // A failure goes before what only metrics say.
+    let open = incidents.iter().filter(|incident| incident.is_open());
+    let open = open.min_by_key(|incident| incident.class.signal().is_some());
+    let status = reported.cloned().unwrap_or_else(|| not_reported(view, key));
     let message = match status.sync.state {
         SyncState::Synced if !status.health_message.is_empty() => status.health_message,
         _ => status.sync.message,
@@ -294,6 +313,7 @@ pub(crate) fn target(
             .map(|finding| format!("{}: {}", finding.symptom.workload, finding.symptom.class))
             .collect(),
         incident: open.map(|incident| incident.id.clone()),
+        unresolved_incident: unresolved.map(|incident| incident.id.clone()),
         suspended: waits::suspended(view, application).map(|it| it.why),
         pending_deletion: status.pending_deletion,
         answered_sync: status.answered_sync,

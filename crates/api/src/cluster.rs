@@ -1,10 +1,9 @@
 //! Clusters, as the answering member sees them.
 
 use crate::application::{ApplicationDocument, target_names};
-use crate::incident::newest_first;
+use crate::incident::ListedIncident;
 use crate::status::StatusDocument;
 use regraft_model::id::{ClusterName, MemberId, TargetKey};
-use regraft_model::incident::Incident;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use regraft_state::view::View;
@@ -72,7 +71,7 @@ pub struct ClusterStory {
     /// The applications in it.
     pub targets: Vec<ApplicationDocument>,
     /// Newest first.
-    pub incidents: Vec<Incident>,
+    pub incidents: Vec<ListedIncident>,
 }
 
 /// What a member knows of its connection to a cluster.
@@ -96,12 +95,11 @@ impl ClusterStory {
             .clusters
             .into_iter()
             .find(|cluster| cluster.name.as_str() == name)?;
-        let mut incidents: Vec<Incident> = status
+        let incidents = status
             .incidents
             .into_iter()
             .filter(|incident| incident.targets.contains_key(&cluster.name))
             .collect();
-        newest_first(&mut incidents);
         let targets = status.applications.into_iter();
         Some(Self {
             targets: targets.filter(|row| row.cluster == cluster.name).collect(),

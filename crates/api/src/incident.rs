@@ -1,6 +1,7 @@
 //! Incidents, with what explains them.
 
 use crate::application::{ApplicationDocument, targets_of};
+use crate::unresolved::{Unresolved, unresolved};
 use crate::waits;
 use regraft_model::config::Mode;
 use regraft_model::incident::Incident;
@@ -11,6 +12,7 @@ use regraft_model::time::Timestamp;
 use regraft_state::record::{Lock, Veto};
 use regraft_state::view::View;
 use serde::{Deserialize, Serialize};
+use std::ops::Deref;
 
 /// Shortest start of a diff's hash that is taken for the whole.
 pub const HASH_CHARS_MIN: usize = 8;
@@ -46,6 +48,28 @@ pub struct IncidentDocument {
     /// The pull request of its proposal.
     #[serde(default)]
     pub pull_request: Option<PullRequestDocument>,
+    /// Present if it has ended, and its service is not well yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unresolved: Option<Unresolved>,
+}
+
+/// An incident in a list.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ListedIncident {
+    /// The incident.
+    #[serde(flatten)]
+    pub incident: Incident,
+    /// Present if it has ended, and its service is not well yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unresolved: Option<Unresolved>,
+}
+
+impl Deref for ListedIncident {
+    type Target = Incident;
+
+    fn deref(&self) -> &Incident {
+        &self.incident
+    }
 }
 
 /// A pull request, or a merge request.
@@ -96,6 +120,16 @@ pub fn incidents(view: &View) -> Vec<Incident> {
     rows
 }
 
+/// The same, each with whether it is unresolved.
+#[must_use]
+pub fn listed_incidents(view: &View) -> Vec<ListedIncident> {
+    let listed = |incident| ListedIncident {
+        unresolved: unresolved(view, &incident),
+        incident,
+    };
+    incidents(view).into_iter().map(listed).collect()
+}
+
 /// The one order of incidents wherever they are listed.
 pub fn newest_first(incidents: &mut [Incident]) {
     incidents.sort_by(|one, other| {
@@ -121,6 +155,7 @@ pub fn incident(view: &View, incident: &Incident, diff: String) -> IncidentDocum
         diff,
         suspects: Vec::new(),
         pull_request: None,
+        unresolved: unresolved(view, incident),
         veto: vetoes.find(|veto| veto.incident == incident.id).cloned(),
         incident: waits::told(view, incident),
     }

@@ -32,6 +32,7 @@ mod status;
 mod story;
 #[cfg(test)]
 mod tests;
+mod unresolved;
 mod validation;
 mod waits;
 mod words;
@@ -50,8 +51,8 @@ pub use cluster::{
 };
 pub use diff::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
 pub use incident::{
-    CommitDocument, HASH_CHARS_MIN, HASH_CHARS_SHOWN, IncidentDocument, PullRequestDocument,
-    incident, incidents, newest_first, vetoable,
+    CommitDocument, HASH_CHARS_MIN, HASH_CHARS_SHOWN, IncidentDocument, ListedIncident,
+    PullRequestDocument, incident, incidents, listed_incidents, newest_first, vetoable,
 };
 pub use member::{Contact, MemberDocument, MemberRole};
 pub use moment::for_people;
@@ -69,6 +70,7 @@ pub use status::{ReportDocument, StatusDocument};
 pub use story::{
     Causes, EarlierRepair, LayerCauses, Observation, Repair, Severity, Story, severity,
 };
+pub use unresolved::{Unresolved, remaining_fault, statuses_of, unresolved};
 pub use validation::ValidationDocument;
 pub use waits::{Suspended, suspended};
-pub use words::{after_colon, age, answered, delivered, next, span, standing};
+pub use words::{after_colon, age, answered, delivered, next, span, standing, waiting};

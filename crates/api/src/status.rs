@@ -2,12 +2,12 @@
 
 use crate::application::ApplicationDocument;
 use crate::cluster::ClusterDocument;
+use crate::incident::ListedIncident;
 use crate::member::MemberDocument;
 use crate::repository::RepositoryDocument;
 use regraft_engine::Report;
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_model::id::{ClusterName, MemberId, RepositoryName};
-use regraft_model::incident::Incident;
 use regraft_model::problem::{Problem, Severity};
 use regraft_model::time::Timestamp;
 use regraft_state::record::{Head, Suspension};
@@ -48,7 +48,7 @@ pub struct StatusDocument {
     /// All, one for each cluster that they are in.
     pub applications: Vec<ApplicationDocument>,
     /// Newest first.
-    pub incidents: Vec<Incident>,
+    pub incidents: Vec<ListedIncident>,
     /// Everything that people paused.
     pub suspensions: Vec<Suspension>,
     /// Of the member's configuration.

@@ -85,7 +85,7 @@ fn lock(view: &View, incident: &Incident) -> String {
 }
 
 /// What a person has to say about a proposal.
-fn decision(incident: &Incident) -> String {
+pub(crate) fn decision(incident: &Incident) -> String {
     let id = &incident.id;
     let approval = incident
         .approval

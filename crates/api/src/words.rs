@@ -2,8 +2,11 @@
 
 use crate::advice;
 use crate::incident::{HASH_CHARS_SHOWN, IncidentDocument};
+use crate::unresolved::Unresolved;
+use crate::waits;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Answer, Delivery};
+use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
 
 const SECOND_MS: i64 = 1000;
@@ -20,7 +23,7 @@ pub fn standing(incident: &Incident, now: Timestamp) -> String {
             outcome.kind,
             age(incident.opened_at, ended),
             age(ended, now),
-            after_colon(&outcome.message)
+            after_colon(&quoted(&outcome.message))
         ),
         _ => format!(
             "{} for {}, opened {} ago{}",
@@ -30,9 +33,19 @@ pub fn standing(incident: &Incident, now: Timestamp) -> String {
             if incident.waits_for.is_empty() {
                 String::new()
             } else {
-                format!(", waits for {}", incident.waits_for)
+                format!(", waits for {}", waiting(incident))
             }
         ),
+    }
+}
+
+/// What an incident waits for. The executor's words may cite anybody, so only regraft's request for a decision keeps its commands.
+#[must_use]
+pub fn waiting(incident: &Incident) -> String {
+    let request = waits::decision(incident);
+    match incident.waits_for.strip_prefix(&request) {
+        Some(rest) if !incident.is_approved() => format!("{request}{}", quoted(rest)),
+        _ => quoted(&incident.waits_for),
     }
 }
 
@@ -62,43 +75,60 @@ pub fn next(document: &IncidentDocument) -> String {
             incident.deadline
         );
     }
-    match (
-        incident.phase,
-        incident.outcome.as_ref().map(|outcome| outcome.kind),
-    ) {
-        (Phase::Ended, Some(OutcomeKind::Verified)) if !is_vetoed(incident) => {
-            advice::verified(incident)
-        }
-        (Phase::Ended, Some(OutcomeKind::Vetoed | OutcomeKind::Verified)) => {
-            "nothing: the same repair is never committed again. Fix it by a commit.".to_owned()
-        }
-        (Phase::Ended, Some(OutcomeKind::Escalated | OutcomeKind::Expired)) => {
-            advice::left_to_people(incident)
-        }
-        (Phase::Ended, _) => "nothing.".to_owned(),
+    match incident.phase {
+        Phase::Ended => after_end(document),
         _ if regraft_engine::is_held_by_storm(incident) => {
             "a person: look for what the failing workloads have in common. regraft decides again when the storm is over."
                 .to_owned()
         }
-        (Phase::Proposed, _) if incident.is_approved() => format!(
+        Phase::Proposed if incident.is_approved() => format!(
             "regraft commits the approved plan when its guards and the Git server allow it, and gives up at {}",
             incident.deadline
         ),
-        (Phase::Proposed, _) => format!(
+        Phase::Proposed => format!(
             "a person: `regraft approve {id} --diff {hash}` or `regraft veto {id} --reason ...`, before {}",
             incident.deadline
         ),
-        (Phase::Open, _) => format!(
+        Phase::Open => format!(
             "regraft plans again when the world changes, and gives up at {}",
             incident.deadline
         ),
-        (Phase::Planned | Phase::Locked, _) => {
+        Phase::Planned | Phase::Locked => {
             format!("regraft commits the plan; forbid it with `regraft veto {id} --reason ...`")
         }
-        (Phase::Committed, _) => format!(
+        Phase::Committed => format!(
             "regraft verifies until every cluster stayed healthy, and gives up at {}",
             incident.deadline
         ),
+    }
+}
+
+fn after_end(document: &IncidentDocument) -> String {
+    let incident = &document.incident;
+    let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
+    let mut targets = document.targets.iter();
+    let open = targets.find_map(|target| target.incident.as_ref());
+    if outcome == Some(OutcomeKind::Vetoed) || is_vetoed(incident) {
+        let next = match document.unresolved {
+            Some(_) => "a person: commit a fix. regraft never commits the same repair again.",
+            None => "nothing: the same repair is never committed again. Fix it by a commit.",
+        };
+        return next.to_owned();
+    }
+    match (outcome, document.unresolved, open) {
+        (Some(OutcomeKind::Escalated | OutcomeKind::Expired), ..) => {
+            advice::left_to_people(incident)
+        }
+        (_, Some(_), Some(open)) => format!("regraft goes on: `regraft describe incident {open}`"),
+        (Some(OutcomeKind::Verified), None, _) | (Some(OutcomeKind::Unverified), ..) => {
+            advice::verified(incident)
+        }
+        (_, Some(Unresolved::Failing), None) => advice::left_to_people(incident),
+        (_, Some(Unresolved::Unknown), None) => format!(
+            "a person: check that it is well, with `regraft describe application {}`.",
+            incident.application
+        ),
+        _ => "nothing.".to_owned(),
     }
 }
 

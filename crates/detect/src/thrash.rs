@@ -25,6 +25,9 @@ pub struct Swings {
 }
 
 impl Swings {
+    /// Thrash takes up to this long to show, also after a new window.
+    pub const SHOWS_WITHIN: Seconds = WITHIN;
+
     /// Takes in a state of the autoscaler.
     pub fn see(&mut self, autoscaler: &Object) {
         let window_s = autoscaler.number(WINDOW);

@@ -295,7 +295,7 @@ pub struct Outcome {
 words! {
     /// The ways an incident ends.
     pub enum OutcomeKind {
-        /// The repair was applied and stayed healthy for the verification window.
+        /// The repair was applied, stayed healthy for the verification window, and the trouble ended.
         Verified => "Verified",
         /// It healed by itself.
         Recovered => "Recovered",
@@ -307,6 +307,8 @@ words! {
         Escalated => "Escalated",
         /// Its deadline passed without anything to act on.
         Expired => "Expired",
+        /// The repair was applied and stays, but regraft did not see the trouble end; since format 4.
+        Unverified => "Unverified",
     }
 }
 

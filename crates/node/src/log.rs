@@ -1,8 +1,12 @@
-//! Log lines to standard error, for eyes or for collectors.
+//! Log lines to standard error, for eyes or for collectors. No logged text can drive a terminal or forge a line.
 
 use crate::config::LogFormat;
 use crate::failure::{Exit, Failure};
+use regraft_model::text::{printable, printable_line};
+use std::{fmt, io};
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::field::RecordFields;
+use tracing_subscriber::fmt::format::{DefaultFields, FormatFields, Writer};
 
 /// Crates that say more than an operator wants to read at the member's level. The builder of `kube_client` calls every
 /// failed request an error and names no cluster, and its client and watcher warn of each failed watch; openraft
@@ -29,14 +33,18 @@ pub(crate) fn init(format: LogFormat, level: &str) -> Result<(), Failure> {
             format!("write RUST_LOG as `info` or `{EXAMPLE}`"),
         )
     })?;
-    let lines = tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_writer(std::io::stderr);
+    let lines = tracing_subscriber::fmt().with_env_filter(filter);
     let set = match format {
         LogFormat::Human => lines
-            .with_ansi(std::io::IsTerminal::is_terminal(&std::io::stderr()))
+            .with_writer(io::stderr)
+            .with_ansi(io::IsTerminal::is_terminal(&io::stderr()))
+            .fmt_fields(PrintableFields)
             .try_init(),
-        LogFormat::Json => lines.json().flatten_event(true).try_init(),
+        LogFormat::Json => lines
+            .with_writer(|| PrintableJson(io::stderr()))
+            .json()
+            .flatten_event(true)
+            .try_init(),
     };
     set.map_err(|error| {
         Failure::new(
@@ -46,6 +54,36 @@ pub(crate) fn init(format: LogFormat, level: &str) -> Result<(), Failure> {
             "please report this",
         )
     })
+}
+
+/// The fields of a line for eyes. The colours of its time and level stand outside of them.
+struct PrintableFields;
+
+impl<'writer> FormatFields<'writer> for PrintableFields {
+    fn format_fields<R: RecordFields>(
+        &self,
+        mut writer: Writer<'writer>,
+        fields: R,
+    ) -> fmt::Result {
+        let mut text = String::new();
+        DefaultFields::new().format_fields(Writer::new(&mut text), fields)?;
+        writer.write_str(&printable_line(&text))
+    }
+}
+
+/// Takes whole lines of JSON, and escapes what the serializer lets through.
+struct PrintableJson<W>(W);
+
+impl<W: io::Write> io::Write for PrintableJson<W> {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        let text = String::from_utf8_lossy(line);
+        self.0.write_all(printable(&text).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
 }
 
 #[cfg(test)]
@@ -74,6 +112,8 @@ mod tests {
         let subscriber = tracing_subscriber::fmt()
             .with_env_filter(EnvFilter::try_new(filter).unwrap())
             .with_writer(move || sink.clone())
+            .with_ansi(false)
+            .fmt_fields(PrintableFields)
             .finish();
         tracing::subscriber::with_default(subscriber, say);
         String::from_utf8(lines.0.lock().unwrap().clone()).unwrap()
@@ -88,6 +128,15 @@ mod tests {
         });
         assert!(!text.contains("eof"), "{text}");
         assert!(text.contains("worse") && text.contains("ours"), "{text}");
+    }
+
+    #[test]
+    fn a_logged_reason_stays_text_on_one_line() {
+        let reason = "a\u{1b}]0;title\u{7}\nERROR forged\u{202e}";
+        let text = told("info", || tracing::info!(%reason, "vetoed: {reason}"));
+        assert_eq!(text.lines().count(), 1, "{text}");
+        assert_eq!(printable(&text), text);
+        assert_eq!(text.matches(r"ERROR forged\u202e").count(), 2, "{text}");
     }
 
     #[test]

@@ -1,56 +1,53 @@
-//! How long an escalation pages.
+//! How long an ended incident stays firing.
 //!
-//! Guarantees: a page stands while its fault does, until a newer escalation pages for it. Missing evidence ends no page. A
-//! later fault or rollout brings no old page back.
+//! Guarantees: an alert stands until its service is well, however the incident ended, and whatever incident follows it. Missing
+//! evidence resolves nothing. A later fault or rollout brings no old alert back.
 
 use crate::message::Words;
 use crate::pages::page;
 use crate::subject::{About, Kind, Standing, Subject};
+use regraft_api::{Unresolved, remaining_fault, statuses_of};
 use regraft_model::finding::TargetStatus;
-use regraft_model::id::{ApplicationName, IncidentId};
-use regraft_model::incident::{Class, Incident, OutcomeKind};
+use regraft_model::id::IncidentId;
+use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::time::{Seconds, Timestamp};
-use regraft_model::{Health, SignalClass, TargetKey};
+use regraft_model::{Health, SignalClass};
 use regraft_state::view::View;
 
 /// Some escalations leave the application healthy, such as a schedule beyond `scaleLimit`. Such a page stands this long.
 pub(crate) const ESCALATION_HOLD: Seconds = Seconds(3600);
+/// A person's fix ends an incident before it has rolled out. If it works within this time, one message says both.
+const SETTLING: Seconds = Seconds(60);
 
-/// How an escalated incident stands.
-pub(crate) fn standing(
-    view: &View,
-    incident: &Incident,
-    about: &About,
-    now: Timestamp,
-) -> Standing {
-    let mut newer = view.incidents.values().filter(|other| {
-        other.opened_at > incident.opened_at
-            && other.application == incident.application
-            && other.class.shares_cause(incident.class)
-    });
-    if newer.clone().any(is_escalated) || view.application(&incident.application).is_none() {
-        return Standing::Over;
-    }
+/// How an ended incident stands.
+pub(crate) fn standing(view: &View, incident: &Incident, now: Timestamp) -> Standing {
     let ended_at = incident.ended_at.unwrap_or(incident.phase_since);
-    let statuses = concerned(view, &incident.application, about);
-    let faults = statuses
-        .clone()
-        .filter_map(|it| fault_since(it, incident.class.signal()));
-    let is_recent = now < ended_at.plus(ESCALATION_HOLD);
-    match faults.min() {
-        Some(since) if since <= ended_at => Standing::Firing,
-        _ if newer.next().is_some() => Standing::Over,
-        Some(_) if is_recent => Standing::Firing,
-        Some(_) => Standing::Unsure,
-        None if is_recent && statuses.clone().all(|it| it.health_since <= ended_at) => {
-            Standing::Firing
-        }
-        None if statuses.clone().any(|it| is_unmeasured(it, incident.class)) => Standing::Unsure,
+    let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
+    let fault = remaining_fault(view, incident);
+    if outcome == Some(OutcomeKind::Escalated) {
+        let is_recent = now < ended_at.plus(ESCALATION_HOLD);
+        return match fault {
+            Some(Unresolved::Failing) => Standing::Firing,
+            Some(Unresolved::Unknown) if is_recent => Standing::Firing,
+            Some(Unresolved::Unknown) => Standing::Unsure,
+            None if is_recent && is_unchanged_since(view, incident, ended_at) => Standing::Firing,
+            None => Standing::Over,
+        };
+    }
+    let is_planned_work = |class: SignalClass| class.is_routine() || class.is_quiet();
+    let may_settle = matches!(
+        outcome,
+        Some(OutcomeKind::Superseded | OutcomeKind::Recovered | OutcomeKind::Verified)
+    );
+    match fault.filter(|_| !incident.class.signal().is_some_and(is_planned_work)) {
         None => Standing::Over,
+        Some(_) if may_settle && now < ended_at.plus(SETTLING) => Standing::Settling,
+        Some(Unresolved::Failing) => Standing::Firing,
+        Some(Unresolved::Unknown) => Standing::Unsure,
     }
 }
 
-/// The state keeps only the newest ended incidents. The page of a dropped one stays while its application is not well.
+/// The state keeps only the newest ended incidents. The alert of a dropped one stays while its application is not well.
 pub(crate) fn of_dropped(view: &View, about: &About) -> Option<Subject> {
     if about.kind != Kind::Incident || view.incidents.contains_key(&IncidentId(about.key.clone())) {
         return None;
@@ -58,14 +55,13 @@ pub(crate) fn of_dropped(view: &View, about: &About) -> Option<Subject> {
     let name = &view
         .application(&about.application.as_deref()?.into())?
         .name;
-    let takes_over = |other: &Incident| {
-        Some(other.opened_at) > about.since
-            && other.application == *name
-            && other.class.signal().is_none()
-            && is_escalated(other)
+    let is_faulty = |status: &TargetStatus| {
+        let is_well = status.health == Health::Healthy || status.well_since.is_some();
+        !status.findings.is_empty()
+            || !status.troubles.is_empty()
+            || (!is_well && about.clusters.contains(status.key.cluster.as_str()))
     };
-    let is_faulty = concerned(view, name, about).any(|it| fault_since(it, None).is_some());
-    if !is_faulty || view.incidents.values().any(takes_over) {
+    if !statuses_of(view, name).any(is_faulty) {
         return None;
     }
     let words = Words {
@@ -81,55 +77,13 @@ pub(crate) fn of_dropped(view: &View, about: &About) -> Option<Subject> {
     })
 }
 
-fn is_escalated(incident: &Incident) -> bool {
-    incident.outcome.as_ref().map(|it| it.kind) == Some(OutcomeKind::Escalated)
-}
-
-/// The targets of the incident, and those that fail too: the same files open no second incident. Any other cluster may be
-/// lost for good.
-fn concerned<'a>(
-    view: &'a View,
-    application: &'a ApplicationName,
-    about: &'a About,
-) -> impl Iterator<Item = &'a TargetStatus> + Clone {
-    let first = TargetKey {
-        application: application.clone(),
-        cluster: "".into(),
-    };
-    let statuses = view.statuses.range(first..).map(|(_, status)| status);
-    let statuses = statuses.take_while(move |it| it.key.application == *application);
-    statuses.filter(move |it| {
-        about.clusters.contains(it.key.cluster.as_str())
-            || !it.findings.is_empty()
-            || !it.troubles.is_empty()
-    })
-}
-
-/// Since when a target shows a fault. Troubles count, because a crashing pod is ready now and then.
-fn fault_since(status: &TargetStatus, signal: Option<SignalClass>) -> Option<Timestamp> {
-    let signals = signal.and_then(|class| status.signals_of(class));
-    let signals = signals.into_iter().flatten();
-    let findings = status.findings.iter().map(|it| it.since);
-    let troubles = status.troubles.values().map(|it| it.since);
-    // A target that waits for a load balancer is never Healthy.
-    let is_well = status.health == Health::Healthy
-        || status.well_since.is_some()
-        || (signal.is_some() && status.health == Health::Progressing);
-    signals
-        .map(|it| it.since)
-        .chain(findings)
-        .chain(troubles)
-        .chain((!is_well).then_some(status.health_since))
-        .min()
-}
-
-/// Whether the evidence for a fault of this class is missing now.
-fn is_unmeasured(status: &TargetStatus, class: Class) -> bool {
-    let needs_metrics = match class {
-        Class::Failure(failure) => failure.is_measured(),
-        Class::Signal(signal) => {
-            return !signal.is_routine() && status.signals_of(signal).is_none();
-        }
-    };
-    needs_metrics && status.signals.is_none()
+/// Whether the application is still configured, and no cluster of the incident has changed its health since.
+fn is_unchanged_since(view: &View, incident: &Incident, ended_at: Timestamp) -> bool {
+    let statuses = statuses_of(view, &incident.application);
+    let mut own = statuses.filter(|status| {
+        let cluster = &status.key.cluster;
+        incident.targets.contains_key(cluster) || incident.signals.contains_key(cluster)
+    });
+    view.application(&incident.application).is_some()
+        && own.all(|status| status.health_since <= ended_at)
 }

@@ -3,7 +3,8 @@
 use crate::record::{Change, Record, Status};
 use crate::subject::{About, Kind, Turn};
 use regraft_api::{Story, after_colon};
-use regraft_model::text::{one_line, truncate};
+use regraft_model::incident::OutcomeKind;
+use regraft_model::text::{one_line, printable, truncate};
 use regraft_model::time::{Seconds, Timestamp};
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -89,14 +90,16 @@ impl Words {
             why: format!("{during}{} {}", story.why, detail.unwrap_or_default()),
             next: story.next.clone(),
         };
-        // The story ends with the escalation.
+        // The story ends with its incident.
         match turn {
             Turn::Resolved => Self {
-                headline: format!("The escalation of {} is over", story.application),
-                why: format!(
-                    "The fault is gone, or a newer incident took over. Before: {}",
-                    story.why
-                ),
+                headline: match story.outcome {
+                    Some(OutcomeKind::Escalated) => {
+                        format!("The escalation of {} is over", story.application)
+                    }
+                    _ => format!("{} is well again", story.application),
+                },
+                why: format!("The fault is gone. Before: {}", story.why),
                 next: "nothing.".to_owned(),
             },
             _ => told,
@@ -221,8 +224,7 @@ impl Message {
     }
 }
 
-/// One bounded line, without the characters that reverse the direction of the text around them.
+/// One bounded, printable line.
 pub(crate) fn plain(text: &str) -> String {
-    let reverses = |it: char| matches!(it, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    truncate(&one_line(&text.replace(reverses, "")), TEXT_BYTES_MAX)
+    truncate(&printable(&one_line(text)), TEXT_BYTES_MAX)
 }

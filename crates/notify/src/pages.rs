@@ -10,6 +10,7 @@ use regraft_model::TargetKey;
 use regraft_model::config::Mode;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::incident::{OutcomeKind, Phase};
+use regraft_model::text::quoted;
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_state::command::RejectionReason;
 use regraft_state::view::View;
@@ -181,7 +182,8 @@ fn of_target(view: &View, status: &TargetStatus, kind: Kind, why: &str) -> Subje
             describe,
         ),
     };
-    let why = plain(why);
+    // The message of a status may cite a hook's log.
+    let why = plain(&quoted(why));
     let mut page = page(
         kind,
         key,

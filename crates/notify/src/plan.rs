@@ -83,10 +83,11 @@ impl Planner<'_> {
     #[must_use]
     pub fn due(&self, subject: Option<&Subject>, record: Option<&Record>) -> Option<Due> {
         let claim = record.and_then(|it| it.claim.as_ref());
-        if record.is_some_and(Record::is_closed) {
+        let is_settling = subject.is_some_and(|subject| subject.standing == Standing::Settling);
+        if is_settling || record.is_some_and(Record::is_closed) {
             return None;
         }
-        let change = match (self.style, record) {
+        let mut change = match (self.style, record) {
             // An end that may have arrived is final. A page that has come back follows as a new one.
             _ if claim.is_some_and(|it| it.change.is_last()) => claim.map(|it| it.change.clone()),
             (Style::Feed, None) => self.first_in_feed(subject?),
@@ -101,6 +102,14 @@ impl Planner<'_> {
             ) => self.next_of_alert(subject, record, *fired),
             _ => subject.filter(|it| self.is_routed(it)).map(change),
         }?;
+        // The receiver has heard of the end already. The news is that the service is well.
+        if change.is_last()
+            && record
+                .and_then(Record::newest)
+                .is_some_and(Change::is_unresolved)
+        {
+            change.turn = Turn::Resolved;
+        }
         if claim.is_some_and(|it| it.holds(&change, self.style, self.now)) {
             return None;
         }
@@ -116,8 +125,11 @@ impl Planner<'_> {
     pub fn tidy(&self, subjects: &Subjects, records: &BTreeMap<String, Record>) -> Tidying {
         let ends = || subjects.values().filter_map(|it| Some((it.ended_at?, it)));
         // An escalation that still fires counts too: it may be over before its first message leaves.
-        let is_missed = |it: &Subject| {
-            !records.contains_key(&it.about.key) && self.due(Some(it), None).is_some()
+        // So does an end that a later fault hides for now.
+        let is_missed = |subject: &Subject| {
+            let is_hidden = subject.standing == Standing::Unsure && self.missed_end(subject);
+            !records.contains_key(&subject.about.key)
+                && (is_hidden || self.due(Some(subject), None).is_some())
         };
         let missed = ends().filter(|(_, it)| is_missed(it)).map(|(at, _)| at);
         let bound = missed.fold(Timestamp(self.now.0 - KEPT_MS), Timestamp::min);
@@ -142,7 +154,9 @@ impl Planner<'_> {
         let is_history = |subject: &Subject| match subject.ended_at {
             // The same page may come again, as a new one.
             None => record.is_closed(),
-            Some(at) if subject.turn == Turn::Ended => at < since,
+            Some(at) if (subject.turn, subject.standing) == (Turn::Ended, Standing::Over) => {
+                at < since
+            }
             Some(at) => {
                 let is_calm = match record.is_closed() {
                     true => subject.standing != Standing::Firing,
@@ -155,19 +169,24 @@ impl Planner<'_> {
     }
 
     fn first_in_feed(&self, subject: &Subject) -> Option<Change> {
-        // Judged as at its end: the morning brings no list of what came and went at night.
-        let is_missed = |at: Timestamp| {
-            at >= self.since && self.now < at.plus(NEWS) && self.takes(subject, subject.peak, at)
-        };
         let is_due = match subject.standing {
-            Standing::Over => subject.ended_at.is_some_and(is_missed),
+            Standing::Over => self.missed_end(subject),
             _ => self.is_routed(subject),
         };
         is_due.then(|| change(subject))
     }
 
+    /// Whether a feed without a record of an incident should hear of its end.
+    fn missed_end(&self, subject: &Subject) -> bool {
+        // Judged as at its end: the morning brings no list of what came and went at night.
+        let is_news = |at: Timestamp| {
+            at >= self.since && self.now < at.plus(NEWS) && self.takes(subject, subject.peak, at)
+        };
+        self.style == Style::Feed && subject.ended_at.is_some_and(is_news)
+    }
+
     /// A new severity resolves the old alert first: PagerDuty does not ring again for an update, and for Alertmanager
-    /// another label is another alert.
+    /// another label is another alert. After the end of an incident the severity stays, because nothing would follow the resolve.
     fn next_of_alert(
         &self,
         subject: Option<&Subject>,
@@ -186,10 +205,17 @@ impl Planner<'_> {
         let has_spread = self.style == Style::Alerts
             && known.len() < CLUSTERS_MAX
             && !subject.about.clusters.is_subset(known);
+        let keeps_severity = subject.turn == Turn::Ended
+            || (subject.turn == Turn::Escalated && subject.severity < fired);
         match subject.standing {
-            Standing::Unsure => record.claim.as_ref().map(|it| it.change.clone()),
-            Standing::Firing if subject.severity == fired => {
-                let change = change(subject);
+            Standing::Unsure | Standing::Settling => {
+                record.claim.as_ref().map(|it| it.change.clone())
+            }
+            Standing::Firing if subject.severity == fired || keeps_severity => {
+                let change = Change {
+                    severity: fired,
+                    ..change(subject)
+                };
                 (has_spread || is_new(&change, record)).then_some(change)
             }
             Standing::Firing | Standing::Over => Some(resolved(change(subject))),
@@ -236,12 +262,17 @@ fn next_in_feed(subject: Option<&Subject>, record: &Record) -> Option<Change> {
     let change = subject.map_or_else(gone, change);
     // The repair follows an approval within seconds, and a new plan follows a withdrawn one.
     let is_minor = matches!(change.turn, Turn::Opened | Turn::Approved);
+    // Only its resolution follows an end, also after the state has dropped the incident.
+    let has_ended = record.told.as_ref().is_some_and(Change::is_unresolved);
+    let is_minor = is_minor || (has_ended && change.status == Status::Firing);
     let is_due = record.claim.is_some() || (!is_minor && is_new(&change, record));
     is_due.then_some(change)
 }
 
 fn is_new(change: &Change, record: &Record) -> bool {
-    let is_same = |told: &Change| (told.turn, &told.mark) == (change.turn, &change.mark);
+    let is_same = |told: &Change| {
+        (told.turn, &told.mark, told.status) == (change.turn, &change.mark, change.status)
+    };
     record.claim.is_some() || !record.told.as_ref().is_some_and(is_same)
 }
 
@@ -252,7 +283,7 @@ fn change(subject: &Subject) -> Change {
         severity: subject.severity,
         status: match subject.standing {
             Standing::Over => Status::Resolved,
-            Standing::Firing | Standing::Unsure => Status::Firing,
+            Standing::Firing | Standing::Unsure | Standing::Settling => Status::Firing,
         },
     }
 }

@@ -137,7 +137,12 @@ impl Change {
     }
 
     pub(crate) fn is_last(&self) -> bool {
-        matches!(self.turn, Turn::Ended | Turn::Resolved)
+        matches!(self.turn, Turn::Ended | Turn::Resolved) && !self.is_unresolved()
+    }
+
+    /// Whether it says that an incident has ended, and its service is not well yet.
+    pub(crate) fn is_unresolved(&self) -> bool {
+        (self.turn, self.status) == (Turn::Ended, Status::Firing)
     }
 }
 

@@ -1,7 +1,7 @@
 //! What people are told about, and how it stands now.
 
 use crate::message::Words;
-use crate::record::Record;
+use crate::record::{Change, Record};
 use crate::{escalation, pages};
 use regraft_api::{Severity, is_blocked, severity};
 use regraft_model::SignalClass;
@@ -20,8 +20,8 @@ const WITHDRAWAL_HOLD: Seconds = Seconds(60);
 /// All subjects, by their keys.
 pub type Subjects = BTreeMap<String, Subject>;
 
-/// The escalations and other pages that somebody may have been told of, by their keys. The state alone does not show which
-/// clusters they wait for.
+/// The ended incidents and other pages that are not over, and that somebody may have been told of, by their keys. The state alone
+/// does not show which clusters they wait for.
 #[derive(Clone, Debug, Default)]
 pub struct Known(pub(crate) BTreeMap<String, About>);
 
@@ -99,7 +99,7 @@ words! {
         Repaired => "repaired",
         /// It needs a person.
         Escalated => "escalated",
-        /// It ended without an escalation.
+        /// It ended without an escalation. It stays firing until its service is well.
         Ended => "ended",
         /// It no longer needs a person.
         Resolved => "resolved",
@@ -113,6 +113,8 @@ pub enum Standing {
     Firing,
     /// Nobody can tell. It stays with the receivers that have it, and goes to no other.
     Unsure,
+    /// It has just ended, and may be over in a moment. Nobody hears of it yet.
+    Settling,
     /// It is over.
     Over,
 }
@@ -138,7 +140,8 @@ impl Known {
     pub fn of_records<'a>(records: impl IntoIterator<Item = &'a Record>) -> Self {
         let mut known = BTreeMap::new();
         for record in records {
-            if record.newest().is_some_and(|it| it.turn == Turn::Escalated) {
+            let stands = |change: &Change| change.turn == Turn::Escalated || change.is_unresolved();
+            if record.newest().is_some_and(stands) {
                 let about = &record.about;
                 let all = known
                     .entry(about.key.clone())
@@ -152,7 +155,10 @@ impl Known {
     /// For the next look of the same leader.
     #[must_use]
     pub fn of_subjects(subjects: &Subjects) -> Self {
-        let pages = subjects.iter().filter(|(_, it)| it.turn == Turn::Escalated);
+        let pages = subjects.iter().filter(|(_, subject)| {
+            matches!(subject.turn, Turn::Escalated | Turn::Ended)
+                && subject.standing != Standing::Over
+        });
         Self(
             pages
                 .map(|(key, it)| (key.clone(), it.about.clone()))
@@ -166,7 +172,7 @@ impl Subject {
     #[must_use]
     pub fn of_incident(view: &View, incident: &Incident, now: Timestamp) -> Self {
         let about = about(incident);
-        let (turn, standing) = turn(view, incident, &about, now);
+        let (turn, standing) = turn(view, incident, now);
         let plan = incident.plan.as_ref();
         let told = severity(incident, mode(view, incident));
         let signal = incident.class.signal();
@@ -198,6 +204,7 @@ impl Subject {
             severity: match turn {
                 Turn::Approved => told.min(Severity::Warning),
                 Turn::Resolved => Severity::Info,
+                Turn::Ended if standing != Standing::Over => told.max(Severity::Warning),
                 _ => told,
             },
             peak: told.max(earlier),
@@ -240,16 +247,16 @@ fn about(incident: &Incident) -> About {
     }
 }
 
-fn turn(view: &View, incident: &Incident, about: &About, now: Timestamp) -> (Turn, Standing) {
+fn turn(view: &View, incident: &Incident, now: Timestamp) -> (Turn, Standing) {
     let delivery = incident.plan.as_ref().map(|plan| plan.delivery);
     let turn = match (incident.phase, incident.outcome.as_ref().map(|it| it.kind)) {
         (_, Some(OutcomeKind::Escalated)) => {
-            return match escalation::standing(view, incident, about, now) {
+            return match escalation::standing(view, incident, now) {
                 Standing::Over => (Turn::Resolved, Standing::Over),
                 standing => (Turn::Escalated, standing),
             };
         }
-        (Phase::Ended, _) => return (Turn::Ended, Standing::Over),
+        (Phase::Ended, _) => return (Turn::Ended, escalation::standing(view, incident, now)),
         (Phase::Committed, _) => Turn::Repaired,
         _ if is_blocked(incident) && delivery != Some(Delivery::Observe) => Turn::Escalated,
         _ if incident.is_approved() => Turn::Approved,

@@ -13,7 +13,7 @@ use crate::guards::signals_of;
 use crate::hooks;
 pub(crate) use regraft_model::git::{INCIDENT_TRAILER, INSTALLATION_TRAILER, PLAN_TRAILER};
 use regraft_model::plan::{Action, Answer, Delivery, Purpose, Touch};
-use regraft_model::text::{counted, one_line, redact, truncate};
+use regraft_model::text::{counted, one_line, printable, quoted, redact, truncate};
 use regraft_model::{ClusterName, Commit, Evidence, ObjectKey, Plan, SignalClass};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -316,14 +316,14 @@ fn described(commit: &Commit) -> String {
     format!(
         "{} {} ({})",
         commit.revision.short(),
-        defused(&quote(subject)),
-        quote(&commit.author)
+        defused(&quoted(&quote(subject))),
+        quoted(&quote(&commit.author))
     )
 }
 
 /// Somebody else's text: one line, redacted, bounded.
 pub(crate) fn quote(text: &str) -> String {
-    truncate(&redact(&one_line(text)), MAX_QUOTE_BYTES)
+    truncate(&printable(&redact(&one_line(text))), MAX_QUOTE_BYTES)
 }
 
 pub(crate) fn in_words<T: AsRef<str>>(names: &[T]) -> String {

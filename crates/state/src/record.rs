@@ -7,6 +7,7 @@ use regraft_model::id::{
     RepositoryName, TargetKey,
 };
 use regraft_model::source::{Revision, TreeId};
+use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -189,11 +190,13 @@ impl fmt::Display for Suspension {
         write!(
             f,
             "{} suspended {} at {}",
-            self.actor, self.subject, self.at
+            quoted(&self.actor),
+            self.subject,
+            self.at
         )?;
         match self.reason.as_str() {
             "" => Ok(()),
-            reason => write!(f, ": {reason}"),
+            reason => write!(f, ": {}", quoted(reason)),
         }
     }
 }

@@ -1,6 +1,7 @@
 // Requests to the member. A request never throws: it gives a document or a problem.
 
 import type { Problem } from "./documents";
+import { parse } from "./printable";
 
 /** Longer than the member's own bounds, so that its reason arrives first. */
 const REQUEST_TIMEOUT_MS = 60_000;
@@ -38,7 +39,10 @@ async function request<T>(url: string, init: RequestInit, action: string): Promi
     return { status: 0, problem: { reason: "NoAnswer", message: "The member does not answer.", action } };
   }
   const { status } = response;
-  const body = await response.json().catch(() => null);
+  const body = await response
+    .text()
+    .then(parse)
+    .catch(() => null);
   if (response.ok && body) {
     return { document: body };
   }

@@ -53,6 +53,7 @@ export interface Target {
   revision: string | null;
   verified: string | null;
   incident: string | null;
+  unresolvedIncident?: string;
   suspended: string | null;
   configuration: string | null;
 }
@@ -60,6 +61,7 @@ export interface Target {
 export interface Standing {
   phase: string;
   outcome: string | null;
+  unresolved?: "failing" | "unknown";
   severity: "info" | "warning" | "critical";
 }
 

@@ -5,6 +5,7 @@
 
 import { batch, signal } from "@preact/signals";
 import type { Beat, IncidentRow } from "./documents";
+import { parse } from "./printable";
 import { checkSession } from "./session";
 
 /** The member beats every five seconds. */
@@ -108,9 +109,9 @@ function read(left: AbortSignal, tell: (message: Message) => void): void {
     source = new EventSource("/api/stream");
     source.onerror = fail;
     source.addEventListener("end", fail);
-    source.addEventListener("changed", (event) => tell({ kind: "changed", opened: JSON.parse(event.data).opened ?? [] }));
+    source.addEventListener("changed", (event) => tell({ kind: "changed", opened: parse(event.data).opened ?? [] }));
     source.addEventListener("beat", (event) => {
-      const beat: Beat = JSON.parse(event.data);
+      const beat: Beat = parse(event.data);
       failures = 0;
       after(SILENCE_MS_MAX, giveUp);
       tell({ kind: "beat", beat, skewMs: beat.now - Date.now() });

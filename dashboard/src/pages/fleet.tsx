@@ -13,7 +13,7 @@ import { IncidentList } from "../parts/incidents";
 import { Loaded, Notice } from "../parts/notice";
 import { Card, Page } from "../parts/page";
 import { TargetTable } from "../parts/targets";
-import { count, sentence, Words } from "../parts/text";
+import { count, OwnWords, sentence, Words } from "../parts/text";
 import { parameter } from "../shell/router";
 
 /** Rows of each list above the table: a storm must not push the fleet off the page. */
@@ -90,7 +90,7 @@ function RepositoryTrouble({ repository }: { repository: Repository }) {
     <>
       {message && (
         <Notice tone="bad">
-          <strong>Repository {name}:</strong> <Words>{`${message} ${sentence(problem?.action ?? "")}`}</Words>
+          <strong>Repository {name}:</strong> <Words>{message}</Words> <OwnWords>{sentence(problem?.action ?? "")}</OwnWords>
         </Notice>
       )}
       {frozen && (

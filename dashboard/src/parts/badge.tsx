@@ -32,6 +32,10 @@ export function State({ word }: { word: string }) {
 }
 
 export function IncidentState({ of }: { of: Standing }) {
+  if (of.unresolved) {
+    const isFailing = of.unresolved === "failing";
+    return <Badge tone={isFailing ? "bad" : "warn"}>{isFailing ? "Still failing" : "Unresolved"}</Badge>;
+  }
   const calm = of.outcome ? toneOf(of.outcome) : "busy";
   const tone = { critical: "bad" as const, warning: "warn" as const, info: calm }[of.severity];
   return <Badge tone={tone}>{of.outcome ?? of.phase}</Badge>;

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
+import { named } from "../api/printable";
 
 /** Characters that hide or reorder text: a reviewer must see them. */
 const INVISIBLE = /(?![\t\n])[\p{Cc}\p{Cf}\u2028\u2029]/gu;
@@ -68,6 +69,5 @@ function signOf(line: string): Kind {
 }
 
 function draw(lines: [Kind, string][]) {
-  const named = (character: string) => `⟨U+${character.codePointAt(0)?.toString(16).toUpperCase().padStart(4, "0")}⟩`;
   return lines.map(([kind, line]) => <span class={kind}>{`${line.replace(INVISIBLE, named)}\n`}</span>);
 }

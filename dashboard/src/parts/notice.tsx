@@ -5,7 +5,7 @@ import type { Reading } from "../api/document";
 import type { Problem } from "../api/documents";
 import type { Tone } from "./badge";
 import { Icon } from "./icon";
-import { sentence, Words } from "./text";
+import { OwnWords, sentence, Words } from "./text";
 
 export function Notice({ tone, children, action }: { tone: Tone; children: ComponentChildren; action?: ComponentChildren }) {
   return (
@@ -24,7 +24,7 @@ export function Failure({ problem }: { problem: Problem }) {
         <strong>
           <Words>{sentence(problem.message)}</Words>
         </strong>{" "}
-        <Words>{sentence(problem.action ?? "")}</Words>
+        <OwnWords>{sentence(problem.action ?? "")}</OwnWords>
       </Notice>
     </div>
   );
@@ -41,7 +41,7 @@ export function Loading() {
 export function Empty({ children }: { children: string }) {
   return (
     <p class="empty">
-      <Words>{children}</Words>
+      <OwnWords>{children}</OwnWords>
     </p>
   );
 }

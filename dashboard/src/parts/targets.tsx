@@ -17,10 +17,11 @@ const MESSAGE: Column<Target> = {
   kind: "text",
   cell: (it) => {
     const message = it.suspended || it.message || it.configuration || "";
+    const incident = it.incident ?? it.unresolvedIncident;
     return (
-      (it.incident || message) && (
+      (incident || message) && (
         <>
-          {it.incident && <a href={path`/incidents/${it.incident}`}>Incident {it.incident}</a>} <Words>{message}</Words>
+          {incident && <a href={path`/incidents/${incident}`}>Incident {incident}</a>} <Words>{message}</Words>
         </>
       )
     );

@@ -4,23 +4,27 @@ import { Clock } from "./time";
 
 /** As `regraft` shows a commit. */
 const REVISION_CHARS = 8;
-/** A command in backticks, the id of a commit, or a moment as the member writes it. */
-const MARKED = /(`[^`]+`|(?<!\S)[0-9a-f]{40}(?![\w-])|\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/;
+const COMMAND = /`([^`]+)`/;
+/** The id of a commit, or a moment as the member writes it. */
+const MARKED = /((?<!\S)[0-9a-f]{40}(?![\w-])|\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/;
 
-/** A text of the member: commands appear as code, commits by their short id, and moments in local time. */
+/** Any text: commits appear by their short id, and moments in local time. It may cite anybody, so it makes no code. */
 export function Words({ children }: { children: string }) {
   const parts = children.split(MARKED).map((part, index) => {
     if (index % 2 === 0) {
       return part;
-    }
-    if (part.startsWith("`")) {
-      return <code>{part.slice(1, -1)}</code>;
     }
     if (!part.endsWith("Z")) {
       return <Revision id={part} />;
     }
     return Date.parse(part) ? <Clock at={Date.parse(part)} /> : part;
   });
+  return <span>{parts}</span>;
+}
+
+/** A text in which only regraft has set backticks, such as a next step: its commands appear as code. */
+export function OwnWords({ children }: { children: string }) {
+  const parts = children.split(COMMAND).map((part, index) => (index % 2 === 0 ? <Words>{part}</Words> : <code>{part}</code>));
   return <span>{parts}</span>;
 }
 

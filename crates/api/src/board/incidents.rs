@@ -3,6 +3,7 @@
 use super::{Board, Page, Search, Window};
 use crate::incident::{IncidentDocument, vetoable};
 use crate::story::{Severity, Story};
+use crate::unresolved::{Unresolved, unresolved};
 use regraft_model::id::{ApplicationName, ClusterName, IncidentId};
 use regraft_model::incident::{Class, Incident, OutcomeKind, Phase};
 use regraft_model::time::Timestamp;
@@ -31,6 +32,9 @@ pub struct IncidentRow {
     pub phase: Phase,
     /// How it ended.
     pub outcome: Option<OutcomeKind>,
+    /// Present if it has ended, and its service is not well yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unresolved: Option<Unresolved>,
     /// How much it asks of people.
     pub severity: Severity,
     /// The fault.
@@ -107,6 +111,7 @@ impl Board {
             diff: String::new(),
             suspects: Vec::new(),
             veto: None,
+            unresolved: unresolved(view, incident),
         });
         let cluster_count = story.clusters.len();
         story.clusters.truncate(CLUSTERS_MAX);
@@ -119,6 +124,7 @@ impl Board {
             class: story.class,
             phase: story.phase,
             outcome: story.outcome,
+            unresolved: story.unresolved,
             severity: story.severity,
             title: story.title,
             headline: story.headline,

@@ -13,7 +13,8 @@ pub use incidents::{IncidentFilter, IncidentRow, IncidentState};
 pub use page::{Page, Search, Window};
 pub use targets::{RevisionRow, TargetFilter, TargetRow, TargetState, revisions};
 
-use crate::application::{escalated, is_quiet, target_names};
+use crate::application::target_names;
+use crate::unresolved::unresolved;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::id::{ApplicationName, ClusterName, IncidentId, TargetKey};
@@ -64,7 +65,7 @@ pub struct Overview {
     /// The numbers.
     #[serde(flatten)]
     pub counts: Counts,
-    /// Proposals, and escalations whose application is not healthy yet.
+    /// Proposals, and ended incidents whose service is not well yet.
     pub needs_person: Vec<IncidentRow>,
     /// How many those are.
     pub needs_person_count: usize,
@@ -145,12 +146,26 @@ impl Board {
     }
 }
 
-/// Proposals without an approval, and the newest incident of each application that was handed to a person.
+/// Proposals without an approval, and unresolved incidents. One cause of an application is listed once, and not while regraft
+/// works on it.
 fn needs_person(view: &View, newest_first: &[&Incident]) -> BTreeSet<IncidentId> {
-    let mut handed_over = escalated(view);
-    let waiting = newest_first.iter().filter(|it| {
-        (!is_quiet(it) && handed_over.remove(&it.application))
-            || (it.phase == Phase::Proposed && !it.is_approved())
-    });
-    waiting.map(|it| it.id.clone()).collect()
+    let mut waiting = BTreeSet::new();
+    let mut unfinished: Vec<&Incident> = Vec::new();
+    for &incident in newest_first {
+        let is_unresolved = unresolved(view, incident).is_some();
+        let is_covered = || {
+            unfinished.iter().any(|newer| {
+                newer.application == incident.application
+                    && newer.class.shares_cause(incident.class)
+            })
+        };
+        let is_proposal = incident.phase == Phase::Proposed && !incident.is_approved();
+        if is_proposal || (is_unresolved && !is_covered()) {
+            waiting.insert(incident.id.clone());
+        }
+        if is_unresolved || incident.is_open() {
+            unfinished.push(incident);
+        }
+    }
+    waiting
 }

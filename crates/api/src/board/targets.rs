@@ -1,7 +1,7 @@
 //! Targets, worst first.
 
 use super::{Board, Page, Search, Window};
-use crate::application::{ApplicationDocument, target};
+use crate::application::{ApplicationDocument, incidents_of, target};
 use crate::incident::CommitDocument;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::health::Health;
@@ -103,7 +103,12 @@ impl Board {
             let retiring = || Some(&view.retiring.get(&key.application)?.application);
             let application = view.application(&key.application).or_else(retiring)?;
             Some(TargetRow {
-                target: target(view, application, key, view.open_incident(&key.application)),
+                target: target(
+                    view,
+                    application,
+                    key,
+                    &incidents_of(view, &key.application),
+                ),
                 state: *state,
             })
         })

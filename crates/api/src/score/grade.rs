@@ -2,7 +2,7 @@
 
 use regraft_model::incident::{Grade, Hindsight, Incident, OutcomeKind};
 use regraft_model::plan::{Delivery, Plan};
-use regraft_model::words;
+use regraft_model::{Remedy, words};
 
 words! {
     /// How far a plan came.
@@ -37,6 +37,19 @@ pub(crate) fn graded(incident: &Incident) -> Vec<Graded<'_>> {
     all.filter(|it| it.plan.action.remedy().is_some()).collect()
 }
 
+/// Whether an incident ended as Verified, and regraft saw its trouble end. Before format 4 it checked that only for some signals;
+/// since then a note records the check.
+pub(crate) fn is_verified(incident: &Incident) -> bool {
+    let signal = incident.class.signal().filter(|class| !class.is_routine());
+    let remedy = incident.plan.as_ref().and_then(|plan| plan.action.remedy());
+    let was_always_checked = signal.zip(remedy).is_none_or(|(class, remedy)| {
+        (class.has_to_end() || remedy == Remedy::EvictLowPriority) && !remedy.only_contains()
+    });
+    let noted = incident.hindsight.as_ref().map(|noted| noted.grade);
+    let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
+    outcome == Some(OutcomeKind::Verified) && (was_always_checked || noted == Some(Grade::Right))
+}
+
 fn newest(incident: &Incident) -> Option<Graded<'_>> {
     let (plan, outcome) = (incident.plan.as_ref()?, incident.outcome.as_ref()?);
     let reach = match (&incident.committed, plan.delivery) {
@@ -50,9 +63,18 @@ fn newest(incident: &Incident) -> Option<Graded<'_>> {
         outcome.kind == OutcomeKind::Vetoed || incident.steps.iter().any(|it| it.reason == vetoed);
     let hindsight = match (reach, outcome.kind) {
         _ if is_vetoed => judged(Grade::Wrong, "a person vetoed it"),
-        (Reach::Committed, OutcomeKind::Verified) => judged(Grade::Right, "regraft verified it"),
+        (Reach::Committed, _) if is_verified(incident) => {
+            judged(Grade::Right, "regraft verified it")
+        }
+        (Reach::Committed, OutcomeKind::Verified | OutcomeKind::Unverified) => {
+            let unchecked = "regraft did not check whether the trouble ended";
+            let noted = incident.hindsight.clone();
+            noted.unwrap_or_else(|| judged(Grade::Unknown, unchecked))
+        }
         (Reach::Committed, OutcomeKind::Escalated) => {
-            judged(Grade::Wrong, "the incident still needed a person")
+            let noted = incident.hindsight.clone();
+            let unjudged = noted.filter(|noted| noted.grade == Grade::Unknown);
+            unjudged.unwrap_or_else(|| judged(Grade::Wrong, "the incident still needed a person"))
         }
         (Reach::Committed, _) => judged(
             Grade::Unknown,

@@ -6,7 +6,7 @@
 mod grade;
 
 pub use grade::Reach;
-pub(crate) use grade::graded;
+pub(crate) use grade::{graded, is_verified};
 
 use regraft_model::SignalClass;
 use regraft_model::id::ApplicationName;
@@ -221,7 +221,8 @@ pub(crate) fn recovery_ms(incident: &Incident) -> Option<i64> {
             .any(|it| it.hindsight.grade == Grade::Right)
     };
     let has_recovered = match incident.outcome.as_ref()?.kind {
-        OutcomeKind::Verified | OutcomeKind::Recovered => true,
+        OutcomeKind::Recovered => true,
+        OutcomeKind::Verified | OutcomeKind::Unverified => is_verified(incident),
         OutcomeKind::Superseded => is_by_hand(),
         OutcomeKind::Vetoed | OutcomeKind::Escalated | OutcomeKind::Expired => false,
     };

@@ -4,6 +4,7 @@ use super::sentences::listed;
 use regraft_model::Remedy;
 use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::{Action, Adjustment, Plan};
+use regraft_model::text::quoted;
 use serde_json::Value;
 
 /// What a plan does, to follow "to" and to follow "regraft": `roll back shop`, `rolled back shop`.
@@ -78,7 +79,7 @@ pub(super) fn change(plan: &Plan) -> String {
 fn value(it: &Adjustment) -> String {
     let shown = |value: &Value| match value {
         Value::Null => "nothing".to_owned(),
-        value => value.to_string(),
+        value => quoted(&value.to_string()),
     };
     let field = it.field.to_string();
     let field = field.trim_start_matches(".spec.");

@@ -1,15 +1,18 @@
 //! The story of one incident: every page, message, pull request and mirrored object tells this one.
 //!
-//! Texts are plain, with commands in backticks. They quote pods, commits and people, so each view escapes them.
+//! Texts are plain lines. Backticks mark regraft's own commands and names: [`Story::of`] quotes every text that may cite pods,
+//! commits or people. Each view still escapes its own markup.
 
 mod actions;
 mod causes;
+mod quoting;
 mod sentences;
 
 pub use causes::{Causes, EarlierRepair, LayerCauses};
 
 use crate::incident::{CommitDocument, IncidentDocument, vetoable};
 use crate::score::graded;
+use crate::unresolved::Unresolved;
 use crate::words::{after_colon, next};
 use regraft_model::config::Mode;
 use regraft_model::git::PROPOSAL_BRANCHES;
@@ -22,12 +25,13 @@ use regraft_model::plan::{Delivery, GuardResult, Plan, Rejected};
 use regraft_model::playbook::Rung;
 use regraft_model::signal::SignalClass;
 use regraft_model::source::Revision;
+use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// One incident, from its evidence to its next step. It holds no age, so it changes only with the incident.
+/// One incident, from its evidence to its next step. It holds no age, so it changes only with the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Story {
@@ -47,6 +51,9 @@ pub struct Story {
     pub phase: Phase,
     /// How it ended.
     pub outcome: Option<OutcomeKind>,
+    /// Present if it has ended, and its service is not well yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unresolved: Option<Unresolved>,
     /// How much it asks of people now.
     pub severity: Severity,
     /// The fault: `ImagePull of storefront in eu-west`.
@@ -174,10 +181,10 @@ pub fn severity(incident: &Incident, mode: Option<Mode>) -> Severity {
     let severity = match (incident.phase, outcome) {
         (Phase::Proposed, _) => Severity::Critical,
         (_, Some(OutcomeKind::Escalated)) if mode != Some(Mode::Observe) => Severity::Critical,
-        (_, Some(OutcomeKind::Escalated | OutcomeKind::Expired | OutcomeKind::Vetoed)) => {
-            Severity::Warning
+        (_, Some(OutcomeKind::Verified | OutcomeKind::Recovered | OutcomeKind::Superseded)) => {
+            Severity::Info
         }
-        (_, Some(_)) => Severity::Info,
+        (_, Some(_)) => Severity::Warning,
         (_, None) if regraft_engine::is_blocked(incident) && mode != Some(Mode::Observe) => {
             Severity::Critical
         }
@@ -206,7 +213,10 @@ impl Story {
         let has_subject = incident.is_open() || vetoable(incident).is_some();
         let diagnosis = incident.diagnosis.as_ref().map(Causes::of);
         let last = graded(incident).pop().filter(|_| outcome.is_some());
-        Self {
+        let least_severity = document
+            .unresolved
+            .map_or(Severity::Info, |_| Severity::Warning);
+        let mut story = Self {
             id: incident.id.clone(),
             application: incident.application.clone(),
             repository: incident.repository.clone(),
@@ -214,11 +224,12 @@ impl Story {
             class: incident.class,
             phase: incident.phase,
             outcome: outcome.map(|it| it.kind),
-            severity: severity(incident, mode),
+            unresolved: document.unresolved,
+            severity: severity(incident, mode).max(least_severity),
             title: sentences::title(incident, &clusters),
-            headline: sentences::headline(incident),
+            headline: sentences::headline(incident) + &sentences::since_the_end(document),
             why: sentences::why(&seen, &suspects, diagnosis.as_ref(), incident.plan.as_ref()),
-            detail: outcome.map_or_else(|| sentences::waits(incident), |it| it.message.clone()),
+            detail: outcome.map_or_else(|| sentences::waits(incident), |it| quoted(&it.message)),
             since: seen
                 .iter()
                 .map(|it| it.since)
@@ -242,7 +253,9 @@ impl Story {
             clusters,
             seen,
             suspects,
-        }
+        };
+        quoting::quote_others(&mut story);
+        story
     }
 }
 

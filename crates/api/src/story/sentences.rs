@@ -3,12 +3,15 @@
 use super::actions::deed;
 use super::{Causes, Observation};
 use crate::incident::{CommitDocument, IncidentDocument};
-use crate::words::is_vetoed;
+use crate::score::is_verified;
+use crate::unresolved::Unresolved;
+use crate::words::{is_vetoed, waiting};
 use regraft_engine::alerts::is_silenced;
 use regraft_model::Cause;
 use regraft_model::id::ClusterName;
 use regraft_model::incident::{Approval, Class, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Delivery, Plan};
+use regraft_model::text::quoted;
 use std::collections::BTreeSet;
 
 /// Most names in a sentence.
@@ -37,10 +40,13 @@ pub(super) fn headline(incident: &Incident) -> String {
     let has_tried = !incident.attempts.is_empty();
     let is_step_back = has_tried && plan.is_some_and(|it| it.action.remedy().is_none());
     match (incident.phase, outcome) {
-        (_, Some(OutcomeKind::Verified)) if is_vetoed(incident) => {
+        (_, Some(OutcomeKind::Verified | OutcomeKind::Unverified)) if is_vetoed(incident) => {
             format!("regraft {done}, and a person vetoed that")
         }
-        (_, Some(OutcomeKind::Verified)) => format!("regraft {done}, and verified it"),
+        _ if is_verified(incident) => format!("regraft {done}, and verified it"),
+        (_, Some(OutcomeKind::Verified | OutcomeKind::Unverified)) => {
+            format!("regraft {done}, but did not see the trouble end")
+        }
         (_, Some(OutcomeKind::Recovered)) => format!("{name} needs no repair any more"),
         (_, Some(OutcomeKind::Superseded)) => format!("Another commit changed {name} first"),
         (_, Some(OutcomeKind::Vetoed)) => format!("A person vetoed the repair of {name}"),
@@ -71,6 +77,20 @@ pub(super) fn headline(incident: &Incident) -> String {
             format!("regraft goes on to the next step for {name}")
         }
         (Phase::Open | Phase::Ended, None) => format!("regraft investigates {name}"),
+    }
+}
+
+/// What follows the headline of an unresolved incident. An escalation says by itself that it is not over.
+pub(super) fn since_the_end(document: &IncidentDocument) -> String {
+    let incident = &document.incident;
+    let name = &incident.application;
+    let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
+    match (document.unresolved, incident.class) {
+        _ if outcome == Some(OutcomeKind::Escalated) => String::new(),
+        (Some(Unresolved::Failing), Class::Failure(_)) => format!("; {name} still fails"),
+        (Some(Unresolved::Failing), Class::Signal(_)) => "; the trouble goes on".to_owned(),
+        (Some(Unresolved::Unknown), _) => format!("; {name} may still fail"),
+        (None, _) => String::new(),
     }
 }
 
@@ -127,9 +147,9 @@ pub(super) fn waits(incident: &Incident) -> String {
         "" => incident
             .attempts
             .last()
-            .map(|it| it.result.clone())
+            .map(|attempt| quoted(&attempt.result))
             .unwrap_or_default(),
-        what => format!("waits for {what}"),
+        _ => format!("waits for {}", waiting(incident)),
     }
 }
 
@@ -138,7 +158,7 @@ pub(super) fn decided_by(document: &IncidentDocument, plan: &Plan) -> String {
     let pull = document.pull_request.as_ref();
     let merger = pull
         .and_then(|it| it.merged_by.as_deref())
-        .unwrap_or("A person");
+        .map_or_else(|| "A person".to_owned(), quoted);
     match (&incident.approval, plan.delivery, &incident.committed) {
         (Some(approval), ..)
             if approval.actor == Approval::TIMEOUT && approval.diff_hash == plan.diff_hash =>
@@ -150,10 +170,10 @@ pub(super) fn decided_by(document: &IncidentDocument, plan: &Plan) -> String {
             if incident.is_approved() && !approval.actor.starts_with("commit ") =>
         {
             match incident.is_open() || incident.committed.is_some() {
-                true => format!("{} approved it.", approval.actor),
+                true => format!("{} approved it.", quoted(&approval.actor)),
                 false => format!(
                     "{} approved it, but regraft did not commit it.",
-                    approval.actor
+                    quoted(&approval.actor)
                 ),
             }
         }
@@ -170,7 +190,7 @@ pub(super) fn decided_by(document: &IncidentDocument, plan: &Plan) -> String {
 pub(super) fn forbid(document: &IncidentDocument) -> String {
     let veto = format!("`regraft veto {} --reason WHY`", document.incident.id);
     match (&document.veto, &document.incident.committed) {
-        (Some(veto), _) => format!("{} vetoed this repair.", veto.by),
+        (Some(veto), _) => format!("{} vetoed this repair.", quoted(&veto.by)),
         (None, Some(commit)) => format!(
             "`git revert {}` undoes this repair, and is a veto. {veto} keeps the commit, but forbids the same repair later.",
             commit.short()

@@ -4,14 +4,15 @@
 
 use regraft_api::{
     AuditFilter, Board, ConnectionState, IncidentFilter, IncidentRow, IncidentState, Search,
-    Standing, TargetFilter, TargetState, Window,
+    Standing, TargetFilter, TargetState, Unresolved, Window,
 };
 use regraft_model::config::{Application, Fleet, Mode};
-use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::finding::{AppliedInputs, SyncState, TargetStatus, Trouble};
 use regraft_model::health::Health;
 use regraft_model::id::{MemberId, TargetKey};
 use regraft_model::problem::Location;
-use regraft_model::source::Revision;
+use regraft_model::source::{Revision, TreeId};
+use regraft_model::time::Timestamp;
 use regraft_state::record::Configuration;
 use regraft_state::view::View;
 use serde_json::json;
@@ -85,6 +86,74 @@ fn add_incident(view: &mut View, id: &str, phase: &str, outcome: Option<&str>) {
     view.incidents.insert(id.into(), incident);
 }
 
+/// `shop@a` fails since this time.
+fn break_shop(view: &mut View, since: i64) -> &mut TargetStatus {
+    let key = TargetKey::new(&"shop".into(), &"a".into());
+    let status = view.statuses.get_mut(&key).unwrap();
+    (status.health, status.health_since) = (Health::Degraded, Timestamp(since));
+    let trouble = Trouble {
+        since: Timestamp(since),
+        inputs: String::new(),
+        applied: None,
+    };
+    status.troubles = [("web".to_owned(), trouble)].into();
+    status
+}
+
+/// How each incident stands, newest first, and the incident in the row of `shop@a`.
+fn unresolved(view: &View) -> (Vec<Option<Unresolved>>, Option<String>) {
+    let listed = regraft_api::listed_incidents(view);
+    let row = regraft_api::targets_of(view, &"shop".into()).remove(0);
+    let states = listed.iter().map(|row| row.unresolved).collect();
+    (states, row.unresolved_incident.map(|id| id.to_string()))
+}
+
+#[test]
+fn an_incident_is_unresolved_until_its_service_is_well_however_it_ended() {
+    let row = Some("shop-5".to_owned());
+    for outcome in ["Vetoed", "Escalated", "Expired", "Superseded"] {
+        let mut view = fleet();
+        add_incident(&mut view, "shop-5", "Ended", Some(outcome));
+        break_shop(&mut view, 1);
+        assert_eq!(
+            unresolved(&view),
+            (vec![Some(Unresolved::Failing)], row.clone())
+        );
+        let overview = Board::of(&view).overview(&view);
+        assert_eq!(ids(&overview.needs_person), "shop-5");
+        // The cluster is lost, or a crashing pod is ready for a moment.
+        for health in [Health::Unknown, Health::Healthy] {
+            break_shop(&mut view, 1).health = health;
+            assert_eq!(
+                unresolved(&view),
+                (vec![Some(Unresolved::Unknown)], row.clone())
+            );
+        }
+        view.statuses = fleet().statuses;
+        assert_eq!(unresolved(&view), (vec![None], None), "{outcome}");
+    }
+}
+
+#[test]
+fn a_later_fault_reopens_no_incident_whose_service_was_well() {
+    let mut view = fleet();
+    add_incident(&mut view, "shop-5", "Ended", Some("Verified"));
+    break_shop(&mut view, 9);
+    assert_eq!(unresolved(&view), (vec![None], None));
+
+    add_incident(&mut view, "shop-5", "Ended", Some("Vetoed"));
+    break_shop(&mut view, 9).verified = Some(AppliedInputs {
+        revision: Revision("c".repeat(40)),
+        tree: TreeId("fixed".to_owned()),
+        at: Timestamp(6),
+    });
+    assert_eq!(unresolved(&view), (vec![None], None));
+
+    break_shop(&mut view, 9).verified = None;
+    add_incident(&mut view, "shop-10", "Open", None);
+    assert_eq!(unresolved(&view), (vec![None, None], None));
+}
+
 fn ids(rows: &[IncidentRow]) -> String {
     let ids: Vec<&str> = rows.iter().map(|it| it.id.as_str()).collect();
     ids.join(" ")
@@ -130,6 +199,7 @@ fn filters_and_all_words_of_a_search_must_hold_together() {
 #[test]
 fn a_person_is_needed_for_a_proposal_and_for_the_newest_escalation_while_it_hurts() {
     let mut view = fleet();
+    break_shop(&mut view, 1);
     add_incident(&mut view, "cart-1", "Proposed", None);
     add_incident(&mut view, "shop-2", "Ended", Some("Escalated"));
     add_incident(&mut view, "cart-3", "Open", None);
@@ -143,8 +213,8 @@ fn a_person_is_needed_for_a_proposal_and_for_the_newest_escalation_while_it_hurt
         ("cart-3".to_owned(), 2)
     );
     assert_eq!(ids(&overview.ended), "cart-5 shop-2");
-    assert_eq!(overview.counts.states[&TargetState::Healthy], 2);
-    assert_eq!(overview.counts.health["Degraded"], 2);
+    assert_eq!(overview.counts.states[&TargetState::Healthy], 1);
+    assert_eq!(overview.counts.health["Degraded"], 3);
     assert_eq!(
         (overview.counts.applications, overview.counts.clusters),
         (2, 4)

@@ -160,3 +160,43 @@ fn the_story_of_a_rollback_says_that_a_hook_stays() {
         "{why}"
     );
 }
+
+#[test]
+fn an_unresolved_incident_says_so_and_asks_for_a_person() {
+    for outcome in ["Vetoed", "Superseded", "Expired"] {
+        let told = story(&[ended(outcome), vec![("unresolved", json!("failing"))]].concat());
+        assert!(told.headline.ends_with("; shop still fails"), "{told:?}");
+        assert!(told.next.starts_with("a person: "), "{told:?}");
+        assert_eq!(told.severity, Severity::Warning);
+    }
+}
+
+#[test]
+fn the_words_of_others_keep_no_control_character_and_no_backtick() {
+    let words = "ok\u{202e}\u{1b}[2J\n`reboot`";
+    let commit = json!([{"revision": "b".repeat(40), "author": words, "subject": words, "at": 1}]);
+    let step = json!([{"at": 1, "actor": words, "reason": "Vetoed", "message": words}]);
+    let veto = json!({"application": "shop", "fingerprint": "f", "incident": "shop-41", "by": words, "at": 1});
+    let evidence = json!([{"object": {"group": "", "kind": "Pod", "namespace": "shop", "name": "p"}, "at": 1, "field": "f", "text": words}]);
+    let mut targets = committed()["incident"]["targets"].take();
+    targets["eu"][0]["symptom"]["evidence"] = evidence;
+    let common = vec![
+        ("suspects", commit),
+        ("suspended", json!(words)),
+        ("veto", veto),
+        ("incident.steps", step),
+        ("incident.targets", targets),
+        ("incident.experiment", json!(words)),
+        ("incident.waitsFor", json!(words)),
+    ];
+    let vetoed = [
+        ended("Vetoed"),
+        vec![("incident.outcome.message", json!(words))],
+    ];
+    for changes in [vec![], vetoed.concat()] {
+        let told = json!(story(&[common.clone(), changes].concat())).to_string();
+        assert_eq!(told.matches("reboot").count(), 11, "{told}");
+        let quoted = r"ok\\u202e\\u001b[2J 'reboot'";
+        assert_eq!(told.matches(quoted).count(), 11, "{told}");
+    }
+}

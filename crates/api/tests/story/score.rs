@@ -41,6 +41,13 @@ fn each_end_gives_its_grade_and_only_a_recovery_gives_a_time() {
             ("incident.hindsight", json!(hindsight)),
         ]
     };
+    let of_leak = |grade: Option<&str>| {
+        let hindsight = grade.map(|grade| json!({"grade": grade, "message": ""}));
+        vec![
+            ("incident.class", json!("Leak")),
+            ("incident.hindsight", json!(hindsight)),
+        ]
+    };
     let veto = json!([{"at": 99_000, "actor": "alice", "reason": "Vetoed", "message": ""}]);
     for (outcome, changes, expected) in [
         ("Verified", vec![], "rollback committed 1 1/0/0 Some(60000)"),
@@ -50,6 +57,28 @@ fn each_end_gives_its_grade_and_only_a_recovery_gives_a_time() {
             "rollback committed 1 0/1/0 Some(60000)",
         ),
         ("Escalated", vec![], "rollback committed 1 0/1/0 None"),
+        // An older version stored it, and had not checked the leak.
+        ("Verified", of_leak(None), "rollback committed 1 0/0/1 None"),
+        (
+            "Verified",
+            of_leak(Some("right")),
+            "rollback committed 1 1/0/0 Some(56000)",
+        ),
+        (
+            "Unverified",
+            of_leak(Some("wrong")),
+            "rollback committed 1 0/1/0 None",
+        ),
+        (
+            "Unverified",
+            of_leak(Some("unknown")),
+            "rollback committed 1 0/0/1 None",
+        ),
+        (
+            "Escalated",
+            of_leak(Some("unknown")),
+            "rollback committed 1 0/0/1 None",
+        ),
         ("Superseded", vec![], "rollback committed 1 0/0/1 None"),
         (
             "Vetoed",

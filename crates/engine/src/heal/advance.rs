@@ -9,7 +9,7 @@ use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::signal::SignalClass;
 use regraft_model::time::Timestamp;
 use regraft_remedy::STORM_HOLD;
-use regraft_state::command::{Command, Transition};
+use regraft_state::command::{Command, STATUS_FORMAT, Transition};
 
 impl Engine {
     /// Proposes a transition, and tells people when it is the end or when it waits for their word.
@@ -44,6 +44,7 @@ impl Engine {
                 // An application that only observes wakes nobody.
                 (OutcomeKind::Escalated, true) => Level::Warning,
                 (OutcomeKind::Escalated, false) => Level::Page,
+                (OutcomeKind::Unverified, _) => Level::Warning,
                 _ => Level::Info,
             };
             let told = format!("{outcome}: {message}");
@@ -64,6 +65,13 @@ impl Engine {
             say(effects, level, incident.id.as_str(), told);
         }
         self.page_if_blocked(incident, &transition, effects);
+        // Older members cannot read this outcome. Its message and its hindsight still say what regraft saw.
+        if let Transition::End { outcome, .. } = &mut transition
+            && *outcome == OutcomeKind::Unverified
+            && self.view.format < STATUS_FORMAT
+        {
+            *outcome = OutcomeKind::Verified;
+        }
         let command = Command::Advance {
             incident: incident.id.clone(),
             fence: incident.executor_fence,

@@ -1,81 +1,182 @@
-//! Judges a rung of the ladder, and climbs if it did not help.
+//! Judges whether a repair ended its trouble, and climbs the ladder if a rung did not help.
 //!
-//! Guarantees: the replicated incident holds every attempt, so another member goes on at the same rung. A value goes back only
-//! on fresh evidence. A commit that takes a rung back needs no verification: once it is applied, the next rung follows.
+//! Guarantees: an incident ends as Verified only on fresh evidence that its signal is gone. The replicated incident holds every
+//! attempt, so another member goes on at the same rung. A value goes back only on fresh evidence. A commit that takes a rung back
+//! needs no verification: once it is applied, the next rung follows.
 
 use super::{Step, end, patience};
 use crate::Engine;
+use regraft_detect::Swings;
+use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::id::TargetKey;
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
+use regraft_model::incident::{Grade, Hindsight, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Action, Plan};
-use regraft_model::{Remedy, SignalClass};
-use regraft_remedy::left_standing;
+use regraft_model::{Remedy, Signal, SignalClass, Timestamp};
+use regraft_remedy::{is_due, left_standing};
 use regraft_state::command::Transition;
 
+const CANNOT_TELL: &str = "regraft cannot tell whether the trouble ended";
+
+/// Whether a repair ended the trouble of its incident.
+enum Worked {
+    Yes,
+    /// The cluster that still shows the signal, and its evidence.
+    No(String),
+    /// The signal is absent, but its detector could not show it again before this time.
+    NotBefore(Timestamp),
+    /// A cluster gives no fresh evidence.
+    CannotTell,
+}
+
 impl Engine {
-    /// The next step after a repair that has been applied and healthy for `verifyFor`; none while nobody can tell.
+    /// The next step after a repair that has been applied and healthy for `verifyFor`; none while more evidence may come.
     pub(super) fn after_repair(
         &self,
         step: &Step<'_>,
         plan: &Plan,
-        verified: String,
+        applied: String,
     ) -> Option<Transition> {
         let incident = step.incident;
-        let remedy = plan.action.remedy();
-        // The successor of an evicted pod may take the room again.
-        let evicts = remedy == Some(Remedy::EvictLowPriority);
-        let class = incident.class.signal();
-        let class = class.filter(|it| it.has_to_end() || evicts);
-        let only_contains = remedy.is_some_and(Remedy::only_contains);
-        let Some(class) = class.filter(|_| !only_contains) else {
-            return Some(end(OutcomeKind::Verified, verified, vec![]));
+        let Some((remedy, worked)) = self.worked(step, plan) else {
+            return Some(end(OutcomeKind::Verified, applied, vec![]));
         };
-        Some(match self.goes_on(incident, plan, class)? {
-            Lasting::Over => end(OutcomeKind::Verified, verified, vec![]),
-            Lasting::GoesOn(evidence) => climb(step, &evidence),
-        })
+        match &worked {
+            Worked::Yes => Some(end(OutcomeKind::Verified, applied, vec![])),
+            // Containment stays in place, whatever the signal does.
+            _ if remedy.only_contains() => Some(unverified(&applied, remedy, &worked)),
+            // The successor of an evicted pod may take the room again.
+            Worked::No(evidence)
+                if has_next_rung(incident) || remedy == Remedy::EvictLowPriority =>
+            {
+                Some(climb(step, evidence))
+            }
+            // A volume and a node take minutes to come.
+            Worked::No(_) if matches!(remedy, Remedy::GrowVolume | Remedy::AddNodeCapacity) => None,
+            Worked::NotBefore(time) if *time < incident.deadline => None,
+            Worked::CannotTell => None,
+            // A take-back would make it worse. A signal that goes on opens the next incident, which adds more or pages.
+            Worked::No(_) | Worked::NotBefore(_) => Some(unverified(&applied, remedy, &worked)),
+        }
     }
 
-    /// What follows the deadline of a committed rung; none for all other deadlines.
+    /// What follows the deadline of a committed repair of a signal; none for all other deadlines.
     pub(super) fn rung_timed_out(&self, step: &Step<'_>) -> Option<Transition> {
         let incident = step.incident;
-        let plan = incident.plan.as_ref().filter(|_| has_next_rung(incident))?;
-        let is_known = self
-            .goes_on(incident, plan, incident.class.signal()?)
-            .is_some();
-        if is_known || plan.action.operation().is_some() {
+        let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
+        let (remedy, worked) = self.worked(step, plan)?;
+        let is_operation = plan.action.operation().is_some();
+        if !has_next_rung(incident) {
+            let applied = format!("{} is applied and healthy", committed.short());
+            let lacks_only_proof = !is_operation && !matches!(worked, Worked::Yes);
+            return (lacks_only_proof && self.runs_well(step))
+                .then(|| unverified(&applied, remedy, &worked));
+        }
+        if is_operation || !matches!(worked, Worked::CannotTell) {
             return Some(climb(step, "it was not verified before its deadline"));
         }
         // The new pods may be all that carries the load.
         let message = format!(
             "regraft has no fresh metrics, and cannot tell whether {} ({}) helped; the commit stays",
-            incident.committed.as_ref()?.short(),
+            committed.short(),
             plan.action
         );
         Some(end(OutcomeKind::Escalated, message, vec![]))
     }
 
-    /// Whether the subject of a plan still has the signal in a cluster of the incident.
-    fn goes_on(&self, incident: &Incident, plan: &Plan, class: SignalClass) -> Option<Lasting> {
+    /// The grade of a committed repair of a signal whose incident ends this way; none if the outcome alone gives it.
+    pub(super) fn grade_repair(&self, step: &Step<'_>, outcome: OutcomeKind) -> Option<Hindsight> {
+        let (remedy, worked) = self.worked(step, step.incident.plan.as_ref()?)?;
+        let (grade, message) = match (outcome, worked) {
+            (OutcomeKind::Verified, _) => (Grade::Right, "regraft verified it"),
+            (OutcomeKind::Unverified, Worked::No(_)) if !remedy.only_contains() => {
+                (Grade::Wrong, "the trouble went on after it")
+            }
+            (OutcomeKind::Unverified, _) => (Grade::Unknown, CANNOT_TELL),
+            (OutcomeKind::Escalated, Worked::CannotTell) if self.runs_well(step) => {
+                (Grade::Unknown, CANNOT_TELL)
+            }
+            _ => return None,
+        };
+        let message = message.to_owned();
+        Some(Hindsight { grade, message })
+    }
+
+    /// The action of a plan and its result; none if the plan answers no trouble that a signal shows.
+    fn worked(&self, step: &Step<'_>, plan: &Plan) -> Option<(Remedy, Worked)> {
+        let incident = step.incident;
+        let issue = incident.class.signal()?.issue()?;
+        let remedy = plan.action.remedy()?;
+        let is_repaired = |signal: &&Signal| {
+            // A rollback has no subject: it answers for every workload of its incident.
+            let mut reported = incident.signals.values().flatten();
+            let is_reverted = plan.action.subject().is_none()
+                && reported.any(|known| known.workload == signal.workload);
+            is_due(step.now, signal) && (plan.action.answers(signal) || is_reverted)
+        };
         let mut is_known = true;
         for cluster in incident.signals.keys() {
             let key = TargetKey::new(&incident.application, cluster);
             let status = self.view.statuses.get(&key);
-            let Some(mut signals) = status.and_then(|it| it.signals_of(class)) else {
-                is_known = false;
-                continue;
-            };
-            if let Some(signal) = signals.find(|it| plan.action.answers(it)) {
-                return Some(Lasting::GoesOn(format!("{cluster}: {}", signal.evidence)));
+            // A leak that has become a kill is the same trouble.
+            let classes = SignalClass::ALL.iter();
+            for &class in classes.filter(|class| class.issue() == Some(issue)) {
+                let signals = status.and_then(|status| status.signals_of(class));
+                is_known &= signals.is_some();
+                if let Some(signal) = signals.into_iter().flatten().find(is_repaired) {
+                    let evidence = format!("{cluster}: {}", signal.evidence);
+                    return Some((remedy, Worked::No(evidence)));
+                }
             }
         }
-        is_known.then_some(Lasting::Over)
+        let worked = match detectable_from(step, remedy) {
+            _ if !is_known => Worked::CannotTell,
+            Some(time) if step.now < time => Worked::NotBefore(time),
+            _ => Worked::Yes,
+        };
+        Some((remedy, worked))
+    }
+
+    /// Whether each cluster of an incident runs the head, and is well.
+    fn runs_well(&self, step: &Step<'_>) -> bool {
+        let head = self.head_tree(step.application);
+        let is_well = |status: &TargetStatus| {
+            status.sync.state == SyncState::Synced
+                && status.is_well_since().is_some()
+                && status.applied.as_ref().map(|applied| &applied.tree) == head.as_ref()
+        };
+        step.incident.signals.keys().all(|cluster| {
+            let key = TargetKey::new(&step.incident.application, cluster);
+            self.view.statuses.get(&key).is_some_and(is_well)
+        })
     }
 }
 
-enum Lasting {
-    Over,
-    GoesOn(String),
+/// Some repairs silence their detector for a while. Until this time, a missing signal proves nothing.
+fn detectable_from(step: &Step<'_>, remedy: Remedy) -> Option<Timestamp> {
+    let incident = step.incident;
+    match remedy {
+        // Reversals count anew under a new window.
+        Remedy::StabilizeAutoscaler => Some(incident.phase_since.plus(Swings::SHOWS_WITHIN)),
+        // A pool that can grow reports waiting pods only after `rolloutWait`.
+        Remedy::AddNodeCapacity => Some(
+            incident
+                .opened_at
+                .plus(step.application.policy.rollout_wait),
+        ),
+        _ => None,
+    }
+}
+
+/// The end of an incident whose repair stays, although regraft did not see the trouble end.
+fn unverified(applied: &str, remedy: Remedy, worked: &Worked) -> Transition {
+    let why = match worked {
+        _ if remedy.only_contains() => format!("that only limits the harm, and {CANNOT_TELL}"),
+        Worked::No(evidence) => format!("the trouble goes on in {evidence}"),
+        Worked::NotBefore(time) => format!("{CANNOT_TELL}: it would not show again before {time}"),
+        Worked::Yes | Worked::CannotTell => format!("{CANNOT_TELL}: it has no fresh evidence"),
+    };
+    let message = format!("{applied}, but {why}");
+    end(OutcomeKind::Unverified, message, vec![])
 }
 
 /// Whether a failure of the committed plan leads to the next rung, and not to a person at once.

@@ -1,6 +1,7 @@
-//! Keeps score: records each decision that moves an incident, and judges a plan that was never committed.
+//! Keeps score: records each decision that moves an incident, and grades a plan whose outcome alone does not.
 //!
-//! Guarantees: neither changes a decision. The record of a real repair says by itself how that turned out, so it gets no note.
+//! Guarantees: neither changes a decision. A committed repair of a signal gets a note, because versions before format 4 called
+//! it Verified without a check.
 
 use super::Step;
 use crate::Engine;
@@ -33,7 +34,8 @@ impl Engine {
         if let Some(record) = self.record(&step, &transition) {
             step.effects.push(Effect::Record(Box::new(record)));
         }
-        match self.hindsight(&step, &transition) {
+        let hindsight = self.hindsight(&step, &transition);
+        match hindsight.filter(|new| incident.hindsight.as_ref() != Some(new)) {
             Some(hindsight) => Transition::Note(Note::Hindsight(hindsight)),
             None => transition,
         }
@@ -60,18 +62,21 @@ impl Engine {
         is_followed.then_some(record)
     }
 
-    /// How an uncommitted plan turned out, if its incident ends without it and does not say so yet.
+    /// How the newest plan turned out, if its incident ends now.
     fn hindsight(&self, step: &Step<'_>, transition: &Transition) -> Option<Hindsight> {
         let incident = step.incident;
-        let Transition::End {
-            outcome: outcome @ (OutcomeKind::Recovered | OutcomeKind::Superseded),
-            ..
-        } = transition
-        else {
+        let Transition::End { outcome, .. } = transition else {
             return None;
         };
-        let can_note = self.view.format >= TROUBLE_FORMAT && incident.committed.is_none();
-        let plan = incident.plan.as_ref().filter(|_| can_note)?;
+        if self.view.format < TROUBLE_FORMAT {
+            return None;
+        }
+        if incident.committed.is_some() {
+            return self.grade_repair(step, *outcome);
+        }
+        let ends_without_repair =
+            matches!(outcome, OutcomeKind::Recovered | OutcomeKind::Superseded);
+        let plan = incident.plan.as_ref().filter(|_| ends_without_repair)?;
         let (grade, message) = match self.by_hand(step, plan) {
             Some(message) => (Grade::Right, message),
             None if *outcome == OutcomeKind::Recovered && self.is_untouched(step) => (
@@ -85,7 +90,7 @@ impl Engine {
                 "the incident ended in another way".to_owned(),
             ),
         };
-        Some(Hindsight { grade, message }).filter(|it| incident.hindsight.as_ref() != Some(it))
+        Some(Hindsight { grade, message })
     }
 
     fn by_hand(&self, step: &Step<'_>, plan: &Plan) -> Option<String> {

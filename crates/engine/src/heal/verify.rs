@@ -163,7 +163,9 @@ impl Engine {
         );
         let next = self.after_repair(step, plan, message)?;
         let is_early = now < healthy_since.plus(self.rates_forget_after(incident));
-        Some(next).filter(|it| !(is_early && matches!(it, Transition::Climb { .. })))
+        let is_verified =
+            matches!(next, Transition::End { outcome, .. } if outcome == OutcomeKind::Verified);
+        (is_verified || !is_early).then_some(next)
     }
 
     /// For so long after a repair, rates still tell of the pods that it replaced. Scrapes and reads add an interval each.

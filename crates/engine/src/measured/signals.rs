@@ -10,7 +10,7 @@ use regraft_detect::{Killed, killed_for_memory};
 use regraft_model::finding::SyncState;
 use regraft_model::text::counted;
 use regraft_model::{
-    Cause, Clue, ClusterName, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, TargetKey,
+    Cause, Clue, Issue, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, TargetKey,
     Timestamp,
 };
 use regraft_remedy::is_due;
@@ -52,8 +52,10 @@ impl Engine {
             }
             if asks_memory && measured.monitor.knows_memory(key, now, patience) {
                 lasting.get_or_insert_with(Vec::new);
+            } else if self.verifies_memory(target, key) && !self.is_off(target, key) {
+                return self.without_metrics(target, clocks);
             }
-            if let Some(killed) = self.killed(now, &target.cluster, key) {
+            if let Some(killed) = self.killed(now, target, key) {
                 lasting.get_or_insert_with(Vec::new).push(killed);
             }
             match self.shows_strain(now, target, rendered, key) {
@@ -91,7 +93,31 @@ impl Engine {
             let lasting = lasting.get_or_insert_with(Vec::new);
             lasting.extend(clocks.signals);
         }
-        lasting
+        lasting.or_else(|| self.sees_ended_trouble(now, target).then(Vec::new))
+    }
+
+    /// Whether metrics show the memory or the volume that an ended incident was about. A workload without requests has no other
+    /// signals, and nobody could ever tell that its trouble is over.
+    fn sees_ended_trouble(&self, now: Timestamp, target: &TargetKey) -> bool {
+        let measured = self.measured.get(&target.cluster);
+        let is_seen = |signal: &Signal| match signal.class.issue() {
+            Some(Issue::HighMemoryUsage) => measured.is_some_and(|measured| {
+                let patience = self.patience(&target.cluster);
+                measured
+                    .monitor
+                    .knows_memory(&signal.workload, now, patience)
+            }),
+            _ => self.is_surveyed(now, &target.cluster, signal) == Some(true),
+        };
+        let incidents = self.view.incidents.values();
+        let own = incidents.filter(|incident| incident.application == target.application);
+        let reported = own.filter_map(|incident| incident.signals.get(&target.cluster));
+        reported.flatten().any(is_seen)
+            && self
+                .view
+                .open_incidents(&target.application)
+                .next()
+                .is_none()
     }
 
     /// The workloads whose surge an open incident has yet to answer. A member that has not confirmed it cannot call it over.
@@ -121,6 +147,17 @@ impl Engine {
         })
     }
 
+    /// Whether an open incident has committed a repair for the memory of a workload.
+    fn verifies_memory(&self, target: &TargetKey, workload: &ObjectKey) -> bool {
+        let open = self.view.open_incidents(&target.application);
+        let repaired = open.filter(|incident| incident.committed.is_some());
+        let reported = repaired.filter_map(|incident| incident.signals.get(&target.cluster));
+        reported.flatten().any(|signal| {
+            signal.workload == *workload
+                && matches!(signal.class, SignalClass::Leak | SignalClass::OutOfMemory)
+        })
+    }
+
     /// Whether a workload is to have no pods: then it has no metrics either.
     fn is_off(&self, target: &TargetKey, workload: &ObjectKey) -> bool {
         let observed = self.observed.get(&target.cluster);
@@ -136,7 +173,8 @@ impl Engine {
     }
 
     /// A container that is killed for its memory though that does not leak: it needs more.
-    fn killed(&self, now: Timestamp, cluster: &ClusterName, key: &ObjectKey) -> Option<Signal> {
+    fn killed(&self, now: Timestamp, target: &TargetKey, key: &ObjectKey) -> Option<Signal> {
+        let cluster = &target.cluster;
         let measured = self.measured.get(cluster)?;
         let observed = self.observed.get(cluster)?;
         let view = observed.view_of(observed.live.get(key)?);
@@ -149,7 +187,9 @@ impl Engine {
             is_soon,
         } = killed;
         let patience = self.patience(cluster);
-        if !measured.monitor.needs_memory(key, is_soon, now, patience) {
+        // The pods of a repair have no history yet, and their kills show that it did not help.
+        let needs_memory = measured.monitor.needs_memory(key, is_soon, now, patience);
+        if !needs_memory && !self.verifies_memory(target, key) {
             return None;
         }
         let evidence = format!(

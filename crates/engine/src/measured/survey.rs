@@ -111,13 +111,25 @@ impl Engine {
 
     /// Whether the survey shows how the volume or the clock of an open incident goes on; none if no incident asks that.
     pub(super) fn shows_surveyed(&self, now: Timestamp, target: &TargetKey) -> Option<bool> {
-        let survey = &self.measured.get(&target.cluster)?.survey;
-        let shown = self.asking(target).filter_map(|it| match it.class {
-            SignalClass::VolumeFull => Some(survey.measured.contains(&it.workload)),
-            SignalClass::ClockSkew => Some(true),
-            _ => None,
-        });
-        Some(shown.min()? && is_fresh(survey, now, self.metrics_of(&target.cluster).interval))
+        let asking = self.asking(target);
+        let shown = asking.filter_map(|signal| self.is_surveyed(now, &target.cluster, signal));
+        shown.min()
+    }
+
+    /// Whether a fresh survey covers the subject of a signal; none if no survey gives such signals.
+    pub(super) fn is_surveyed(
+        &self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        signal: &Signal,
+    ) -> Option<bool> {
+        let survey = &self.measured.get(cluster)?.survey;
+        let is_covered = match signal.class {
+            SignalClass::VolumeFull => survey.measured.contains(&signal.workload),
+            SignalClass::ClockSkew => true,
+            _ => return None,
+        };
+        Some(is_covered && is_fresh(survey, now, self.metrics_of(cluster).interval))
     }
 
     /// The full volumes of a target, and the wrong clocks if it looks after the nodes.

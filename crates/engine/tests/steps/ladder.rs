@@ -5,6 +5,7 @@ use crate::yard::says;
 use regraft_model::Guard;
 use regraft_model::Incident;
 use regraft_model::admission::{Ground, Objection};
+use regraft_model::incident::Grade;
 use regraft_model::plan::Answer;
 use regraft_state::command::Command;
 
@@ -59,6 +60,8 @@ fn pods_that_nobody_can_judge_stay_and_a_person_is_paged() {
         &outcome(&ward.incidents()[0]),
         "Escalated: regraft has no fresh metrics",
     );
+    let hindsight = ward.incidents().remove(0).hindsight;
+    assert_eq!(hindsight.unwrap().grade, Grade::Unknown);
 }
 
 #[test]

@@ -543,6 +543,7 @@ fn who_takes_the_replicas_back_is_not_overruled() {
         outcome: CommitOutcome::Committed(THIRD.into()),
     });
     shop.push(THIRD, "raised", &scaled(8));
+    minutes(&mut shop, 3, 160.0, 8.0);
     shop.push(FOURTH, "back", &scaled(2));
     assert_eq!(shop.desk.view().vetoes.len(), 1);
     minutes(&mut shop, 30, 160.0, 2.0);

@@ -40,6 +40,7 @@ mod sources;
 mod takeover;
 mod upkeep;
 mod values;
+mod verification;
 mod vetoes;
 mod ward;
 mod waves;

@@ -97,6 +97,8 @@ fn a_proposal_for_a_filling_volume_outlasts_a_restart() {
     assert_eq!(ward.stories(), ["VolumeFull, volume shop/data: Proposed"]);
     survey(&mut ward, 2, &[("data", Gauge::VolumeUsed, 0.5)]);
     assert_eq!(ward.stories(), ["VolumeFull, volume shop/data: Recovered"]);
+    let signals = ward.shop.status().signals;
+    assert_eq!(signals, Some(vec![]), "the status shows that it is over");
 }
 
 #[test]

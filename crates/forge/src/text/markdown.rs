@@ -5,7 +5,7 @@
 //! message, where no escape counts. Each part has a bound in bytes.
 
 use regex::Regex;
-use regraft_model::text::{one_line, truncate};
+use regraft_model::text::{is_unprintable, one_line, truncate};
 use std::sync::LazyLock;
 
 /// Shows as nothing, and ends the patterns that forges look for.
@@ -159,12 +159,7 @@ fn code_line(line: &str) -> String {
 
 /// A carriage return ends a line, and a change of direction can make a diff read as another.
 fn visible(c: char) -> char {
-    match c {
-        '\t' => c,
-        '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{2028}' | '\u{2029}' => '\u{fffd}',
-        c if c.is_control() => '\u{fffd}',
-        c => c,
-    }
+    if is_unprintable(c) { '\u{fffd}' } else { c }
 }
 
 fn defused(text: &str) -> String {

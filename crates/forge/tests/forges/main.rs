@@ -64,6 +64,7 @@ fn proposed() -> Story {
         class: FailureClass::ImagePull.into(),
         phase: Phase::Proposed,
         outcome: None,
+        unresolved: None,
         severity: Severity::Critical,
         title: "ImagePull of shop in eu-west".into(),
         headline: "regraft proposes to roll back shop".into(),

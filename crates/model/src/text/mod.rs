@@ -3,8 +3,11 @@
 //! Redaction errs on the side of taking out too much, except where kubelet's messages *name* secrets
 //! (`secret "db-credentials" not found`, `key 'DB_PASSWORD'`): those names are the evidence.
 
+mod printable;
 #[cfg(test)]
 mod tests;
+
+pub use printable::{is_unprintable, printable, printable_line, quoted};
 
 /// What stands in place of a secret.
 const REDACTED: &str = "[redacted]";

@@ -380,7 +380,7 @@ impl Progress {
         self.bytes += bytes as u64;
         if self.shown && self.bytes >= self.next {
             self.next = self.bytes + PROGRESS_BYTES;
-            complain(&format!("\r{} MiB", self.bytes >> 20));
+            super::output::complain_after("\r", &format!("{} MiB", self.bytes >> 20));
         }
     }
 

@@ -119,7 +119,7 @@ async fn objects(client: &mut Client, story: &ApplicationStory) -> Vec<ObjectsDo
 async fn service(client: &mut Client, name: &str, args: &DescribeArgs) -> Result<String, Failure> {
     let mut notes = String::new();
     let all = services::described(client, name, &mut notes).await?;
-    eprint!("{notes}");
+    output::complain(&notes);
     output::render(&written(&all)?, args.output, |_| {
         let pages = all.iter().map(|it| services::page(it, look()));
         Ok(pages.collect::<Vec<_>>().join("\n"))

@@ -172,7 +172,7 @@ fn is_drawn(args: &GetArgs) -> bool {
 fn draw(args: &GetArgs, text: &str) -> Result<(), Failure> {
     match is_drawn(args) {
         // In one piece, so that it does not flicker.
-        true => print(&format!("{CLEAR}{text}")),
+        true => output::print_after(CLEAR, text),
         false => print(text),
     }
 }

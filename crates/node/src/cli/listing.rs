@@ -3,15 +3,17 @@
 use super::page::Page;
 use super::table::{Shown, Width, one_line, or_dash, table, table_where};
 use regraft_api::{
-    ApplicationDocument, ClusterDocument, Contact, MemberDocument, MetricsSource, ObjectDocument,
-    RepositoryDocument, after_colon, age, newest_first,
+    ApplicationDocument, ClusterDocument, Contact, ListedIncident, MemberDocument, MetricsSource,
+    ObjectDocument, RepositoryDocument, Unresolved, after_colon, age, waiting,
 };
+use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
-use regraft_model::incident::Incident;
 use regraft_model::source::Revision;
+use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
 use regraft_render::HEALING_STOPPED;
 use regraft_state::record::{AuditEntry, Lock};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// A silence is told in milliseconds below this, and as an age from here on.
@@ -59,6 +61,8 @@ pub(super) fn applications(rows: Vec<ApplicationDocument>, look: Look) -> String
             give_way: &["REVISION", "MODE", "INCIDENT", "AGE"],
         },
         rows.into_iter().map(|row| {
+            let message = message(&row);
+            let incident = row.incident.or(row.unresolved_incident);
             [
                 row.name.to_string(),
                 row.cluster.to_string(),
@@ -70,13 +74,29 @@ pub(super) fn applications(rows: Vec<ApplicationDocument>, look: Look) -> String
                 short(row.revision.as_ref()),
                 short(row.verified.as_ref()),
                 row.member.map_or_else(dash, |id| id.to_string()),
-                row.incident.map_or_else(dash, |id| id.to_string()),
+                incident.map_or_else(dash, |id| id.to_string()),
                 row.repository.to_string(),
                 row.path,
-                row.message,
+                message,
             ]
         }),
     )
+}
+
+/// The message of a target. That of a synced one comes from its objects and pods.
+pub(super) fn message(target: &ApplicationDocument) -> String {
+    match target.sync {
+        SyncState::Synced => quoted(&target.message),
+        _ => target.message.clone(),
+    }
+}
+
+/// Why an ended incident is not resolved.
+pub(super) const fn unresolved(state: Unresolved) -> &'static str {
+    match state {
+        Unresolved::Failing => "still failing",
+        Unresolved::Unknown => "not known to be well",
+    }
 }
 
 /// A line for every repository whose newest configuration was refused.
@@ -157,8 +177,8 @@ fn measured(metrics: &MetricsSource, now: Timestamp) -> String {
     }
 }
 
-pub(super) fn incidents(mut rows: Vec<Incident>, look: Look) -> String {
-    newest_first(&mut rows);
+pub(super) fn incidents(mut rows: Vec<ListedIncident>, look: Look) -> String {
+    rows.sort_by_key(|row| Reverse(row.opened_at));
     table_where(
         look.width,
         [
@@ -193,10 +213,10 @@ pub(super) fn incidents(mut rows: Vec<Incident>, look: Look) -> String {
                 clusters.join(","),
                 row.executor.to_string(),
                 short(row.repairs().last().map(|it| it.committed)),
-                match row.outcome {
-                    // What ended waits for nothing.
-                    Some(_) => String::new(),
-                    None => row.waits_for,
+                match row.unresolved {
+                    Some(state) => format!("a recovery: {}", unresolved(state)),
+                    None if row.is_open() => waiting(&row),
+                    None => String::new(),
                 },
             ]
         }),
@@ -222,7 +242,7 @@ pub(super) fn objects(rows: Vec<ObjectDocument>, look: Look) -> String {
                 match row.health {
                     // What is well needs no words.
                     Health::Healthy => String::new(),
-                    _ => row.message,
+                    _ => quoted(&row.message),
                 },
             ]
         }),
@@ -363,9 +383,9 @@ fn columns_of(entry: AuditEntry) -> [String; 6] {
     [
         entry.number.to_string(),
         entry.at.to_rfc3339(),
-        entry.actor,
+        quoted(&entry.actor),
         entry.reason,
         entry.subject,
-        entry.message,
+        quoted(&entry.message),
     ]
 }

@@ -4,17 +4,16 @@ use super::listing::{self, Look};
 use super::page::Page;
 use super::table::or_dash;
 use regraft_api::{
-    ApplicationDocument, ApplicationStory, ClusterStory, ObjectsDocument, ReportDocument,
-    StatusDocument, after_colon, age,
+    ApplicationDocument, ApplicationStory, ClusterStory, ListedIncident, ObjectsDocument,
+    ReportDocument, StatusDocument, Unresolved, after_colon, age,
 };
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
-use regraft_model::incident::Incident;
 use regraft_model::problem::{Problem, Severity};
-use regraft_model::text::counted;
+use regraft_model::text::{counted, quoted};
 use regraft_model::time::Timestamp;
 
-/// Open incidents first; of the ended ones only the newest so many.
+/// Open and unresolved incidents are all shown; of the others only the newest so many.
 const ENDED_INCIDENTS_SHOWN: usize = 3;
 
 /// Objects of an application in one cluster: more are counted.
@@ -85,9 +84,9 @@ fn member(out: &mut Page, status: &StatusDocument, look: Look) {
         out.line(&format!(
             "! {} is suspended by {} since {}{}",
             suspension.subject,
-            by_name(&suspension.actor),
+            by_name(&quoted(&suspension.actor)),
             age(suspension.at, look.now),
-            after_colon(&suspension.reason)
+            after_colon(&quoted(&suspension.reason))
         ));
     }
 }
@@ -133,27 +132,42 @@ fn repositories(out: &mut Page, status: &StatusDocument, look: Look) {
 
 fn applications(out: &mut Page, all: &[ApplicationDocument], below: Look) {
     let is_well =
-        |row: &ApplicationDocument| row.sync == SyncState::Synced && row.health == Health::Healthy;
-    let rest: Vec<_> = all.iter().filter(|row| !is_well(row)).cloned().collect();
+        |row: &&ApplicationDocument| row.sync == SyncState::Synced && row.health == Health::Healthy;
     out.heading(&format!(
         "Applications: {} of {} are synced and healthy",
-        all.len() - rest.len(),
+        all.iter().filter(is_well).count(),
         all.len()
     ));
+    // A service that answers with errors is healthy to Kubernetes.
+    let rest = all
+        .iter()
+        .filter(|row| !is_well(row) || row.unresolved_incident.is_some());
+    let rest: Vec<_> = rest.cloned().collect();
     if !rest.is_empty() {
         out.indented(&listing::applications(rest, below));
     }
 }
 
-fn incidents(out: &mut Page, all: &[Incident], below: Look) {
-    let (open, mut ended): (Vec<_>, Vec<_>) = all.iter().cloned().partition(Incident::is_open);
-    out.heading(&format!(
-        "Incidents: {} open, {} ended",
-        open.len(),
-        ended.len()
-    ));
+fn incidents(out: &mut Page, all: &[ListedIncident], below: Look) {
+    let (unfinished, mut ended): (Vec<_>, Vec<_>) = all
+        .iter()
+        .cloned()
+        .partition(|row| row.is_open() || row.unresolved.is_some());
+    let open = all.iter().filter(|row| row.is_open()).count();
+    let mut counts = vec![format!("{open} open")];
+    for state in [Unresolved::Failing, Unresolved::Unknown] {
+        let count = all
+            .iter()
+            .filter(|row| row.unresolved == Some(state))
+            .count();
+        if count > 0 {
+            counts.push(format!("{count} {}", listing::unresolved(state)));
+        }
+    }
+    counts.push(format!("{} ended", ended.len()));
+    out.heading(&format!("Incidents: {}", counts.join(", ")));
     ended.sort_by_key(|incident| std::cmp::Reverse(incident.ended_at));
-    let shown: Vec<_> = open
+    let shown: Vec<_> = unfinished
         .into_iter()
         .chain(ended.into_iter().take(ENDED_INCIDENTS_SHOWN))
         .collect();
@@ -278,7 +292,7 @@ fn one_target(out: &mut Page, target: &ApplicationDocument, look: Look) {
         age(target.since, look.now)
     ));
     if !target.message.is_empty() {
-        out.line(&format!("  {}", target.message));
+        out.line(&format!("  {}", listing::message(target)));
     }
     let when = |at: Option<Timestamp>| match at {
         Some(at) => format!(", {} ago", age(at, look.now)),
@@ -305,6 +319,11 @@ fn one_target(out: &mut Page, target: &ApplicationDocument, look: Look) {
     if let Some(incident) = &target.incident {
         out.line(&format!(
             "  ! open incident: `regraft describe incident {incident}`"
+        ));
+    }
+    if let Some(incident) = &target.unresolved_incident {
+        out.line(&format!(
+            "  ! unresolved incident: `regraft describe incident {incident}`"
         ));
     }
 }

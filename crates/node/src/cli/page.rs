@@ -1,6 +1,8 @@
-//! Text for people, line by line. Where it goes to a terminal, lines are wrapped between words; nothing is cut.
+//! Text for people, line by line. Where it goes to a terminal, lines are wrapped between words; nothing is cut. A line break
+//! within a sentence begins no line, so nobody can forge one.
 
 use super::table::Width;
+use regraft_model::text::printable_line;
 
 /// What goes on in the next line stands so far behind where it began.
 const HANG_CHARS: usize = 2;
@@ -79,6 +81,7 @@ impl Page {
     }
 
     fn put(&mut self, head: &str, text: &str, hang: usize) {
+        let text = printable_line(text);
         let Width::Columns(columns) = self.width else {
             return self.whole(&format!("{head}{text}"));
         };

@@ -1,6 +1,6 @@
 //! The story of one incident, as a person reads it.
 
-use super::listing::Look;
+use super::listing::{self, Look};
 use super::page::Page;
 use super::table::or_dash;
 use regraft_api::{IncidentDocument, Repair, Story, after_colon, answered, delivered, standing};
@@ -8,6 +8,7 @@ use regraft_model::finding::Finding;
 use regraft_model::incident::Incident;
 use regraft_model::plan::{Action, GuardResult, Plan, Rejected};
 use regraft_model::playbook::Rung;
+use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
 
 /// One incident, from what was seen to what comes next.
@@ -33,6 +34,9 @@ pub(super) fn incident(document: &IncidentDocument, look: Look) -> String {
         incident.executor, incident.branch, incident.repository
     ));
     out.line(&format!("  {}", standing(incident, look.now)));
+    if let Some(unresolved) = story.unresolved {
+        out.line(&format!("  ! {}", listing::unresolved(unresolved)));
+    }
     out.heading(&story.headline);
     if !story.why.is_empty() {
         out.line(&format!("  {}", story.why));
@@ -43,7 +47,7 @@ pub(super) fn incident(document: &IncidentDocument, look: Look) -> String {
     if !story.experiment.is_empty() {
         out.line(&format!("  during an experiment: {}", story.experiment));
     }
-    timeline(&mut out, incident);
+    timeline(&mut out, &story);
     evidence(&mut out, incident);
     diagnosis(&mut out, &story);
     ladder(&mut out, &story);
@@ -75,10 +79,10 @@ pub(super) fn incident(document: &IncidentDocument, look: Look) -> String {
     out.into_text()
 }
 
-fn timeline(out: &mut Page, incident: &Incident) {
+fn timeline(out: &mut Page, story: &Story) {
     out.heading("Timeline");
-    for step in &incident.steps {
-        let seconds = incident_seconds(incident.opened_at, step.at);
+    for step in &story.timeline {
+        let seconds = incident_seconds(story.opened_at, step.at);
         out.row(
             &format!("  {} {seconds:>9}  {:<18} ", step.at, step.reason),
             &format!("{} ({})", step.message, step.actor),
@@ -120,7 +124,7 @@ fn evidence(out: &mut Page, incident: &Incident) {
                     "    {} {}{}",
                     evidence.object,
                     evidence.field,
-                    after_colon(&evidence.text)
+                    after_colon(&quoted(&evidence.text))
                 ));
             }
         }
@@ -133,7 +137,9 @@ fn signals(out: &mut Page, incident: &Incident) {
         for signal in signals {
             out.line(&format!(
                 "  {cluster}: {} since {}: {}",
-                signal.workload, signal.since, signal.evidence
+                signal.workload,
+                signal.since,
+                quoted(&signal.evidence)
             ));
         }
     }

@@ -1,6 +1,7 @@
 //! Tables as kubectl prints them, and ages as people say them.
 
 use comfy_table::{Table, presets};
+use regraft_model::text::printable;
 
 /// Shortest room for the last cell: a message says nothing in less.
 const LAST_CHARS_MIN: usize = 20;
@@ -154,7 +155,9 @@ pub(super) fn or_dash(text: &str) -> String {
 }
 
 pub(super) fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    // Escapes take room, so they come before the columns are measured.
+    printable(&line).into_owned()
 }
 
 fn cut(text: &str, chars_max: usize) -> String {

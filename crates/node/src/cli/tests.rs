@@ -165,6 +165,46 @@ fn status_shows_what_needs_a_look_first() {
 }
 
 #[test]
+fn status_counts_an_ended_incident_that_still_fails_and_its_target_names_it() {
+    let mut document = status();
+    document["incidents"][0]["unresolved"] = json!("failing");
+    let mut target = application("Synced", "Healthy");
+    target["unresolvedIncident"] = json!("storefront-41");
+    document["applications"] = json!([target]);
+    let text = overview::status(&serde_json::from_value(document).unwrap(), LOOK);
+    assert!(
+        text.contains("Incidents: 0 open, 1 still failing, 0 ended"),
+        "{text}"
+    );
+    assert!(text.contains("a recovery: still failing"), "{text}");
+    assert_eq!(text.matches("storefront-41").count(), 2, "{text}");
+}
+
+#[test]
+fn a_stored_reason_forges_no_line_and_no_command() {
+    let reason = "x\u{1b}[2J\u{202e}\nIncidents: run `reboot`";
+    let mut document = status();
+    document["suspensions"] =
+        json!([{"subject": "all", "reason": reason, "actor": "alice", "at": 1}]);
+    let mut vetoed = verified_incident();
+    vetoed["incident"]["outcome"] = json!({"kind": "Vetoed", "message": reason});
+    vetoed["incident"]["steps"][0]["message"] = json!(reason);
+    for (text, times) in [
+        (
+            overview::status(&serde_json::from_value(document).unwrap(), LOOK),
+            1,
+        ),
+        (
+            story::incident(&serde_json::from_value(vetoed).unwrap(), LOOK),
+            2,
+        ),
+    ] {
+        let shown = r"x\u001b[2J\u202e Incidents: run 'reboot'";
+        assert_eq!(text.matches(shown).count(), times, "{text}");
+    }
+}
+
+#[test]
 fn a_full_disk_is_said_where_members_are_shown() {
     let mut document = status();
     let why = "12288 bytes are free in /srv/regraft/state, 64 MiB have to be";
@@ -193,14 +233,15 @@ fn a_terminal_of_eighty_columns_holds_every_row() {
         width: table::Width::Columns(80),
         ..LOOK
     };
-    let mut incident: regraft_model::incident::Incident =
+    let mut listed: regraft_api::ListedIncident =
         serde_json::from_value(verified_incident()["incident"].clone()).unwrap();
+    let incident = &mut listed.incident;
     incident.phase = regraft_model::incident::Phase::Proposed;
     incident.outcome = None;
-    incident.waits_for = "a person: `regraft approve storefront-41 --diff 0123456789ab`".to_owned();
+    incident.waits_for = "a person: `regraft approve storefront-41 --diff 0123456789ab` or `regraft veto storefront-41 --reason ...`".to_owned();
     let shown = [
         listing::applications(document.applications.clone(), narrow),
-        listing::incidents(vec![incident], narrow),
+        listing::incidents(vec![listed], narrow),
         listing::members(document.members.clone(), narrow),
         listing::clusters(document.clusters.clone(), narrow),
         listing::repositories(document.repositories.clone(), narrow),

@@ -318,7 +318,10 @@ fn tell_end(incident: &Incident, next: &str) {
         OutcomeKind::Verified | OutcomeKind::Recovered | OutcomeKind::Superseded => {
             tracing::info!(incident = %id, %application, %by, outcome = %outcome.kind, why = outcome.message, "incident ended");
         }
-        OutcomeKind::Vetoed | OutcomeKind::Escalated | OutcomeKind::Expired => {
+        OutcomeKind::Vetoed
+        | OutcomeKind::Escalated
+        | OutcomeKind::Expired
+        | OutcomeKind::Unverified => {
             tracing::warn!(incident = %id, %application, %by, outcome = %outcome.kind, why = outcome.message, next, "incident ended");
         }
     }

@@ -121,7 +121,8 @@ fn a_drain_waits_for_kured(fleet: &Fleet) {
     let drained = incident(fleet, "NodePressure", |it| {
         it["committed"].is_string() && it["phase"] == "Ended"
     });
-    assert_eq!(drained["outcome"]["kind"], "Verified", "{drained:#}");
+    // The node still reports its pressure.
+    assert_eq!(drained["outcome"]["kind"], "Unverified", "{drained:#}");
     assert_eq!(api.get(&path).unwrap()["spec"]["unschedulable"], true);
     assert!(!nodes().contains(&sick), "{:?}", nodes());
 }

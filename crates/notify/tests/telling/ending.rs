@@ -2,10 +2,10 @@
 
 use crate::planning::{NOTHING, PAGE, PAGE_ENDS, escalated};
 use crate::world::Event::{Become, End, Open, Propose};
-use crate::world::{HOUR_MS, Listener, World};
+use crate::world::{HOUR_MS, Listener, MINUTE_MS, World};
 use regraft_api::Severity::{Critical, Warning};
 use regraft_model::finding::{FailureClass, SyncState};
-use regraft_model::incident::OutcomeKind::{Escalated, Recovered};
+use regraft_model::incident::OutcomeKind::{Escalated, Expired, Recovered, Superseded, Vetoed};
 use regraft_model::{Class, Health, Mode, ObjectKey, Signal, SignalClass, Trouble};
 use regraft_notify::Style::{Alerts, Feed, Pager};
 use regraft_notify::{Known, Record, Standing, subjects};
@@ -59,11 +59,7 @@ fn another_cluster_keeps_the_page_only_if_it_fails_too() {
 }
 
 #[test]
-fn a_newer_incident_ends_the_page_if_the_old_fault_is_gone_or_if_it_pages_itself() {
-    let (mut world, mut pager) = escalated();
-    world.play(Open);
-    assert_eq!(pager.hear(&world), PAGE_ENDS);
-
+fn a_newer_incident_resolves_no_page_while_the_service_fails() {
     let (mut world, mut pager) = escalated();
     trouble(&mut world, "east");
     for event in [Open, End(Recovered), Open] {
@@ -71,7 +67,66 @@ fn a_newer_incident_ends_the_page_if_the_old_fault_is_gone_or_if_it_pages_itself
         assert_eq!(pager.hear(&world), NOTHING, "{event:?}");
     }
     world.play(End(Escalated));
-    assert_eq!(pager.hear(&world), [PAGE[0], PAGE_ENDS[0]]);
+    assert_eq!(pager.hear(&world), PAGE);
+    world.status("east").troubles.clear();
+    world.play(Become(Health::Healthy));
+    assert_eq!(pager.hear(&world), [PAGE_ENDS[0]; 2]);
+}
+
+#[test]
+fn no_end_of_an_incident_is_resolved_before_its_service_is_well() {
+    for outcome in [Vetoed, Expired, Superseded] {
+        for (style, severity, firing, resolved) in [
+            (Feed, Warning, "ended warning firing", "resolved"),
+            (
+                Pager,
+                Critical,
+                "ended critical firing",
+                "resolved critical",
+            ),
+            (
+                Alerts,
+                Warning,
+                "ended critical firing",
+                "resolved critical",
+            ),
+        ] {
+            let mut world = World::new(Mode::Propose);
+            let mut listener = Listener::new(&world, style, severity);
+            world.play(Open);
+            world.play(Propose('a'));
+            assert_eq!(listener.hear(&world), ["proposed critical firing"]);
+            world.play(End(outcome));
+            world.pass(2 * MINUTE_MS);
+            assert_eq!(listener.hear(&world), [firing], "{outcome} {style:?}");
+            for health in [Health::Degraded, Health::Unknown] {
+                world.pass(48 * HOUR_MS);
+                world.status("east").health = health;
+                assert_eq!(listener.hear(&world), NOTHING, "{outcome} {style:?}");
+            }
+            world.view.incidents.retain(|_, _| outcome != Expired);
+            assert_eq!(listener.hear(&world), NOTHING, "the state has dropped it");
+            world.play(Become(Health::Healthy));
+            let heard = listener.hear(&world).concat();
+            assert!(
+                heard.starts_with(resolved) && heard.ends_with(" resolved"),
+                "{heard}"
+            );
+            assert!(listener.records.is_empty());
+        }
+    }
+}
+
+#[test]
+fn a_fix_that_works_at_once_is_one_message() {
+    let mut world = World::new(Mode::Auto);
+    let mut feed = Listener::new(&world, Feed, Warning);
+    world.play(Open);
+    feed.hear(&world);
+    world.play(End(Superseded));
+    assert_eq!(feed.hear(&world), NOTHING);
+    world.play(Become(Health::Healthy));
+    assert_eq!(feed.hear(&world), ["ended info resolved"]);
 }
 
 #[test]

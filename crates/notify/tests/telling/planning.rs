@@ -53,7 +53,16 @@ fn a_repair_is_three_messages_and_no_page() {
 
 #[test]
 fn an_approval_ends_the_page_and_a_feed_hears_the_rest() {
-    let life = [Open, Propose('a'), Approve, Lock, Commit, End(Verified)];
+    let healed = Become(Health::Healthy);
+    let life = [
+        Open,
+        Propose('a'),
+        Approve,
+        Lock,
+        Commit,
+        healed,
+        End(Verified),
+    ];
     let page = ["proposed critical firing", "approved critical resolved"];
     check(Mode::Propose, (Pager, Critical), &life, &page);
     let feed = [

@@ -27,8 +27,14 @@ fn danger(case: &Case<'_>, scale: &Scale) -> Option<String> {
     let has_run = |incident: &&Incident| {
         let done = incident.plan.as_ref().and_then(|plan| plan.action.scale());
         let is_it = done.is_some_and(|done| done.object() == scale.object() && done.to > done.from);
-        let is_verified = |it: &Outcome| it.kind == OutcomeKind::Verified;
-        is_it && incident.outcome.as_ref().is_some_and(is_verified)
+        // The pods were healthy side by side, whether or not they were enough.
+        let was_healthy = |outcome: &Outcome| {
+            matches!(
+                outcome.kind,
+                OutcomeKind::Verified | OutcomeKind::Unverified
+            )
+        };
+        is_it && incident.outcome.as_ref().is_some_and(was_healthy)
     };
     let is_first = || !case.incidents.iter().any(has_run);
     (scale.from <= 1 && scale.to > scale.from && !is_told && is_first()).then(|| {

@@ -14,7 +14,7 @@ import { Loaded, Notice } from "../../parts/notice";
 import { Card, Page } from "../../parts/page";
 import { type Column, Table } from "../../parts/table";
 import { TargetTable } from "../../parts/targets";
-import { count, Revision, sentence, Words } from "../../parts/text";
+import { count, OwnWords, Revision, sentence, Words } from "../../parts/text";
 import { Age } from "../../parts/time";
 import { parameter } from "../../shell/router";
 import { AuditTable } from "../audit";
@@ -43,7 +43,13 @@ export function ApplicationPage({ name }: { name: string }) {
           <a href="/">Fleet</a> / Application
         </>
       }
-      below={known && <Words>{`\`${known.path}\` in repository ${known.repository}, in the mode \`${known.mode}\``}</Words>}
+      below={
+        known && (
+          <span>
+            <code>{known.path}</code> in repository {known.repository}, in the mode <code>{known.mode}</code>
+          </span>
+        )
+      }
       actions={known && <Buttons application={known} />}
     >
       <Loaded reading={reading}>{(application) => <Sections application={application} />}</Loaded>
@@ -90,7 +96,7 @@ function Sections({ application }: { application: Application }) {
       ))}
       {problems.length > SHOWN_MAX && (
         <Notice tone="warn">
-          <Words>{`\`regraft describe application ${name}\` lists all ${problems.length} problems.`}</Words>
+          <OwnWords>{`\`regraft describe application ${name}\` lists all ${problems.length} problems.`}</OwnWords>
         </Notice>
       )}
       <Targets name={name} />

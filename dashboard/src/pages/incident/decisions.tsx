@@ -8,7 +8,7 @@ import { Action, Actions, ApplicationPause } from "../../parts/actions";
 import { Confirmation } from "../../parts/dialog";
 import { Diff, Rendered } from "../../parts/diff";
 import { Notice } from "../../parts/notice";
-import { short, Words } from "../../parts/text";
+import { OwnWords, short } from "../../parts/text";
 
 export function Decisions({ incident: { story, suspension } }: { incident: Incident }) {
   const lacksDiff = story.canApprove && !story.repair?.diff;
@@ -76,7 +76,7 @@ function Veto({ story, onClose }: { story: Story; onClose: () => void }) {
       <p>A veto forbids this repair. The audit log keeps your name and your reason.</p>
       {commit && (
         <Notice tone="warn">
-          <Words>{`The repair is already committed, and a veto keeps the commit. To undo it, push \`git revert ${short(commit)}\`.`}</Words>
+          <OwnWords>{`The repair is already committed, and a veto keeps the commit. To undo it, push \`git revert ${short(commit)}\`.`}</OwnWords>
         </Notice>
       )}
     </Confirmation>

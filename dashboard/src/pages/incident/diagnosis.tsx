@@ -3,7 +3,7 @@
 import type { Causes, Hypothesis, Story } from "../../api/documents";
 import { Badge, State } from "../../parts/badge";
 import { Card } from "../../parts/page";
-import { Revision, sentence, Words } from "../../parts/text";
+import { OwnWords, Revision, sentence, Words } from "../../parts/text";
 import { Clock } from "../../parts/time";
 
 const RUNGS = ["observe", "mitigate", "remediate", "roll back", "escalate"];
@@ -71,7 +71,7 @@ export function Ladder({ story: { rung, attempts = [], repair, hindsight } }: { 
           <li key={it.plan}>
             <strong>{it.action}</strong> <Revision id={it.commit} /> at <Clock at={it.at} />
             <p>
-              <Words>{`It ${it.change}. ${it.rule && `Rule: ${it.rule}. `}${sentence(it.result)}`}</Words>
+              <OwnWords>{`It ${it.change}. ${it.rule && `Rule: ${it.rule}. `}${sentence(it.result)}`}</OwnWords>
             </p>
           </li>
         ))}
@@ -79,7 +79,7 @@ export function Ladder({ story: { rung, attempts = [], repair, hindsight } }: { 
           <li>
             <strong>{repair.action}</strong>
             <p>
-              <Words>{`Rule: ${repair.rule}.`}</Words>
+              <OwnWords>{`Rule: ${repair.rule}.`}</OwnWords>
             </p>
           </li>
         )}

@@ -9,7 +9,7 @@ import { AlertCard } from "../../parts/alerts";
 import { IncidentState, State } from "../../parts/badge";
 import { Loaded } from "../../parts/notice";
 import { Card, Facts, Page } from "../../parts/page";
-import { ApplicationLink, OutsideLink, Revision, sentence, Words } from "../../parts/text";
+import { ApplicationLink, OutsideLink, OwnWords, Revision, sentence, Words } from "../../parts/text";
 import { Age, Clock, span } from "../../parts/time";
 import { Decisions } from "./decisions";
 import { Diagnosis, Ladder } from "./diagnosis";
@@ -82,16 +82,16 @@ function Sections({ incident }: { incident: Incident }) {
 }
 
 function Summary({ incident: { story, pullRequest } }: { incident: Incident }) {
-  const told = (text: string) => text && <Words>{sentence(text)}</Words>;
+  const told = (text: string) => text && <OwnWords>{sentence(text)}</OwnWords>;
   // A plain proposal waits for the same commands that its next step names.
   const detail = story.canApprove && story.detail.startsWith("waits for a person: `") ? "" : story.detail;
   return (
-    <Card title="In short" class={`summary ${story.severity === "critical" ? "urgent" : ""}`}>
+    <Card title="In short" class={`summary ${story.severity === "critical" || story.unresolved === "failing" ? "urgent" : ""}`}>
       <Facts
         of={{
           Why: story.why && <Words>{story.why}</Words>,
           Experiment: story.experiment && <Words>{story.experiment}</Words>,
-          "Who decided": story.repair && <Words>{story.repair.decidedBy}</Words>,
+          "Who decided": story.repair && <OwnWords>{story.repair.decidedBy}</OwnWords>,
           [story.endedAt ? "Outcome" : "Now"]: story.endedAt ? detail && <Words>{detail}</Words> : told(detail),
           "Pull request": pullRequest && (
             <OutsideLink url={pullRequest.url}>
@@ -99,7 +99,9 @@ function Summary({ incident: { story, pullRequest } }: { incident: Incident }) {
             </OutsideLink>
           ),
           "What comes next": told(story.next),
-          [story.outcome === "Vetoed" ? "Who vetoed" : "How to forbid it"]: story.repair && <Words>{story.repair.forbid}</Words>,
+          [story.outcome === "Vetoed" ? "Who vetoed" : "How to forbid it"]: story.repair && (
+            <OwnWords>{story.repair.forbid}</OwnWords>
+          ),
         }}
       />
     </Card>
@@ -132,6 +134,7 @@ function Details({ incident: { story, mode, targets } }: { incident: Incident })
           Application: <ApplicationLink name={story.application} />,
           Branch: `${story.branch} of ${story.repository}`,
           Mode: mode,
+          "Ended as": story.unresolved && story.outcome,
           "Fault began": <Clock at={story.since} />,
           Opened: <Clock at={openedAt} />,
           Ended: endedAt && (

@@ -6,7 +6,7 @@ import { Diff, Rendered } from "../../parts/diff";
 import { Notice } from "../../parts/notice";
 import { Card } from "../../parts/page";
 import { type Column, Table } from "../../parts/table";
-import { Revision, sentence, Words } from "../../parts/text";
+import { OwnWords, Revision, sentence, Words } from "../../parts/text";
 import { Clock } from "../../parts/time";
 
 const GUARDS: Column<Guard>[] = [
@@ -36,7 +36,7 @@ export function RepairCard({ repair }: { repair: Repair }) {
       <div class="block">
         <h3>{repair.subject}</h3>
         <p>
-          <Words>{`It ${repair.change}.`}</Words>
+          <OwnWords>{`It ${repair.change}.`}</OwnWords>
         </p>
         {repair.diff ? (
           <Diff text={repair.diff} label="Diff of the repair" />

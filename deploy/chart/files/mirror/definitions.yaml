@@ -63,7 +63,7 @@ spec:
                   type: array
                   description: The workloads with a confirmed failure.
                   items: { type: string }
-                incident: { type: string, description: The open incident in this cluster. }
+                incident: { type: string, description: "The open incident in this cluster, or an ended one after which it is not well yet." }
                 suspended: { type: string, description: "Who suspended the application, and why." }
                 conditions:
                   type: array
@@ -129,7 +129,7 @@ spec:
                 phase: { type: string, description: "Open, Planned, Locked, Proposed, Committed or Ended." }
                 outcome:
                   type: string
-                  description: "How it ended: Verified, Recovered, Superseded, Vetoed, Escalated or Expired."
+                  description: "How it ended: Verified, Unverified, Recovered, Superseded, Vetoed, Escalated or Expired."
                 severity: { type: string, description: "`info`, `warning`, or `critical` when a person has to act." }
                 headline: { type: string, description: "The newest turn, in one line." }
                 why: { type: string, description: "The fault and its suspects, in one or two sentences." }
@@ -187,8 +187,9 @@ spec:
                 conditions:
                   type: array
                   description: >-
-                    For `kubectl wait`. NeedsPerson: a proposal waits, or regraft escalated. Committed: the repair is on the
-                    tracked branch. Verified: it worked. Ended: the incident is over.
+                    For `kubectl wait`. NeedsPerson: a proposal waits, regraft escalated, or the service still fails after
+                    the end. Committed: the repair is on the tracked branch. Verified: it ended the trouble. Ended: regraft has
+                    stopped working on it. Resolved: it has ended, and the service is well.
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

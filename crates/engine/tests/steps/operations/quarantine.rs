@@ -130,7 +130,10 @@ fn an_event_gets_a_proposal_and_a_revert_is_a_veto() {
     let request = watch.yard.proposals[0].clone();
     watch.yard.merge(&request);
     watch.yard.until(|it| !it.incidents()[0].is_open());
-    assert_eq!(outcome(&watch.yard.incidents()[0]).0, OutcomeKind::Verified);
+    assert_eq!(
+        outcome(&watch.yard.incidents()[0]).0,
+        OutcomeKind::Unverified
+    );
     let spec = json!({"podSelector": {"matchLabels": {"app": "web"}}, "policyTypes": ["Ingress", "Egress"]});
     assert_eq!(watch.yard.object(POLICY).unwrap()["spec"], spec);
 
@@ -148,7 +151,7 @@ fn an_event_gets_a_proposal_and_a_revert_is_a_veto() {
 #[test]
 fn with_the_duty_regraft_isolates_once_and_the_isolation_outlasts_the_event() {
     let mut watch = Watch::with_duties("[quarantine]");
-    assert_eq!(outcome(&watch.attack()).0, OutcomeKind::Verified);
+    assert_eq!(outcome(&watch.attack()).0, OutcomeKind::Unverified);
     watch.event("Miner", Priority::Emergency, "web-2");
     watch.yard.wait(60);
     watch.yard.skip(50);

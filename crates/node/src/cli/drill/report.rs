@@ -203,8 +203,11 @@ fn judge(kind: DrillKind, incident: &Incident, all: &[Incident]) -> Option<(Verd
     // One fault pages once, so another incident may be the one that names the cause.
     let naming = all.iter().find(|it| cause(it) == expected);
     match (outcome.kind, naming) {
-        (OutcomeKind::Verified, _) if cause(incident) != expected => None,
-        (OutcomeKind::Verified | OutcomeKind::Escalated, Some(naming)) => Some((
+        (OutcomeKind::Verified | OutcomeKind::Unverified, _) if cause(incident) != expected => None,
+        (
+            OutcomeKind::Verified | OutcomeKind::Unverified | OutcomeKind::Escalated,
+            Some(naming),
+        ) => Some((
             Verdict::Passed,
             format!(
                 "{told}; the diagnosis of {} names the {expected}",

@@ -54,11 +54,11 @@ pub(super) async fn list(
             |it| it.name.to_string(),
         ),
         wire::Kind::Incidents if name.is_empty() => {
-            document(member, &regraft_api::incidents(&view))
+            document(member, &regraft_api::listed_incidents(&view))
         }
         wire::Kind::Incidents => {
             let known = incident(&view, name)?.id.clone();
-            let mut rows = regraft_api::incidents(&view);
+            let mut rows = regraft_api::listed_incidents(&view);
             rows.retain(|row| row.id == known);
             document(member, &rows)
         }

@@ -96,7 +96,7 @@ pub(super) fn status(
         clusters: clusters(view, member),
         applications,
         repositories: repositories(view, member, report.as_ref()),
-        incidents: regraft_api::incidents(view),
+        incidents: regraft_api::listed_incidents(view),
         suspensions: view.suspensions.values().cloned().collect(),
         report,
     }

@@ -3,8 +3,8 @@
 use super::super::member::Member;
 use super::super::{documents, state};
 use super::series::{
-    ByApplication, ByApplicationAndRevision, ByApplicationAndStatus, ByCluster, ByClusterAndResult,
-    ByClusterAndVerb, ByPhase, ByRepository, Series,
+    ByApplication, ByApplicationAndRevision, ByApplicationAndState, ByApplicationAndStatus,
+    ByCluster, ByClusterAndResult, ByClusterAndVerb, ByPhase, ByRepository, Series,
 };
 use prometheus_client::metrics::counter::Counter;
 use regraft_api::ReportDocument;
@@ -114,7 +114,15 @@ impl Series {
             self.escalated.get_or_create(&label).set(1);
         }
         self.incidents.clear();
+        self.unresolved.clear();
         for incident in view.incidents.values() {
+            if let Some(state) = regraft_api::unresolved(view, incident) {
+                let label = ByApplicationAndState {
+                    application: incident.application.to_string(),
+                    state: state.as_str(),
+                };
+                self.unresolved.get_or_create(&label).inc();
+            }
             let outcome = incident
                 .outcome
                 .as_ref()

@@ -28,6 +28,12 @@ pub(super) struct ByApplication {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+pub(super) struct ByApplicationAndState {
+    pub(super) application: String,
+    pub(super) state: &'static str,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByRepository {
     pub(super) repository: String,
 }
@@ -104,6 +110,7 @@ pub(super) struct Series {
     pub(super) health_status: Family<ByApplicationAndStatus, Gauge>,
     pub(super) application_info: Family<ByApplicationAndRevision, Gauge>,
     pub(super) escalated: Family<ByApplication, Gauge>,
+    pub(super) unresolved: Family<ByApplicationAndState, Gauge>,
     pub(super) incidents: Family<ByPhase, Gauge>,
     pub(super) alerts: super::alerts::AlertSeries,
     pub(super) score: super::score::ScoreSeries,
@@ -211,6 +218,11 @@ impl Series {
             "application_escalated",
             "1 for an application that was handed to a person and is not healthy yet",
             self.escalated.clone(),
+        );
+        registry.register(
+            "incidents_unresolved",
+            "Ended incidents whose service still fails, or is not known to be well",
+            self.unresolved.clone(),
         );
         registry.register(
             "application_sync_status",

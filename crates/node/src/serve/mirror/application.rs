@@ -8,6 +8,7 @@ use regraft_api::ApplicationDocument;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::id::IncidentId;
+use regraft_model::text::{one_line, quoted};
 use regraft_model::time::{Seconds, Timestamp};
 use serde_json::{Value, json};
 
@@ -24,6 +25,11 @@ pub(super) fn object(
     incident: Option<&IncidentId>,
     audience: Audience<'_>,
 ) -> Wanted {
+    // The message of a synced target comes from its objects and pods.
+    let message = match target.sync {
+        SyncState::Synced => quoted(&one_line(&target.message)),
+        _ => target.message.clone(),
+    };
     let status = json!({
         "cluster": target.cluster,
         "repository": target.repository,
@@ -31,12 +37,12 @@ pub(super) fn object(
         "mode": target.mode.as_str(),
         "sync": target.sync,
         "health": target.health,
-        "message": audience.message(&target.message),
+        "message": audience.message(&message),
         "revision": target.revision,
         "shortRevision": target.revision.as_ref().map(|it| it.short()),
         "verifiedRevision": target.verified,
         "failures": lines(target.failures.iter().cloned()),
-        "incident": incident,
+        "incident": incident.or(target.unresolved_incident.as_ref()),
         "suspended": target.suspended.as_deref().map(line),
         "conditions": conditions(target),
     });

@@ -3,8 +3,8 @@
 use super::collection::{Knowledge, Wanted};
 use super::picture::Links;
 use super::text::{Audience, ITEMS_MAX, line, lines, time, truth};
-use regraft_api::{CommitDocument, Observation, Repair, Story, after_colon, answered};
-use regraft_model::incident::{OutcomeKind, Phase};
+use regraft_api::{CommitDocument, Observation, Repair, Story, Unresolved, after_colon, answered};
+use regraft_model::incident::{Grade, OutcomeKind, Phase};
 use serde_json::{Value, json};
 
 /// The fields of the status that quote commits.
@@ -101,11 +101,25 @@ fn repair(repair: &Repair) -> Value {
 fn conditions(story: &Story) -> Value {
     let is_committed =
         story.repair.as_ref().is_some_and(|it| it.commit.is_some()) || !story.attempts.is_empty();
-    let needs_person = story.can_approve || story.outcome == Some(OutcomeKind::Escalated);
+    let needs_person = story.can_approve
+        || story.outcome == Some(OutcomeKind::Escalated)
+        || story.unresolved == Some(Unresolved::Failing);
+    let grade = story.hindsight.as_ref().map(|hindsight| hindsight.grade);
+    let verified = match story.outcome {
+        Some(OutcomeKind::Verified | OutcomeKind::Unverified) if grade == Some(Grade::Unknown) => {
+            "Unknown"
+        }
+        outcome => truth(outcome == Some(OutcomeKind::Verified)),
+    };
+    let resolved = match story.unresolved {
+        Some(Unresolved::Unknown) => "Unknown",
+        unresolved => truth(story.phase == Phase::Ended && unresolved.is_none()),
+    };
     json!([
         {"type": "NeedsPerson", "status": truth(needs_person)},
         {"type": "Committed", "status": truth(is_committed)},
-        {"type": "Verified", "status": truth(story.outcome == Some(OutcomeKind::Verified))},
+        {"type": "Verified", "status": verified},
         {"type": "Ended", "status": truth(story.phase == Phase::Ended)},
+        {"type": "Resolved", "status": resolved},
     ])
 }

@@ -7,7 +7,7 @@ use data_encoding::HEXLOWER;
 use regraft_api::{Story, after_colon};
 use regraft_model::ObjectKey;
 use regraft_model::incident::OutcomeKind;
-use regraft_model::text::{one_line, truncate};
+use regraft_model::text::{one_line, printable, truncate};
 use regraft_model::time::Timestamp;
 use regraft_state::record::Veto;
 use serde_json::{Value, json};
@@ -86,7 +86,7 @@ pub(super) fn notices(story: &Story, veto: Option<&Veto>, audience: Audience<'_>
     ];
     let mut notices = Vec::new();
     for (at, kind, reason, message) in turns.into_iter().flatten() {
-        let message = truncate(&one_line(&message), MESSAGE_BYTES_MAX);
+        let message = truncate(&printable(&one_line(&message)), MESSAGE_BYTES_MAX);
         let message = format!(
             "{}. See incident {}.",
             message.trim_end_matches('.'),
@@ -174,8 +174,10 @@ fn ended(story: &Story, audience: Audience<'_>) -> Option<Turn> {
         OutcomeKind::Vetoed => (Kind::Warning, "RepairVetoed"),
         OutcomeKind::Escalated => (Kind::Warning, "IncidentEscalated"),
         OutcomeKind::Expired => (Kind::Warning, "IncidentExpired"),
+        OutcomeKind::Unverified => (Kind::Warning, "RepairUnverified"),
         OutcomeKind::Recovered | OutcomeKind::Superseded => (Kind::Normal, "IncidentEnded"),
     };
+    let kind = story.unresolved.map_or(kind, |_| Kind::Warning);
     let detail = after_colon(&audience.message(&story.detail));
     Some((
         story.ended_at?,

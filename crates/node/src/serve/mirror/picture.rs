@@ -14,7 +14,7 @@ use regraft_state::view::View;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Ended incidents that one cluster shows: a list that people still read. `regraft get incidents` has more.
+/// Ended incidents that one cluster shows, beside unresolved ones: a list that people still read. `regraft get incidents` has more.
 pub(super) const ENDED_MAX: usize = 50;
 
 /// The part of the state that this member mirrors.
@@ -167,7 +167,11 @@ fn shown_in<'a>(view: &'a View, cluster: &ClusterName) -> Vec<&'a Incident> {
     let (mut open, mut ended): (Vec<_>, Vec<_>) = all.partition(|it| it.is_open());
     open.sort_by_key(|it| Reverse(it.opened_at));
     ended.sort_by_key(|it| Reverse(it.ended_at));
-    open.extend(ended.into_iter().take(ENDED_MAX));
+    let is_kept = |(rank, incident): &(usize, &Incident)| {
+        *rank < ENDED_MAX || regraft_api::unresolved(view, incident).is_some()
+    };
+    let kept = ended.into_iter().enumerate().filter(is_kept);
+    open.extend(kept.map(|(_, incident)| incident));
     open
 }
 

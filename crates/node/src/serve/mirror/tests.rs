@@ -6,8 +6,9 @@ use super::picture::{ENDED_MAX, Facts, Links, Picture};
 use super::text::Audience;
 use regraft_model::config::{Application, ClusterSpec, Fleet, Mode};
 use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::health::Health;
 use regraft_model::id::{ClusterName, Fence, MemberId, TargetKey};
-use regraft_model::incident::Incident;
+use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::problem::Location;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
@@ -103,10 +104,10 @@ fn incident(number: i64, at: Timestamp) -> Incident {
     serde_json::from_value(json!({
         "id": format!("shop-{number}"), "application": "shop", "repository": "fleet", "branch": "main", "class": "ImagePull",
         "seenAt": "a".repeat(40), "suspectTree": "b".repeat(40), "openedAt": at, "executor": 1, "executorFence": 1,
-        "targets": {"east": findings("seen-here \u{1b}[2J"), "west": findings("seen-elsewhere")},
+        "targets": {"east": findings("seen-here \u{1b}[2J"), "west": findings("seen-elsewhere `x`")},
         "phase": "Ended", "phaseSince": at, "deadline": at, "waitsFor": "", "guards": [], "rejected": [], "endedAt": at.0 + 2000,
         "steps": [step(at.0, "Opened", "west: seen-elsewhere"), step(at.0 + 1000, "ClusterJoined", "east: web ImagePull")],
-        "outcome": {"kind": "Escalated", "message": "seen-elsewhere; it still fails in west: later-elsewhere"},
+        "outcome": {"kind": "Escalated", "message": "seen-elsewhere `x`; it still fails in west: later-elsewhere"},
     }))
     .unwrap()
 }
@@ -199,10 +200,35 @@ fn a_cluster_sees_only_its_own_targets_and_evidence() {
     let picture = east(&view, 2);
     assert_eq!(Vec::from_iter(picture.incidents.keys()), ["shop-1"]);
     let all = format!("{picture:?}");
-    assert!(all.contains("seen-here [2J"), "{all}");
+    assert!(all.contains(r"seen-here \\\\u001b[2J"), "{all}");
     assert!(!all.contains("-elsewhere"), "{all}");
     let west = pictures(&view, 1).remove(&"west".into()).unwrap();
     assert_eq!(Vec::from_iter(west.applications.keys()), ["shop"]);
+}
+
+#[test]
+fn a_vetoed_incident_stays_unresolved_and_in_its_row_until_the_service_is_well() {
+    let mut view = world();
+    let mut vetoed = incident(1, NOW);
+    vetoed.outcome.as_mut().unwrap().kind = OutcomeKind::Vetoed;
+    view.incidents.insert("shop-1".into(), vetoed);
+    let key = TargetKey::new(&"shop".into(), &"east".into());
+    for (health, row, resolved) in [
+        (Health::Degraded, json!("shop-1"), "False"),
+        (Health::Healthy, Value::Null, "True"),
+    ] {
+        let status = TargetStatus {
+            key: key.clone(),
+            health,
+            ..TargetStatus::default()
+        };
+        view.statuses.insert(key.clone(), status);
+        let picture = east(&view, 2);
+        assert_eq!(picture.applications["shop"].parts().1["incident"], row);
+        let (_, status) = picture.incidents["shop-1"].parts();
+        let expected = json!({"type": "Resolved", "status": resolved});
+        assert_eq!(status["conditions"][4], expected);
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use regraft_cluster::MIRROR_GROUP;
 use regraft_model::id::ClusterName;
-use regraft_model::text::{one_line, truncate};
+use regraft_model::text::{one_line, printable, quoted, truncate};
 use regraft_model::time::Timestamp;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
@@ -27,7 +27,10 @@ impl Audience<'_> {
     /// A message of the engine, without withheld quotes. It ends at the first name of another cluster, because that
     /// cluster's evidence follows.
     pub(super) fn message(self, text: &str) -> String {
-        let withhold = |text: String, quote: &&str| text.replace(quote, "[…]");
+        let withhold = |text: String, quote: &&str| {
+            // A story has them quoted.
+            text.replace(quote, "[…]").replace(&quoted(quote), "[…]")
+        };
         let text = one_line(&self.withheld.iter().fold(text.to_owned(), withhold));
         let is_in_name = |it: char| it.is_alphanumeric() || matches!(it, '-' | '_' | '/' | '.');
         let mut end = 0;
@@ -53,7 +56,7 @@ impl Audience<'_> {
 
 /// Terminals obey control characters, so none is left.
 pub(super) fn line(text: &str) -> String {
-    truncate(&one_line(text), TEXT_BYTES_MAX)
+    truncate(&printable(&one_line(text)), TEXT_BYTES_MAX)
 }
 
 /// The first items as lines, and how many more there are.

@@ -10,6 +10,7 @@ use regraft_api::{
     Window,
 };
 use regraft_model::id::{ApplicationName, ClusterName, IncidentId, RepositoryName, TargetKey};
+use regraft_model::text::printable;
 use regraft_state::view::View;
 use regraft_web::{Aspect, Question, Refusal};
 use serde::Serialize;
@@ -259,5 +260,7 @@ fn configured(view: &View) -> View {
 }
 
 fn written(document: &impl Serialize) -> Result<Vec<u8>, Refusal> {
-    serde_json::to_vec(document).map_err(|error| Refusal::unavailable(error.to_string()))
+    let json = serde_json::to_string(document);
+    let json = json.map_err(|error| Refusal::unavailable(error.to_string()))?;
+    Ok(printable(&json).into_owned().into_bytes())
 }

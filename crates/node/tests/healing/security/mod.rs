@@ -199,7 +199,7 @@ impl Stage {
         assert!(self.get(POLICIES).is_empty());
         self.approve(&incident);
         let incident = self.fleet.wait_ended("shop", BOUND).unwrap();
-        assert_eq!(incident["outcome"]["kind"], "Verified", "{incident:#}");
+        assert_eq!(incident["outcome"]["kind"], "Unverified", "{incident:#}");
         let spec = json!({"podSelector": {"matchLabels": {"app": "web"}}, "policyTypes": ["Ingress", "Egress"]});
         assert_eq!(self.wait_for_count(POLICIES, 1)[0]["spec"], spec);
 

@@ -75,7 +75,7 @@ fn thrash() -> Incident {
     .until(Sight::Verified)
     .step(Step::Visitors(&[4.0, 16.0]))
     .within(300)
-    .expect([Commits(&["stabilise autoscaler"]), Ends("Verified")])
+    .expect([Commits(&["stabilise autoscaler"]), Ends("Unverified")])
     // regraft counts the reversals anew under the old window.
     .vetoed_and_repeated(
         Has(AUTOSCALER, window, "0"),

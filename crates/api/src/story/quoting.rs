@@ -1,0 +1,75 @@
+//! Keeps the words of pods, commits and people in a story from passing for regraft's own.
+
+use super::Story;
+use regraft_model::text::quoted;
+
+/// Quotes each text that may cite somebody. A stored message does not say which of its parts do, so it is quoted whole.
+///
+/// The pattern names every field: a new one does not compile until somebody has decided where it belongs.
+pub(super) fn quote_others(story: &mut Story) {
+    let Story {
+        title,
+        headline,
+        why,
+        seen,
+        suspects,
+        diagnosis,
+        attempts,
+        experiment,
+        hindsight,
+        repair,
+        guards,
+        rejected,
+        timeline,
+        suspended,
+        // regraft's own sentences, which quote their parts.
+        detail: _,
+        next: _,
+        // No prose.
+        id: _,
+        application: _,
+        repository: _,
+        branch: _,
+        clusters: _,
+        class: _,
+        phase: _,
+        outcome: _,
+        unresolved: _,
+        severity: _,
+        since: _,
+        opened_at: _,
+        ended_at: _,
+        rung: _,
+        can_approve: _,
+        can_veto: _,
+    } = story;
+    let mut texts = vec![title, headline, why, experiment];
+    texts.extend(suspended);
+    texts.extend(seen.iter_mut().flat_map(|seen| &mut seen.evidence));
+    texts.extend(attempts.iter_mut().map(|attempt| &mut attempt.result));
+    texts.extend(hindsight.iter_mut().map(|hindsight| &mut hindsight.message));
+    // Files and diffs stay exact, because a person approves them. Views show them as code.
+    texts.extend(repair.iter_mut().map(|repair| &mut repair.subject));
+    texts.extend(guards.iter_mut().map(|guard| &mut guard.message));
+    for commit in suspects {
+        texts.extend([&mut commit.author, &mut commit.subject]);
+    }
+    for rejected in rejected {
+        texts.extend([&mut rejected.alternative, &mut rejected.message]);
+    }
+    for step in timeline {
+        texts.extend([&mut step.actor, &mut step.message]);
+    }
+    if let Some(causes) = diagnosis {
+        texts.push(&mut causes.summary);
+        let layers = causes.layers.iter_mut();
+        for hypothesis in layers.flat_map(|layer| &mut layer.hypotheses) {
+            texts.push(&mut hypothesis.subject);
+            texts.extend(&mut hypothesis.evidence_for);
+            texts.extend(&mut hypothesis.evidence_against);
+        }
+    }
+    for text in texts {
+        *text = quoted(text);
+    }
+}
