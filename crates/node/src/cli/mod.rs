@@ -188,6 +188,7 @@ enum Command {
     #[command(subcommand)]
     Forge(forge::Forge),
     /// Write Applications for what Flux or Argo CD applies from a working copy
+    #[command(after_help = import::HELP)]
     Import(import::ImportArgs),
     /// Try the receivers of notifications, and the routes to them
     #[command(subcommand)]

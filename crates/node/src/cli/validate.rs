@@ -52,6 +52,7 @@ fn validation(sources: &Sources, folder: &Path) -> Result<ValidationDocument, Fa
     let applications: Vec<&Application> = configured.chain(&lone).collect();
     let (mut problems, objects) = sources.check(&applications)?;
     problems.extend(too_large_to_record(sources));
+    problems.extend(super::import::warnings(sources));
     if lone.is_some() {
         problems.iter_mut().for_each(|it| without_files(it, folder));
     }
@@ -265,6 +266,26 @@ mod tests {
             ("apps/cart/a.yaml", map),
         ]);
         insta::assert_snapshot!(told(&document));
+    }
+
+    #[test]
+    fn an_object_that_differs_from_its_imported_copy_gets_a_warning() {
+        let theirs = "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: shop}\n\
+                      spec: {path: apps/new, sourceRef: {kind: GitRepository, name: flux-system}}\n";
+        let map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
+        let document = validated(&[
+            (".regraft/flux.yaml", FLEET),
+            ("flux/shop.yaml", theirs),
+            ("apps/cart/b.yaml", &map.replace("name: a", "name: b")),
+            ("apps/shop/a.yaml", map),
+            ("apps/new/a.yaml", map),
+        ]);
+        let reasons: Vec<&str> = document
+            .problems
+            .iter()
+            .map(|it| it.reason.as_str())
+            .collect();
+        assert_eq!((document.valid, reasons), (true, vec!["ImportDiffers"]));
     }
 
     #[test]

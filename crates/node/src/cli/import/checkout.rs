@@ -1,16 +1,22 @@
 //! The working copy that an import reads.
 
+use super::Tool;
 use super::fields::{list, text, text_or};
 use crate::cli::Failure;
 use crate::cli::sources::{Sources, errors, manifest_files, of_spec};
 use regraft_model::Problem;
 use regraft_model::config::CONFIG_FOLDER;
+use regraft_model::source::is_manifest_name;
+use regraft_model::source::links::is_within;
 use regraft_render::values_of;
 use serde_json::Value;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) use regraft_render::KUSTOMIZATIONS;
+
+/// The comment by which Flux's image automation finds the values that it updates.
+pub(super) const IMAGE_MARKER: &str = "$imagepolicy";
 
 /// An object, and the file that it comes from.
 #[derive(Clone, PartialEq)]
@@ -21,10 +27,24 @@ pub(super) struct Found {
 
 pub(super) struct Checkout<'a> {
     pub(super) sources: &'a Sources,
+    pub(super) tool: Tool,
+    /// Its YAML and JSON files, and the paths of the others.
+    pub(super) texts: BTreeMap<String, String>,
+    pub(super) other_files: BTreeSet<String>,
     /// All documents of its YAML and JSON files, before any build.
     pub(super) written: Vec<Found>,
     /// Templates of charts that mention the tool's Applications.
     pub(super) templates: Vec<String>,
+    /// A line for each broken file that may hold the tool's objects.
+    pub(super) unread: BTreeSet<String>,
+    /// The documents that have an [`IMAGE_MARKER`].
+    pub(super) marked: Vec<Found>,
+    /// The files that kustomizations use as patches, and never as resources.
+    pub(super) patches: BTreeSet<String>,
+    /// For a folder, the place in `written` of its kustomization.
+    kustomizations: BTreeMap<String, usize>,
+    /// The results of builds by their spec: roots and clusters share many.
+    built: RefCell<BTreeMap<String, Result<Vec<Found>, String>>>,
     /// For a file or folder, the places in `written` of the kustomizations that name it.
     included: BTreeMap<String, Vec<usize>>,
     /// The one branch that regraft will track.
@@ -57,53 +77,89 @@ impl Found {
     }
 
     pub(super) fn folder(&self) -> &str {
-        self.file.rsplit_once('/').map_or("", |(folder, _)| folder)
+        folder_of(&self.file)
     }
 
-    /// The folder below `clusters/`; all folders down to `flux-system/`, if Flux is installed deeper.
     pub(super) fn cluster(&self) -> Option<String> {
-        let parts = self.folder().split('/').skip_while(|it| *it != "clusters");
-        let parts: Vec<&str> = parts.skip(1).collect();
-        let depth = parts.iter().position(|it| *it == "flux-system");
-        Some(parts.get(..depth.unwrap_or(1))?.join("-")).filter(|it| !it.is_empty())
+        cluster_of(&self.file)
+    }
+
+    /// Names the object across imports. Argo CD's objects often get their namespace only from their parent.
+    pub(super) fn id(&self) -> String {
+        if self.group().ends_with(Tool::Flux.group()) {
+            format!("{} {}/{}", self.kind(), self.namespace(), self.name())
+        } else {
+            format!("{} {}", self.kind(), self.name())
+        }
+    }
+
+    pub(super) fn is_kustomization_file(&self) -> bool {
+        is_kustomization_file(&self.file)
     }
 }
 
 impl<'a> Checkout<'a> {
-    /// Adds a line to `left` for each broken file that mentions the tool's group.
-    pub(super) fn read(
-        sources: &'a Sources,
-        group: &str,
-        left: &mut BTreeSet<String>,
-    ) -> Result<Self, Failure> {
+    pub(super) fn read(sources: &'a Sources, tool: Tool) -> Result<Self, Failure> {
+        let mut texts: BTreeMap<String, String> = manifest_files(sources)?.into_iter().collect();
+        texts.retain(|file, _| !is_within(file, CONFIG_FOLDER));
         let (mut written, mut templates) = (Vec::new(), Vec::new());
-        for (file, text) in manifest_files(sources)? {
-            let chart = file.split_once("templates/").map(|(chart, _)| chart);
-            let is_template =
-                chart.is_some_and(|it| sources.root().join(it).join("Chart.yaml").is_file());
-            if is_template && text.contains(group) && text.contains("\nkind: Application") {
-                templates.push(file.clone());
-            }
-            if is_template || file.starts_with(CONFIG_FOLDER) {
+        let (mut unread, mut marked) = (BTreeSet::new(), Vec::new());
+        for (file, text) in &texts {
+            let is_about_tool = || {
+                let mut kinds = tool.kinds().into_iter();
+                text.contains(tool.group()) && kinds.any(|kind| text.contains(kind))
+            };
+            let mut charts = file
+                .match_indices("templates/")
+                .map(|(end, _)| &file[..end]);
+            if charts.any(|chart| texts.contains_key(&format!("{chart}Chart.yaml"))) {
+                if text.contains(tool.group()) && text.contains("\nkind: Application") {
+                    templates.push(file.clone());
+                }
                 continue;
             }
-            let (objects, problems) = values_of(&file, text.as_bytes());
-            if let Some(problem) = problems.first().filter(|_| text.contains(group)) {
-                left.insert(format!(
+            let (documents, problems) = values_of(file, text.as_bytes());
+            if let Some(problem) = problems.first().filter(|_| is_about_tool()) {
+                unread.insert(format!(
                     "{}: not read: {}",
                     problem.location, problem.message
                 ));
             }
-            written.extend(objects.into_iter().map(|object| Found {
+            let objects = documents.into_iter().flat_map(items);
+            written.extend(objects.map(|object| Found {
                 file: file.clone(),
                 object,
             }));
+            if text.contains(IMAGE_MARKER) {
+                marked.extend(marked_documents(file, text));
+            }
         }
+        let included = named_in(&written, &["resources", "bases", "components"]);
+        let patches = named_in(
+            &written,
+            &["patches", "patchesStrategicMerge", "patchesJson6902"],
+        );
+        let places = written.iter().enumerate();
+        let kustomizations = places
+            .filter(|(_, found)| found.is_kustomization_file())
+            .map(|(place, found)| (found.folder().to_owned(), place))
+            .collect();
         Ok(Self {
             sources,
-            included: included(&written),
+            tool,
+            texts,
+            other_files: other_files(sources),
+            patches: patches
+                .into_keys()
+                .filter(|it| !included.contains_key(it))
+                .collect(),
+            included,
+            kustomizations,
             written,
             templates,
+            unread,
+            marked,
+            built: RefCell::default(),
             tracked: sources
                 .branch()
                 .filter(|it| *it != "HEAD")
@@ -112,8 +168,44 @@ impl<'a> Checkout<'a> {
         })
     }
 
+    /// The tool's objects that apply others, as they are written. Patches for them do not count.
+    pub(super) fn deployers(&self) -> impl Iterator<Item = &Found> {
+        let all = self.written.iter();
+        all.filter(|found| self.tool.deploys(found) && !self.patches.contains(&found.file))
+    }
+
+    /// The YAML and JSON files below a folder, with their texts.
+    pub(super) fn texts_below(&self, folder: &str) -> Vec<(&String, &String)> {
+        let prefix = format!("{folder}/");
+        let later = self.texts.range(prefix.clone()..);
+        later
+            .take_while(|(file, _)| file.starts_with(&prefix))
+            .collect()
+    }
+
+    pub(super) fn kustomization_in(&self, folder: &str) -> Option<&Found> {
+        self.kustomizations
+            .get(folder)
+            .map(|place| &self.written[*place])
+    }
+
+    /// The nearest kustomization above a file that no kustomization includes. One at the top of the repository speaks only
+    /// for the files beside it.
+    pub(super) fn omitted_by(&self, file: &str) -> Option<&Found> {
+        let folders = file.rmatch_indices('/').map(|(end, _)| &file[..end]);
+        let folders = folders.chain((!file.contains('/')).then_some(""));
+        let mut above = folders.filter_map(|folder| self.kustomization_in(folder));
+        above.find(|kustomization| kustomization.file != file)
+    }
+
     /// Checks the spec of an Application, and gives its objects. One that needs a download gives none.
     pub(super) fn objects(&self, spec: &Value) -> Result<Vec<Found>, String> {
+        let mut built = self.built.borrow_mut();
+        let known = built.entry(spec.to_string());
+        known.or_insert_with(|| self.build(spec)).clone()
+    }
+
+    fn build(&self, spec: &Value) -> Result<Vec<Found>, String> {
         let application = of_spec(spec).map_err(|problem| problem.message)?;
         if !application.build.sources.is_nothing() {
             return Ok(Vec::new());
@@ -130,13 +222,16 @@ impl<'a> Checkout<'a> {
                 false => format!("{location}: {message}"),
             });
         }
-        let objects = rendered.objects.into_iter();
-        Ok(objects
-            .map(|it| Found {
-                file: it.location.file,
-                object: it.object.0,
-            })
-            .collect())
+        let objects = rendered.objects.into_iter().map(|rendered| {
+            let mut object = rendered.object.0;
+            // Schemas are most of a repository's bytes, and the import reads none.
+            if object["kind"] == "CustomResourceDefinition" {
+                object["spec"] = Value::Null;
+            }
+            let file = rendered.location.file;
+            Found { file, object }
+        });
+        Ok(objects.collect())
     }
 
     /// The outermost kustomizations that include a file. People may apply these by hand, with their patches.
@@ -212,18 +307,73 @@ impl<'a> Checkout<'a> {
     }
 }
 
-fn included(written: &[Found]) -> BTreeMap<String, Vec<usize>> {
+pub(super) fn is_kustomization_file(file: &str) -> bool {
+    KUSTOMIZATIONS.contains(&file.rsplit('/').next().unwrap_or_default())
+}
+
+pub(super) fn folder_of(file: &str) -> &str {
+    file.rsplit_once('/').map_or("", |(folder, _)| folder)
+}
+
+/// The folder below `clusters/`; all folders down to `flux-system/`, if Flux is installed deeper.
+pub(super) fn cluster_of(file: &str) -> Option<String> {
+    let parts = folder_of(file)
+        .split('/')
+        .skip_while(|it| *it != "clusters");
+    let parts: Vec<&str> = parts.skip(1).collect();
+    let depth = parts.iter().position(|it| *it == "flux-system");
+    Some(parts.get(..depth.unwrap_or(1))?.join("-")).filter(|it| !it.is_empty())
+}
+
+/// The objects of a list, as `kubectl get` prints it, or the document itself.
+fn items(document: Value) -> Vec<Value> {
+    match document["items"].as_array() {
+        Some(items) if text(&document["kind"]).ends_with("List") => items.clone(),
+        _ => vec![document],
+    }
+}
+
+fn marked_documents(file: &str, text: &str) -> Vec<Found> {
+    let documents = regraft_render::values(file, text.as_bytes());
+    let markers = (1..)
+        .zip(text.lines())
+        .filter(|(_, line)| line.contains(IMAGE_MARKER));
+    let around =
+        markers.filter_map(|(number, _)| documents.iter().rfind(|(at, _)| at.line <= number));
+    let found = around.map(|(_, object)| Found {
+        file: file.to_owned(),
+        object: object.clone(),
+    });
+    found.collect()
+}
+
+fn other_files(sources: &Sources) -> BTreeSet<String> {
+    let folders = sources.folders("").map(String::as_str).chain([""]);
+    let files = folders.flat_map(|folder| {
+        let entries = sources
+            .root()
+            .join(folder)
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten();
+        let files = entries.filter(|entry| entry.file_type().is_ok_and(|it| it.is_file()));
+        files.map(move |entry| normal(&format!("{folder}/{}", entry.file_name().to_string_lossy())))
+    });
+    files.filter(|file| !is_manifest_name(file)).collect()
+}
+
+/// The paths in some fields of all kustomizations, each with the places of the kustomizations that name it.
+fn named_in(written: &[Found], fields: &[&str]) -> BTreeMap<String, Vec<usize>> {
     let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (at, found) in written.iter().enumerate() {
-        if KUSTOMIZATIONS.contains(&found.file.rsplit('/').next().unwrap_or_default()) {
-            for name in ["resources", "bases", "components"]
-                .iter()
-                .flat_map(|it| list(&found.object[it]))
-            {
-                all.entry(normal(&format!("{}/{}", found.folder(), text(name))))
-                    .or_default()
-                    .push(at);
-            }
+    for (place, found) in written.iter().enumerate() {
+        if !found.is_kustomization_file() {
+            continue;
+        }
+        let entries = fields.iter().flat_map(|field| list(&found.object[field]));
+        for name in entries.filter_map(|entry| entry.as_str().or(entry["path"].as_str())) {
+            let path = normal(&format!("{}/{name}", found.folder()));
+            all.entry(path).or_default().push(place);
         }
     }
     all

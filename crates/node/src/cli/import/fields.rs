@@ -2,6 +2,9 @@
 
 use serde_json::{Value, json};
 
+/// Names in one line of the report.
+const MAX_LISTED: usize = 30;
+
 /// The text; empty for anything else.
 pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
@@ -68,6 +71,16 @@ pub(super) fn only(object: &Value, place: &str, known: &str) -> Result<(), Strin
     match entries(object).find(|(name, value)| is_set(value) && !is_known(name)) {
         Some((name, _)) => Err(format!("regraft has nothing like `{place}.{name}`")),
         None => Ok(()),
+    }
+}
+
+/// Names for a sentence, each of them once.
+pub(super) fn listed(names: impl Iterator<Item = String>) -> String {
+    let names: std::collections::BTreeSet<String> = names.collect();
+    let shown: Vec<&str> = names.iter().take(MAX_LISTED).map(String::as_str).collect();
+    match names.len() - shown.len() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
     }
 }
 

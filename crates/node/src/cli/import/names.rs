@@ -13,8 +13,9 @@ const HASH_CHARS: usize = 12;
 /// An Application to write.
 pub(super) struct Named {
     pub(super) name: String,
-    /// The files of the objects that it replaces.
-    pub(super) files: String,
+    /// The objects that it replaces, and their files.
+    pub(super) origins: Vec<String>,
+    pub(super) files: Vec<String>,
     pub(super) clusters: Vec<String>,
     pub(super) spec: Value,
     pub(super) notes: Notes,
@@ -69,7 +70,8 @@ fn joined(drafts: &[&Draft]) -> Named {
     };
     Named {
         name: label(&drafts[0].name),
-        files: all(|it| &it.file).join(", "),
+        origins: all(|it| &it.origin),
+        files: all(|it| &it.file),
         clusters: all(|it| &it.cluster),
         spec: drafts[0].spec.clone(),
         notes: drafts.iter().flat_map(|it| it.notes.clone()).collect(),

@@ -1,10 +1,11 @@
 //! The Applications of an ApplicationSet, as far as the repository tells.
 
+use super::Installation;
 use super::source::repository;
 use super::template::{Syntax, flat, normalized};
-use crate::cli::import::checkout::{Checkout, Found};
+use crate::cli::import::checkout::{Found, folder_of};
 use crate::cli::import::fields::{entries, is_set, list, only, place, set, text};
-use crate::cli::import::{MAX_FOLLOWED, Notes};
+use crate::cli::import::{MAX_FOLLOWED, Notes, values};
 use data_encoding::BASE64;
 use globset::GlobBuilder;
 use serde_json::{Value, json};
@@ -16,13 +17,13 @@ const KNOWN: &str = "generators template goTemplate goTemplateOptions syncPolicy
     ignoreApplicationDifferences applyNestedSelectors";
 
 struct Generators<'a> {
-    copy: &'a Checkout<'a>,
+    argo: Installation<'a>,
     syntax: Syntax,
     notes: &'a mut Notes,
 }
 
 pub(super) fn applications(
-    copy: &Checkout<'_>,
+    argo: Installation<'_>,
     of: &Found,
     notes: &mut Notes,
 ) -> Result<Vec<Found>, String> {
@@ -35,19 +36,25 @@ pub(super) fn applications(
     if spec["strategy"]["type"] == "RollingSync" {
         notes.insert("write the steps of `RollingSync` as `rollout` or `dependsOn`".to_owned());
     }
+    let updates = text(&spec["syncPolicy"]["applicationsSync"]);
+    if is_set(&spec["ignoreApplicationDifferences"])
+        || matches!(updates, "create-only" | "create-delete")
+    {
+        notes.insert("the ApplicationSet lets its Applications differ from the template; compare them with the cluster".to_owned());
+    }
     let syntax = match is_set(&spec["goTemplate"]) {
         true => Syntax::Go,
         false => Syntax::Plain,
     };
-    // Labels and annotations change no object, and may need functions that the import lacks.
+    // Labels and most annotations change no object, and may need functions that the import lacks.
     let (name, template) = (
         &spec["template"]["metadata"]["name"],
         &spec["template"]["spec"],
     );
-    let template = json!({"kind": "Application", "metadata": {"name": name}, "spec": template});
+    let template = json!({"kind": "Application", "metadata": {"name": name, "namespace": of.namespace()}, "spec": template});
     let (mut generators, mut all) = (
         Generators {
-            copy,
+            argo,
             syntax,
             notes,
         },
@@ -55,7 +62,9 @@ pub(super) fn applications(
     );
     for generator in list(&spec["generators"]) {
         for parameters in generators.run(generator)? {
-            let object = syntax.fill(&template, &parameters)?;
+            let mut object = syntax.fill(&template, &parameters)?;
+            let annotations = &spec["template"]["metadata"]["annotations"];
+            object["metadata"]["annotations"] = syntax.fill_known(annotations, &parameters);
             all.push(Found {
                 file: of.file.clone(),
                 object,
@@ -69,14 +78,7 @@ pub(super) fn applications(
 }
 
 /// The clusters whose Secrets are readable in the repository, and Argo CD's own.
-pub(super) fn clusters(copy: &Checkout<'_>) -> Vec<Value> {
-    let secrets = copy
-        .written
-        .iter()
-        .filter(|it| it.kind() == "Secret")
-        .map(|it| &it.object);
-    let secrets = secrets
-        .filter(|it| it["metadata"]["labels"]["argocd.argoproj.io/secret-type"] == "cluster");
+pub(super) fn clusters(argo: Installation<'_>) -> Vec<Value> {
     let cluster = |secret: &Value| {
         let [name, server] = ["name", "server"].map(|key| {
             let decoded = || {
@@ -95,7 +97,20 @@ pub(super) fn clusters(copy: &Checkout<'_>) -> Vec<Value> {
         });
         Some(json!({"name": name?, "server": server?, "metadata": secret["metadata"]}))
     };
-    let mut all: Vec<Value> = secrets.filter_map(cluster).collect();
+    let mut all: Vec<Value> = Vec::new();
+    for secret in argo.settings.iter().filter(|it| it.kind() == "Secret") {
+        // Each Argo CD has its own name for the cluster that it runs in.
+        let is_elsewhere = secret.cluster().is_some_and(|name| name != argo.home);
+        let is_known_here = |it: &Value| !(is_elsewhere && it["server"] == OWN_SERVER);
+        all.extend(cluster(&secret.object).filter(is_known_here));
+    }
+    let mut own = all.iter().filter(|it| it["server"] == OWN_SERVER);
+    if own
+        .next()
+        .is_some_and(|first| own.any(|it| it["name"] != first["name"]))
+    {
+        all.retain(|it| it["server"] != OWN_SERVER);
+    }
     if !all.iter().any(|it| it["server"] == OWN_SERVER) {
         all.push(json!({"name": IN_CLUSTER, "server": OWN_SERVER}));
     }
@@ -105,8 +120,12 @@ pub(super) fn clusters(copy: &Checkout<'_>) -> Vec<Value> {
 impl Generators<'_> {
     /// The parameters of each Application.
     fn run(&mut self, generator: &Value) -> Result<Vec<Value>, String> {
-        let kind = entries(generator).find(|(kind, _)| *kind != "selector");
-        let (kind, given) = kind.ok_or("one of its generators is empty")?;
+        let kinds: Vec<_> = entries(generator)
+            .filter(|(kind, _)| *kind != "selector")
+            .collect();
+        let [(kind, given)] = kinds[..] else {
+            return Err("one of its generators is empty, or of several kinds".to_owned());
+        };
         let mut all = match kind.as_str() {
             "list" => only(given, kind, "elements").map(|()| list(&given["elements"]).to_vec())?,
             "git" => self.git(given)?,
@@ -127,7 +146,7 @@ impl Generators<'_> {
         self.notes.insert(
             "the import knows only the clusters whose Secrets are in this repository".to_owned(),
         );
-        let mut all = clusters(self.copy);
+        let mut all = clusters(self.argo);
         // Any selector leaves out a cluster without a Secret.
         let selects_all = !entries(&given["selector"]).any(|(_, it)| is_set(it));
         all.retain(|it| {
@@ -169,15 +188,15 @@ impl Generators<'_> {
             "repoURL revision directories files values pathParamPrefix requeueAfterSeconds",
         )?;
         let source = json!({"repoURL": given["repoURL"], "targetRevision": given["revision"]});
-        if is_set(&repository(self.copy, &source, "")) {
+        let copy = self.argo.copy;
+        if is_set(&repository(copy, &source, "")) {
             return Err("its generator reads another repository or branch".to_owned());
         }
         let (prefix, mut all) = (text(&given["pathParamPrefix"]), Vec::new());
         let is_wanted = patterns(given, "directories")?;
         let is_shown =
             |path: &str| !path.is_empty() && !path.split('/').any(|it| it.starts_with('.'));
-        for folder in self
-            .copy
+        for folder in copy
             .sources
             .folders("")
             .filter(|it| is_shown(it) && is_wanted(it))
@@ -185,11 +204,26 @@ impl Generators<'_> {
             all.push(self.path(prefix, folder, ""));
         }
         let is_wanted = patterns(given, "files")?;
-        for found in self.copy.written.iter().filter(|it| is_wanted(&it.file)) {
-            let name = found.file.rsplit('/').next().unwrap_or_default();
-            let several = found.object.as_array().cloned();
-            for mut parameters in several.unwrap_or_else(|| vec![found.object.clone()]) {
-                merge(&mut parameters, &self.path(prefix, found.folder(), name));
+        if let Some(file) = copy.other_files.iter().find(|file| is_wanted(file)) {
+            return Err(format!(
+                "its generator reads {file}, and the import reads only YAML and JSON files"
+            ));
+        }
+        for (file, text) in copy.texts.iter().filter(|(file, _)| is_wanted(file)) {
+            let documents = values::documents(file, text).map_err(|problem| {
+                format!(
+                    "its generator reads {}: {}",
+                    problem.location, problem.message
+                )
+            })?;
+            // Argo CD reads the first document. An empty file gives an Application too.
+            let several = match documents.into_iter().next() {
+                Some(Value::Array(several)) => several,
+                first => vec![first.unwrap_or_else(|| json!({}))],
+            };
+            let name = file.rsplit('/').next().unwrap_or_default();
+            for mut parameters in several {
+                merge(&mut parameters, &self.path(prefix, folder_of(file), name));
                 all.push(parameters);
             }
         }

@@ -1,66 +1,138 @@
 //! Argo CD's Applications and ApplicationSets, also those that another Application builds.
 
 mod application;
+mod differences;
+mod embedded;
 mod generators;
 mod source;
 mod template;
+mod walk;
 
-use super::checkout::{Checkout, Found, normal};
-use super::fields::{list, text};
-use super::{Draft, Import, MAX_FOLLOWED, Notes};
-use regraft_model::source::links::is_within;
+use self::walk::{Followed, Verdict, Walk};
+use super::checkout::{Checkout, Found};
+use super::fields::{is_set, listed};
+use super::roots::{self, Root};
+use super::{Draft, Import};
 use serde_json::json;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) const GROUP: &str = "argoproj.io";
-
-/// Everything that follows from one object in a file.
-#[derive(Default)]
-struct Walk {
-    /// Each Application, and each ApplicationSet that stays.
-    taken: Vec<(Found, Result<Vec<Draft>, String>)>,
-    /// The files of the objects that builds gave.
-    files: BTreeSet<String>,
-    /// The folders of its Applications, also of those that stay.
-    folders: BTreeSet<String>,
+/// One Argo CD.
+#[derive(Clone, Copy)]
+struct Installation<'a> {
+    copy: &'a Checkout<'a>,
+    /// The AppProjects, cluster Secrets and ImageUpdaters of the repository.
+    settings: &'a [Found],
+    /// The cluster that it runs in.
+    home: &'a str,
 }
 
 pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Import) {
-    let written = copy.written.iter().filter(|it| is_application(it));
-    let walks: Vec<_> = written
-        .map(|it| (it, Walk::of(copy, it, default_cluster)))
-        .collect();
-    for file in copy
-        .templates
-        .iter()
-        .filter(|it| !walks.iter().any(|(_, walk)| walk.files.contains(*it)))
+    let settings = settings(copy);
+    let walk = |root: &Root| {
+        let home = root.cluster().unwrap_or_else(|| default_cluster.to_owned());
+        Walk::of(
+            Installation {
+                copy,
+                settings: &settings,
+                home: &home,
+            },
+            root,
+        )
+    };
+    let (mut candidates, loose) = roots::candidates(copy, copy.deployers());
+    candidates.extend(
+        loose
+            .into_iter()
+            .map(|found| Root::loose(&found.file, vec![found.clone()])),
+    );
+    for root in &mut candidates {
+        root.reach = walk(root).reach;
+    }
+    let mut selected = roots::select(copy, &candidates, import);
+    for root in selected
+        .iter_mut()
+        .filter(|root| root.build_error.is_some())
     {
+        let file = &root.file;
+        root.notes.insert(format!(
+            "the import cannot build {file}; it took the Applications as they are written, since no patch is for them"
+        ));
+    }
+    let walks: Vec<Walk> = selected.iter().map(walk).collect();
+    let followed: Vec<&Followed> = walks.iter().flat_map(|walk| &walk.followed).collect();
+    add_drafts(&followed, import);
+
+    let reached: BTreeSet<String> = followed.iter().map(|it| it.found.file.clone()).collect();
+    let why = "the Application of its folder leaves it out, or cannot be built";
+    let is_followed = |found: &Found| followed.iter().any(|it| it.found == *found);
+    let built: BTreeSet<String> = walks.iter().flat_map(|it| it.built_files.clone()).collect();
+    let unfollowed = copy.deployers().filter(|found| !is_followed(found));
+    roots::leave_unreached(copy, unfollowed, &built, why, import);
+    for file in copy.templates.iter().filter(|it| !reached.contains(*it)) {
         import.left.insert(format!(
             "{file}: not read: the import needs an Application of Argo CD that builds this chart"
         ));
     }
-    let mut versions: BTreeMap<_, Vec<(&Found, &Vec<Draft>)>> = BTreeMap::new();
-    for (first, own) in &walks {
-        // Its parent gives it with all patches, or has switched it off.
-        let parents = walks
-            .iter()
-            .filter(|(other, theirs)| theirs.holds(first) && !own.holds(other));
-        if let Some(is_built) = parents.map(|(_, it)| it.files.contains(&first.file)).max() {
-            if !is_built {
-                import.leave(
-                    first,
-                    "the Application of its folder leaves it out, or cannot be built",
-                );
-            }
-            continue;
-        }
-        for (found, taken) in &own.taken {
-            match taken {
-                Ok(drafts) => {
-                    let key = (found.name(), drafts.first().map(|it| &it.cluster));
-                    versions.entry(key).or_default().push((found, drafts));
+    embedded::leave_unrendered(copy, &walks, import);
+}
+
+/// Argo CD's configuration, as its overlays give it.
+fn settings(copy: &Checkout<'_>) -> Vec<Found> {
+    let is_setting = |found: &&Found| {
+        let is_kind = match found.kind() {
+            "AppProject" | "ImageUpdater" => true,
+            _ => found.object["metadata"]["labels"]["argocd.argoproj.io/secret-type"] == "cluster",
+        };
+        is_kind && !copy.patches.contains(&found.file) && !roots::is_switched_off(copy, found)
+    };
+    let mut all = Vec::new();
+    for written in copy.written.iter().filter(is_setting) {
+        let mut overlays = copy.overlays_of(written);
+        // A build hides what SOPS left readable.
+        overlays.retain(|_| !is_set(&written.object["sops"]));
+        all.extend(overlays.is_empty().then(|| written.clone()));
+        for overlay in overlays {
+            let built = copy.objects(&json!({"path": overlay.folder()}));
+            let objects = built.unwrap_or_else(|_| vec![written.clone()]).into_iter();
+            let own = objects.filter(|it| it.file == written.file && it.kind() == written.kind());
+            for Found { object, .. } in own {
+                let found = Found {
+                    file: overlay.file.clone(),
+                    object,
+                };
+                if !all.contains(&found) {
+                    all.push(found);
                 }
-                Err(why) => import.leave(found, why),
+            }
+        }
+    }
+    all
+}
+
+fn add_drafts(followed: &[&Followed], import: &mut Import) {
+    let conflicts = conflicts(followed);
+    let mut versions: BTreeMap<_, Vec<(&Found, &Vec<Draft>)>> = BTreeMap::new();
+    let mut folders: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for next in followed {
+        match &next.verdict {
+            Verdict::Expanded => {}
+            Verdict::Stays(why) => import.leave(&next.found, why),
+            Verdict::Parent(others) => add_parent(&next.found, others, import),
+            Verdict::Drafts(drafts) => {
+                let cluster = drafts.first().map(|draft| &draft.cluster);
+                // An Application that names its cluster is right in whichever Argo CD it is.
+                if cluster == Some(&super::names::label(&next.home)) {
+                    if let Some(conflict) = conflicts.iter().find(|it| it.affects(next)) {
+                        import.leave(&next.found, &conflict.why);
+                        continue;
+                    }
+                    folders
+                        .entry(&next.home)
+                        .or_default()
+                        .insert(&next.root_folder);
+                }
+                let key = (next.found.name(), cluster);
+                versions.entry(key).or_default().push((&next.found, drafts));
             }
         }
     }
@@ -80,93 +152,79 @@ pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Impo
             );
         }
     }
+    for (cluster, folders) in folders {
+        roots::note_shared_cluster(cluster, &folders, import);
+    }
 }
 
-fn is_application(found: &Found) -> bool {
-    found.group() == GROUP && matches!(found.kind(), "Application" | "ApplicationSet")
+/// A parent needs no Application, unless it applies more than Argo CD's own objects.
+fn add_parent(found: &Found, others: &[Found], import: &mut Import) {
+    let mut why = "it applies Argo CD's own objects; the import follows them".to_owned();
+    if !others.is_empty() {
+        let names = others
+            .iter()
+            .map(|it| format!("{} `{}`", it.kind(), it.name()));
+        why += &format!(", and writes no Application for its {}", listed(names));
+    }
+    let is_for_argo_cd = |other: &Found| {
+        other.kind() == "AppProject"
+            || is_set(&other.object["metadata"]["labels"]["argocd.argoproj.io/secret-type"])
+    };
+    if others.iter().all(is_for_argo_cd) {
+        import.mention(found, &why);
+    } else {
+        import.leave(found, &why);
+    }
 }
 
-impl Walk {
-    /// Starts from the object as its overlays give it.
-    fn of(copy: &Checkout<'_>, written: &Found, default_cluster: &str) -> Self {
-        let home = |found: &Found| {
-            found
-                .cluster()
-                .unwrap_or_else(|| default_cluster.to_owned())
-        };
-        let (mut walk, overlays) = (Self::default(), copy.overlays_of(written));
-        if overlays.is_empty() {
-            walk.follow(copy, written, &home(written), Notes::new());
-        }
-        for overlay in overlays {
-            // Overlays that install Argo CD itself often have a remote base.
-            let Ok(objects) = copy.objects(&json!({"path": overlay.folder()})) else {
-                let note = format!(
-                    "the import cannot build {}, and lacks its patches",
-                    overlay.file
-                );
-                walk.follow(copy, written, &home(overlay), [note].into());
-                continue;
-            };
-            let own = objects
-                .iter()
-                .filter(|it| is_application(it) && it.file == written.file);
-            own.for_each(|it| walk.follow(copy, it, &home(overlay), Notes::new()));
-        }
-        walk
-    }
+/// Different versions of one object in one Argo CD. They show that the import has mixed up installations.
+struct Conflict<'a> {
+    home: &'a str,
+    id: &'a str,
+    /// The folders of the roots that give the versions.
+    folders: BTreeSet<&'a str>,
+    why: String,
+}
 
-    /// `home` is the cluster that Argo CD runs in.
-    fn follow(&mut self, copy: &Checkout<'_>, first: &Found, home: &str, notes: Notes) {
-        let mut seen = BTreeSet::new();
-        let mut waiting = VecDeque::from([(first.clone(), notes)]);
-        while let Some((found, mut notes)) =
-            waiting.pop_front().filter(|_| seen.len() < MAX_FOLLOWED)
-        {
-            if !seen.insert(found.object.to_string()) {
-                continue;
-            }
-            if found.kind() == "ApplicationSet" {
-                match generators::applications(copy, &found, &mut notes) {
-                    Ok(all) => waiting.extend(all.into_iter().map(|it| (it, notes.clone()))),
-                    Err(why) => self.taken.push((found, Err(why))),
-                }
-                continue;
-            }
-            for given in list(&found.spec()["sources"])
-                .iter()
-                .chain([&found.spec()["source"]])
-            {
-                let path = normal(text(&given["path"]));
-                if !path.is_empty() && source::repository(copy, given, &path).is_null() {
-                    self.folders.insert(path);
-                }
-            }
-            let taken = application::drafts(copy, &found, home, notes).and_then(|drafts| {
-                let children = self.children(copy, &drafts)?;
-                if children.is_empty() {
-                    return Ok(drafts);
-                }
-                waiting.extend(children.into_iter().map(|it| (it, Notes::new())));
-                Err("it applies Argo CD's own objects; the import follows them".to_owned())
-            });
-            self.taken.push((found, taken));
-        }
+impl Conflict<'_> {
+    fn affects(&self, other: &Followed) -> bool {
+        let is_beside = self.folders.len() > 1 && self.folders.contains(other.root_folder.as_str());
+        other.home == self.home && (is_beside || other.lineage.iter().any(|id| id == self.id))
     }
+}
 
-    /// Builds the drafts, and gives the Applications and ApplicationSets among their objects.
-    fn children(&mut self, copy: &Checkout<'_>, drafts: &[Draft]) -> Result<Vec<Found>, String> {
-        let mut children = Vec::new();
-        for Draft { spec, .. } in drafts {
-            children.extend(copy.objects(spec)?.into_iter().filter(is_application));
+fn conflicts<'a>(followed: &[&'a Followed]) -> Vec<Conflict<'a>> {
+    let mut versions: BTreeMap<(&str, &str), Vec<&Followed>> = BTreeMap::new();
+    for next in followed.iter().copied() {
+        let id = next.lineage.last().map_or("", String::as_str);
+        versions
+            .entry((next.home.as_str(), id))
+            .or_default()
+            .push(next);
+    }
+    // Applications of one name for different clusters are imported each for its own.
+    let is_rival = |one: &Followed, other: &Followed| {
+        let [one, other] = [one, other].map(|it| it.found.spec());
+        one != other
+            && one["destination"]["name"] == other["destination"]["name"]
+            && one["destination"]["server"] == other["destination"]["server"]
+    };
+    versions.retain(|_, same| same.iter().any(|other| is_rival(same[0], other)));
+    let conflicts = versions.into_iter().map(|((home, id), same)| {
+        let folders: BTreeSet<&str> = same
+            .iter()
+            .copied()
+            .map(|it| it.root_folder.as_str())
+            .collect();
+        let why = roots::conflict(&same[0].found, &folders);
+        Conflict {
+            home,
+            id,
+            folders,
+            why,
         }
-        self.files.extend(children.iter().map(|it| it.file.clone()));
-        Ok(children)
-    }
-
-    fn holds(&self, found: &Found) -> bool {
-        self.files.contains(&found.file) || self.folders.iter().any(|it| is_within(&found.file, it))
-    }
+    });
+    conflicts.collect()
 }
 
 /// Whether a text matches a pattern in which `*` also matches `/`.

@@ -1,20 +1,25 @@
 //! One source of an Application: where its files are, and how they are built.
 
-use crate::cli::import::checkout::{Checkout, KUSTOMIZATIONS, normal};
-use crate::cli::import::fields::{chart_at, is_set, list, only, place, push, set, text, text_or};
+use super::application::sources;
+use super::embedded::{SAVE_THEM, defined_in};
+use crate::cli::import::checkout::{Checkout, Found, KUSTOMIZATIONS, normal};
+use crate::cli::import::fields::{
+    chart_at, entries, is_set, list, listed, only, place, push, set, text, text_or,
+};
+use crate::cli::import::{Notes, values};
+use regraft_model::source::links::is_within;
 use regraft_model::sources::is_commit_id;
-use regraft_render::values_of;
 use serde_json::{Map, Value, json};
 
 const HELM_FIELDS: &str = "releaseName valueFiles ignoreMissingValueFiles values valuesObject parameters skipCrds \
     kubeVersion apiVersions skipTests version passCredentials";
 
-/// `name` is the Application's, and `all` are its sources.
+/// The spec that builds `given`, one source of the Application `found`.
 pub(super) fn spec(
     copy: &Checkout<'_>,
-    name: &str,
+    found: &Found,
     given: &Value,
-    all: &[Value],
+    notes: &mut Notes,
 ) -> Result<Value, String> {
     only(
         given,
@@ -39,32 +44,97 @@ pub(super) fn spec(
         chart if url.contains("://") => chart_at(&format!("{url}/{chart}"), version),
         chart => chart_at(&format!("oci://{url}/{chart}"), version),
     };
-    let is_here = !is_set(&spec["source"]);
+    set(
+        &mut spec,
+        "namespace",
+        &found.spec()["destination"]["namespace"],
+    );
+    let (name, is_here) = (found.name(), !is_set(&spec["source"]));
     if is_set(&spec["path"]) && copy.is_this(url, &path) {
         refuse_overrides(copy, &path, name)?;
+        if !is_here && !path.is_empty() && copy.deployers().any(|it| is_within(&it.file, &path)) {
+            return Err("it applies Argo CD's own objects from another revision; check that out, and import again".to_owned());
+        }
     }
-    let is_chart = !is_set(&spec["path"])
-        || is_set(&given["helm"])
-        || (is_here && copy.has(&path, &["Chart.yaml"]));
-    let is_kustomization =
-        is_set(&given["kustomize"]) || (is_here && copy.has(&path, &KUSTOMIZATIONS));
-    // A folder of another repository may be a chart, whose objects are named after the release.
-    if is_chart || !(is_here || is_kustomization || is_set(&given["directory"])) {
-        set(
-            &mut spec,
-            "helm.releaseName",
-            &json!(text_or(&given["helm"]["releaseName"], name)),
+    if !is_here && is_set(&spec["path"]) {
+        notes.insert(
+            "the import did not look into the folder; Argo CD's objects in it still need Argo CD"
+                .to_owned(),
         );
     }
-    match (is_chart, is_kustomization) {
-        (true, _) => helm(copy, &given["helm"], all, &mut spec)?,
-        (_, true) => kustomize(&given["kustomize"], &mut spec)?,
-        _ if is_here && has_jsonnet(copy, &path) => {
-            return Err("regraft does not run Jsonnet".to_owned());
+    let method = method(copy, given, &spec)?;
+    // A folder of another repository may be a chart, whose objects are named after the release.
+    if method == Method::Helm
+        || !(is_here || method == Method::Kustomize || is_set(&given["directory"]))
+    {
+        let release = text_or(&given["helm"]["releaseName"], name);
+        set(&mut spec, "helm.releaseName", &json!(release));
+    }
+    match method {
+        Method::Helm => {
+            helm(copy, &given["helm"], sources(found), &mut spec)?;
+            refuse_unseen_children(copy, &spec)?;
         }
-        _ => directory(&given["directory"], &mut spec)?,
+        Method::Kustomize => kustomize(&given["kustomize"], &mut spec)?,
+        Method::Directory => directory(copy, &given["directory"], &mut spec, notes)?,
     }
     Ok(spec)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Method {
+    Helm,
+    Kustomize,
+    Directory,
+}
+
+/// How Argo CD builds a source. Its options win over the files in the folder; in regraft, the files decide.
+fn method(copy: &Checkout<'_>, given: &Value, spec: &Value) -> Result<Method, String> {
+    let has_options = |field: &str| entries(&given[field]).any(|(_, value)| is_set(value));
+    let options = [
+        ("helm", Method::Helm),
+        ("kustomize", Method::Kustomize),
+        ("directory", Method::Directory),
+    ];
+    let asked = options.into_iter().find(|(field, _)| has_options(field));
+    let has = |names: &[&str]| !is_set(&spec["source"]) && copy.has(text(&spec["path"]), names);
+    let detected = if has(&KUSTOMIZATIONS) {
+        Some(Method::Kustomize)
+    } else {
+        (!is_set(&spec["path"]) || has(&["Chart.yaml"])).then_some(Method::Helm)
+    };
+    match (asked, detected) {
+        (Some((field, asked)), Some(detected)) if asked != detected => Err(format!(
+            "it has `{field}` options, and regraft would build its files with another tool"
+        )),
+        (Some((_, method)), _) | (None, Some(method)) => Ok(method),
+        (None, None) => Ok(Method::Directory),
+    }
+}
+
+/// A chart that needs a download gives the import no objects. Its values show whether it makes Applications.
+fn refuse_unseen_children(copy: &Checkout<'_>, spec: &Value) -> Result<(), String> {
+    let path = text(&spec["path"]);
+    let files = list(&spec["helm"]["valuesFiles"])
+        .iter()
+        .map(text)
+        .chain(["values.yaml"]);
+    let files = files.filter_map(|file| match file.strip_prefix('/') {
+        Some(from_root) => Some(normal(from_root)),
+        None => (!is_set(&spec["source"])).then(|| normal(&format!("{path}/{file}"))),
+    });
+    let mut children = defined_in(&spec["helm"]["values"]);
+    for (file, text) in files.filter_map(|file| copy.texts.get_key_value(&file)) {
+        let documents = values::documents(file, text).unwrap_or_default();
+        children.extend(documents.iter().flat_map(defined_in));
+    }
+    if children.is_empty() || !copy.objects(spec)?.is_empty() {
+        return Ok(());
+    }
+    let children = listed(children.into_iter());
+    Err(format!(
+        "its values define {children}, and the import downloads no chart; {SAVE_THEM}"
+    ))
 }
 
 /// Argo CD lets these files override the source. Its Image Updater writes the running tags there.
@@ -124,11 +194,13 @@ fn helm(copy: &Checkout<'_>, helm: &Value, all: &[Value], spec: &mut Value) -> R
     }
     let mut values = helm["valuesObject"].clone();
     if values.is_null() {
-        let (mut documents, problems) = values_of("values.yaml", text(&helm["values"]).as_bytes());
-        if !problems.is_empty() || documents.len() > 1 || helm["values"].is_object() {
-            return Err(
-                "its `spec.source.helm.values` is not the text of one YAML document".to_owned(),
-            );
+        let field = "spec.source.helm.values";
+        let mut documents = values::documents(field, text(&helm["values"]))
+            .map_err(|problem| format!("{}: {}", problem.location, problem.message))?;
+        if documents.len() > 1 || helm["values"].is_object() {
+            return Err(format!(
+                "its `{field}` is not the text of one YAML document"
+            ));
         }
         values = documents.pop().unwrap_or_default();
     }
@@ -178,6 +250,11 @@ fn values_file(
 
 /// Acts as `helm --set` for one value in maps.
 fn parameter(given: &Value, values: &mut Value) -> Result<(), String> {
+    only(
+        given,
+        "spec.source.helm.parameters[]",
+        "name value forceString",
+    )?;
     let (name, value) = (text(&given["name"]), text(&given["value"]));
     let is_text = given["value"].is_string() || given["value"].is_null();
     if !is_text || name.contains('[') || value.starts_with('{') || value.contains(['\\', '$']) {
@@ -220,24 +297,66 @@ fn kustomize(given: &Value, spec: &mut Value) -> Result<(), String> {
     Ok(())
 }
 
-fn has_jsonnet(copy: &Checkout<'_>, path: &str) -> bool {
-    let folders = copy
-        .sources
-        .folders(path)
-        .flat_map(|it| copy.sources.root().join(it).read_dir());
-    folders
-        .flatten()
-        .flatten()
-        .any(|it| it.path().extension().is_some_and(|it| it == "jsonnet"))
-}
-
-fn directory(given: &Value, spec: &mut Value) -> Result<(), String> {
-    only(given, "spec.source.directory", "recurse")?;
-    if given["recurse"] != true {
+fn directory(
+    copy: &Checkout<'_>,
+    given: &Value,
+    spec: &mut Value,
+    notes: &mut Notes,
+) -> Result<(), String> {
+    only(given, "spec.source.directory", "recurse include exclude")?;
+    let is_recursive = given["recurse"] == true;
+    if !is_recursive {
         // Argo CD looks into no folder below unless it is told to.
         spec["exclude"] = json!(["*/**"]);
     }
+    let (include, exclude) = (pattern(&given["include"])?, pattern(&given["exclude"])?);
+    if is_set(&spec["source"]) {
+        return match include.or(exclude) {
+            Some(_) => {
+                Err("its `directory` has patterns for files that the import cannot see".to_owned())
+            }
+            None => Ok(()),
+        };
+    }
+    let prefix = format!("{}/", text(&spec["path"]));
+    let is_seen = |name: &&str| is_recursive || !name.contains('/');
+    let is_wanted = |name: &str| {
+        include.as_ref().is_none_or(|it| it.is_match(name))
+            && !exclude.as_ref().is_some_and(|it| it.is_match(name))
+    };
+    let mut others = copy
+        .other_files
+        .iter()
+        .filter_map(|file| file.strip_prefix(&prefix));
+    if others.any(|name| name.ends_with(".jsonnet") && is_seen(&name) && is_wanted(name)) {
+        return Err("regraft does not run Jsonnet".to_owned());
+    }
+    for (file, text) in copy.texts_below(prefix.trim_end_matches('/')) {
+        let name = &file[prefix.len()..];
+        if is_seen(&name) && (!is_wanted(name) || text.contains("+argocd:skip-file-rendering")) {
+            push(
+                spec,
+                "exclude",
+                json!(format!("/{}", globset::escape(name))),
+            );
+        }
+    }
+    if include.is_some() || exclude.is_some() {
+        notes.insert(
+            "`exclude` lists the files that the patterns of `directory` leave out today".to_owned(),
+        );
+    }
     Ok(())
+}
+
+/// A pattern of `directory`, in which `*` and `**` both match any text.
+fn pattern(given: &Value) -> Result<Option<globset::GlobMatcher>, String> {
+    let Some(pattern) = given.as_str().filter(|it| !it.is_empty()) else {
+        return Ok(None);
+    };
+    let glob =
+        globset::Glob::new(&pattern.replace("**", "*")).map_err(|error| error.to_string())?;
+    Ok(Some(glob.compile_matcher()))
 }
 
 /// `name`, `name:tag`, `name@digest`, each also as `old=new...`.

@@ -1,15 +1,18 @@
 //! Turns the Kustomizations and HelmReleases of one cluster into drafts, with their order.
 
 use super::cluster::Cluster;
-use super::{is_kustomization, is_release};
-use crate::cli::import::checkout::{Found, normal};
-use crate::cli::import::fields::{is_set, list, push, text, text_or};
-use crate::cli::import::{Draft, Import};
+use super::notes::note_flux_objects;
+use super::{FLUX_SYSTEM, is_kustomization, is_release, path_of};
+use crate::cli::import::checkout::Found;
+use crate::cli::import::fields::{is_set, list, listed, push, text, text_or};
+use crate::cli::import::{Draft, Import, Notes};
 use regraft_model::source::links::is_within;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-const DELETE: &str = "{$patch: delete, kind: Any, metadata: {name: any}}";
+/// The patch that leaves out a replaced object.
+pub(in crate::cli::import) const DELETE: &str =
+    "{$patch: delete, kind: Any, metadata: {name: any}}";
 /// Annotations that make Flux leave an object, or the fields of others in it, alone.
 const HANDS_OFF: [(&str, &str); 4] = [
     ("ssa", "Merge"),
@@ -23,10 +26,9 @@ type Replaced = BTreeMap<usize, Option<usize>>;
 
 pub(super) fn add(cluster: &Cluster<'_>, name: &str, import: &mut Import) {
     let mut replaced = Replaced::new();
-    let staying = cluster
-        .taken
-        .iter()
-        .filter(|(at, taken)| taken.is_err() || obstacle(cluster, **at).is_some());
+    let staying = cluster.taken.iter().filter(|(at, taken)| {
+        taken.is_err() || applies_itself(cluster, **at) || obstacle(cluster, **at).is_some()
+    });
     let source_of = |at: &usize| cluster.source_place(&cluster.objects[*at].found);
     let mut needed: BTreeSet<usize> = staying.filter_map(|(at, _)| source_of(at)).collect();
     // A HelmChart has a source of its own.
@@ -36,8 +38,27 @@ pub(super) fn add(cluster: &Cluster<'_>, name: &str, import: &mut Import) {
     // Children come first: a parent goes on applying those that stay.
     for (at, taken) in cluster.taken.iter().rev() {
         let found = &cluster.objects[*at].found;
-        let draft = taken.clone().and_then(|(spec, notes)| {
-            let spec = remainder(cluster, *at, spec, &replaced)?;
+        if taken.is_ok() && applies_itself(cluster, *at) {
+            let why = "it applies Flux itself";
+            match unimported(cluster, cluster.children(*at), import).as_slice() {
+                [] => import.mention(found, why),
+                others => {
+                    let names = listed(
+                        others
+                            .iter()
+                            .map(|it| format!("{} `{}`", it.kind(), it.name())),
+                    );
+                    import.leave(
+                        found,
+                        &format!("{why}, and the import writes no Application for its {names}"),
+                    );
+                }
+            }
+            continue;
+        }
+        let draft = taken.clone().and_then(|(spec, mut notes)| {
+            cluster.note_differences(*at, &mut notes);
+            let spec = remainder(cluster, *at, spec, &replaced, &mut notes)?;
             Ok(spec.map(|spec| Draft::new(found, name, spec, notes)))
         });
         match draft {
@@ -61,19 +82,61 @@ pub(super) fn add(cluster: &Cluster<'_>, name: &str, import: &mut Import) {
         order(cluster, at, &replaced, &mut import.drafts[draft]);
         import.drafts[draft].depends_on.remove(&draft);
     }
+    let all = cluster.objects.iter().map(|it| &it.found);
+    for found in unimported(
+        cluster,
+        all.filter(|it| cluster.applier(it).is_none()),
+        import,
+    ) {
+        import.leave(found, "it is in a folder that Flux starts from; move it to a folder that a Kustomization names");
+    }
+}
+
+fn applies_itself(cluster: &Cluster<'_>, at: usize) -> bool {
+    let own = &cluster.objects[at].found;
+    // The import sees no children on another branch.
+    let is_installation = own.name() == FLUX_SYSTEM && is_within(&own.file, &path_of(own));
+    let mut children = cluster.children(at);
+    is_kustomization(own)
+        && (is_installation || children.any(|child| cluster.first(child) == Some(at)))
+}
+
+/// Of objects that no Application applies, those that a cluster still needs without Flux. It mentions the ConfigMaps and
+/// Secrets that Applications read from Git instead.
+fn unimported<'a>(
+    cluster: &Cluster<'_>,
+    objects: impl Iterator<Item = &'a Found>,
+    import: &mut Import,
+) -> Vec<&'a Found> {
+    let readers = cluster.taken.keys().map(|at| &cluster.objects[*at].found);
+    let data: BTreeSet<usize> = readers
+        .flat_map(|found| cluster.data_places(found))
+        .collect();
+    let is_object =
+        |found: &&Found| is_set(&found.object["apiVersion"]) && !found.name().is_empty();
+    let (read, others): (Vec<&Found>, Vec<&Found>) = objects
+        .filter(|found| is_object(found) && !is_part_of_flux(found))
+        .partition(|found| cluster.first(found).is_some_and(|at| data.contains(&at)));
+    for found in read {
+        import.mention(found, "Applications read it from Git, and none applies it");
+    }
+    others
+}
+
+fn is_part_of_flux(found: &Found) -> bool {
+    let file = found.file.rsplit('/').next().unwrap_or_default();
+    is_kustomization(found)
+        || is_release(found)
+        || (found.group().starts_with("source.") && found.group().ends_with("fluxcd.io"))
+        || found.kind() == "FluxInstance"
+        || (found.kind(), found.name()) == ("Namespace", FLUX_SYSTEM)
+        || file.starts_with("gotk-")
+        || found.object["metadata"]["labels"]["app.kubernetes.io/part-of"] == "flux"
 }
 
 /// Why a Kustomization stays although it builds.
 fn obstacle(cluster: &Cluster<'_>, at: usize) -> Option<String> {
-    // The import sees no children on another branch.
-    let own = &cluster.objects[at].found;
-    if own.name() == "flux-system" && is_within(&own.file, &normal(text(&own.spec()["path"]))) {
-        return Some("it applies Flux itself".to_owned());
-    }
     cluster.children(at).find_map(|child| {
-        if is_kustomization(child) && cluster.first(child) == Some(at) {
-            return Some("it applies Flux itself".to_owned());
-        }
         HANDS_OFF.iter().find_map(|(key, value)| {
             let key = format!("kustomize.toolkit.fluxcd.io/{key}");
             let marks =
@@ -96,6 +159,7 @@ fn remainder(
     at: usize,
     mut spec: Value,
     replaced: &Replaced,
+    notes: &mut Notes,
 ) -> Result<Option<Value>, String> {
     obstacle(cluster, at).map_or(Ok(()), Err)?;
     let is_replaced = |it: &&Found| {
@@ -104,6 +168,7 @@ fn remainder(
             .is_some_and(|at| replaced.contains_key(&at))
     };
     let (gone, kept): (Vec<&Found>, Vec<&Found>) = cluster.children(at).partition(is_replaced);
+    note_flux_objects(kept.iter().copied(), notes);
     if gone.is_empty() || kept.is_empty() {
         return Ok(gone.is_empty().then_some(spec));
     }

@@ -50,7 +50,19 @@ pub(super) fn spec(
         );
         return Ok(spec);
     }
-    let path = text(&spec["path"]);
+    let path = &text(&spec["path"]).to_owned();
+    if !copy.has(path, &KUSTOMIZATIONS) {
+        if copy.has(path, &["Chart.yaml"]) {
+            return Err(
+                "its folder has a Chart.yaml, so regraft would build it with Helm".to_owned(),
+            );
+        }
+        let exclusions = cluster.ignored(found).exclusions(copy, path);
+        if !exclusions.is_empty() {
+            notes.insert("`exclude` lists the files that Flux ignores today".to_owned());
+            spec["exclude"] = json!(exclusions);
+        }
+    }
     let is_built =
         is_set(&spec["kustomize"]) || is_set(&spec["postBuild"]) || copy.has(path, &KUSTOMIZATIONS);
     if !is_built
@@ -65,7 +77,7 @@ pub(super) fn spec(
 }
 
 /// Any option makes regraft generate a missing kustomization, as Flux does. This `postBuild` changes nothing else.
-pub(super) fn always_built() -> Value {
+pub(in crate::cli::import) fn always_built() -> Value {
     json!({"strict": true})
 }
 

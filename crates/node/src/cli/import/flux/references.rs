@@ -2,6 +2,8 @@
 
 use super::cluster::Cluster;
 use super::kustomization::always_built;
+use super::notes::taken_from_file;
+use super::{FLUX_SYSTEM, is_kustomization, path_of};
 use crate::cli::import::Notes;
 use crate::cli::import::checkout::{Found, KUSTOMIZATIONS, normal};
 use crate::cli::import::fields::{entries, is_set, list, only, set, text, text_or};
@@ -16,6 +18,10 @@ const GIT_REFS: [(&str, &str); 5] = [
     ("tag", "tag"),
     ("branch", "branch"),
 ];
+
+/// Fields of a GitRepository that are taken over, and fields that change no file.
+const GIT_FIELDS: &str = "url ref ignore verify recurseSubmodules suspend secretRef proxySecretRef serviceAccountName \
+    provider interval timeout sparseCheckout gitImplementation accessFrom";
 
 /// The reference to the source of an object.
 pub(super) fn source_ref(found: &Found) -> &Value {
@@ -47,6 +53,7 @@ impl Cluster<'_> {
         }
         let mut written = self.copy.written.iter().filter(|it| {
             (it.kind(), it.name()) == (kind, name)
+                && !self.copy.patches.contains(&it.file)
                 && text_or(&it.object["metadata"]["namespace"], namespace) == namespace
                 && (it.cluster().is_none() || it.cluster() == self.name)
         });
@@ -92,20 +99,12 @@ impl Cluster<'_> {
     ) -> Result<Value, String> {
         let mut spec = json!({"path": if path.is_empty() { "." } else { path }});
         // Flux's installers create this one for the repository itself.
-        let is_own = to["name"] == "flux-system";
+        let is_own = to["name"] == FLUX_SYSTEM;
         let theirs = match self.find(from, to) {
             Err(_) if is_own => return Ok(spec),
             found => found?.0.spec(),
         };
-        if is_set(&theirs["include"]) {
-            return Err("regraft has nothing like `include` of its GitRepository".to_owned());
-        }
-        if is_set(&theirs["ignore"]) {
-            notes.insert(
-                "regraft does not follow `ignore` of the GitRepository; `exclude` leaves out files"
-                    .to_owned(),
-            );
-        }
+        only(theirs, "GitRepository.spec", GIT_FIELDS)?;
         let mut refs = GIT_REFS
             .iter()
             .map(|(field, ours)| (*ours, text(&theirs["ref"][field])));
@@ -116,6 +115,9 @@ impl Cluster<'_> {
             && matches!(field, "branch" | "ref")
             && self.copy.is_tracked(name);
         if !is_here {
+            if is_set(&theirs["ignore"]) {
+                notes.insert("regraft does not follow `ignore` of the GitRepository; `exclude` leaves out files".to_owned());
+            }
             spec["source"] = json!({"url": theirs["url"], field: name});
             note_access(theirs, notes);
         } else if is_set(&theirs["verify"]) {
@@ -167,6 +169,7 @@ impl Cluster<'_> {
                 "kind name valuesKey targetPath optional",
             )?;
             let (found, parent) = self.find(from, to)?;
+            self.check_origin(found, notes)?;
             let mut ours = self.locate(found, parent).ok_or_else(|| {
                 format!(
                     "a Kustomization may change its {} `{}` with variables or patches",
@@ -174,16 +177,46 @@ impl Cluster<'_> {
                     found.name()
                 )
             })?;
-let has_variables = parent.is_some_and(|it| is_set(&self.objects[it].found.spec()["postBuild"]));
-if has_variables && self.may_be_encrypted(found) {
-notes.insert(format!("regraft fills no `postBuild` variables into {} `{}`; replace any `${{VAR}}` in its encrypted values", found.kind(), found.name()));
-}
+            let fills_variables = |at: usize| is_set(&self.objects[at].found.spec()["postBuild"]);
+            if parent.is_some_and(fills_variables) && self.may_be_encrypted(found) {
+                let (kind, name) = (found.kind(), found.name());
+                notes.insert(format!(
+                    "regraft fills no `postBuild` variables into {kind} `{name}`; \
+                     replace any `${{VAR}}` in its encrypted values"
+                ));
+            }
             for field in ["kind", "valuesKey", "targetPath", "optional"] {
                 set(&mut ours, field, &to[field]);
             }
             Ok(ours)
         });
         located.collect()
+    }
+
+    /// A ConfigMap or Secret that no Kustomization applies may be a template, which a script fills in before it applies it.
+    fn check_origin(&self, found: &Found, notes: &mut Notes) -> Result<(), String> {
+        let is_in_cluster_folder =
+            found.cluster().is_some() && self.copy.omitted_by(&found.file).is_none();
+        let is_in_root = self.first(found).is_some();
+        if self.applier(found).is_some() || (is_in_root && found.cluster().is_some()) {
+            return Ok(());
+        }
+        // A Kustomization may read an object that it applies itself.
+        let mut unbuilt = self.objects.iter().enumerate().filter(|(at, applied)| {
+            is_kustomization(&applied.found) && !self.taken.contains_key(at)
+        });
+        let is_applied_later =
+            unbuilt.any(|(_, applied)| is_within(&found.file, &path_of(&applied.found)));
+        if !(is_in_root || is_in_cluster_folder || is_applied_later || self.is_encrypted(found)) {
+            return Err(format!(
+                "no Kustomization applies its {} `{}`, so the cluster may have other values than {}",
+                found.kind(),
+                found.name(),
+                found.file
+            ));
+        }
+        notes.insert(taken_from_file(found));
+        Ok(())
     }
 
     /// Whether SOPS encrypted an object, or a patch for it.

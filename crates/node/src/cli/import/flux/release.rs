@@ -3,7 +3,7 @@
 use super::cluster::Cluster;
 use super::kustomization::shared_fields;
 use super::references::{note_access, source_ref};
-use crate::cli::import::checkout::{Found, normal};
+use crate::cli::import::checkout::{Found, KUSTOMIZATIONS, normal};
 use crate::cli::import::fields::{chart_at, is_set, list, only, push, set, text, text_or};
 use crate::cli::import::names::shortened;
 use crate::cli::import::{NO_NAMESPACE, Notes};
@@ -13,6 +13,13 @@ use serde_json::{Value, json};
 const KNOWN: &str = "chart chartRef releaseName targetNamespace values valuesFrom postRenderers commonMetadata suspend \
     dependsOn serviceAccountName driftDetection install upgrade storageNamespace interval timeout maxHistory \
     persistentClient test rollback uninstall waitStrategy healthCheckExprs";
+/// The same for `install` and `upgrade`.
+const ACTION_FIELDS: &str = "crds skipCRDs createNamespace force timeout remediation strategy replace cleanupOnFail \
+    disableWait disableWaitForJobs disableOpenAPIValidation disableSchemaValidation disableTakeOwnership \
+    serverSideApply chartNameChangeStrategy";
+/// The same for a HelmRepository and an OCIRepository.
+const REPOSITORY_FIELDS: &str = "url type ref layerSelector verify suspend provider secretRef certSecretRef \
+    proxySecretRef serviceAccountName passCredentials insecure interval timeout accessFrom";
 /// Helm's limit.
 const MAX_RELEASE_CHARS: usize = 53;
 const OTHER_VERSION: &str = "Flux appends a digest to the chart's version, and regraft does not: \
@@ -25,15 +32,8 @@ pub(super) fn spec(
 ) -> Result<Value, String> {
     let theirs = found.spec();
     only(theirs, "spec", KNOWN)?;
-    for (action, field) in [
-        ("install", "disableHooks"),
-        ("upgrade", "disableHooks"),
-        ("upgrade", "preserveValues"),
-    ] {
-        if is_set(&theirs[action][field]) {
-            return Err(format!("regraft has nothing like `spec.{action}.{field}`"));
-        }
-    }
+    only(&theirs["install"], "spec.install", ACTION_FIELDS)?;
+    only(&theirs["upgrade"], "spec.upgrade", ACTION_FIELDS)?;
     let mut spec = match text(&source_ref(found)["kind"]) {
         "" => return Err("it names no source".to_owned()),
         "OCIRepository" => artifact(cluster.source(found)?.spec(), notes)?,
@@ -68,17 +68,7 @@ pub(super) fn spec(
     ] {
         set(&mut spec, ours, value);
     }
-    for renderer in list(&theirs["postRenderers"])
-        .iter()
-        .map(|it| &it["kustomize"])
-    {
-        only(renderer, "spec.postRenderers[].kustomize", "patches images")?;
-        for field in ["patches", "images"] {
-            for item in list(&renderer[field]) {
-                push(&mut spec, &format!("kustomize.{field}"), item.clone());
-            }
-        }
-    }
+    post_renderers(&theirs["postRenderers"], &mut spec)?;
     if is_set(&install["createNamespace"]) {
         notes.insert(NO_NAMESPACE.to_owned());
     }
@@ -86,6 +76,24 @@ pub(super) fn spec(
     drift(&theirs["driftDetection"], &mut spec)?;
     shared_fields(found, &mut spec, notes);
     Ok(spec)
+}
+
+/// regraft runs kustomize once: all patches, and then all images.
+fn post_renderers(renderers: &Value, spec: &mut Value) -> Result<(), String> {
+    for renderer in list(renderers) {
+        only(renderer, "spec.postRenderers[]", "kustomize")?;
+        let renderer = &renderer["kustomize"];
+        only(renderer, "spec.postRenderers[].kustomize", "patches images")?;
+        if is_set(&spec["kustomize"]["images"]) && renderer.to_string().contains("image") {
+            return Err("one of its `postRenderers` may change the images that an earlier one sets; join them".to_owned());
+        }
+        for field in ["patches", "images"] {
+            for item in list(&renderer[field]) {
+                push(spec, &format!("kustomize.{field}"), item.clone());
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Flux has one policy for installs and one for upgrades. regraft applies `crds/` always or never.
@@ -119,6 +127,7 @@ fn chart(
     let mut spec = match text(&source_ref(from)["kind"]) {
         "HelmRepository" => {
             let repository = cluster.source(from)?.spec();
+            only(repository, "HelmRepository.spec", REPOSITORY_FIELDS)?;
             note_access(repository, notes);
             let url = format!(
                 "{}/{}",
@@ -134,6 +143,12 @@ fn chart(
         .map(|it| normal(text(it)))
         .collect();
     let is_folder = is_set(&spec["path"]);
+    if is_folder
+        && !is_set(&spec["source"])
+        && cluster.copy.has(text(&spec["path"]), &KUSTOMIZATIONS)
+    {
+        return Err("its chart has a kustomization, which regraft would build instead".to_owned());
+    }
     if !files.is_empty() || (is_folder && chart["reconcileStrategy"] == "Revision") {
         notes.insert(OTHER_VERSION.to_owned());
     }
@@ -163,6 +178,7 @@ fn chart(
 
 /// From the `spec` of an OCIRepository.
 fn artifact(repository: &Value, notes: &mut Notes) -> Result<Value, String> {
+    only(repository, "OCIRepository.spec", REPOSITORY_FIELDS)?;
     only(&repository["ref"], "spec.ref", "digest semver tag")?;
     note_access(repository, notes);
     notes.insert(OTHER_VERSION.to_owned());
@@ -175,6 +191,7 @@ fn artifact(repository: &Value, notes: &mut Notes) -> Result<Value, String> {
 }
 
 fn drift(detection: &Value, spec: &mut Value) -> Result<(), String> {
+    only(detection, "spec.driftDetection", "mode ignore")?;
     if detection["mode"] == "warn" {
         spec["drift"] = json!("Warn");
     }

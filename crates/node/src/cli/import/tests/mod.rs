@@ -1,78 +1,123 @@
+mod argocd;
+mod flux;
+
 use super::*;
 use crate::cli::tests::folder_of;
+use regraft_model::Problem;
 
-/// Imports the files of a text in which `=== PATH` begins each. The result has to be a valid configuration.
-fn imported(from: Tool, repository: &str) -> String {
-    imported_on(None, from, repository)
+/// A working copy from a text in which `=== PATH` begins each file.
+struct Repository {
+    folder: tempfile::TempDir,
+    tool: Tool,
 }
 
-fn imported_on(branch: Option<&str>, from: Tool, repository: &str) -> String {
-    let files = repository
-        .split("=== ")
-        .filter_map(|it| it.split_once('\n'));
-    let folder = folder_of(&files.collect::<Vec<_>>());
-    if let Some(branch) = branch {
-        let commit = "-c user.name=a -c user.email=a@example.com commit -qm a --no-gpg-sign";
-        for line in [&format!("init -qb {branch}"), "add .", commit] {
-            let mut git = std::process::Command::new("git");
-            assert!(
-                git.current_dir(folder.path())
-                    .args(line.split(' '))
-                    .status()
-                    .unwrap()
-                    .success()
-            );
+impl Repository {
+    fn new(tool: Tool, text: &str) -> Self {
+        let files = text.split("=== ").filter_map(|it| it.split_once('\n'));
+        let folder = folder_of(&files.collect::<Vec<_>>());
+        Self { folder, tool }
+    }
+
+    fn args(&self) -> ImportArgs {
+        ImportArgs {
+            from: self.tool,
+            folder: self.folder.path().to_owned(),
+            cluster: DEFAULT_CLUSTER.to_owned(),
+            dry_run: false,
         }
     }
-    let args = ImportArgs {
-        from,
-        folder: folder.path().to_owned(),
-        cluster: "default".to_owned(),
-        dry_run: false,
-    };
-    let sources = Sources::read(folder.path()).unwrap();
-    let (applications, told) = import(&args, &sources).unwrap();
-    let text = written(&applications, &sources).unwrap();
-    write(&folder.path().join(".regraft/new.yaml"), &text).unwrap();
-    let after = Sources::read(folder.path()).unwrap();
-    assert_eq!(after.problems, []);
-    let mut lines = String::new();
-    for Named {
-        name,
-        clusters,
-        spec,
-        ..
-    } in applications
-    {
-        // The file says what the import meant, also for texts such as `on`.
-        let meant = json!({"path": "a", "helm": spec["helm"]});
-        let meant = crate::cli::sources::of_spec(&meant).unwrap();
-        assert_eq!(
-            after.application(&name).unwrap().build.helm,
-            meant.build.helm
-        );
-        lines += &format!("{name} in {}\n", clusters.join(", "));
-        lines.extend(fields::entries(&spec).map(|(field, value)| format!("  {field}: {value}\n")));
+
+    fn import(&self) -> Output {
+        execute(&self.args()).unwrap()
     }
-    lines + "\n" + &told
+
+    fn read(&self, file: &str) -> String {
+        std::fs::read_to_string(self.folder.path().join(file)).unwrap_or_default()
+    }
+
+    /// An empty `old` adds text at the start, also to a new file.
+    fn edit(&self, file: &str, old: &str, new: &str) {
+        let (text, path) = (self.read(file), self.folder.path().join(file));
+        assert!(text.contains(old), "`{old}` is not in\n{text}");
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text.replacen(old, new, 1)).unwrap();
+    }
+
+    /// What `validate` says about the import.
+    fn warnings(&self) -> String {
+        let sources = Sources::read(self.folder.path()).unwrap();
+        let lines: Vec<String> = warnings(&sources).iter().map(Problem::to_string).collect();
+        lines.join("\n")
+    }
+
+    /// Imports, and gives the Applications and the report. The result has to be a valid configuration.
+    fn imported(&self) -> String {
+        let Output { stdout, stderr, .. } = self.import();
+        assert_eq!(Sources::read(self.folder.path()).unwrap().problems, []);
+        // The file says what the import meant, also for texts such as `on`.
+        assert_eq!(self.warnings(), "");
+        let text = self.read(&format!(".regraft/{}.yaml", self.tool.word()));
+        let (objects, _) = regraft_render::values_of("new.yaml", text.as_bytes());
+        let mut lines = String::new();
+        for object in objects.iter().filter(|it| it["kind"] == "Application") {
+            let (name, spec) = (fields::text(&object["metadata"]["name"]), &object["spec"]);
+            let clusters: Vec<&str> = fields::list(&spec["clusters"])
+                .iter()
+                .map(fields::text)
+                .collect();
+            lines += &format!("{name} in {}\n", clusters.join(", "));
+            let others = fields::entries(spec).filter(|(field, _)| *field != "clusters");
+            lines.extend(others.map(|(field, value)| format!("  {field}: {value}\n")));
+        }
+        format!("{lines}\n{stdout}{stderr}")
+    }
+}
+
+fn imported(from: Tool, repository: &str) -> String {
+    Repository::new(from, repository).imported()
+}
+
+fn imported_on(branch: &str, from: Tool, repository: &str) -> String {
+    let repository = Repository::new(from, repository);
+    let commit = "-c user.name=a -c user.email=a@example.com commit -qm a --no-gpg-sign";
+    for line in [&format!("init -qb {branch}"), "add .", commit] {
+        let mut git = std::process::Command::new("git");
+        git.current_dir(repository.folder.path())
+            .args(line.split(' '));
+        assert!(git.status().unwrap().success());
+    }
+    repository.imported()
+}
+
+/// The Applications of an import, each with its clusters.
+fn names(imported: &str) -> Vec<&str> {
+    let lines = imported.lines().take_while(|line| !line.is_empty());
+    lines.filter(|line| !line.starts_with(' ')).collect()
+}
+
+fn config_map(name: &str) -> String {
+    format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}, namespace: shop}}}}\n")
 }
 
 #[test]
 fn kustomizations_and_releases_of_flux_become_applications() {
-    insta::assert_snapshot!(imported(Tool::Flux, include_str!("repositories/flux.txt")));
+    insta::assert_snapshot!(imported(
+        Tool::Flux,
+        include_str!("../repositories/flux.txt")
+    ));
 }
 
 #[test]
 fn applications_and_sets_of_argo_cd_become_ours() {
     insta::assert_snapshot!(imported(
         Tool::Argocd,
-        include_str!("repositories/argocd.txt")
+        include_str!("../repositories/argocd.txt")
     ));
 }
 
 #[test]
 fn a_child_of_argo_cd_never_loses_its_patches() {
-    let all = include_str!("repositories/argocd.txt");
+    let all = include_str!("../repositories/argocd.txt");
     let by_hand = imported(Tool::Argocd, &all.replace("path: children", "path: chart"));
     assert!(by_hand.contains(r#""version":"1.1.0""#), "{by_hand}");
     let broken = imported(Tool::Argocd, &all.replace("op: replace", "op: wrong"));
@@ -81,7 +126,7 @@ fn a_child_of_argo_cd_never_loses_its_patches() {
 
 #[test]
 fn clusters_may_share_the_kustomizations_of_a_base() {
-    let shared = include_str!("repositories/flux.txt")
+    let shared = include_str!("../repositories/flux.txt")
         .replace("path: ./clusters/east", "path: ./more")
         .replace("=== clusters/west/", "=== clusters/base/")
         + "=== clusters/north/kustomization.yaml\nresources: [../base/all.yaml]\n";
@@ -91,7 +136,7 @@ fn clusters_may_share_the_kustomizations_of_a_base() {
 
 #[test]
 fn files_saved_on_windows_give_the_same_applications() {
-    let plain = include_str!("repositories/flux.txt");
+    let plain = include_str!("../repositories/flux.txt");
     let files = plain.split("=== ").filter_map(|it| it.split_once('\n'));
     let saved = files.map(|(path, text)| match path.ends_with("values.yaml") {
         true => format!("=== {path}\n{text}"),
@@ -110,8 +155,8 @@ fn files_saved_on_windows_give_the_same_applications() {
 fn no_file_that_is_there_is_written_over() {
     let folder = folder_of(&[(".regraft/flux.yaml", "mine")]);
     let file = folder.path().join(".regraft/flux.yaml");
-    let error = write(&file, "new").unwrap_err();
-    assert!(error.to_string().contains("exists"), "{error}");
+    let written = write(folder.path(), Tool::Flux, "new").unwrap();
+    assert_eq!(written, ".regraft/flux-2.yaml");
     assert_eq!(std::fs::read_to_string(file).unwrap(), "mine");
 }
 
@@ -145,7 +190,7 @@ fn one_branch_is_tracked_and_the_others_become_sources() {
         ("main", "main", "staging"),
         ("migration", "main", "staging"),
     ] {
-        let found = imported_on(Some(current), Tool::Argocd, &both);
+        let found = imported_on(current, Tool::Argocd, &both);
         assert_eq!(found.matches("  source:").count(), 1, "{found}");
         says(&found, &format!(r#""ref":"{other}""#));
         says(&found, &format!("track `{tracked}`"));
@@ -181,7 +226,7 @@ fn pruning_that_needs_a_confirmation_is_switched_off() {
 
 #[test]
 fn the_import_names_signature_checks_and_merged_objects() {
-    let all = include_str!("repositories/flux.txt")
+    let all = include_str!("../repositories/flux.txt")
         .replace(
             "{name: a}",
             "{name: a, annotations: {kustomize.toolkit.fluxcd.io/ssa: merge}}",
@@ -207,7 +252,7 @@ fn a_release_never_gets_an_encrypted_secret_without_its_patches() {
     let secret = format!(
         "apiVersion: v1\nkind: Secret\nmetadata: {{name: login, namespace: shop}}\nstringData: {{values.yaml: {value}}}\nsops: {{mac: {value}}}\n"
     );
-    let all = include_str!("repositories/flux.txt")
+    let all = include_str!("../repositories/flux.txt")
         .replace("made-by-hand", "login")
         .replace("[web.yaml]", "[web.yaml, login.yaml]")
         + &format!("=== apps/base/login.yaml\n{secret}");
