@@ -58,6 +58,9 @@ type helmBuild struct {
 	guesses guesses
 	// namedAPIs are those that templates ask for by name.
 	namedAPIs []string
+
+	// parsedCharts holds each Chart.yaml by its folder: every template and object asks for its place.
+	parsedCharts map[string]chart.Metadata
 }
 
 func (p *pass) newHelmBuild(known guesses) *helmBuild {

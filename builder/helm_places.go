@@ -49,9 +49,16 @@ func (h *helmBuild) dependencyFolder(folder, name string) string {
 }
 
 func (h *helmBuild) metadata(folder string) chart.Metadata {
-	var metadata chart.Metadata
+	metadata, isParsed := h.parsedCharts[folder]
+	if isParsed {
+		return metadata
+	}
 	// Helm has read it already, or says what is wrong with it.
 	_ = yaml.Unmarshal(h.files.look(below(folder, chartFile)).bytes(), &metadata)
+	if h.parsedCharts == nil {
+		h.parsedCharts = map[string]chart.Metadata{}
+	}
+	h.parsedCharts[folder] = metadata
 	return metadata
 }
 

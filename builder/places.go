@@ -18,6 +18,10 @@ const (
 // withPlaces gives a template in which each random function knows its place: the template, and how often that asked for
 // such a value before. Lines stay where they are.
 func withPlaces(name, text string) string {
+	// The aliases of a subchart share its templates. They keep the places of the first alias, which decide their random values.
+	if strings.HasPrefix(text, "{{"+reached+" ") {
+		return text
+	}
 	// What only defines templates never runs itself.
 	begin, end := beginOf(name), fmt.Sprintf("{{%s}}", left)
 	if begin == "" {
