@@ -253,17 +253,22 @@ pub(super) fn select(copy: &Checkout<'_>, roots: &[Root], import: &mut Import) -
 pub(super) fn leave_unreached<'a>(
     copy: &Checkout<'_>,
     objects: impl Iterator<Item = &'a Found>,
-    reached: &BTreeSet<String>,
+    reach: &Reach,
     why: &str,
     import: &mut Import,
 ) {
-    for found in objects.filter(|it| !reached.contains(&it.file)) {
+    for found in objects.filter(|it| !reach.files.contains(&it.file)) {
         let prefix = super::stays(found, "");
         let mut later = import.left.range(prefix.clone()..);
         if later.next().is_some_and(|line| line.starts_with(&prefix)) {
             continue;
         }
-        match omitting(copy, found) {
+        // A kustomization need not list a folder that the tool builds by itself.
+        let is_built_apart = |above: &Found| {
+            let mut folders = reach.folders.iter();
+            folders.any(|it| is_within(&found.file, it) && !is_within(above.folder(), it))
+        };
+        match omitting(copy, found).filter(|(above, _)| !is_built_apart(above)) {
             Some((above, file)) => {
                 let path = file.trim_end_matches("/kustomization.yaml");
                 import.leave(found, &format!("{} does not list {path}", above.file));

@@ -11,7 +11,7 @@ mod walk;
 use self::walk::{Followed, Verdict, Walk};
 use super::checkout::{Checkout, Found};
 use super::fields::{is_set, listed};
-use super::roots::{self, Root};
+use super::roots::{self, Reach, Root};
 use super::{Draft, Import};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,9 +65,15 @@ pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Impo
     let reached: BTreeSet<String> = followed.iter().map(|it| it.found.file.clone()).collect();
     let why = "the Application of its folder leaves it out, or cannot be built";
     let is_followed = |found: &Found| followed.iter().any(|it| it.found == *found);
-    let built: BTreeSet<String> = walks.iter().flat_map(|it| it.built_files.clone()).collect();
+    let reach = Reach {
+        folders: candidates
+            .iter()
+            .flat_map(|it| it.reach.folders.clone())
+            .collect(),
+        files: walks.iter().flat_map(|it| it.built_files.clone()).collect(),
+    };
     let unfollowed = copy.deployers().filter(|found| !is_followed(found));
-    roots::leave_unreached(copy, unfollowed, &built, why, import);
+    roots::leave_unreached(copy, unfollowed, &reach, why, import);
     for file in copy.templates.iter().filter(|it| !reached.contains(*it)) {
         import.left.insert(format!(
             "{file}: not read: the import needs an Application of Argo CD that builds this chart"

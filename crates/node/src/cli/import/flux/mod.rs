@@ -19,7 +19,7 @@ use self::ignore::Ignored;
 use super::Import;
 use super::checkout::{Checkout, Found, normal};
 use super::fields::{is_set, text};
-use super::roots::{self, Root};
+use super::roots::{self, Reach, Root};
 use regraft_model::source::links::is_within;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +35,11 @@ pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Impo
     if selected.iter().any(|root| root.cluster().is_some()) {
         selected.retain(|root| root.cluster().is_some());
     }
-    let mut reached = BTreeSet::new();
+    let named = copy.deployers().filter(|found| is_kustomization(found));
+    let mut reach = Reach {
+        folders: named.map(path_of).collect(),
+        files: BTreeSet::new(),
+    };
     for (name, roots) in by_cluster(&selected) {
         let roots = without_conflicts(roots, import);
         let objects = roots.iter().flat_map(|root| root.objects.clone());
@@ -53,10 +57,12 @@ pub(super) fn take(copy: &Checkout<'_>, default_cluster: &str, import: &mut Impo
                 )
             }));
         }
-        reached.extend(cluster.objects.into_iter().map(|it| it.found.file));
+        reach
+            .files
+            .extend(cluster.objects.into_iter().map(|it| it.found.file));
     }
     let why = "no Kustomization that the import could build applies it";
-    roots::leave_unreached(copy, resources(copy), &reached, why, import);
+    roots::leave_unreached(copy, resources(copy), &reach, why, import);
 }
 
 fn is_kustomization(found: &Found) -> bool {

@@ -89,6 +89,17 @@ fn a_base_is_not_imported_when_its_overlays_cannot_be_followed() {
     );
     assert!(names(&found).is_empty(), "{found}");
     says(&found, "HelmRelease web stays");
+    let nested = cluster("")
+        + "=== apps/kustomization.yaml\nresources: [web.yaml]\n"
+        + &file(
+            "apps/web.yaml",
+            &(kustomization("web", "apps/web") + "  newField: 1\n"),
+        )
+        + &file("apps/web/release.yaml", RELEASE);
+    says(
+        &imported(Tool::Flux, &nested),
+        "HelmRelease web stays: no Kustomization that the import could build",
+    );
     let alone = file("web.yaml", &RELEASE.replace("one", "${TAG}"));
     says(&imported(Tool::Flux, &alone), "web stays: it has `${...}`");
 }
