@@ -19,6 +19,7 @@ mod build_method;
 mod closest;
 mod config;
 mod cron;
+mod duplicates;
 mod duties;
 mod encrypted;
 mod fields;

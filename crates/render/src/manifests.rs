@@ -2,6 +2,7 @@
 
 use crate::aside::{Aside, Foreign, Place};
 use crate::build_method::{BUILT_MARK, method_of};
+use crate::duplicates::drop_disputed;
 use crate::encrypted::withhold;
 use crate::fields::{Reader, excerpt, one};
 use crate::files::{Files, Found, files, is_hidden};
@@ -398,6 +399,7 @@ impl Render {
         }
         let mut namesakes = split_namesakes(&mut self.found);
         namesakes.retain(|it| application.access.refusal(&it.object.key()).is_none());
+        let mut duplicates = Vec::new();
         for rendered in std::mem::take(&mut self.found) {
             let key = rendered.object.key();
             if !self.allows(application, &key, &rendered.location) {
@@ -410,11 +412,13 @@ impl Render {
                     format!("{key} is already in {other}"),
                     "remove one of the two",
                 ));
+                duplicates.push((key, rendered.object));
                 continue;
             }
             first.insert(key, rendered.location.clone());
             objects.push(rendered);
         }
+        self.unclear.extend(drop_disputed(&mut objects, duplicates));
         if objects.is_empty()
             && self
                 .problems

@@ -343,3 +343,22 @@ fn tabs_and_an_unmarked_encoding_are_named_with_what_to_do() {
     let unmarked: String = map("a").chars().flat_map(|it| [it, '\0']).collect();
     insta::assert_snapshot!(problems(&unmarked), @"Error apps/shop/a.yaml: NotText: looks like UTF-16 without a byte-order mark (save it as UTF-8)");
 }
+
+#[test]
+fn an_object_that_two_files_define_differently_is_not_applied_from_either() {
+    let settings = |value: &str| {
+        format!(
+            "{{apiVersion: v1, kind: ConfigMap, metadata: {{name: settings}}, data: {{a: {value}}}}}"
+        )
+    };
+    for (second, applied) in [("z", vec!["other"]), ("x", vec!["settings", "other"])] {
+        let rendered = render(&[
+            ("apps/shop/a.yaml", &settings("x")),
+            ("apps/shop/b.yaml", &settings(second)),
+            ("apps/shop/c.yaml", &map("other")),
+        ]);
+        assert_eq!(names(&rendered), applied);
+        assert_eq!(rendered.problems[0].reason, "DuplicateObject");
+        assert_eq!(rendered.problems[0].severity, Severity::Error);
+    }
+}
