@@ -42,7 +42,7 @@ pub(crate) fn is_read(manager: &str) -> bool {
         || predecessor::is_manager(manager)
 }
 
-fn is_client(manager: &str) -> bool {
+pub(crate) fn is_client(manager: &str) -> bool {
     let begins = |name: &str| {
         let rest = manager
             .get(..name.len())
@@ -208,7 +208,7 @@ fn stays(path: &FieldPath, leave: &[FieldPath]) -> bool {
 }
 
 /// Fields of one set that are not in another.
-fn minus(theirs: &Value, ours: &Value) -> Value {
+pub(crate) fn minus(theirs: &Value, ours: &Value) -> Value {
     let (Value::Object(theirs), Value::Object(ours)) = (theirs, ours) else {
         return theirs.clone();
     };
@@ -249,7 +249,7 @@ fn gather(fields: &Value, at: &mut Vec<Step>, paths: &mut Vec<FieldPath>) {
 }
 
 /// `f:spec`, `k:{"name":"web"}`, `v:"a"`, `i:0`.
-fn step(name: &str) -> Option<Step> {
+pub(crate) fn step(name: &str) -> Option<Step> {
     let (kind, text) = name.split_once(':')?;
     match kind {
         "f" => Some(Step::Field(text.to_owned())),

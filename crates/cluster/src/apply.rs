@@ -14,7 +14,7 @@ use crate::classify::{failure, failure_of};
 use crate::connection::Connection;
 use crate::digest::digest;
 use crate::error::Error;
-use crate::request::{self, Effect};
+use crate::request::{self, Effect, Ownership};
 use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
 use crate::{hook, inventory, release, replace, siblings, stuck, trim, wait};
 use futures::{StreamExt, stream};
@@ -29,6 +29,8 @@ use std::collections::BTreeSet;
 
 /// How often an object is tried that changes between the dry run and the look at it.
 const MAX_DRY_RUNS: usize = 3;
+/// How often an object is written that another writer changes between the dry run and the write.
+const MAX_WRITES: usize = 5;
 /// How often objects are created that others of their stage miss: a chain of as many.
 const MAX_SIBLING_ROUNDS: usize = 3;
 
@@ -258,40 +260,58 @@ async fn write(
     connection: &Connection,
     (tried, written): (Tried, Written),
 ) -> Result<(Object, Written), ApplyFailure> {
-    let mut object = tried.answer;
-    let mut written = written;
-    if written == Written::Written {
-        let subject = tried.key.to_string();
-        let answer = async {
-            if let Some(leftover) = &tried.leftover {
-                let patch = leftover.adopt(&connection.get(&tried.path, &subject).await?);
-                let request = request::merge(&tried.path, FIELD_MANAGER, &patch, Effect::Write)?;
-                connection.call(Verb::Patch, &subject, request).await?;
-            }
-            let request = request::apply(
-                &tried.path,
-                FIELD_MANAGER,
-                tried.body,
-                Effect::Write,
-                tried.ownership,
-            )?;
-            connection.call(Verb::Patch, &subject, request).await
-        };
-        let answer = answer
-            .await
-            .map_err(|error| failure_of(&object, Some(tried.key.clone()), &error))?;
-        // The server keeps the version of an object that it found equal.
-        if version(&answer) == version(&object) {
-            written = Written::Unchanged;
-        }
-        object = answer;
-    }
+    let (mut object, written) = match written {
+        Written::Written => write_until_current(connection, tried).await?,
+        Written::Unchanged => (tried.answer, written),
+    };
     match written {
         Written::Written => connection.traffic.count_written(),
         Written::Unchanged => connection.traffic.count_unchanged(),
     }
     trim::owned(&mut object);
     Ok((Object(object), written))
+}
+
+/// Writes an object, and settles its conflicts anew if somebody has written to it since the dry run.
+async fn write_until_current(
+    connection: &Connection,
+    mut tried: Tried,
+) -> Result<(Value, Written), ApplyFailure> {
+    let mut tries_left = MAX_WRITES;
+    loop {
+        tries_left -= 1;
+        let dry_run_on = version(&tried.answer);
+        // An adoption of fields changes the version, too.
+        let is_current = tried.forced_on.as_ref().is_none_or(|on| on == dry_run_on);
+        if is_current || tries_left == 0 {
+            match send(connection, &tried).await {
+                // The server keeps the version of an object that it found equal.
+                Ok(answer) if version(&answer) == dry_run_on => {
+                    return Ok((answer, Written::Unchanged));
+                }
+                Ok(answer) => return Ok((answer, Written::Written)),
+                Err(error) if error.is_conflict() && tries_left > 0 => {}
+                Err(error) => return Err(failure_of(&tried.answer, Some(tried.key), &error)),
+            }
+        }
+        tried = try_out(connection, &tried.staged, Effect::Write).await?;
+    }
+}
+
+async fn send(connection: &Connection, tried: &Tried) -> Result<Value, Error> {
+    let (path, subject) = (&tried.path, tried.key.to_string());
+    if let Some(leftover) = &tried.leftover {
+        let patch = leftover.adopt(&connection.get(path, &subject).await?);
+        let request = request::merge(path, FIELD_MANAGER, &patch, Effect::Write)?;
+        connection.call(Verb::Patch, &subject, request).await?;
+    }
+    let ownership = match tried.forced_on {
+        Some(_) => Ownership::Take,
+        None => Ownership::Respect,
+    };
+    let body = tried.body.clone();
+    let request = request::apply(path, FIELD_MANAGER, body, Effect::Write, ownership)?;
+    connection.call(Verb::Patch, &subject, request).await
 }
 
 fn parted<T>(results: Vec<Result<T, ApplyFailure>>) -> (Vec<T>, Vec<ApplyFailure>) {

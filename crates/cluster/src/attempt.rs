@@ -6,7 +6,8 @@
 
 use crate::access;
 use crate::adopt::{self, Terms};
-use crate::classify::{self, Contenders, contenders, failure_of};
+use crate::classify::{self, failure_of};
+use crate::conflict;
 use crate::connection::Connection;
 use crate::discovery::Resource;
 use crate::error::Error;
@@ -18,7 +19,7 @@ use kube::client::Body;
 use regraft_model::apply::{ApplyFailure, KindScope, KindVersion, StagedObject};
 use regraft_model::config::Conflicts;
 use regraft_model::field::FieldPath;
-use regraft_model::object::{FIELD_MANAGER, INSTALLATION_ANNOTATION};
+use regraft_model::object::FIELD_MANAGER;
 use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
 use std::sync::Arc;
@@ -30,8 +31,11 @@ const MAX_WRITES: usize = 5;
 pub(crate) struct Tried {
     pub(crate) key: ObjectKey,
     pub(crate) path: String,
+    /// As it was asked for, to try again if the live object changes.
+    pub(crate) staged: StagedObject,
     pub(crate) body: Bytes,
-    pub(crate) ownership: Ownership,
+    /// The resource version on which the write takes fields by force; none if it needs no force.
+    pub(crate) forced_on: Option<String>,
     /// What has to be made ours before it is applied.
     pub(crate) leftover: Option<Leftover>,
     /// What the server would make of it.
@@ -56,44 +60,50 @@ pub(crate) async fn try_out(
         return Err(refusal);
     }
     let path = request::object_path(&resource, &key).map_err(told)?;
+    let settled = conflict::settle(connection, (&resource, &path), staged).await;
+    let conflict::Settled {
+        staged: merged,
+        forced_on,
+        mut answer,
+    } = settled.map_err(told)?;
     let asked = Asked {
         connection,
         path: &path,
         subject: key.to_string(),
-        staged,
+        staged: &merged,
     };
     let body_of = |object: &Object| body(&resource, object);
-    let mut ownership = match staged.conflicts {
-        Conflicts::Force => Ownership::Take,
-        Conflicts::Refuse => Ownership::Respect,
+    let ownership = if forced_on.is_some() || staged.conflicts == Conflicts::Force {
+        Ownership::Take
+    } else {
+        Ownership::Respect
     };
-    let body = body_of(&staged.object);
-    let mut answer = match asked.apply(body.clone(), ownership).await {
-        Err(error) if asked.were_ours(&error).await => {
-            ownership = Ownership::Take;
-            asked.apply(body.clone(), ownership).await
-        }
-        other => other,
-    };
+    let mut body = body_of(&merged.object);
     answer = match then {
         Effect::Write => asked.adopted(&body, ownership, answer).await,
         Effect::DryRun => asked.without_added(answer).await,
     };
     let mut leftover = None;
     if let Err(error) = &answer
-        && let Some(found) = Leftover::of(&staged.object, error)
+        && let Some(found) = Leftover::of(&merged.object, error)
         && let Ok(set) = asked.set(&found.patch).await
         && let Ok(rest) = asked.apply(body_of(&found.rest), ownership).await
     {
         answer = Ok(found.join(&set, rest));
         leftover = Some(found);
     }
+    if let Some(version) = &forced_on {
+        let mut object = merged.object;
+        object.0["metadata"]["resourceVersion"] = version.as_str().into();
+        body = body_of(&object);
+    }
     Ok(Tried {
         answer: answer.map_err(told)?,
         key,
         path,
+        staged: staged.clone(),
         body,
-        ownership,
+        forced_on,
         leftover,
     })
 }
@@ -245,25 +255,8 @@ impl Asked<'_> {
         Some((object, added))
     }
 
-    /// Whether the fields in conflict are ours to put back: a patch of ours wrote them, or somebody edited an object that
-    /// this installation has applied. What we never applied is not ours; and another GitOps tool would write its fields
-    /// again: both stay conflicts, for a person to decide.
-    async fn were_ours(&self, error: &Error) -> bool {
-        match contenders(error) {
-            Contenders::None | Contenders::Tools => false,
-            Contenders::Ourselves => true,
-            Contenders::People => {
-                let live = self.connection.get(self.path, &self.subject).await;
-                live.is_ok_and(|live| self.is_ours(&live))
-            }
-        }
-    }
-
-    /// Whether this installation has applied the object.
     fn is_ours(&self, live: &Value) -> bool {
-        let installation = self.staged.object.annotation(INSTALLATION_ANNOTATION);
-        let applied_by = live["metadata"]["annotations"][INSTALLATION_ANNOTATION].as_str();
-        installation.is_some() && installation == applied_by
+        conflict::is_ours(&self.staged.object, live)
     }
 }
 

@@ -118,16 +118,19 @@ pub(crate) fn contenders(error: &Error) -> Contenders {
         .filter(|cause| cause.reason == FIELD_CONFLICT)
         .map(|cause| owner(&cause.message))
         .collect();
-    let is_tool = |owner: &&str| GITOPS_TOOLS.iter().any(|tool| owner.starts_with(tool));
     if status.code != 409 || owners.is_empty() {
         Contenders::None
-    } else if owners.iter().any(is_tool) {
+    } else if owners.iter().copied().any(is_gitops_tool) {
         Contenders::Tools
     } else if owners.iter().all(|owner| *owner == FIELD_MANAGER) {
         Contenders::Ourselves
     } else {
         Contenders::People
     }
+}
+
+pub(crate) fn is_gitops_tool(manager: &str) -> bool {
+    GITOPS_TOOLS.iter().any(|tool| manager.starts_with(tool))
 }
 
 /// How the field managers of other GitOps tools begin: Flux's controllers and command line, Argo CD's controllers.

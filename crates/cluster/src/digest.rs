@@ -6,6 +6,7 @@
 
 use crate::task::locked;
 use regraft_model::ObjectKey;
+use regraft_model::ownership::APPLIED_FIELDS_ANNOTATION;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -65,12 +66,24 @@ fn hash_root(object: &Value, hasher: &mut DefaultHasher) {
                 for (name, value) in sorted(metadata) {
                     if !["managedFields", "resourceVersion"].contains(&name.as_str()) {
                         name.hash(hasher);
-                        hash_value(value, hasher);
+                        hash_metadata(value, hasher);
                     }
                 }
             }
             value => hash_value(value, hasher),
         }
+    }
+}
+
+/// The fingerprints of fields are no reason to write: an upgrade of regraft must leave objects as they are.
+fn hash_metadata(value: &Value, hasher: &mut DefaultHasher) {
+    match value {
+        Value::Object(fields) if fields.contains_key(APPLIED_FIELDS_ANNOTATION) => {
+            let mut rest = fields.clone();
+            rest.remove(APPLIED_FIELDS_ANNOTATION);
+            hash_value(&Value::Object(rest), hasher);
+        }
+        value => hash_value(value, hasher),
     }
 }
 

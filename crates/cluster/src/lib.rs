@@ -22,6 +22,7 @@ mod apply;
 mod attempt;
 mod autoscaler;
 mod classify;
+mod conflict;
 mod connection;
 mod credentials;
 mod digest;
@@ -63,6 +64,7 @@ mod trim;
 mod wait;
 
 mod watched;
+mod writers;
 
 pub use agent::{Agents, Relay};
 pub use connection::{Config, KubeconfigSource};

@@ -1,12 +1,14 @@
-//! What is kept of `managedFields`: who owns `spec.replicas`, for it decides who scales a workload, and what people's
-//! clients own in an object of ours, for Git does not say that. The rest is most of what an object says, and nobody
-//! reads it.
+//! What is kept of `managedFields`: who owns `spec.replicas`, and what controllers and people's clients wrote into an object of
+//! ours. The rest is most of what an object says, and nobody reads it.
 
 use crate::adopt;
+use crate::writers::{self, Scope};
 use regraft_model::object::{ADDED, FIELD_MANAGER};
+use regraft_model::ownership::WRITTEN;
 use serde::Deserialize;
 use serde::de::{Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// Most paths that are kept of one manager: a message names the first few.
@@ -24,6 +26,7 @@ pub(crate) struct Entry {
     pub(crate) fields: Value,
     /// What was kept of it before.
     added: Vec<String>,
+    written: Vec<String>,
 }
 
 impl Entry {
@@ -49,8 +52,28 @@ pub(crate) fn kept(entries: &[Entry]) -> Option<Value> {
     });
     let known = entries.iter().filter(|entry| !entry.added.is_empty());
     let known = known.map(|entry| json!({"manager": entry.manager, (ADDED): entry.added}));
-    let kept: Vec<Value> = owners.chain(added).chain(known).collect();
+    let kept: Vec<Value> = owners
+        .chain(written(entries))
+        .chain(added)
+        .chain(known)
+        .collect();
     (!kept.is_empty()).then_some(Value::Array(kept))
+}
+
+/// One entry for each controller that wrote into an object which regraft has applied.
+fn written(entries: &[Entry]) -> Vec<Value> {
+    let mut paths: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for entry in entries.iter().filter(|entry| !entry.written.is_empty()) {
+        paths.insert(entry.manager.clone(), entry.written.clone());
+    }
+    if entries.iter().any(Entry::is_ours) {
+        for field in writers::controller_fields(entries, Scope::All) {
+            let of_manager = paths.entry(field.manager).or_default();
+            of_manager.push(field.path.to_string());
+        }
+    }
+    let entry = |(manager, paths)| json!({"manager": manager, (WRITTEN): paths});
+    paths.into_iter().map(entry).collect()
 }
 
 impl<'de> Deserialize<'de> for Entry {
@@ -77,6 +100,7 @@ impl<'de> Visitor<'de> for Fields {
                 "operation" => entry.operation = access.next_value()?,
                 "apiVersion" => entry.api_version = access.next_value()?,
                 ADDED => entry.added = access.next_value()?,
+                WRITTEN => entry.written = access.next_value()?,
                 "subresource" => entry.subresource = access.next_value()?,
                 "fieldsV1" if adopt::is_read(&entry.manager) => {
                     let fields: Value = access.next_value()?;

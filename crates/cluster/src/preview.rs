@@ -9,6 +9,7 @@ use crate::traffic::MAX_STAGE_IN_FLIGHT;
 use crate::trim;
 use futures::{StreamExt, stream};
 use regraft_model::apply::{ApplyFailure, StagedObject};
+use regraft_model::ownership::remove_fingerprints;
 use regraft_model::{Object, ObjectKey};
 
 /// One object as it is and as it would be.
@@ -68,6 +69,7 @@ async fn one(connection: &Connection, staged: &StagedObject) -> Preview {
 
 fn trimmed(mut object: serde_json::Value) -> Object {
     trim::owned(&mut object);
+    remove_fingerprints(&mut object);
     Object(object)
 }
 

@@ -16,6 +16,7 @@ use regraft_model::apply::{ApplyFailure, ApplyRequest, KindScope, KindVersion, R
 use regraft_model::object::{
     APPLICATION_LABEL, DIGEST_ANNOTATION, FIELD_MANAGER, INSTALLATION_ANNOTATION,
 };
+use regraft_model::ownership::{APPLIED_FIELDS_ANNOTATION, LEFT_FIELDS_ANNOTATION};
 use regraft_model::{Object, ObjectKey};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -153,7 +154,8 @@ async fn orphan(
             "uid": object.uid(),
             "resourceVersion": object.resource_version(),
             "labels": {(APPLICATION_LABEL): null},
-            "annotations": {(INSTALLATION_ANNOTATION): null, (DIGEST_ANNOTATION): null},
+            "annotations": {(INSTALLATION_ANNOTATION): null, (DIGEST_ANNOTATION): null,
+                (APPLIED_FIELDS_ANNOTATION): null, (LEFT_FIELDS_ANNOTATION): null},
         }});
         let request =
             request::merge(&path, FIELD_MANAGER, &patch, request::Effect::Write).map_err(told)?;

@@ -1,11 +1,11 @@
 //! What is kept of an object. Pods and ReplicaSets are many, and most of what they say is never read.
 
-use crate::managed;
+use crate::{managed, writers};
 use regraft_model::object::{
     APPLICATION_LABEL, CONTAINER_PLACEMENT, INSTALLATION_ANNOTATION, PLACEMENT, RESTARTED_AT,
 };
 use regraft_model::operation::OPERATION_MARKS;
-use serde::Deserialize as _;
+use regraft_model::references::{self, REFERENCES};
 use serde_json::{Map, Value};
 
 /// Most characters of an Event's message; longer ones carry stack traces.
@@ -135,8 +135,7 @@ pub(crate) fn owned(object: &mut Value) {
         return;
     };
     if let Some(managed) = metadata.remove("managedFields")
-        && let Ok(entries) = Vec::<managed::Entry>::deserialize(managed)
-        && let Some(kept) = managed::kept(&entries)
+        && let Some(kept) = managed::kept(&writers::entries(&managed))
     {
         metadata.insert("managedFields".to_owned(), kept);
     }
@@ -150,8 +149,10 @@ pub(crate) fn owned(object: &mut Value) {
 
 fn pod(object: &mut Value) {
     metadata(object);
+    let references = references::summary(&object["spec"]);
     if let Some(spec) = fields(object, "/spec") {
         keep(spec, POD_SPEC);
+        spec.insert(REFERENCES.to_owned(), references);
         placement(spec);
     }
     containers(object, "/spec", POD_CONTAINER);
@@ -337,7 +338,18 @@ mod tests {
             "resources": {"requests": {"memory": "6Gi"}},
             "overhead": {"memory": "120Mi"},
         }});
-        check("Pod", pod.clone(), &pod);
+        let mut expected = pod.clone();
+        expected["spec"][REFERENCES] = json!(["ResourceClaimTemplate/one-gpu"]);
+        check("Pod", pod, &expected);
+    }
+
+    #[test]
+    fn a_pod_keeps_the_names_of_what_it_reads() {
+        check(
+            "Pod",
+            json!({"spec": {"volumes": [{"name": "a", "secret": {"secretName": "login"}}]}}),
+            &json!({"spec": {"references": ["Secret/login"]}}),
+        );
     }
 
     #[test]

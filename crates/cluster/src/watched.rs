@@ -1,10 +1,11 @@
 //! An object on its way through a watch: JSON with no more of `managedFields` than is read, so that the rest is never
 //! even built in memory.
 
-use crate::managed;
+use crate::{managed, writers};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::DynamicResourceScope;
 use kube::core::discovery::ApiResource;
+use regraft_model::object::APPLICATION_LABEL;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, Visitor};
 use serde_json::{Map, Value};
@@ -104,7 +105,14 @@ impl<'de> Visitor<'de> for Fields {
                     fields.insert(name, Value::Object(metadata));
                 }
                 (Fields::Metadata, "managedFields") => {
-                    let entries: Vec<managed::Entry> = access.next_value()?;
+                    // The server writes the labels first. Most objects are pods, whose writers do not matter.
+                    let labels: Option<&Value> = fields.get("labels");
+                    let is_ours = labels.is_some_and(|all| all[APPLICATION_LABEL].is_string());
+                    let entries: Vec<managed::Entry> = if is_ours {
+                        writers::entries(&access.next_value()?)
+                    } else {
+                        access.next_value()?
+                    };
                     if let Some(kept) = managed::kept(&entries) {
                         fields.insert(name, kept);
                     }

@@ -14,6 +14,7 @@ use regraft_model::field::FieldPath;
 use regraft_model::id::TargetKey;
 use regraft_model::inventory::{Doubt, Notes};
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
+use regraft_model::ownership::remove_fingerprints;
 use regraft_model::source::Revision;
 use regraft_model::{Application, Object, ObjectKey};
 use serde_json::Value;
@@ -70,11 +71,23 @@ pub struct ClusterState<'a> {
 pub trait LiveObjects {
     /// The object with this key.
     fn get(&self, key: &ObjectKey) -> Option<&Object>;
+
+    /// The pods of a namespace, or of the cluster if it is empty; none while they cannot be seen. A deletion waits for the pods
+    /// that read the object. By default there are none.
+    fn pods(&self, _namespace: &str) -> Option<Vec<&Object>> {
+        Some(Vec::new())
+    }
 }
 
 impl LiveObjects for BTreeMap<ObjectKey, Object> {
     fn get(&self, key: &ObjectKey) -> Option<&Object> {
         BTreeMap::get(self, key)
+    }
+
+    fn pods(&self, namespace: &str) -> Option<Vec<&Object>> {
+        let is_near = |pod: &&Object| namespace.is_empty() || pod.namespace() == namespace;
+        let pods = self.values().filter(|object| object.kind() == "Pod");
+        Some(pods.filter(is_near).collect())
     }
 }
 
@@ -136,7 +149,7 @@ pub struct Comparison {
 /// Something that people should know of.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    /// Stable word: `Terminating`, `HandedOver`, `NeverDeleted`, `SharedObject`.
+    /// Stable word: `Terminating`, `HandedOver`, `NeverDeleted`, `SharedObject`, `LeftToOthers`, `StillInUse`.
     pub reason: &'static str,
     /// For people.
     pub message: String,
@@ -188,6 +201,7 @@ pub(crate) fn demand(
     let mut scaled = scale_targets(desired.objects);
     let mut demand = Demand::default();
     let mut derived = Vec::new();
+    let mut left_fields = Vec::new();
     for object in desired.objects {
         let key = object.key();
         scaled.extend(cluster.scaled.get(&key).cloned());
@@ -222,7 +236,9 @@ pub(crate) fn demand(
         let (object, leave) =
             left::asked(desired.application, object, live, &scaled, cluster.ceded);
         let known = cluster.known_equal.get(&key);
-        match sameness(&object, live, known, &leave) {
+        let (merged, left) = left::merged(&object, live, &leave);
+        left_fields.extend(left.into_iter().map(|field| (key.clone(), field)));
+        match sameness(&merged, live, known, &leave) {
             Sameness::Same => {}
             Sameness::WrittenOtherwise(paths) => comparison.written_otherwise.push((key, paths)),
             Sameness::Differs(paths) => {
@@ -247,6 +263,7 @@ pub(crate) fn demand(
         });
         demand.derived = staged.collect();
     }
+    comparison.notices.extend(left::notice(&left_fields));
     (demand, comparison)
 }
 
@@ -286,10 +303,13 @@ pub(crate) fn finish(
     }
     let (mut prune, mut orphan) = (Vec::new(), Vec::new());
     let mut is_settled = desired.complete == Complete::Yes;
+    let mut in_use = inventory.notes.in_use.clone();
+    in_use.retain(|key| !wanted.contains(key));
     match desired.complete {
         Complete::Yes => {
             let leaving = leaving(desired, &wanted, cluster, inventory, confirmation);
             is_settled = !leaving.in_doubt;
+            in_use = leaving.in_use;
             after.extend(leaving.staying);
             comparison.blocked.extend(leaving.blocked);
             comparison.notices.extend(leaving.notices);
@@ -306,6 +326,9 @@ pub(crate) fn finish(
         }
     }
     prune.extend(spent);
+    // A first sync notes its files even if it does not finish: no object can be missing from them yet.
+    is_settled |=
+        inventory.notes.files.is_none() && inventory.entries.keys().all(|key| wanted.contains(key));
     let notes = match after.is_empty() {
         // Nothing is stored of an empty inventory.
         true => inventory.notes.clone(),
@@ -313,6 +336,7 @@ pub(crate) fn finish(
             files: files_after(desired, &inventory.notes, is_settled),
             ran,
             release: inventory.notes.release.clone(),
+            in_use,
         },
     };
     let is_listed = after == inventory.entries && notes == inventory.notes;
@@ -464,5 +488,6 @@ fn content(object: &Object) -> String {
             metadata.remove(field);
         }
     }
+    remove_fingerprints(&mut bare);
     hash(&bare)
 }

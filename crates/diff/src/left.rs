@@ -1,9 +1,14 @@
 //! Fields that are left to others: what Git says of them holds when the object is made, and not after.
 
+use crate::compare::Notice;
 use crate::scaled::wanted;
 use regraft_model::config::Application;
 use regraft_model::field::FieldPath;
 use regraft_model::object::ADDED;
+use regraft_model::ownership::{
+    LEFT_FIELDS_ANNOTATION, LeftField, carry_left_fields, controller_fields, left_fields, merge,
+};
+use regraft_model::text::counted;
 use regraft_model::{Object, ObjectKey};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,8 +16,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What an autoscaler writes.
 const REPLICAS: &str = ".spec.replicas";
 
-/// What we ask for of one object of an application, and the fields that are left to others: those that the application
-/// names, those given up (`ceded`), and the replicas of what is `scaled`.
+/// Reason of a target in which fields keep the values of other writers.
+const LEFT_TO_OTHERS: &str = "LeftToOthers";
+
+/// What we ask for of one object of an application, and the fields that Git has no say in: those that the application names,
+/// those given up now (`ceded`) or earlier, and the replicas of what is `scaled`. An annotation names the fields that were given
+/// up; `cluster` fills in their live values.
 pub fn asked<'a>(
     application: &Application,
     object: &'a Object,
@@ -25,13 +34,53 @@ pub fn asked<'a>(
     let named = named
         .filter(|it| it.is_about(&key))
         .flat_map(|it| &it.fields);
-    let ceded = ceded.get(&key).into_iter().flatten();
-    let mut leave: Vec<FieldPath> = named.chain(ceded).cloned().collect();
-    let object = as_is(wanted(object, live, scaled), live, &leave);
+    let mut leave: Vec<FieldPath> = named.cloned().collect();
+    let mut object = as_is(wanted(object, live, scaled), live, &leave);
+    let ceded: Vec<FieldPath> = ceded.get(&key).into_iter().flatten().cloned().collect();
+    if let Some(live) = live
+        && (!ceded.is_empty() || live.annotation(LEFT_FIELDS_ANNOTATION).is_some())
+    {
+        carry_left_fields(object.to_mut(), live, &ceded);
+        leave.extend(left_fields(&object));
+    }
     if scaled.contains(&key) {
         leave.extend(FieldPath::parse(REPLICAS));
     }
     (object, leave)
+}
+
+/// What an apply would send, and the fields in which that is another writer's value.
+pub(crate) fn merged<'a>(
+    asked: &'a Object,
+    live: Option<&Object>,
+    leave: &[FieldPath],
+) -> (Cow<'a, Object>, Vec<LeftField>) {
+    let written = live.map(controller_fields).unwrap_or_default();
+    let is_shared = !written.is_empty() || asked.annotation(LEFT_FIELDS_ANNOTATION).is_some();
+    let Some(live) = live.filter(|_| is_shared) else {
+        return (Cow::Borrowed(asked), Vec::new());
+    };
+    let merged = merge(asked, live, &written, leave);
+    (Cow::Owned(merged.object), merged.left)
+}
+
+/// One notice for all fields of a target that are left to others.
+pub(crate) fn notice(left: &[(ObjectKey, LeftField)]) -> Option<Notice> {
+    let ((key, field), rest) = left.split_first()?;
+    let writer = field.manager.as_deref().filter(|name| !name.is_empty());
+    let more = match rest.len() {
+        0 => String::new(),
+        more => format!("; the same holds for {}", counted(more, "more field")),
+    };
+    Some(Notice {
+        reason: LEFT_TO_OTHERS,
+        message: format!(
+            "{key}: regraft leaves {} to {} until Git changes that field{more}",
+            field.path,
+            writer.unwrap_or("another writer")
+        ),
+        is_final: false,
+    })
 }
 
 /// What we want of an object of which some fields are left to others: these as they are live.

@@ -3,13 +3,15 @@
 //! Expected flow: inventory minus desired, in reverse order of application.
 //! Guarantees (I5): only entries of our own inventory; nothing while the render has problems; nothing that another
 //! application asks for; never more than the delete cap, never a namespace, a kind or a volume claim, and never what may
-//! be in a file that is not read, without a confirmation that names the exact list.
+//! be in a file that is not read, without a confirmation that names the exact list. An object that pods still read
+//! stays until they are gone.
 //! Assumptions: the edge checks label and installation again before each delete.
 
 use crate::compare::{Blocked, ClusterState, Comparison, Desired, Notice};
 use crate::neighbours::{Claim, Neighbours};
 use crate::notes::{changed_build, doubt_about};
 use crate::order::{is_dangerous, is_never_deleted, rank};
+use crate::readers::in_use;
 use crate::stamp::hash_keys;
 use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::config::{DeletionPolicy, Prune};
@@ -147,6 +149,8 @@ pub(crate) struct Leaving {
     pub(crate) waits_for_neighbours: bool,
     /// Some may be in files that are not read, or are no manifests by mistake.
     pub(crate) in_doubt: bool,
+    /// To delete once no pod reads them.
+    pub(crate) in_use: BTreeSet<ObjectKey>,
 }
 
 /// What becomes of an entry, as far as other applications decide about it.
@@ -194,6 +198,9 @@ pub(crate) fn leaving(
         leaving.orphan(gone);
         return leaving;
     }
+    let (decided, gone) = gone
+        .into_iter()
+        .partition::<Vec<_>, _>(|(key, _)| inventory.notes.in_use.contains(key));
     // Counted over what is there and what comes, so that the answer stays the same once the new objects are applied.
     let all = inventory
         .entries
@@ -210,11 +217,11 @@ pub(crate) fn leaving(
     let keys: Vec<_> = held.iter().map(|(key, _)| (*key).clone()).collect();
     let token = deletion_token(&application.name, &keys);
     if held.is_empty() || confirmation == Some(token.as_str()) {
-        leaving.delete([free, held].concat(), cluster);
+        leaving.delete_unused([decided, free, held].concat(), desired, cluster);
         return leaving;
     }
     leaving.in_doubt |= !open.is_empty();
-    leaving.delete(free, cluster);
+    leaving.delete_unused([decided, free].concat(), desired, cluster);
     leaving.keep(held);
     let why = match (open.first(), over_cap) {
         (Some(doubt), _) => Why::InDoubt(doubt),
@@ -316,6 +323,28 @@ impl Leaving {
 
     fn orphan(&mut self, entries: Entries<'_>) {
         self.orphan.extend(reversed(entries));
+    }
+
+    /// Deletes the objects that no pod reads, and keeps the others for later.
+    fn delete_unused(
+        &mut self,
+        entries: Entries<'_>,
+        desired: &Desired<'_>,
+        cluster: &ClusterState<'_>,
+    ) {
+        let mut unused = Vec::new();
+        for (key, version) in entries {
+            let Some(notice) = in_use(desired, cluster, key) else {
+                unused.push((key, version));
+                continue;
+            };
+            if self.in_use.len() < MAX_NAMED {
+                self.notices.push(notice);
+            }
+            self.in_use.insert(key.clone());
+            self.keep(vec![(key, version)]);
+        }
+        self.delete(unused, cluster);
     }
 
     /// What something holds back stays listed until it is gone.

@@ -166,6 +166,16 @@ fn other_built_in_kinds() {
     let claim = |phase: &str| json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "status": {"phase": phase}});
     check(claim("Bound"), "Healthy Bound");
     check(claim("Pending"), "Progressing NotBound .status.phase");
+    let mut late = claim("Pending");
+    late["spec"] = json!({"storageClassName": "local"});
+    check(late.clone(), "Healthy WaitForFirstConsumer");
+    late["metadata"] = json!({"annotations": {"volume.kubernetes.io/selected-node": "a"}});
+    check(late, "Progressing NotBound .status.phase");
+    let mut gated = pod("Pending", json!({}));
+    gated["spec"] = json!({"schedulingGates": [{"name": "example.com/quota"}]});
+    check(gated, "Suspended SchedulingGated");
+    let paused = json!({"apiVersion": "batch/v1", "kind": "Job", "spec": {"parallelism": 0}});
+    check(paused, "Suspended JobPaused");
     check(claim("Lost"), "Degraded Lost .status.phase");
     let set = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {}, "spec": {"replicas": 3},
         "status": {"replicas": 3, "readyReplicas": 3, "currentReplicas": 3, "currentRevision": "a", "updateRevision": "b"}});

@@ -2,7 +2,7 @@
 
 use crate::Engine;
 use crate::observed::{ObservedCluster, Sight};
-use regraft_diff::health::{Profile, Rules};
+use regraft_diff::health::{Profile, Rules, WAITS_FOR_CONSUMER};
 use regraft_model::health::Health;
 use regraft_model::id::{RepositoryName, TargetKey};
 use regraft_model::object::{Object, ObjectKey};
@@ -101,7 +101,11 @@ pub(crate) fn judged<'a>(
             ),
             Some(live) => {
                 let verdict = rules.judge(live, Profile::Regraft, now);
-                (verdict.health, verdict.reason, verdict.message)
+                let waits = Some(live).filter(|_| verdict.reason == WAITS_FOR_CONSUMER);
+                match waits.and_then(|claim| observed.provisioning_failure(now, claim)) {
+                    Some(why) => (Health::Progressing, "NotBound".to_owned(), why.to_owned()),
+                    None => (verdict.health, verdict.reason, verdict.message),
+                }
             }
         };
         Some(ObjectHealth {

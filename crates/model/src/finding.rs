@@ -12,7 +12,7 @@ use crate::source::{Revision, TreeId};
 use crate::time::Timestamp;
 use crate::words;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 words! {
     /// How a workload fails.
@@ -200,6 +200,9 @@ pub struct TargetStatus {
     /// [`TargetStatus::is_well_since`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub well_since: Option<Timestamp>,
+    /// Workloads that the others do not wait for; since format 4.
+    #[serde(default, skip_serializing_if = "Unsettled::is_empty")]
+    pub unsettled: Unsettled,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest requested sync it has answered: it was Synced or Blocked at a head that the remote told
@@ -236,6 +239,26 @@ impl TargetStatus {
         // Members of before format 3 tell only the worst health of all objects.
         let is_healthy = self.health == Health::Healthy && self.troubles.is_empty();
         self.well_since.or(is_healthy.then_some(self.health_since))
+    }
+}
+
+/// Workloads that stay unhealthy through no fault of the applied commit. All names are keys as text.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Unsettled {
+    /// These workloads.
+    pub workloads: BTreeSet<String>,
+    /// Since when all other workloads are well, and nothing else is worse than before the applied revision.
+    pub others_well_since: Option<Timestamp>,
+    /// Workloads that the verified revision leaves out: they have never been healthy for the verification window.
+    pub unverified: BTreeSet<String>,
+}
+
+impl Unsettled {
+    /// Whether every workload counts.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
     }
 }
 

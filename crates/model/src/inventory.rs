@@ -15,6 +15,10 @@ pub struct Notes {
     /// Objects that remove themselves once they are done, with the digest that they were made with: they are not made
     /// again.
     pub ran: BTreeMap<ObjectKey, String>,
+    /// Objects whose deletion is decided, and waits only for the pods that read them. They do not count against the delete cap
+    /// again.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub in_use: BTreeSet<ObjectKey>,
     /// The newest release; only of an application with hooks or waves, or whose chart reads its release or its cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<Box<Release>>,

@@ -5,7 +5,7 @@ use crate::case::{Basis, Case, Stop};
 use crate::diagnosis::{current, excuse};
 use crate::storm::failing_since;
 use regraft_model::finding::Change;
-use regraft_model::{ClusterName, Finding, ObjectKey, Trouble};
+use regraft_model::{ClusterName, Finding, ObjectKey, TargetKey, Trouble};
 use std::collections::BTreeSet;
 
 /// The failing workloads whose inputs commits changed, or why no commit is to blame.
@@ -72,6 +72,17 @@ pub(crate) fn began_together(case: &Case<'_>, finding: &Finding) -> bool {
 fn no_commit_to_blame(case: &Case<'_>) -> Stop {
     let unknown = findings(case).find(|(_, finding)| finding.change == Change::Unknown);
     if let Some((cluster, finding)) = unknown {
+        let workload = &finding.symptom.workload;
+        let status = case
+            .statuses
+            .get(&TargetKey::new(&case.application.name, cluster));
+        if status.is_some_and(|status| status.unsettled.unverified.contains(&workload.to_string()))
+        {
+            let message = format!(
+                "{workload} was never verified in {cluster}, so it has no revision to go back to; fix it with a commit"
+            );
+            return Stop::escalate("NoVerifiedRevision", message);
+        }
         return Stop::escalate(
             "NoVerifiedRevision",
             format!(

@@ -4,6 +4,7 @@
 
 use crate::yaml::{Content, Node, Position, problem};
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
+use regraft_model::ownership::{APPLIED_FIELDS_ANNOTATION, LEFT_FIELDS_ANNOTATION};
 use regraft_model::{Problem, Severity};
 
 /// Most fields that one message names: what `kubectl get` prints of an object, and some more.
@@ -27,6 +28,8 @@ const MARKS: &[&str] = &[
     APPLICATION_LABEL,
     INSTALLATION_ANNOTATION,
     DIGEST_ANNOTATION,
+    APPLIED_FIELDS_ANNOTATION,
+    LEFT_FIELDS_ANNOTATION,
     "kubectl.kubernetes.io/last-applied-configuration",
     "deployment.kubernetes.io/revision",
     "deployment.kubernetes.io/revision-history",

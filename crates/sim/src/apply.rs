@@ -10,6 +10,7 @@ use regraft_model::id::TargetKey;
 use regraft_model::object::{
     APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION, Object, ObjectKey,
 };
+use regraft_model::ownership::{LEFT_FIELDS_ANNOTATION, merge};
 use serde_json::Value;
 
 /// An apply under way.
@@ -213,6 +214,9 @@ impl World {
         let request = &run.request;
         let mut wide = request.inventory.clone();
         wide.notes.clone_from(&request.inventory_before.notes);
+        if request.inventory_before.entries.is_empty() {
+            wide.notes.files.clone_from(&request.inventory.notes.files);
+        }
         for (key, version) in &request.inventory_before.entries {
             wide.entries
                 .entry(key.clone())
@@ -314,15 +318,21 @@ impl World {
         let key = staged.object.key();
         self.object_written(run.cluster, &run.request, &staged.object);
         let cluster = &mut self.clusters[run.cluster];
-        let live = cluster.objects.get(&key).map(|object| &object.0);
-        let merged = server_side_apply(live, cluster.owned.get(&key), &staged.object.0);
+        let live = cluster.objects.get(&key);
+        // No controller writes into Git's objects here. Only fields that regraft has given up keep their values.
+        let sent = live.map_or_else(
+            || staged.object.0.clone(),
+            |live| merge(&staged.object, live, &[], &staged.leave).object.0,
+        );
+        let live = live.map(|object| &object.0);
+        let merged = server_side_apply(live, cluster.owned.get(&key), &sent);
         if live == Some(&merged) {
-            cluster.owned.insert(key.clone(), staged.object.0.clone());
+            cluster.owned.insert(key.clone(), sent);
             return (Object(merged), Written::Unchanged);
         }
         let before = cluster.objects.get(&key).cloned();
         cluster.put(Object(merged), self.now);
-        cluster.owned.insert(key.clone(), staged.object.0.clone());
+        cluster.owned.insert(key.clone(), sent);
         let answer = cluster.objects.get(&key).cloned().unwrap_or_default();
         if let Some(before) = before {
             self.check_handover(&before, &answer);
@@ -381,6 +391,7 @@ impl World {
             ("labels", APPLICATION_LABEL),
             ("annotations", INSTALLATION_ANNOTATION),
             ("annotations", DIGEST_ANNOTATION),
+            ("annotations", LEFT_FIELDS_ANNOTATION),
         ] {
             if let Some(Value::Object(entries)) = object.0["metadata"].get_mut(folder) {
                 entries.remove(name);

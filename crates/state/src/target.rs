@@ -71,6 +71,7 @@ pub(crate) fn forget(
             status.earlier.clear();
             status.releases.clear();
             status.troubles.clear();
+            status.unsettled = Default::default();
             (status.signals, status.well_since) = (None, None);
             transaction.put(key, &status)?;
         }

@@ -90,6 +90,9 @@ fn notes(inventory: &Inventory) -> BTreeMap<&'static str, String> {
     }
     let release = inventory.notes.release.as_ref();
     stored.extend(release.map(|release| ("release", json!(release).to_string())));
+    if !inventory.notes.in_use.is_empty() {
+        stored.insert("inUse", json!(inventory.notes.in_use).to_string());
+    }
     stored
 }
 
@@ -113,7 +116,7 @@ pub(super) fn encode(
     let entries = json!(entries).to_string();
     let notes = notes(inventory);
     let bytes_of = |field: &str| notes.get(field).map_or(0, String::len);
-    let bytes = entries.len() + bytes_of("ran") + bytes_of("release");
+    let bytes = entries.len() + bytes_of("ran") + bytes_of("release") + bytes_of("inUse");
     if bytes > MAX_ENTRIES_BYTES {
         return Err(Error::InventoryTooLarge {
             application: application.to_string(),
@@ -183,6 +186,7 @@ pub(super) fn decode(object: &Value) -> Result<(String, Inventory), Error> {
             files: noted(object, "files")?,
             ran: ran(noted(object, "ran")?.unwrap_or_default()),
             release: noted(object, "release")?,
+            in_use: noted(object, "inUse")?.unwrap_or_default(),
         },
     };
     Ok((application.to_owned(), inventory))
@@ -277,6 +281,7 @@ mod tests {
                 }),
                 ran: BTreeMap::from([(key("batch", "Job", "shop", "move"), "d1".to_owned())]),
                 release: None,
+                in_use: BTreeSet::new(),
             },
         }
     }
@@ -287,6 +292,15 @@ mod tests {
         insta::assert_snapshot!(object["data"]["entries"].as_str().unwrap(),
             @r#"{"apps/v1":{"Deployment":{"shop":["a","b"]}},"v1":{"Namespace":{"":["shop"]}}}"#);
         assert_eq!(decode(&object).unwrap(), ("shop".to_owned(), sample()));
+    }
+
+    #[test]
+    fn deletions_that_wait_for_pods_are_stored() {
+        let mut inventory = sample();
+        inventory.notes.in_use = BTreeSet::from([key("", "Secret", "shop", "old")]);
+        assert_ne!(fingerprint(&inventory), fingerprint(&sample()));
+        let object = encode(&"shop".into(), "regraft-system", &name("shop"), &inventory).unwrap();
+        assert_eq!(decode(&object).unwrap().1, inventory);
     }
 
     #[test]

@@ -11,6 +11,7 @@ mod admission;
 mod adopting;
 mod applying;
 mod connection;
+mod controllers;
 mod foreign;
 mod letting_go;
 mod moving_in;

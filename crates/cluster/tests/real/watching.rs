@@ -170,7 +170,8 @@ async fn a_pod_keeps_only_the_placement_that_decides_whether_it_can_move() {
     assert_eq!(
         seen.0["spec"],
         json!({"containers": [container], "tolerations": tolerations, "affinity": {"nodeAffinity": required},
-            "volumes": [{"persistentVolumeClaim": {"claimName": "b"}}], "priority": 0, "restartPolicy": "Always"})
+            "volumes": [{"persistentVolumeClaim": {"claimName": "b"}}], "priority": 0, "restartPolicy": "Always",
+            "references": ["ConfigMap/a", "ConfigMap/kube-root-ca.crt", "PersistentVolumeClaim/b", "ServiceAccount/default"]})
     );
     world.cluster.stop().await;
 }

@@ -22,6 +22,9 @@ pub(super) fn judge(object: &Object, profile: Profile) -> Verdict {
     if suspended && profile != Profile::Kstatus {
         return verdict(Health::Suspended, "JobSuspended", "is suspended", "");
     }
+    if profile == Profile::Regraft && object.number("/spec/parallelism") == Some(0) {
+        return verdict(Health::Suspended, "JobPaused", "has a parallelism of 0", "");
+    }
     match (profile, object.text("/status/startTime")) {
         (Profile::Kstatus | Profile::Regraft, "") => {
             waits("JobNotStarted", "has not started", ".status.startTime")

@@ -22,6 +22,7 @@ mod survey;
 mod words;
 
 pub use expression::Fault;
+pub use storage::WAITS_FOR_CONSUMER;
 
 use expression::Expression;
 use facts::{Conditions, verdict};

@@ -38,6 +38,12 @@ pub(super) fn judge(object: &Object, profile: Profile, now: Timestamp) -> Verdic
             ".status.phase",
         ),
         "Running" => running(object, profile, always),
+        "Pending" if profile == Profile::Regraft && is_gated(object) => verdict(
+            Health::Suspended,
+            "SchedulingGated",
+            "waits for its scheduling gates",
+            "",
+        ),
         "Pending" => pending(object, profile, now),
         "" if profile != Profile::Argo => waits(
             "PodNotObserved",
@@ -51,6 +57,10 @@ pub(super) fn judge(object: &Object, profile: Profile, now: Timestamp) -> Verdic
             ".status.phase",
         ),
     }
+}
+
+fn is_gated(pod: &Object) -> bool {
+    !pod.list("/spec/schedulingGates").is_empty()
 }
 
 fn running(object: &Object, profile: Profile, always: bool) -> Verdict {

@@ -8,6 +8,7 @@ use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::config::{Conflicts, DeletionPolicy, HandsOff, Mode, Policy, Prune};
 use regraft_model::field::FieldPath;
 use regraft_model::inventory::Doubt;
+use regraft_model::ownership::{LEFT_FIELDS_ANNOTATION, controller_fields, to_apply};
 use regraft_model::{Application, Location, Object, ObjectKey, Revision, TargetKey};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -123,7 +124,13 @@ impl Bench {
         for staged in request.stages.into_iter().flat_map(|stage| stage.objects) {
             let key = staged.object.key();
             let mut live = self.live.remove(&key).map_or(json!({}), |object| object.0);
-            merge(&mut live, &staged.object.0);
+            let before = Object(live.clone());
+            let written = controller_fields(&before);
+            let sent = to_apply(&staged.object, Some((&before, &written)), &staged.leave);
+            if let Some(Value::Object(annotations)) = live.pointer_mut("/metadata/annotations") {
+                annotations.remove(LEFT_FIELDS_ANNOTATION);
+            }
+            merge(&mut live, &sent.0);
             self.live.insert(key, Object(live));
             writes += 1;
         }

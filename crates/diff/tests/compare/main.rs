@@ -5,5 +5,6 @@ mod generated;
 mod leaving;
 mod neighbours;
 mod properties;
+mod readers;
 mod unread;
 mod writing;

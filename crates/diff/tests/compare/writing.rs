@@ -224,12 +224,32 @@ fn a_field_that_somebody_else_writes_whatever_we_do_is_his() {
     bench
         .ceded
         .insert(differs[0].0.clone(), BTreeSet::from([path]));
-    assert_eq!(bench.compare().request, None);
+    bench.settle();
+    // Another member knows only what the object says.
+    bench.ceded.clear();
     bench.objects[0]["spec"]["paused"] = json!(true);
-    let request = bench.compare().request.unwrap();
-    assert_eq!(
-        request.stages[0].objects[0].object.number("/spec/replicas"),
-        Some(9)
+    bench.settle();
+    assert_eq!(bench.live_mut("web")["spec"]["replicas"], 9);
+    bench.objects[0]["spec"]["replicas"] = json!(3);
+    assert_eq!(bench.settle().notices, []);
+    assert_eq!(bench.live_mut("web")["spec"]["replicas"], 3);
+}
+
+#[test]
+fn what_a_controller_wrote_is_no_drift_and_is_named() {
+    let mut bench = Bench::new(vec![deployment("web")]);
+    bench.settle();
+    bench.live_mut("web")["spec"]["replicas"] = json!(0);
+    bench.live_mut("web")["metadata"]["managedFields"] =
+        json!([{"manager": "flagger", "written": [".spec.replicas"]}]);
+    let comparison = bench.compare();
+    assert_eq!(comparison.request, None);
+    insta::assert_snapshot!(comparison.notices[0].message, @"Deployment.apps shop/web: regraft leaves .spec.replicas to flagger until Git changes that field");
+    bench.objects[0]["spec"]["replicas"] = json!(3);
+    assert!(
+        bench.compare().out_of_sync[0]
+            .1
+            .contains(&".spec.replicas".to_owned())
     );
 }
 

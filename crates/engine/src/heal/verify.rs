@@ -143,7 +143,8 @@ impl Engine {
             if !answers_well(incident, cluster, status) {
                 return None;
             }
-            healthy_since = healthy_since.max(status.is_well_since()?).max(applied.at);
+            let well_since = crate::target::well_since_for(plan, status)?;
+            healthy_since = healthy_since.max(well_since).max(applied.at);
         }
         if is_step_back(incident, plan) {
             return Some(climb(step, ""));

@@ -1,5 +1,6 @@
 //! The live objects of one cluster. Most of them wait packed; a few are read as a whole again and again, and stay parsed.
 
+use super::ObservedCluster;
 use regraft_diff::LiveObjects;
 use regraft_model::object::{Object, ObjectKey};
 use regraft_model::packed::Packed;
@@ -126,6 +127,25 @@ impl Live {
 impl LiveObjects for Live {
     fn get(&self, key: &ObjectKey) -> Option<&Object> {
         Live::get(self, key)
+    }
+}
+
+/// The live objects, and the pods that may read them.
+impl LiveObjects for ObservedCluster {
+    fn get(&self, key: &ObjectKey) -> Option<&Object> {
+        self.live.get(key)
+    }
+
+    fn pods(&self, namespace: &str) -> Option<Vec<&Object>> {
+        if self.hidden_pods().is_some() {
+            return None;
+        }
+        if !namespace.is_empty() {
+            return Some(self.pods_in(namespace));
+        }
+        let keys = self.live.keys();
+        let pods = keys.filter(|key| key.group.is_empty() && key.kind == "Pod");
+        Some(pods.filter_map(|key| self.live.get(key)).collect())
     }
 }
 

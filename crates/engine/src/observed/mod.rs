@@ -1,6 +1,7 @@
 //! One cluster as it was last told: objects, who owns whom, and whether that can be trusted now.
 
 mod autoscalers;
+mod claims;
 mod events;
 mod foreign;
 mod kinds;
@@ -284,18 +285,20 @@ impl ObservedCluster {
         }
     }
 
-    /// Only an event shows that a pod cannot mount a volume. Other events wait for the next look.
+    /// Only an event shows that a pod cannot mount a volume, or that a claim gets none. Other events wait for the next look.
     fn concerned_by(&self, event: &Object) -> Touched {
-        if event.text("/reason") != "FailedMount" {
-            return Touched::nothing();
-        }
-        let pod = self.live.get(&ObjectKey {
+        let kind = match event.text("/reason") {
+            "FailedMount" => "Pod",
+            claims::PROVISIONING_FAILED => "PersistentVolumeClaim",
+            _ => return Touched::nothing(),
+        };
+        let object = self.live.get(&ObjectKey {
             group: String::new(),
-            kind: "Pod".to_owned(),
+            kind: kind.to_owned(),
             namespace: event.text("/involvedObject/namespace").to_owned(),
             name: event.text("/involvedObject/name").to_owned(),
         });
-        pod.map_or_else(Touched::nothing, |it| self.owner_of(it))
+        object.map_or_else(Touched::nothing, |object| self.owner_of(object))
     }
 
     fn differing_inventories(&self, before: &BTreeMap<String, Inventory>) -> Touched {

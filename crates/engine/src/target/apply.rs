@@ -54,6 +54,9 @@ impl TargetMemory {
                 self.dwell.forget(&key);
                 self.health = None;
             }
+            if written == Written::Unchanged {
+                self.rivals.forget_rounds(&key);
+            }
             let sent = self.in_flight.as_ref();
             if sent.is_none_or(|sent| !sent.gone.contains(&key)) {
                 self.known_equal.insert(key, KnownEqual::of(&object));
@@ -117,7 +120,8 @@ impl Engine {
                         left_to_others(object, path),
                     );
                 }
-                memory.wake = now;
+                // The fight is over. The next apply notes the fields in their objects, and must not wait.
+                (memory.wake, memory.calm_until) = (now, now);
                 return sync(SyncState::OutOfSync, APPLYING, work.differs);
             }
         }
@@ -188,6 +192,10 @@ impl Engine {
             .installation
             .clone_from(&request.inventory.installation);
         union.notes.begin_release(&request.inventory.notes);
+        if union.entries.is_empty() {
+            // The edge stores the files with the first list, also if the apply then fails.
+            union.notes.files.clone_from(&request.inventory.notes.files);
+        }
         union.entries.extend(request.inventory.entries.clone());
         let inventories = observed.inventories.get_or_insert_default();
         inventories.insert(target.application.0.clone(), union);

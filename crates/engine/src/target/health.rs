@@ -16,15 +16,14 @@ use regraft_diff::health::{Profile, Rules};
 use regraft_model::config::Application;
 use regraft_model::diagnosis::Layer;
 use regraft_model::finding::{
-    AppliedInputs, Change, EarlierInputs, FailureClass, Finding, Symptom, SyncState, TargetStatus,
-    Trouble,
+    AppliedInputs, Change, FailureClass, Finding, Symptom, SyncState, TargetStatus, Trouble,
 };
 use regraft_model::health::Health;
 use regraft_model::object::{Object, ObjectKey};
 use regraft_model::source::TreeId;
 use regraft_model::time::{Seconds, Timestamp};
-use regraft_state::command::TROUBLE_FORMAT;
-use std::collections::BTreeMap;
+use regraft_state::command::{STATUS_FORMAT, TROUBLE_FORMAT};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How long after a change what it replaced may still be named as the likely way back. A leak takes hours to show.
 pub(crate) const LIKELY_CAUSE: Seconds = Seconds(24 * 3600);
@@ -112,6 +111,7 @@ impl Engine {
             status.health_message.clone_from(&status.sync.message);
             memory.health = None;
             memory.well_since = None;
+            memory.unhealthy.interrupt();
             status.health_since = now;
             return;
         };
@@ -135,7 +135,7 @@ impl Engine {
             interval: self.metrics_of(&status.key.cluster).interval,
         };
         let (mut health, mut message) = court.worst(memory, status);
-        let is_well = court.judge_workloads(memory, status) && status.unfinished.is_none();
+        let unhealthy = court.judge_workloads(memory, status);
         if status.unfinished.is_some() && health < Health::Progressing {
             (health, message) = (Health::Progressing, status.sync.message.clone());
         }
@@ -161,7 +161,15 @@ impl Engine {
         };
         memory.health = Some((health, since));
         status.health_since = since;
-        let is_well = is_well && !memory.bystanders.are_worse();
+        let is_rest_well = status.unfinished.is_none() && !memory.bystanders.are_worse();
+        let is_well = is_rest_well && unhealthy.is_empty();
+        if self.view.format >= STATUS_FORMAT {
+            memory.unhealthy.update(now, rendered, &unhealthy, status);
+        }
+        if !is_rest_well {
+            memory.unhealthy.interrupt();
+            status.unsettled.others_well_since = None;
+        }
         memory.well_since = is_well.then(|| memory.well_since.unwrap_or(now));
         status.well_since = memory.well_since.filter(|_| court.tells_troubles);
         if !court.tells_troubles {
@@ -171,32 +179,40 @@ impl Engine {
 }
 
 impl Court<'_> {
-    /// Takes down what fails, and whether every workload does its work.
-    fn judge_workloads(&self, memory: &mut TargetMemory, status: &mut TargetStatus) -> bool {
+    /// Takes down what fails, and returns the workloads that do not do their work.
+    fn judge_workloads(
+        &self,
+        memory: &mut TargetMemory,
+        status: &mut TargetStatus,
+    ) -> BTreeSet<ObjectKey> {
         let is_wanted = |key: &ObjectKey| self.rendered.inputs.contains_key(key);
         memory.dwell.keep_only(is_wanted);
         memory.workloads.keep_only(is_wanted);
         // At first those that another member reported, or this one before it was started anew.
         let reported = std::mem::take(&mut status.troubles);
         let mut troubles = memory.troubles.take().unwrap_or(reported);
-        let mut all_well = true;
+        let mut unhealthy = BTreeSet::new();
         for key in self.rendered.inputs.keys() {
             let trouble = troubles.remove(&key.to_string());
             let Some(workload) = self.observed.live.get(key) else {
                 memory.dwell.forget(key);
-                all_well &= self.made.is_some_and(|made| made.contains_key(key));
+                if !self.made.is_some_and(|made| made.contains_key(key)) {
+                    unhealthy.insert(key.clone());
+                }
                 continue;
             };
             if is_service(key) {
                 if let Some(trouble) = self.judge_service(memory, status, (key, workload), trouble)
                 {
-                    all_well = false;
+                    unhealthy.insert(key.clone());
                     status.troubles.insert(key.to_string(), trouble);
                 }
                 continue;
             }
             let (trouble, is_well) = self.judge_one(memory, status, (key, workload), trouble);
-            all_well &= is_well;
+            if !is_well {
+                unhealthy.insert(key.clone());
+            }
             if let Some(trouble) = trouble {
                 status.troubles.insert(key.to_string(), trouble);
             }
@@ -207,7 +223,7 @@ impl Court<'_> {
             .excuses
             .prolong(&mut status.findings, self.now, confirm_for);
         status.findings.retain(|it| !is_unready_with_node(it));
-        all_well
+        unhealthy
     }
 
     fn judge_one(
@@ -449,76 +465,10 @@ pub(super) fn change_of(status: &TargetStatus, workload: &ObjectKey, inputs: &st
     let earlier = status.earlier.get(&key);
     match (&status.verified, status.verified_inputs.get(&key)) {
         (None, _) => Change::Unknown,
+        _ if status.unsettled.unverified.contains(&key) => Change::Unknown,
         (Some(_), Some(verified)) if verified == inputs => Change::Unchanged,
         // What ran since before the newest verified inputs was good as well.
         (Some(_), _) if earlier.is_some_and(|it| it.inputs == inputs) => Change::Unchanged,
         (Some(_), _) => Change::Changed,
-    }
-}
-
-/// Takes the applied inputs as verified when they were well for the policy's window without a break.
-/// Returns when to look again, while the window still runs.
-pub(super) fn verify_revision(
-    engine: &Engine,
-    now: Timestamp,
-    status: &mut TargetStatus,
-) -> Option<Timestamp> {
-    let well = status
-        .is_well_since()
-        .filter(|_| status.sync.state == SyncState::Synced && status.findings.is_empty())
-        // Metrics may say of a new version what Kubernetes does not see.
-        .filter(|_| status.troubles.is_empty());
-    let (Some(well_since), Some(applied)) = (well, status.applied.clone()) else {
-        return None;
-    };
-    // The same files applied again, as after a revert, are verified again: what broke may not have been the files.
-    if status.verified.as_ref() == Some(&applied) {
-        return None;
-    }
-    let application = engine.application(&status.key.application)?;
-    let rendered = engine.rendered.of(&status.key)?;
-    if rendered.tree != applied.tree {
-        return None;
-    }
-    let verify_for = application.policy.verify_for;
-    let measured_for = engine.measured_for(status, rendered, &application.policy);
-    let until = well_since
-        .max(applied.at)
-        .plus(verify_for.max(measured_for));
-    if now < until {
-        return Some(until);
-    }
-    let inputs = rendered
-        .inputs
-        .iter()
-        .map(|(key, digest)| (key.to_string(), digest.clone()))
-        .collect();
-    if engine.view.format >= TROUBLE_FORMAT {
-        keep_earlier(status, &inputs, &applied);
-    }
-    status.verified_inputs = inputs;
-    status.verified = Some(applied);
-    None
-}
-
-/// Remembers what workloads were verified with before other inputs are.
-fn keep_earlier(
-    status: &mut TargetStatus,
-    inputs: &BTreeMap<String, String>,
-    applied: &AppliedInputs,
-) {
-    status.earlier.retain(|key, _| inputs.contains_key(key));
-    let Some(verified) = &status.verified else {
-        return;
-    };
-    for (key, before) in &status.verified_inputs {
-        if inputs.get(key).is_some_and(|now| now != before) {
-            let earlier = EarlierInputs {
-                inputs: before.clone(),
-                verified: verified.clone(),
-                until: applied.at,
-            };
-            status.earlier.insert(key.clone(), earlier);
-        }
     }
 }

@@ -2,6 +2,7 @@
 
 use super::apply::{APPLYING, Work};
 use super::release::{being_prepared, record};
+use super::rivals::is_drift;
 use super::waves::is_at_work;
 use super::{Look, TargetMemory};
 use crate::Engine;
@@ -11,7 +12,8 @@ use crate::source::{Rendered, Tracked};
 use regraft_diff::health::Profile;
 use regraft_diff::waves::{Progress, Unfinished, compare_in_waves};
 use regraft_diff::{
-    Claim, ClusterState, Comparison, Complete, Desired, Neighbours as _, Notice, compare,
+    Claim, ClusterState, Comparison, Complete, Desired, Neighbours as _, Notice, STILL_IN_USE,
+    compare,
 };
 use regraft_model::InvariantId;
 use regraft_model::apply::{ApplyRequest, Inventory};
@@ -21,11 +23,13 @@ use regraft_model::id::{RepositoryName, TargetKey};
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, Object, ObjectKey};
 use regraft_model::problem::Severity;
 use regraft_model::source::TreeId;
-use regraft_model::time::Timestamp;
+use regraft_model::time::{Seconds, Timestamp};
 use std::collections::BTreeSet;
 
 /// Characters of a tree's id that a confirmation of deletions carries.
 const OCCASION_CHARS: usize = 12;
+/// Interval at which a deletion checks whether the pods that read the object are gone.
+const CHECK_READERS: Seconds = Seconds(5);
 
 impl TargetMemory {
     /// What Git does not name any more stays, as long as not all of Git could be read (I5).
@@ -92,12 +96,16 @@ impl Engine {
         }
         let (shared, is_known) = self.shared(target, rendered);
         comparison.notices.extend(shared);
-        comparison.notices.extend(memory.rivals.notice());
         comparison.notices.extend(rendered.unset_variables());
         if let Some(request) = &mut comparison.request {
             request
                 .seeded_chart
                 .clone_from(&rendered.files.seeded_chart);
+        }
+        let mut notices = comparison.notices.iter();
+        if notices.any(|notice| notice.reason == STILL_IN_USE) {
+            // No event wakes the target for the pods of a deleted workload, or of another application.
+            memory.wake = memory.wake.min(now.plus(CHECK_READERS));
         }
         let waits = comparison.waits_for_neighbours || !is_known;
         let mut look = judge(rendered, &comparison);
@@ -127,6 +135,7 @@ impl Engine {
         let Some(request) = comparison.request else {
             if look.in_sync_with.is_some() {
                 memory.failed.clear();
+                memory.rivals.forget_ceded();
             }
             return look;
         };
@@ -138,7 +147,11 @@ impl Engine {
         });
         let has_errors = rendered.is_some_and(Rendered::has_errors);
         // Only an object that is not what it was is drift; what leaves is handed over or ends in its own time.
-        let is_drift = was_synced && !comparison.out_of_sync.is_empty();
+        let is_drift = was_synced
+            && comparison
+                .out_of_sync
+                .iter()
+                .any(|(_, paths)| is_drift(paths));
         let work = Work::new(request, comparison.out_of_sync);
         if is_drift && self.leaves_drift(target, memory) {
             look.sync = work.left_alone();
@@ -246,7 +259,7 @@ impl Engine {
             neighbours: &self.others(target),
         };
         let cluster = ClusterState {
-            live: &observed.live,
+            live: observed,
             unseen: &|key| observed.is_unseen(key),
             scaled: &observed.scaled,
             known_equal: &memory.known_equal,

@@ -23,10 +23,13 @@ mod rivals;
 mod rollout;
 mod tell;
 mod trouble;
+mod unsettled;
+mod verified;
 mod waves;
 
 pub(crate) use health::has_likely_cause;
 pub(crate) use operate::{InGit, is_only_tidying};
+pub(crate) use unsettled::well_since_for;
 
 use crate::Engine;
 use crate::effect::{Effect, prevented};
@@ -87,6 +90,7 @@ pub(crate) struct TargetMemory {
     /// Since when every workload does its work and nothing else is worse than before.
     well_since: Option<Timestamp>,
     workloads: trouble::Workloads,
+    unhealthy: unsettled::UnhealthyWorkloads,
     /// The troubles that were told last, by the workload's key.
     troubles: Option<BTreeMap<String, Trouble>>,
     bystanders: health::Bystanders,
@@ -143,6 +147,7 @@ impl TargetMemory {
         self.noticed = notices::Noticed::default();
         self.health = None;
         self.well_since = None;
+        self.unhealthy.interrupt();
         // What was reported holds, unless a person forgets the cluster.
         self.troubles = None;
         self.workloads.interrupt();

@@ -1,12 +1,12 @@
 //! Fields that somebody else writes again each time they are put back.
 //!
-//! Drift is put back at once. What comes back a few times in a row is another program's work: the field is left to it, and
-//! people are told. New files, or another configuration, begin anew. Assumptions: what is written down there can be lost;
-//! then it costs a few more writes.
+//! regraft restores drift at once. A field that comes back a few times in a row is a program's work, and regraft leaves it. The
+//! next apply notes that in the object (`model::ownership`), where it holds until Git changes the field. Assumptions: the counts
+//! here can be lost; that costs a few more writes.
 
-use regraft_diff::Notice;
-use regraft_model::field::FieldPath;
+use regraft_model::field::{FieldPath, Step};
 use regraft_model::object::ObjectKey;
+use regraft_model::ownership::LEFT_FIELDS_ANNOTATION;
 use regraft_model::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +41,7 @@ impl Rivals {
             .retain(|_, rounds| now.millis_since(rounds.last) < window_ms);
         let mut ceded = Vec::new();
         for (object, paths) in differs {
-            for path in paths {
+            for path in paths.iter().filter(|path| !is_left_fields(path)) {
                 let place = (object.clone(), path.clone());
                 if self.rounds.len() >= MAX_FIELDS && !self.rounds.contains_key(&place) {
                     continue;
@@ -59,6 +59,7 @@ impl Rivals {
                 }
             }
         }
+        self.rounds.retain(|_, rounds| rounds.times <= MAX_ROUNDS);
         for (object, path) in &ceded {
             self.ceded
                 .entry(object.clone())
@@ -68,26 +69,19 @@ impl Rivals {
         ceded
     }
 
-    /// The fields that are left to others.
+    /// The fields that are left to others, until their objects say so.
     pub(super) fn ceded(&self) -> &BTreeMap<ObjectKey, BTreeSet<FieldPath>> {
         &self.ceded
     }
 
-    /// What people should know of it.
-    pub(super) fn notice(&self) -> Option<Notice> {
-        let ceded = self.ceded.iter();
-        let mut ceded =
-            ceded.flat_map(|(object, paths)| paths.iter().map(move |path| (object, path)));
-        let (object, path) = ceded.next()?;
-        let more = match ceded.count() {
-            0 => String::new(),
-            more => format!("; and {more} more fields"),
-        };
-        Some(Notice {
-            reason: "LeftToOthers",
-            message: left_to_others(object, path) + &more,
-            is_final: false,
-        })
+    /// The objects name the fields that are left to others now.
+    pub(super) fn forget_ceded(&mut self) {
+        self.ceded.clear();
+    }
+
+    /// The server found an object equal to Git: it only spells some values differently.
+    pub(super) fn forget_rounds(&mut self, object: &ObjectKey) {
+        self.rounds.retain(|(key, _), _| key != object);
     }
 
     /// Git, or its configuration, says something else: nobody has written against that yet.
@@ -96,11 +90,22 @@ impl Rivals {
     }
 }
 
+/// Whether an object that differs in these paths needs more than a note of the fields that are left to others.
+pub(super) fn is_drift(paths: &[String]) -> bool {
+    !matches!(paths, [only] if is_left_fields(only))
+}
+
+fn is_left_fields(path: &str) -> bool {
+    let steps = ["metadata", "annotations", LEFT_FIELDS_ANNOTATION];
+    let steps = steps.map(|name| Step::Field(name.to_owned()));
+    FieldPath::parse(path).is_ok_and(|path| path.steps() == steps)
+}
+
 /// That a field is left to whoever writes it.
 pub(super) fn left_to_others(object: &ObjectKey, path: &FieldPath) -> String {
     format!(
-        "{object}: something in the cluster writes {path} again each time it is put back, and it is left as it is; remove \
-         the field from Git, or name it in `ignoreDifferences`"
+        "{object}: something in the cluster writes {path} again each time regraft restores it; regraft leaves the field until \
+         Git changes it"
     )
 }
 

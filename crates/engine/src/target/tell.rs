@@ -1,12 +1,12 @@
 //! Turns a look at a target into its status, and reports it when it is news.
 
 use super::waves::HOOK_FAILED;
-use super::{LOOK_AGAIN_CALM_MS, LOOK_AGAIN_MS, Look, TargetMemory, health};
+use super::{LOOK_AGAIN_CALM_MS, LOOK_AGAIN_MS, Look, TargetMemory, verified};
 use crate::Engine;
 use crate::effect::{Effect, Level, prevented, say};
 use crate::intent::Intent;
 use regraft_model::diagnosis::Clue;
-use regraft_model::finding::{AppliedInputs, SyncState, SyncStatus, TargetStatus};
+use regraft_model::finding::{AppliedInputs, SyncState, SyncStatus, TargetStatus, Unsettled};
 use regraft_model::{
     ApplicationName, Fence, Health, InvariantId, Mode, Policy, Seconds, SignalClass, TargetKey,
     Timestamp,
@@ -45,6 +45,10 @@ impl Engine {
             verified_inputs: before.verified_inputs.clone(),
             earlier: before.earlier.clone(),
             troubles: before.troubles.clone(),
+            unsettled: Unsettled {
+                others_well_since: None,
+                ..before.unsettled.clone()
+            },
             workloads: before.workloads,
             ..TargetStatus::default()
         };
@@ -65,6 +69,7 @@ impl Engine {
             });
             memory.health = None;
             memory.well_since = None;
+            memory.unhealthy.interrupt();
         }
         status.answered_sync = self.answered_sync(target, &status.sync, before.answered_sync);
         let asks =
@@ -111,7 +116,7 @@ impl Engine {
         if let Some(at) = memory.workloads.next_deadline(now, quiet) {
             memory.wake = memory.wake.min(at);
         }
-        if let Some(at) = health::verify_revision(self, now, status) {
+        if let Some(at) = verified::verify_revision(self, now, status) {
             memory.wake = memory.wake.min(at);
         }
         // What was due already and was not looked at now cannot be: it does not hasten anything.
@@ -188,6 +193,7 @@ impl TargetMemory {
     fn cannot_judge(&mut self, now: Timestamp, why: String, status: &mut TargetStatus) {
         self.dwell.interrupt();
         self.workloads.interrupt();
+        self.unhealthy.interrupt();
         (self.health, self.well_since) = (None, None);
         status.health = Health::Unknown;
         status.health_since = now;

@@ -4,6 +4,8 @@ use crate::desk::{Desk, FIRST, REPOSITORY, configured_with, target};
 use regraft_engine::{Effect, Event};
 use regraft_model::finding::SyncStatus;
 use regraft_model::git::Relation;
+use regraft_model::object::Object;
+use regraft_model::ownership::left_fields;
 use regraft_state::command::Command;
 use serde_json::{Value, json};
 
@@ -79,7 +81,7 @@ fn a_field_that_somebody_writes_again_each_time_is_left_to_him() {
         for _ in 0..20 {
             desk.wait(1000);
         }
-        if desk.applying.is_none() {
+        if !left_fields(&Object(desk.wanted("ConfigMap"))).is_empty() {
             break;
         }
         rounds += 1;
@@ -87,6 +89,11 @@ fn a_field_that_somebody_writes_again_each_time_is_left_to_him() {
         desk.apply_succeeds();
     }
     assert_eq!(rounds, 4);
+    assert_eq!(sync(&desk).reason, "Applying", "a note is no correction");
+    // The edge fills in the live value.
+    let noted = edited(&desk.wanted("ConfigMap"), 14);
+    desk.applying.as_mut().unwrap().stages[0].objects[0].object = Object(noted);
+    desk.apply_succeeds();
     desk.wait(1000);
     let told = sync(&desk);
     assert_eq!(

@@ -42,6 +42,7 @@ mod upkeep;
 mod values;
 mod verification;
 mod vetoes;
+mod waiting;
 mod ward;
 mod waves;
 mod yard;

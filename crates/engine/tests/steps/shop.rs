@@ -71,12 +71,22 @@ impl Shop {
 
     /// The same, with more fields in its configuration.
     pub(crate) fn verified_with(more: &str) -> Self {
+        let mut shop = Self::unverified(more);
+        shop.push(GOOD, "s", &manifest(1, 1));
+        shop.pod("1", running(), true);
+        shop.wait(20);
+        assert!(shop.status().verified.is_some(), "{:?}", shop.status());
+        shop
+    }
+
+    /// Before its first workload is pushed.
+    pub(crate) fn unverified(more: &str) -> Self {
         let mut desk = Desk::new("main");
         desk.raise_format();
         desk.configuration = configuration(more);
         desk.until_applying();
         desk.apply_succeeds();
-        let mut shop = Self {
+        Self {
             desk,
             restarts: 0,
             ended: json!({"exitCode": 1}),
@@ -85,12 +95,7 @@ impl Shop {
             ready_changed: None,
             deployment: json!(null),
             autoscaler: json!(null),
-        };
-        shop.push(GOOD, "s", &manifest(1, 1));
-        shop.pod("1", running(), true);
-        shop.wait(20);
-        assert!(shop.status().verified.is_some(), "{:?}", shop.status());
-        shop
+        }
     }
 
     fn read(&mut self, revision: &str, tree: &str, text: &str) {
@@ -98,7 +103,8 @@ impl Shop {
         asked.extend(self.tell_lists());
         assert!(
             asked.iter().any(|it| matches!(it, Effect::Apply(_))),
-            "{asked:?}"
+            "{asked:?} {:?}",
+            self.status().sync
         );
     }
 

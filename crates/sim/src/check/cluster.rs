@@ -8,6 +8,7 @@ use regraft_model::apply::ApplyRequest;
 use regraft_model::object::{
     APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION, Object, ObjectKey,
 };
+use regraft_model::ownership::LEFT_FIELDS_ANNOTATION;
 use regraft_model::source::{BlobId, Revision};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -187,7 +188,11 @@ fn without_marks(object: &Object) -> Value {
         ("labels", &[APPLICATION_LABEL][..]),
         (
             "annotations",
-            &[INSTALLATION_ANNOTATION, DIGEST_ANNOTATION][..],
+            &[
+                INSTALLATION_ANNOTATION,
+                DIGEST_ANNOTATION,
+                LEFT_FIELDS_ANNOTATION,
+            ][..],
         ),
     ] {
         let empty = match metadata.get_mut(folder) {

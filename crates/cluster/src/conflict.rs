@@ -1,0 +1,125 @@
+//! Settles the conflicts of one apply: controllers keep their fields, and people's edits give way to Git.
+//!
+//! Expected flow: a dry run without force; on a conflict, read the object and merge it (`model::ownership`); force what remains.
+//! Guarantees: a forced write names the resource version that was merged, so it overwrites no later write of a controller.
+//! Errors: the server's refusal. Conflicts with Flux and Argo CD, and in objects that regraft has never applied, need
+//! `conflicts: Force`.
+
+use crate::attempt::body;
+use crate::classify::{Contenders, contenders};
+use crate::connection::Connection;
+use crate::discovery::Resource;
+use crate::error::Error;
+use crate::request::{self, Effect, Ownership};
+use crate::traffic::Verb;
+use crate::writers;
+use regraft_model::Object;
+use regraft_model::apply::StagedObject;
+use regraft_model::config::Conflicts;
+use regraft_model::object::{DIGEST_ANNOTATION, FIELD_MANAGER, INSTALLATION_ANNOTATION};
+use regraft_model::ownership::{APPLIED_FIELDS_ANNOTATION, LEFT_FIELDS_ANNOTATION, to_apply};
+use serde_json::Value;
+use std::sync::Arc;
+use writers::Scope;
+
+/// An object that is ready to be applied.
+pub(crate) struct Settled {
+    /// With the values that other writers keep.
+    pub(crate) staged: StagedObject,
+    /// The resource version on which the apply takes fields by force; none if it needs no force.
+    pub(crate) forced_on: Option<String>,
+    /// The server's answer to the dry run.
+    pub(crate) answer: Result<Value, Error>,
+}
+
+/// Sends dry runs until the object has no conflict that regraft may resolve. Errors: the live object cannot be read.
+pub(crate) async fn settle(
+    connection: &Connection,
+    (resource, path): (&Arc<Resource>, &str),
+    staged: &StagedObject,
+) -> Result<Settled, Error> {
+    let subject = &staged.object.key().to_string();
+    let read = move || async move {
+        match connection.get(path, subject).await {
+            Err(error) if error.is_not_found() => Ok(None),
+            other => other.map(|live| Some(Object(live))),
+        }
+    };
+    let dry_run = move |object: &Object, ownership: Ownership| {
+        let body = body(resource, object);
+        async move {
+            let request = request::apply(path, FIELD_MANAGER, body, Effect::DryRun, ownership)?;
+            connection.call(Verb::DryRun, subject, request).await
+        }
+    };
+    let mut live = None;
+    if staged.object.annotation(LEFT_FIELDS_ANNOTATION).is_some() {
+        // regraft may be the only owner of these fields, so no conflict would show them.
+        live = read().await?;
+    }
+    let mut object = merged(staged, live.as_ref());
+    let mut answer = dry_run(&object, Ownership::Respect).await;
+    let has_conflict = |error: &Error| contenders(error) != Contenders::None;
+    if live.is_none() && answer.as_ref().is_err_and(has_conflict) {
+        live = read().await?;
+        let unmerged = std::mem::replace(&mut object, merged(staged, live.as_ref()));
+        if object != unmerged {
+            answer = dry_run(&object, Ownership::Respect).await;
+        }
+    }
+    let forced_on = match (&answer, &live) {
+        (Err(error), Some(live)) if may_force(error, staged, live) => {
+            Some(live.resource_version().to_owned())
+        }
+        _ => None,
+    };
+    if forced_on.is_some() {
+        answer = dry_run(&object, Ownership::Take).await;
+    }
+    let staged = StagedObject {
+        object,
+        conflicts: staged.conflicts,
+        leave: staged.leave.clone(),
+    };
+    Ok(Settled {
+        staged,
+        forced_on,
+        answer,
+    })
+}
+
+/// Whether this installation has applied the object.
+pub(crate) fn is_ours(desired: &Object, live: &Value) -> bool {
+    let installation = desired.annotation(INSTALLATION_ANNOTATION);
+    let applied_by = live["metadata"]["annotations"][INSTALLATION_ANNOTATION].as_str();
+    installation.is_some() && installation == applied_by
+}
+
+fn merged(staged: &StagedObject, live: Option<&Object>) -> Object {
+    let desired = &staged.object;
+    let Some(live) = live else {
+        return to_apply(desired, None, &staged.leave);
+    };
+    let entries = writers::entries(&live.0["metadata"]["managedFields"]);
+    // Without fingerprints, a field that regraft owns too has the value of an earlier commit.
+    let knows_git = live.annotation(APPLIED_FIELDS_ANNOTATION).is_some()
+        || live.annotation(DIGEST_ANNOTATION) == desired.annotation(DIGEST_ANNOTATION);
+    let scope = if knows_git {
+        Scope::All
+    } else {
+        Scope::NotSharedWithUs
+    };
+    let written = writers::controller_fields(&entries, scope);
+    to_apply(desired, Some((live, &written)), &staged.leave)
+}
+
+/// Another GitOps tool would write its fields again, and an object that regraft never applied is somebody else's.
+fn may_force(error: &Error, staged: &StagedObject, live: &Object) -> bool {
+    match contenders(error) {
+        Contenders::None => false,
+        _ if staged.conflicts == Conflicts::Force => true,
+        Contenders::Ourselves => true,
+        Contenders::People => is_ours(&staged.object, &live.0),
+        Contenders::Tools => false,
+    }
+}
