@@ -254,7 +254,7 @@ fn suspended(
             let lifted_by = suspension.lifted_by();
             return Ok(Some(rejected(
                 RejectionReason::Suspended,
-                format!("{suspension}; {lifted_by} lets it go on"),
+                format!("{}; {lifted_by} lets it go on", suspension.verbatim()),
             )));
         }
     }

@@ -185,19 +185,22 @@ impl Suspension {
     }
 }
 
+impl Suspension {
+    /// The sentence as the state stores it in a rejection. Members of every version have to write the same bytes (I4).
+    pub(crate) fn verbatim(&self) -> String {
+        self.sentence(&self.actor, &self.reason)
+    }
+
+    fn sentence(&self, actor: &str, reason: &str) -> String {
+        let colon = if reason.is_empty() { "" } else { ": " };
+        let Self { subject, at, .. } = self;
+        format!("{actor} suspended {subject} at {at}{colon}{reason}")
+    }
+}
+
 impl fmt::Display for Suspension {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{} suspended {} at {}",
-            quoted(&self.actor),
-            self.subject,
-            self.at
-        )?;
-        match self.reason.as_str() {
-            "" => Ok(()),
-            reason => write!(f, ": {}", quoted(reason)),
-        }
+        f.write_str(&self.sentence(&quoted(&self.actor), &quoted(&self.reason)))
     }
 }
 

@@ -243,11 +243,12 @@ fn a_sync_of_what_is_suspended_is_refused_with_who_suspended_it_and_what_to_do()
     let mut machine = Machine::default();
     machine.run(Command::Suspend {
         subject: Subject::Application("shop".into()),
-        reason: "drill".to_owned(),
+        // The state stores the refusal, so every version has to write the reason as it is.
+        reason: "a `drill`".to_owned(),
     });
     let (reason, message) = refusal(sync(&mut machine));
     assert_eq!(reason, RejectionReason::Suspended);
-    for part in ["member/1", "drill", "`regraft resume shop`"] {
+    for part in ["member/1", "a `drill`", "`regraft resume shop`"] {
         assert!(message.contains(part), "{message}");
     }
     machine.run(Command::Suspend {
