@@ -82,10 +82,10 @@ fn in_target(incident: &Incident, status: &TargetStatus) -> Option<Unresolved> {
     let cluster = &status.key.cluster;
     let is_own = incident.targets.contains_key(cluster) || incident.signals.contains_key(cluster);
     // The same files open no second incident in another cluster. Any other cluster may be lost for good.
-    if !is_own && failing_since(status).is_none_or(|since| since > ended_at) {
+    let was_well = matches!(outcome, OutcomeKind::Verified | OutcomeKind::Recovered);
+    if !is_own && failing_since(status, was_well).is_none_or(|since| since > ended_at) {
         return None;
     }
-    let was_well = matches!(outcome, OutcomeKind::Verified | OutcomeKind::Recovered);
     let workloads = of_workloads(status, ended_at, was_well);
     let (state, fixes_count_from) = match incident.class {
         Class::Failure(class) => {
@@ -111,7 +111,8 @@ fn of_workloads(status: &TargetStatus, ended_at: Timestamp, was_well: bool) -> O
     let is_broken = !is_well && matches!(status.health, Health::Degraded | Health::Missing);
     // An object that was broken beside a service that was well is no part of its fault.
     let broken_since = (is_broken && !was_well).then_some(status.health_since);
-    let began = failing_since(status).into_iter().chain(broken_since).min();
+    let began = failing_since(status, was_well);
+    let began = began.into_iter().chain(broken_since).min();
     let fails_now = !status.findings.is_empty() || (!is_well && status.health != Health::Unknown);
     match began {
         Some(began) if fails_now && began <= ended_at => Some(Unresolved::Failing),
@@ -120,11 +121,18 @@ fn of_workloads(status: &TargetStatus, ended_at: Timestamp, was_well: bool) -> O
     }
 }
 
-/// Troubles count, because a crashing pod is ready now and then.
-fn failing_since(status: &TargetStatus) -> Option<Timestamp> {
-    let findings = status.findings.iter().map(|finding| finding.since);
-    let troubles = status.troubles.values().map(|trouble| trouble.since);
-    findings.chain(troubles).min()
+/// Troubles count, because a crashing pod is ready now and then. A service that was well beside an unsettled workload does not
+/// inherit that workload's fault.
+fn failing_since(status: &TargetStatus, was_well: bool) -> Option<Timestamp> {
+    let findings = status.findings.iter();
+    let findings = findings.map(|finding| (finding.symptom.workload.to_string(), finding.since));
+    let troubles = status.troubles.iter();
+    let troubles = troubles.map(|(workload, trouble)| (workload.clone(), trouble.since));
+    findings
+        .chain(troubles)
+        .filter(|(workload, _)| !was_well || !status.unsettled.workloads.contains(workload))
+        .map(|(_, since)| since)
+        .min()
 }
 
 fn of_signal(status: &TargetStatus, class: SignalClass, ended_at: Timestamp) -> Option<Unresolved> {

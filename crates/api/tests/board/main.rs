@@ -135,6 +135,16 @@ fn an_incident_is_unresolved_until_its_service_is_well_however_it_ended() {
 }
 
 #[test]
+fn an_unsettled_workload_keeps_its_own_incident_unresolved_and_no_verified_one() {
+    for (outcome, expected) in [("Verified", None), ("Escalated", Some(Unresolved::Failing))] {
+        let mut view = fleet();
+        add_incident(&mut view, "shop-5", "Ended", Some(outcome));
+        break_shop(&mut view, 1).unsettled.workloads = ["web".to_owned()].into();
+        assert_eq!(unresolved(&view).0, [expected], "{outcome}");
+    }
+}
+
+#[test]
 fn a_later_fault_reopens_no_incident_whose_service_was_well() {
     let mut view = fleet();
     add_incident(&mut view, "shop-5", "Ended", Some("Verified"));

@@ -354,12 +354,11 @@ impl Engine {
             return None;
         }
         let mut same_inputs = true;
-        for cluster in incident.targets.keys() {
+        for (cluster, findings) in &incident.targets {
             let key = TargetKey::new(&application.name, cluster);
             let status = self.view.statuses.get(&key)?;
-            let well_since = status
-                .is_well_since()
-                .filter(|_| status.sync.state == SyncState::Synced && status.findings.is_empty());
+            let well_since = crate::target::recovered_since(findings, status)
+                .filter(|_| status.sync.state == SyncState::Synced);
             if now < well_since?.plus(application.policy.confirm_for)
                 || !answers_well(incident, cluster, status)
             {

@@ -139,9 +139,10 @@ impl Engine {
     /// Whether each cluster of an incident runs the head, and is well.
     fn runs_well(&self, step: &Step<'_>) -> bool {
         let head = self.head_tree(step.application);
+        let plan = step.incident.plan.as_ref();
         let is_well = |status: &TargetStatus| {
             status.sync.state == SyncState::Synced
-                && status.is_well_since().is_some()
+                && plan.is_some_and(|plan| crate::target::well_since_for(plan, status).is_some())
                 && status.applied.as_ref().map(|applied| &applied.tree) == head.as_ref()
         };
         step.incident.signals.keys().all(|cluster| {

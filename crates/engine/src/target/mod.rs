@@ -29,7 +29,7 @@ mod waves;
 
 pub(crate) use health::has_likely_cause;
 pub(crate) use operate::{InGit, is_only_tidying};
-pub(crate) use unsettled::well_since_for;
+pub(crate) use unsettled::{recovered_since, well_since_for};
 
 use crate::Engine;
 use crate::effect::{Effect, prevented};

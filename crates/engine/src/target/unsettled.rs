@@ -7,7 +7,7 @@
 use super::health::{change_of, is_service};
 use crate::source::Rendered;
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::{ObjectKey, Plan, Timestamp, TreeId};
+use regraft_model::{Finding, ObjectKey, Plan, Timestamp, TreeId};
 use regraft_state::view::View;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -120,9 +120,25 @@ pub(super) fn left_unverified(
 pub(crate) fn well_since_for(plan: &Plan, status: &TargetStatus) -> Option<Timestamp> {
     let subject = plan.action.subject().map(|subject| subject.to_string());
     let restored = plan.undoes().restored_inputs.keys().cloned();
-    let repaired: BTreeSet<String> = restored.chain(subject).collect();
+    well_since_with(&restored.chain(subject).collect(), status)
+}
+
+/// Since when the failures of an incident are over in a target. A workload that never ran well does not keep the others' open.
+pub(crate) fn recovered_since(findings: &[Finding], status: &TargetStatus) -> Option<Timestamp> {
+    let name = |finding: &Finding| finding.symptom.workload.to_string();
     let unsettled = &status.unsettled;
-    let is_beside = !repaired.is_empty() && repaired.is_disjoint(&unsettled.workloads);
+    let failed = findings.iter().map(name);
+    let failed = failed.filter(|name| !unsettled.unverified.contains(name));
+    let failed: BTreeSet<String> = failed.collect();
+    let mut failing = status.findings.iter().map(name);
+    let only_unsettled_fail = failing.all(|name| unsettled.workloads.contains(&name));
+    well_since_with(&failed, status).filter(|_| only_unsettled_fail)
+}
+
+/// Since when these workloads, and all that are not unsettled, are well.
+fn well_since_with(workloads: &BTreeSet<String>, status: &TargetStatus) -> Option<Timestamp> {
+    let unsettled = &status.unsettled;
+    let is_beside = !workloads.is_empty() && workloads.is_disjoint(&unsettled.workloads);
     let others = unsettled.others_well_since.filter(|_| is_beside);
     status.is_well_since().or(others)
 }

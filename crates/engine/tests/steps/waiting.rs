@@ -102,6 +102,19 @@ fn a_bad_release_beside_a_workload_that_never_settles_is_blamed_and_its_repair_i
 }
 
 #[test]
+fn a_failure_beside_a_workload_that_never_settles_recovers_by_itself() {
+    let mut shop = stuck_from_the_start();
+    shop.crash("1");
+    shop.wait(20);
+    assert_eq!(shop.incidents(), 1);
+    shop.pod("1", running(), true);
+    shop.wait(120);
+    let ended = shop.desk.view().incidents.values().next().cloned().unwrap();
+    let outcome = ended.outcome.map(|outcome| outcome.kind);
+    assert_eq!(outcome, Some(OutcomeKind::Recovered), "{}", ended.waits_for);
+}
+
+#[test]
 fn a_workload_that_hangs_since_its_release_keeps_its_way_back() {
     let mut shop = stuck_from_the_start();
     database_settles(&mut shop);
