@@ -85,9 +85,11 @@ func (f fieldType) item() fieldType {
 
 func (f fieldType) isKnown() bool { return f.goType() != nil || f.schema.text("type") != "" }
 
+func (f fieldType) isBase64() bool { return f.builtIn == reflect.TypeFor[[]byte]() }
+
 func (f fieldType) isText() bool {
 	if goType := f.goType(); goType != nil {
-		return goType.Kind() == reflect.String || goType == reflect.TypeFor[[]byte]()
+		return goType.Kind() == reflect.String || f.isBase64()
 	}
 	return f.schema.text("type") == "string"
 }

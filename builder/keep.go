@@ -116,11 +116,11 @@ func (k *keeper) paired(other built) []map[string]string {
 	byIdentity, all := map[string]record{}, make([]record, len(other.Objects))
 	for i, built := range other.Objects {
 		all[i] = built.decoded()
-		byIdentity[all[i].identity()] = all[i]
+		byIdentity[all[i].identityAsHook()] = all[i]
 	}
 	texts := make([]map[string]string, len(k.objects))
 	for i, own := range k.decoded {
-		found := byIdentity[own.identity()]
+		found := byIdentity[own.identityAsHook()]
 		if found == nil && len(all) == len(k.objects) && all[i].text("kind") == own.text("kind") {
 			found = all[i]
 		}
@@ -171,46 +171,6 @@ func (k *keeper) findFields(reseeded []map[string]string) {
 				found.live = found.seeded
 			}
 			k.fields = append(k.fields, found)
-		}
-	}
-}
-
-// findMovedValues gives a new field the value of its predecessor: the one that the chart finds with `lookup`, or a generated
-// field that left the chart and had the same draw, or the same key in a renamed Secret.
-func (k *keeper) findMovedValues() {
-	var looked []map[string]string
-	isNew := func(f *field) bool { return f.live == "" && f.isState() }
-	if k.first.ledger.usesLookup && slices.ContainsFunc(k.fields, isNew) {
-		withLookup := k.newPass()
-		withLookup.ledger.lookup = k.liveObject
-		looked = k.paired(withLookup.run())
-	}
-	values, byMark, byKey := map[string]bool{}, map[string]string{}, map[string][]string{}
-	for _, live := range k.live {
-		texts := allTextsOf(live)
-		index := slices.IndexFunc(k.decoded, func(own record) bool { return k.liveOf(own).identity() == live.identity() })
-		for _, text := range texts {
-			values[text] = true
-		}
-		marks := marksOf(live)
-		for _, pointer := range slices.Sorted(maps.Keys(marks)) {
-			if index < 0 {
-				byKey[pointer] = append(byKey[pointer], texts[pointer])
-			}
-			if index < 0 || allTextsOf(k.decoded[index])[pointer] == "" {
-				byMark[strings.TrimPrefix(marks[pointer], keptMark)] = texts[pointer]
-			}
-		}
-	}
-	for _, f := range k.fields {
-		switch {
-		case !isNew(f):
-		case looked != nil && looked[f.object][f.pointer] != f.seeded && looked[f.object][f.pointer] != "" && values[looked[f.object][f.pointer]]:
-			f.live = looked[f.object][f.pointer]
-		case len(byKey[f.pointer]) == 1 && k.liveOf(k.decoded[f.object]) == nil:
-			f.live = byKey[f.pointer][0]
-		default:
-			f.live = byMark[marksOf(k.decoded[f.object])[f.pointer]]
 		}
 	}
 }

@@ -221,10 +221,12 @@ func TestAPasswordFollowsItsRenamedKeyOrSecret(t *testing.T) {
 	const migration = `{{ $old := (lookup "v1" "Secret" "default" "db").data | default dict }}
 kind: Secret
 metadata: {name: db}
-data: {root: {{ get $old "password" | default (randAlphaNum 16 | b64enc) }} }`
+data: {root: {{ get $old "password" | default (randAlphaNum 32 | b64enc) }} }`
 	for _, row := range [][3]string{
 		{"a.yaml", strings.Replace(first, "password", "root", 1), "db/data/root"},
 		{"b.yaml", strings.Replace(first, "name: db", "name: auth", 1), "auth/data/password"},
+		{"b.yaml", strings.Replace(first, "password", "root", 1), "db/data/root"},
+		{"b.yaml", secretOf("user: me") + "---\nkind: Pod\nmetadata: {name: web}\nenv: [{name: PASSWORD, value: {{ randAlpha 9 }} }]", "web/env/PASSWORD/value"},
 		{"b.yaml", migration, "db/data/root"},
 	} {
 		c := installedByHelm(t, first)
@@ -261,4 +263,15 @@ func TestAPasswordThatCannotBeFoundIsNotReplaced(t *testing.T) {
 	if len(answer.Objects) > 0 || answer.Problems[0].Reason != generatedValueDiffers {
 		t.Error(answer)
 	}
+}
+
+func TestHooksOfOneNameEachGetTheKeptPassword(t *testing.T) {
+	first := "{{ $password := randAlpha 16 }}" + secretOf("password: {{ $password }}")
+	hook := func(occasion, args string) string {
+		return "---\nkind: Job\nmetadata: {name: migrate, annotations: {helm.sh/hook: " + occasion + "}}\nargs: [" + args + "]\n"
+	}
+	c := installedByHelm(t, first)
+	answer := c.build("a.yaml", first+hook("pre-install", "{{ $password }}, seed")+hook("pre-upgrade", "up, {{ $password }}"))
+	password := c.texts()["db/data/password"]
+	contains(t, string(answer.Objects[1].Object)+string(answer.Objects[2].Object), `["`+password+`","seed"]`, `["up","`+password+`"]`)
 }

@@ -57,7 +57,7 @@ type ledger struct {
 // attach connects the ledger to the functions of a chart.
 func (l *ledger) attach(r *random, functions template.FuncMap) {
 	r.ledger = l
-	findNothing, _ := functions["lookup"].(func(_, _, _, _ string) map[string]any)
+	findNothing := functions["lookup"].(func(_, _, _, _ string) map[string]any)
 	functions["lookup"] = func(apiVersion, kind, namespace, name string) map[string]any {
 		l.usesLookup = true
 		if l.lookup != nil {
@@ -65,10 +65,7 @@ func (l *ledger) attach(r *random, functions template.FuncMap) {
 				return cloned(map[string]any(found)).(map[string]any)
 			}
 		}
-		if findNothing != nil {
-			return findNothing(apiVersion, kind, namespace, name)
-		}
-		return map[string]any{}
+		return findNothing(apiVersion, kind, namespace, name)
 	}
 }
 

@@ -39,6 +39,12 @@ func (r record) identity() string {
 	return r.text("kind") + " " + r.at("metadata").text("namespace") + "/" + r.name()
 }
 
+// identityAsHook also tells apart hooks that share a name and run on different occasions.
+func (r record) identityAsHook() string {
+	annotations := r.at("metadata").at("annotations")
+	return r.identity() + " " + annotations.text("helm.sh/hook") + " " + annotations.text("argocd.argoproj.io/hook")
+}
+
 func (o *object) annotate(name, value string) {
 	it := o.decoded()
 	if it == nil {

@@ -83,11 +83,11 @@ func (p *pass) markGenerated(answer, reseeded built) built {
 	others := map[string]record{}
 	for _, it := range reseeded.Objects {
 		other := it.decoded()
-		others[other.identity()] = other
+		others[other.identityAsHook()] = other
 	}
 	for i, it := range answer.Objects {
 		own := it.decoded()
-		other, isPaired := others[own.identity()]
+		other, isPaired := others[own.identityAsHook()]
 		if !isPaired {
 			// Its name is random, so it replaces nothing.
 			continue

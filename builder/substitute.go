@@ -228,6 +228,10 @@ func (s *substitution) typed(template, filled string, field fieldType) any {
 		}
 		return nil
 	}
+	if field.isBase64() {
+		// `base64` wraps its output.
+		filled = strings.ReplaceAll(filled, "\n", "")
+	}
 	if field.isText() {
 		return s.unquoted(template, filled)
 	}

@@ -94,6 +94,7 @@ kind: Widget`
 		{service, `externalName: "${q}${v}${q}"`, "a", `{"externalName":"a"}`},
 		{service, `externalName: ${unset:="1"}`, "", `{"externalName":"1"}`},
 		{service, `selector: {"${v}": a}`, "key", `{"selector":{"key":"a"}}`},
+		{"apiVersion: certificates.k8s.io/v1\nkind: CertificateSigningRequest", "request: ${v}", "YWJj\nZA==\n", `{"request":"YWJjZA=="}`},
 		{unknown, `size: "${v}"`, "3", `{"size":3}`},
 		{unknown, "ratio: ${v}", "0.50", `{"ratio":0.5}`},
 		{unknown, "hosts: ${v}", "[a, b]", `{"hosts":["a","b"]}`},

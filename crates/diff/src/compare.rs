@@ -1,6 +1,6 @@
 //! One target compared: what has to be written, what must not be, and why.
 
-use crate::kept::{may_derive, with_kept_values, writes_generated};
+use crate::kept::{add_derived, is_generated, may_derive, with_kept_values};
 use crate::leaf::differences;
 use crate::left;
 use crate::neighbours::{Claim, Neighbours};
@@ -251,11 +251,12 @@ pub(crate) fn demand(
                 continue;
             }
         }
-        if may_derive(&object) {
+        if live.is_some_and(|live| may_derive(&object, live)) {
             derived.push((object, leave));
         }
     }
-    if writes_generated(&demand.staged) {
+    let is_in_sync = comparison.out_of_sync.is_empty();
+    if !derived.is_empty() && !is_in_sync && desired.objects.iter().any(is_generated) {
         let staged = derived.into_iter().map(|(object, leave)| StagedObject {
             object: object.into_owned(),
             conflicts: desired.application.conflicts,
@@ -298,9 +299,7 @@ pub(crate) fn finish(
         ran,
         spent,
     } = demand;
-    if writes_generated(&staged) {
-        staged.extend(derived);
-    }
+    add_derived(&mut staged, derived, &spent);
     let (mut prune, mut orphan) = (Vec::new(), Vec::new());
     let mut is_settled = desired.complete == Complete::Yes;
     let mut in_use = inventory.notes.in_use.clone();

@@ -5,13 +5,15 @@
 //! so a later comparison does not take them for drift.
 
 use crate::stamp::mark;
-use crate::waves::is_hook_annotation;
-use regraft_model::Object;
+use crate::waves::is_passing;
 use regraft_model::apply::StagedObject;
 use regraft_model::confidential::{GENERATED_ANNOTATION, KEPT_ANNOTATION};
 use regraft_model::object::DIGEST_ANNOTATION;
+use regraft_model::release::{HOOK_ANNOTATIONS, HOOK_RELEASE_ANNOTATION};
+use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 /// Gives a staged object the strings in which `kept` differs from `seeded`. All three are stamped. The digest stays that of
 /// the seed.
@@ -83,18 +85,36 @@ pub(crate) fn with_kept_values<'a>(desired: &'a Object, live: &Object) -> Cow<'a
     Cow::Owned(desired)
 }
 
-/// Whether a write may change a generated value. Then the objects that derive from it need a dry run too, although Git has
-/// not changed them.
-pub(crate) fn writes_generated(staged: &[StagedObject]) -> bool {
-    let mut objects = staged.iter().map(|staged| &staged.object);
-    objects.any(|object| object.annotation(GENERATED_ANNOTATION).is_some())
+/// A write that depends on the seed may change a generated value, as when it renews an authority. Then the `derived` objects
+/// need a dry run too, although Git has not changed them.
+pub(crate) fn add_derived(
+    staged: &mut Vec<StagedObject>,
+    mut derived: Vec<StagedObject>,
+    deleted: &[(ObjectKey, String)],
+) {
+    if derived.is_empty() || !staged.iter().any(|staged| staged.object.is_confidential()) {
+        return;
+    }
+    let written = staged.iter().map(|staged| staged.object.key());
+    let deleted = deleted.iter().map(|(key, _)| key.clone());
+    let taken: BTreeSet<ObjectKey> = written.chain(deleted).collect();
+    derived.retain(|staged| !taken.contains(&staged.object.key()));
+    staged.append(&mut derived);
 }
 
-/// Whether an object may derive from a generated value, and can be applied again at any time.
-pub(crate) fn may_derive(object: &Object) -> bool {
+pub(crate) fn is_generated(object: &Object) -> bool {
+    object.annotation(GENERATED_ANNOTATION).is_some()
+}
+
+/// Whether an object may derive from a generated value, and can be applied again at any time. A hook that belongs to one
+/// release cannot.
+pub(crate) fn may_derive(object: &Object, live: &Object) -> bool {
     let is_hook = || {
-        let annotations = object.0["metadata"]["annotations"].as_object();
-        annotations.is_some_and(|all| all.keys().any(|key| is_hook_annotation(key)))
+        let mut keys = HOOK_ANNOTATIONS.iter();
+        keys.any(|key| object.annotation(key).is_some())
     };
-    object.is_confidential() && object.kind() != "Job" && !is_hook()
+    object.is_confidential()
+        && object.kind() != "Job"
+        && live.annotation(HOOK_RELEASE_ANNOTATION).is_none()
+        && (!is_hook() || is_generated(object) && !is_passing(object))
 }

@@ -52,3 +52,10 @@ fn a_lost_password_is_written_together_with_what_derives_from_it() {
     bench.live_mut("password")["data"]["key"] = json!("");
     assert_eq!(staged_names(&bench), ["checksum", "password"]);
 }
+
+#[test]
+fn a_write_of_a_derived_object_takes_the_generated_one_with_it() {
+    let mut bench = with_kept_values();
+    bench.objects[1]["data"]["more"] = json!("new");
+    assert_eq!(staged_names(&bench), ["checksum", "password"]);
+}

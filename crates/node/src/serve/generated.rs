@@ -11,6 +11,7 @@ use regraft_diff::{keep_generated, stamp};
 use regraft_model::apply::{ApplyFailure, KindVersion, Retry, StagedObject};
 use regraft_model::build::Existing;
 use regraft_model::config::Application;
+use regraft_model::release::HOOK_ANNOTATIONS;
 use regraft_model::{Object, ObjectKey, Revision, Severity};
 use regraft_render::manifests;
 use std::collections::BTreeMap;
@@ -40,14 +41,15 @@ impl SeededChart {
             return Ok(());
         }
         let seeded = self.build(None).await?;
-        let mut wanted: Vec<_> = seeded
+        let kinds = seeded
             .iter()
-            .map(|(key, object)| (KindVersion::of(object), key.clone()))
-            .collect();
-        let secrets = earlier.into_iter().filter(|key| {
-            key.group.is_empty() && key.kind == "Secret" && !seeded.contains_key(key)
-        });
-        wanted.extend(secrets.map(|key| (KindVersion::new("v1", "Secret"), key)));
+            .map(|object| (object.key(), KindVersion::of(object)));
+        let secrets = earlier
+            .into_iter()
+            .filter(|key| key.group.is_empty() && key.kind == "Secret")
+            .map(|key| (key, KindVersion::new("v1", "Secret")));
+        let wanted: BTreeMap<_, _> = secrets.chain(kinds).collect();
+        let wanted: Vec<_> = wanted.into_iter().map(|(key, kind)| (kind, key)).collect();
         let access = self.application.access.clone();
         let live = cluster.read_existing(access, &wanted).await?;
         if live.is_empty() {
@@ -59,14 +61,8 @@ impl SeededChart {
         };
         let kept = self.build(Some(existing)).await?;
         for staged in staged {
-            let key = staged.object.key();
-            // Only the server knows that a custom kind has no namespace.
-            let is_same = |built: &&ObjectKey| {
-                (&built.group, &built.kind, &built.name) == (&key.group, &key.kind, &key.name)
-                    && (key.namespace.is_empty() || key.namespace == built.namespace)
-            };
-            let built = seeded.keys().find(is_same);
-            if let Some((seeded, kept)) = built.and_then(|key| seeded.get(key).zip(kept.get(key))) {
+            let pair = counterpart(&staged.object, &seeded).zip(counterpart(&staged.object, &kept));
+            if let Some((seeded, kept)) = pair {
                 keep_generated(staged, seeded, kept);
             }
         }
@@ -74,10 +70,7 @@ impl SeededChart {
     }
 
     /// The stamped objects that depend on a secret.
-    async fn build(
-        &self,
-        existing: Option<Existing>,
-    ) -> Result<BTreeMap<ObjectKey, Object>, ApplyFailure> {
+    async fn build(&self, existing: Option<Existing>) -> Result<Vec<Object>, ApplyFailure> {
         let unreadable = |message: String| ApplyFailure {
             key: None,
             retry: Retry::Transient,
@@ -103,10 +96,36 @@ impl SeededChart {
                 ),
             });
         }
-        let rendered = manifests(&self.application, &files).objects.into_iter();
-        let objects = rendered.map(|rendered| rendered.object);
+        let rendered = manifests(&self.application, &files);
+        let objects = rendered.objects.into_iter().chain(rendered.namesakes);
+        let objects = objects.map(|rendered| rendered.object);
         let objects = objects.filter(Object::is_confidential).collect();
-        let stamped = stamp(&self.application.name, "", objects).into_iter();
-        Ok(stamped.map(|object| (object.key(), object)).collect())
+        Ok(stamp(&self.application.name, "", objects))
+    }
+}
+
+/// The built object that a staged one comes from. Hooks for different occasions may share a name.
+fn counterpart<'a>(staged: &Object, built: &'a [Object]) -> Option<&'a Object> {
+    built.iter().find(|built| {
+        let is_same_hook = |key: &&str| built.annotation(key) == staged.annotation(key);
+        (built.group(), built.kind(), built.name()) == (staged.group(), staged.kind(), staged.name())
+            // Only the server knows that a custom kind has no namespace.
+            && (staged.namespace().is_empty() || staged.namespace() == built.namespace())
+            && HOOK_ANNOTATIONS.iter().all(is_same_hook)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn hooks_of_one_name_are_told_apart_by_their_occasion() {
+        let hooks = ["pre-install", "pre-upgrade"].map(|occasion| {
+            let metadata = json!({"name": "migrate", "annotations": {"helm.sh/hook": occasion}});
+            Object(json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata}))
+        });
+        assert_eq!(counterpart(&hooks[1], &hooks), Some(&hooks[1]));
     }
 }
