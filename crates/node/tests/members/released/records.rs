@@ -90,7 +90,7 @@ fn every_file_of_an_operation_is_still_valid() {
     let view = View::read(&state()).unwrap();
     let repairs = view.incidents.values().flat_map(Incident::repairs);
     for repair in repairs.filter(|it| it.plan.action.operation().is_some()) {
-        run("git", &work, &["checkout", "-q", repair.committed.as_str()]);
+        run("git", &work, &["checkout", "-q", &repair.committed.0]);
         let validated = regraft(&["validate", work.to_str().unwrap()]);
         assert_eq!(validated.code, 0, "{}: {}", repair.plan.id, validated.err);
     }
