@@ -44,7 +44,7 @@ spec:
 apiVersion: regraft.dev/v1alpha1
 kind: Application
 metadata: {name: db}
-spec: {path: db, clusters: [eu-west], namespace: default, policy: quick, conflicts: Force, helm: {seedFile: seed.yaml}}
+spec: {path: db, clusters: [eu-west], namespace: default, policy: quick, helm: {seedFile: seed.yaml}}
 -- shop/login.yaml --
 apiVersion: v1
 kind: Secret
@@ -154,7 +154,7 @@ fn secrets_reach_the_cluster_and_nothing_else() {
     let person = fleet.git.work_clone(&Author::named("alice")).unwrap();
     let mut it = Secrets { fleet, person };
     it.without_a_key_only_siblings_are_applied();
-    it.the_password_of_a_running_release_stays(&key);
+    it.the_password_of_a_running_release_stays(&key, folder.path());
     it.a_chart_version_adds_a_password_and_keeps_the_old_one();
     it.a_bad_release_beside_an_encrypted_file_is_reverted();
     it.a_diff_and_a_refusal_hide_decrypted_values();
@@ -179,13 +179,17 @@ impl Secrets {
         }
     }
 
-    fn the_password_of_a_running_release_stays(&mut self, key: &[u8]) {
-        let running = json!({"metadata": {"name": "db"}, "data": {"password": "b2xk"}});
-        self.fleet
-            .cluster(CLUSTER)
-            .api()
-            .create(&format!("{CORE}/secrets"), &running)
+    fn the_password_of_a_running_release_stays(&mut self, key: &[u8], folder: &Path) {
+        let installed = Command::new(Binary::Helm.path().unwrap())
+            .env_clear()
+            .env("HOME", folder)
+            .env("KUBECONFIG", self.fleet.cluster(CLUSTER).kubeconfig())
+            .args(["install", "db"])
+            .arg(folder.join("db"))
+            .output()
             .unwrap();
+        assert!(installed.status.success(), "{installed:?}");
+        let running = (self.data("secrets/db"), self.data("configmaps/db-client"));
         let member = self.fleet.member(1);
         assert!(member.stop());
         fs::write(member.config().with_file_name("age.key"), key).unwrap();
@@ -196,8 +200,8 @@ impl Secrets {
         fs::write(member.config(), config.to_string()).unwrap();
         member.restart().unwrap();
         self.fleet.wait_verified(SETTLE_BOUND).unwrap();
-        assert_eq!(self.data("secrets/db"), running["data"]);
-        assert_eq!(self.data("configmaps/db-client")["url"], "db://me:old@old");
+        assert_eq!(self.data("secrets/db"), running.0);
+        assert_eq!(self.data("configmaps/db-client"), running.1);
         self.until_told("mail", "`${CACHE}` has no value");
         assert_eq!(
             self.data("configmaps/mail")["url"],
@@ -217,6 +221,8 @@ impl Secrets {
     }
 
     fn a_chart_version_adds_a_password_and_keeps_the_old_one(&mut self) {
+        let password = self.data("secrets/db")["password"].take();
+        let url = self.data("configmaps/db-client")["url"].take();
         for (old, new) in [
             (
                 "{{ $password :=",
@@ -229,9 +235,10 @@ impl Secrets {
             self.person.replace(template, old, new).unwrap();
         }
         self.person.publish("Add an administrator").unwrap();
-        self.until_url("db://me:old@new");
+        self.until_url(&url.as_str().unwrap().replace("@old", "@new"));
         let secret = self.data("secrets/db");
-        assert_eq!(secret["password"], "b2xk");
+        assert_eq!(secret["password"], password);
+        assert_ne!(secret["admin"], password);
         assert_eq!(secret["admin"].as_str().map(str::len), Some(24));
         // It exits with 1 on a difference.
         self.fleet.ask(1, &["diff", "db"]).unwrap();
