@@ -296,7 +296,7 @@ pub(crate) fn finish(
         derived,
         mut after,
         wanted,
-        ran,
+        mut ran,
         spent,
     } = demand;
     add_derived(&mut staged, derived, &spent);
@@ -320,6 +320,9 @@ pub(crate) fn finish(
             for (key, version) in &inventory.entries {
                 if !wanted.contains(key) {
                     after.insert(key.clone(), version.clone());
+                    if let Some(note) = inventory.notes.ran.get(key) {
+                        ran.insert(key.clone(), note.clone());
+                    }
                 }
             }
         }

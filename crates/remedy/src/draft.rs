@@ -108,7 +108,7 @@ pub(crate) fn draft<'a>(
     };
     let objects = without_hooks(case.application, touched_objects(&tip, &revert.after));
     Ok(Draft {
-        hook_runs: if is_ordered {
+        hook_runs: if is_ordered || case.history.tip.reads.release {
             hooks::runs(case, line, &failing)
         } else {
             HookRuns::new()

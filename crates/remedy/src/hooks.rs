@@ -71,6 +71,16 @@ pub(crate) fn runs(case: &Case<'_>, line: &Line<'_>, failing: &BTreeSet<ObjectKe
         let rendered = manifests(application, point.files);
         let objects = rendered.objects.iter().map(|one| &one.object);
         let hooks: Vec<&Object> = objects.filter(|object| is_run_once(object)).collect();
+        let is_for_upgrades =
+            |hook: &&Object| has_event(hook, &EARLY_EVENTS) || has_event(hook, &LATE_EVENTS);
+        if point.files.reads.release && !hooks.iter().any(is_for_upgrades) {
+            // The history holds installs. A hook that only an upgrade has shows in the status, and has no name here.
+            let ordered = statuses.iter();
+            for status in ordered.filter(|it| it.unfinished.is_some() || !it.releases.is_empty()) {
+                let unnamed = runs.entry((HookRun::MayHaveRun, ObjectKey::default()));
+                unnamed.or_default().insert(status.key.cluster.to_string());
+            }
+        }
         let has_failed_hook = hooks.iter().any(|hook| failing.contains(&hook.key()));
         for (hook, status) in hooks
             .iter()
@@ -110,7 +120,10 @@ pub(crate) fn write(text: &mut String, draft: &Draft<'_>) {
             0..=MAX_NAMED => in_words(&Vec::from_iter(clusters)),
             count => counted(count, "cluster"),
         };
-        let sentence = format!("Hook {} {} {verb} in {clusters}.", hook.kind, hook.name);
+        let sentence = match hook.name.as_str() {
+            "" => format!("Hooks of the upgrade {verb} in {clusters}."),
+            name => format!("Hook {} {name} {verb} in {clusters}.", hook.kind),
+        };
         wrap(text, INDENT, &quote(&sentence));
     }
     let more = draft.hook_runs.len().saturating_sub(MAX_NAMED);

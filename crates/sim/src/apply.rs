@@ -214,6 +214,7 @@ impl World {
         let request = &run.request;
         let mut wide = request.inventory.clone();
         wide.notes.clone_from(&request.inventory_before.notes);
+        wide.notes.begin_release(&request.inventory.notes);
         if request.inventory_before.entries.is_empty() {
             wide.notes.files.clone_from(&request.inventory.notes.files);
         }

@@ -7,6 +7,7 @@
 use super::marks::{due_waves, is_due, is_run, leaves_after_failure, leaves_after_success, remove};
 use super::{Need, Progress, Step, Wave, Waves};
 use crate::stamp::mark;
+use regraft_model::object::DIGEST_ANNOTATION;
 use regraft_model::order::Occasion;
 use regraft_model::release::HOOK_RELEASE_ANNOTATION;
 use regraft_model::{Health, Object};
@@ -76,7 +77,7 @@ impl<'a> Waves<'a> {
         let failure = format!("{note}{DETAIL}failed on {}", progress.inputs.0);
         let mut next = self
             .need_of_foreign(&key)
-            .unwrap_or_else(|| need(live, &note, progress));
+            .unwrap_or_else(|| need(live, due, &note, progress));
         let has_failed = matches!(next, Need::Person(_))
             && live.is_some_and(|it| leaves_after_failure(it) && !it.is_kept());
         if next == Need::Nothing {
@@ -107,23 +108,26 @@ impl<'a> Waves<'a> {
         }
         self.demand.wanted.insert(key.clone());
         self.demand.after.insert(key, live.api_version().to_owned());
-        let need = need(Some(live), progress.release, progress);
+        let need = need(Some(live), live, progress.release, progress);
         Some(Step::of_hook(Wave::FIRST, live, need, String::new()))
     }
 }
 
 /// The next step of a turn, whose run carries `note`.
-fn need(live: Option<&Object>, note: &str, progress: &Progress<'_>) -> Need {
+fn need(live: Option<&Object>, due: &Object, note: &str, progress: &Progress<'_>) -> Need {
     let Some(live) = live else {
         return Need::Write;
     };
     let is_current = live.annotation(HOOK_RELEASE_ANNOTATION) == Some(note);
+    let is_same = live.annotation(DIGEST_ANNOTATION) == due.annotation(DIGEST_ANNOTATION);
     let is_unchanged = live.annotation(INPUTS_ANNOTATION) == Some(&progress.inputs.0);
     let (kind, namespace, name) = (live.kind().to_lowercase(), live.namespace(), live.name());
     let delete = format!("`kubectl -n {namespace} delete {kind} {name}`");
     match (run(live, progress), is_current) {
         (Run::Terminating, _) => Need::Time("is being deleted".to_owned()),
         (Run::Succeeded, true) => Need::Nothing,
+        // A repair has changed a hook that cannot start.
+        (Run::Pending, true) if !is_same && !live.is_kept() => Need::Delete,
         (Run::Pending | Run::Working, true) => Need::Time("has not finished".to_owned()),
         (Run::Working, false) => Need::Time(format!(
             "still runs for an earlier commit; {delete} ends it"

@@ -29,15 +29,16 @@ impl<'a> Waves<'a> {
         if is_protected(due) {
             return Some(self.step_of_kept(hook, wave));
         }
-        let is_current = |live: &Object| {
-            live.annotation(HOOK_RELEASE_ANNOTATION) == Some(release)
+        let is_marked = |live: &Object, mark: Option<&str>| {
+            live.annotation(HOOK_RELEASE_ANNOTATION) == mark
                 && live.annotation(DIGEST_ANNOTATION) == due.annotation(DIGEST_ANNOTATION)
         };
         let need = match self.own(&key) {
             None => self.need_of_foreign(&key).unwrap_or(Need::Write),
             Some(live) if is_terminating(live) => Need::Time("is being deleted".to_owned()),
-            Some(live) if is_current(live) => self.need_of_written(Some(live)),
-            Some(live) if is_protected(live) => Need::Write,
+            Some(live) if is_marked(live, Some(release)) => self.need_of_written(Some(live)),
+            // Earlier versions of regraft marked no release, and a Job of this one may be using the hook.
+            Some(live) if is_protected(live) || is_marked(live, None) => Need::Write,
             Some(_) => Need::Delete,
         };
         let step = Step::of_hook(wave, due, need, release.to_owned());

@@ -113,7 +113,7 @@ impl Engine {
             self.between_waves(memory.release.occasion(), unfinished, &mut look);
         }
         memory.unsent = unfinished.map(|it| it.later).unwrap_or_default();
-        if rendered.has_errors() && rendered.release.is_some() {
+        if rendered.has_errors() && (rendered.release.is_some() || memory.release.is_known()) {
             // The file with the mistake may hold an earlier wave.
             return look;
         }
@@ -284,9 +284,11 @@ impl Engine {
                 compare_in_waves(&desired, &cluster, &inventory, token, &progress)
             }
         };
-        if let Some(release) = &mut release {
+        let is_ours = inventory.installation == rendered.installation;
+        // An object that another application holds does not keep an install open for ever.
+        if let Some(release) = release.as_mut().filter(|_| is_ours) {
             release.is_finished |=
-                unfinished.is_none() && !rendered.has_errors() && is_unhindered(&comparison);
+                unfinished.is_none() && !rendered.has_errors() && !comparison.waits_for_neighbours;
         }
         record(&mut comparison, release, target, rendered, &inventory);
         Some((rendered, inventory, comparison, unfinished))
@@ -346,13 +348,9 @@ fn changes_something(comparison: &Comparison) -> bool {
 /// Whether all that Git says is in the cluster. What left Git and waits for a person may stay for days: what is applied
 /// beside it is judged and healed like any other.
 fn is_applied(look: &Look, comparison: &Comparison) -> bool {
-    look.sync.state == SyncState::Synced || is_unhindered(comparison)
-}
-
-/// Whether nothing keeps an object of Git from the cluster. Deletions may wait.
-fn is_unhindered(comparison: &Comparison) -> bool {
     let mut blocked = comparison.blocked.iter();
-    !comparison.waits_for_neighbours && blocked.all(|it| it.token.is_some())
+    let only_leaving = !comparison.waits_for_neighbours && blocked.all(|it| it.token.is_some());
+    look.sync.state == SyncState::Synced || only_leaving
 }
 
 /// What a confirmation of deletions is given for besides their list: the same list at other files is another question.

@@ -45,7 +45,10 @@ impl Shop {
 
     /// Gives the open incident a plan to restore the verified inputs. Its commit is then under way.
     fn plan_rollback(&mut self) {
-        let status = self.0.status("shop", "eu");
+        let mut status = self.0.status("shop", "eu");
+        status
+            .verified_inputs
+            .retain(|key, _| key.ends_with("/web"));
         let incident = self.0.view().incidents.values().next().unwrap().clone();
         let plan = Plan {
             id: format!("{}.1", incident.id).as_str().into(),
@@ -269,4 +272,38 @@ fn a_wait_for_pods_names_the_hook_behind_it_and_a_way_out_that_also_upgrades() {
         shop.commit(&chart("2-missing")),
         [WEB, "delete Job migrate", "write Job migrate"]
     );
+}
+
+#[test]
+fn what_a_partial_rollback_leaves_of_a_release_still_gets_its_hook() {
+    let chart = |web, api| {
+        [
+            helm_job("migrate", "post-upgrade"),
+            deployment("api", api),
+            deployment("web", web),
+        ]
+    };
+    let mut shop = Shop::new();
+    shop.commit(&chart("1", "1"));
+    assert_eq!(
+        shop.commit(&chart("2-crash", "2")),
+        ["write Deployment api", WEB]
+    );
+    shop.plan_rollback();
+    assert_eq!(shop.commit(&chart("1", "2")), [WEB, "write Job migrate"]);
+}
+
+#[test]
+fn a_mistake_in_the_only_hook_skips_neither_the_install_nor_a_migration() {
+    let broken = || "---\napiVersion: batch/v1\nkind: Job\n".to_owned();
+    let hook = || helm_job("migrate", "pre-install,pre-upgrade");
+    let mut shop = Shop::new();
+    assert_eq!(shop.commit(&[broken(), deployment("web", "1")]), [WEB]);
+    assert_eq!(
+        shop.commit(&[hook(), deployment("web", "1")]),
+        ["write Job migrate"]
+    );
+    shop.end("migrate", "Complete");
+    assert_eq!(shop.commit(&[broken(), deployment("web", "2")]), NOTHING);
+    assert_eq!(shop.commit(&[hook(), deployment("web", "1")]), NOTHING);
 }

@@ -75,6 +75,11 @@ impl ReleaseMemory {
         self.wanted.as_ref()?.due()
     }
 
+    /// Whether the application has releases, or had them before a mistake in its files.
+    pub(super) fn is_known(&self) -> bool {
+        self.wanted.as_ref().is_some_and(|it| it.number > 0)
+    }
+
     pub(super) fn note_held(&mut self) {
         self.was_held = true;
     }
@@ -101,6 +106,8 @@ impl Engine {
         if base.shape.is_none() || is_foreign {
             // A file with a mistake may hold the hooks.
             let stored = inventory.and_then(|it| it.notes.release.clone());
+            let is_first = inventory.is_none_or(|it| it.entries.is_empty());
+            let stored = stored.or_else(|| is_first.then(|| takeover::first_write(now)));
             *memory = ReleaseMemory {
                 wanted: stored.filter(|_| base.has_errors() || is_foreign),
                 ..ReleaseMemory::default()
@@ -160,7 +167,8 @@ impl Engine {
         if last.is_none() {
             let query = || Question::Inspection(Some(self.predecessor_query(target, base)));
             let inspection = memory.inspection.as_deref().ok_or_else(query)?;
-            last = takeover::predecessor_release(base, inspection, memory.seen_at);
+            last = takeover::predecessor_release(base, inspection, memory.seen_at)
+                .filter(|_| !self.made_it_all(target, inspection));
             if let Some(found) = last.clone().filter(|_| !memory.upgrades_predecessor) {
                 let found = self.completed(target, base, found, memory)?;
                 let built = self.build_for(target, base, &found.context)?;

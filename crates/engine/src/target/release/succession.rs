@@ -16,7 +16,7 @@ pub(super) enum Cause {
     Person,
     /// regraft took a release back: a release without hooks, as `helm rollback` makes.
     Rollback(PlanId),
-    /// regraft scaled or restarted a workload, or set a limit: no release.
+    /// regraft scaled or restarted a workload, set a limit, or took back a part of an unfinished release: no new release.
     Adjustment(PlanId),
 }
 
@@ -37,21 +37,29 @@ impl Engine {
         let status = self.view.statuses.get(target)?;
         let applied = status.applied.as_ref();
         let applied = applied.filter(|_| !inventory.entries.is_empty())?;
-        let shape = if applied.tree == base.tree {
-            base.shape.clone()
+        // A blocked object keeps the status at older inputs, although hooks have run for the newest.
+        let mut notes = inventory.notes.ran.values();
+        let has_begun = notes.any(|note| Some(note) == base.shape.as_ref())
+            && status.releases.last() != base.shape.as_ref();
+        let (tree, shape, hooks) = if applied.tree == base.tree {
+            (&base.tree, base.shape.clone(), status.unfinished)
+        } else if has_begun {
+            let hooks = status.unfinished.or(Some(Occasion::Upgrade));
+            (&base.tree, base.shape.clone(), hooks)
         } else {
-            status.releases.last().cloned()
+            let shape = status.releases.last().cloned();
+            (&applied.tree, shape, status.unfinished)
         };
         let shape = shape.unwrap_or_default();
         Some(Release {
             name,
             number: 1,
             id: shape.clone(),
-            tree: applied.tree.clone(),
+            tree: tree.clone(),
             seen_at: applied.at.min(seen_at),
             shape,
-            hooks: status.unfinished,
-            is_finished: status.unfinished.is_none(),
+            hooks,
+            is_finished: hooks.is_none(),
             ..Release::default()
         })
     }
@@ -77,14 +85,17 @@ impl Engine {
                     continue;
                 }
                 let is_rollback = matches!(plan.action, Action::Rollback(_));
-                let is_alone = follows_at_once(incident, commit, base, last)
-                    || base.shape.as_ref() == Some(&last.shape)
+                let is_known = base.shape.as_ref() == Some(&last.shape)
                     || (is_rollback && self.has_run(target, base, last));
-                match (is_alone, is_rollback) {
-                    (true, true) => return Cause::Rollback(plan.id.clone()),
-                    (true, false) => return Cause::Adjustment(plan.id.clone()),
-                    (false, _) => {}
+                if !is_known && !follows_at_once(incident, commit, base, last) {
+                    continue;
                 }
+                // What a partial rollback leaves of an unfinished release still needs its hooks.
+                return if is_rollback && (is_known || last.due().is_none()) {
+                    Cause::Rollback(plan.id.clone())
+                } else {
+                    Cause::Adjustment(plan.id.clone())
+                };
             }
         }
         Cause::Person

@@ -13,7 +13,7 @@ use regraft_model::order::Occasion;
 use regraft_model::release::{
     ChartContext, Inspection, Predecessor, PredecessorQuery, Release, ReleaseValues,
 };
-use regraft_model::{Object, SourceTree, TargetKey, Timestamp};
+use regraft_model::{Object, Seconds, SourceTree, TargetKey, Timestamp};
 use serde_json::json;
 use std::sync::Arc;
 
@@ -21,6 +21,8 @@ use std::sync::Arc;
 const TRACE_ANNOTATION: &str = "regraft.dev/helm-release";
 /// Most objects that show whether there was an install: each first sync reads them.
 const MAX_WITNESSES: usize = 20;
+/// How far the clock of an API server may be behind that of a member.
+const CLOCK_SKEW: Seconds = Seconds(5);
 /// Most other objects that are compared at a takeover.
 const MAX_COMPARED: usize = 200;
 
@@ -48,6 +50,32 @@ impl Engine {
             others: others.take(MAX_COMPARED).map(entry).collect(),
         }
     }
+
+    /// Whether the objects that look like a predecessor's come from the [`first_write`] of this application.
+    pub(super) fn made_it_all(&self, target: &TargetKey, inspection: &Inspection) -> bool {
+        let inventory = self.told_inventory(target);
+        let first = inventory.and_then(|it| it.notes.release.as_deref());
+        let first = first.filter(|it| it.number == 0);
+        let (Some(first), Some(predecessor)) = (first, &inspection.predecessor) else {
+            return false;
+        };
+        let live = || predecessor.objects.values().flatten();
+        let has_workload = live().any(is_lasting_workload);
+        let is_later = |object: &Object| {
+            let created = Timestamp::parse_rfc3339(object.text("/metadata/creationTimestamp"));
+            created.is_some_and(|it| it.plus(CLOCK_SKEW) >= first.seen_at)
+        };
+        let mut witnesses = live().filter(|it| is_witness(it, has_workload));
+        predecessor.helm_revision.is_none() && witnesses.all(is_later)
+    }
+}
+
+/// The record of a first sync whose files have mistakes. It is no release: the file with the mistake may hold install hooks.
+pub(super) fn first_write(now: Timestamp) -> Box<Release> {
+    Box::new(Release {
+        seen_at: now,
+        ..Release::default()
+    })
 }
 
 /// Whether an object exists only while its application is installed. People create namespaces and accounts before an install,
