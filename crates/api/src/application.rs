@@ -190,7 +190,8 @@ pub fn refused(rows: &mut [ApplicationDocument], report: Option<&ReportDocument>
     }
 }
 
-/// Applications that were handed to a person, and are not healthy yet: their newest incident was escalated.
+/// Applications that were handed to a person, and are not healthy yet: their newest incident was escalated. Also
+/// those with an open incident that is blocked.
 #[must_use]
 pub fn escalated(view: &View) -> BTreeSet<ApplicationName> {
     let mut newest: BTreeMap<&ApplicationName, &Incident> = BTreeMap::new();
@@ -209,7 +210,10 @@ pub fn escalated(view: &View) -> BTreeSet<ApplicationName> {
         outcome.is_some_and(|it| it.kind == OutcomeKind::Escalated)
             && (!is_healthy(name) || goes_on(view, incident))
     });
-    ended.map(|(name, _)| name.clone()).collect()
+    let incidents = view.incidents.values();
+    let blocked = incidents.filter(|incident| regraft_engine::is_blocked(incident));
+    let blocked = blocked.map(|incident| incident.application.clone());
+    ended.map(|(name, _)| name.clone()).chain(blocked).collect()
 }
 
 /// Whether it is a suggestion or a clean-up. Such an incident hides no escalation.

@@ -306,3 +306,19 @@ fn an_application_is_escalated_from_its_newest_incident_until_it_is_healthy() {
     view.statuses = statuses.map(|it| (it.key.clone(), it)).into();
     assert_eq!(escalated(&view), BTreeSet::from(["broken".into()]));
 }
+
+#[test]
+fn an_application_counts_as_escalated_while_a_storm_holds_its_repair() {
+    let mut held = incident(Phase::Open);
+    held.steps.push(regraft_model::incident::Step {
+        at: held.phase_since,
+        actor: "member/1".to_owned(),
+        reason: regraft_remedy::STORM_HOLD.to_owned(),
+        message: String::new(),
+    });
+    let mut view = View::default();
+    view.incidents.insert(held.id.clone(), held.clone());
+    assert_eq!(escalated(&view), BTreeSet::from([held.application]));
+    let overview = crate::Board::of(&view).overview(&view);
+    assert_eq!(overview.needs_person_count, 1);
+}

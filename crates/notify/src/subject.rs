@@ -195,6 +195,8 @@ impl Subject {
         let mark = match (turn, incident.attempts.len()) {
             // It is open again for the next rung. A receiver would drop the message under the id of the first one.
             (Turn::Opened, earlier @ 1..) => format!("attempt-{}", earlier + 1),
+            // An escalation may follow, and is news then.
+            (Turn::Escalated, _) if incident.is_open() => "blocked".to_owned(),
             _ => hash.take(regraft_api::HASH_CHARS_SHOWN).collect(),
         };
         Self {

@@ -146,8 +146,8 @@ impl Board {
     }
 }
 
-/// Proposals without an approval, and unresolved incidents. One cause of an application is listed once, and not while regraft
-/// works on it.
+/// Proposals without an approval, and blocked or unresolved incidents. One cause of an application is listed once, and not while
+/// regraft works on it.
 fn needs_person(view: &View, newest_first: &[&Incident]) -> BTreeSet<IncidentId> {
     let mut waiting = BTreeSet::new();
     let mut unfinished: Vec<&Incident> = Vec::new();
@@ -160,7 +160,7 @@ fn needs_person(view: &View, newest_first: &[&Incident]) -> BTreeSet<IncidentId>
             })
         };
         let is_proposal = incident.phase == Phase::Proposed && !incident.is_approved();
-        if is_proposal || (is_unresolved && !is_covered()) {
+        if is_proposal || regraft_engine::is_blocked(incident) || (is_unresolved && !is_covered()) {
             waiting.insert(incident.id.clone());
         }
         if is_unresolved || incident.is_open() {

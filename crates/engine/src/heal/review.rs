@@ -88,8 +88,11 @@ impl Engine {
 
 /// Until when an approved plan may be pushed: an approval in the last second counts too.
 pub(super) fn grace(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
-    let approved_at = incident.approval.as_ref()?.at;
-    if is_approval_pending(incident) {
+    let approval = incident.approval.as_ref()?;
+    let approved_at = approval.at;
+    // The plan may have changed since the approval, and regraft has still to propose the new one.
+    let is_planned_again = incident.phase == Phase::Open && approval.is_by_person();
+    if is_approval_pending(incident) || is_planned_again {
         return Some(approved_at.plus(policy.review.timeout.max(PUSH_DEADLINE)));
     }
     let is_due = incident.has_timed_out() && incident.committed.is_none();

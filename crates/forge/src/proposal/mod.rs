@@ -16,6 +16,7 @@ use crate::text::{self, Note};
 use crate::{Account, Pull, PullState};
 use regraft_api::{Repair, Story};
 use regraft_model::incident::Phase;
+use regraft_model::plan::Delivery;
 use regraft_model::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -136,8 +137,12 @@ pub fn next(story: &Story, record: &Record, seen: &Seen) -> Step {
         (Phase::Ended, _) => tell_or(Step::Finish),
         (Phase::Committed, _) => tell_or(Step::Rest),
         (_, PullState::Merged) => Step::Fetch,
-        (Phase::Proposed, PullState::Closed) if story.can_approve => {
-            closed(story, repair, record, pull, closing)
+        (Phase::Proposed, PullState::Closed) => closed(story, repair, record, pull, closing),
+        // An approved repair that was stopped on its way to the branch may wait for long.
+        (Phase::Open, PullState::Closed)
+            if repair.delivery == Delivery::Push && record.left.is_none() =>
+        {
+            judge_closing(story, repair, closing)
         }
         (Phase::Proposed, PullState::Open) if is_outdated(story, repair, pull) => Step::Describe,
         (Phase::Proposed, PullState::Open) if !record.is_labelled => Step::Label,
@@ -158,7 +163,7 @@ fn is_of_other_planning(story: &Story, repair: &Repair, pull: &Pull) -> bool {
     rest.is_some_and(|it| !it.starts_with(&text::version(repair)))
 }
 
-/// A veto cannot be taken back, and a proposal that waits does no harm. So any doubt means no veto.
+/// A new planning gets a new pull request.
 fn closed(
     story: &Story,
     repair: &Repair,
@@ -173,6 +178,11 @@ fn closed(
         None if is_of_other_planning(story, repair, pull) => return Step::Open,
         None => {}
     }
+    judge_closing(story, repair, closing)
+}
+
+/// A veto cannot be taken back, so any doubt means no veto.
+fn judge_closing(story: &Story, repair: &Repair, closing: Option<&Closing>) -> Step {
     let Some(closing) = closing else {
         return Step::Inquire;
     };

@@ -75,7 +75,14 @@ fn only_a_persons_closing_of_a_waiting_proposal_is_a_veto() {
         assert!(matches!(closed(&story, &record, doubt), Step::Leave(_)));
     }
     let approved = changed(|story, _| story.can_approve = false);
-    for story in [approved, committed(), superseded()] {
+    let stopped = changed(|story, repair| {
+        (story.phase, story.can_approve) = (Phase::Open, false);
+        repair.delivery = regraft_model::plan::Delivery::Push;
+    });
+    for story in [approved, stopped] {
+        assert!(matches!(closed(&story, &record, |_| {}), Step::Veto(_)));
+    }
+    for story in [committed(), superseded()] {
         assert!(matches!(closed(&story, &record, |_| {}), Step::Tell(_)));
     }
     let planning = changed(|story, _| (story.phase, story.can_approve) = (Phase::Open, false));

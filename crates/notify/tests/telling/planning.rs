@@ -78,6 +78,8 @@ fn a_storm_pages_until_the_repair_goes_on() {
     let held = [Open, Note("StormHold"), Note("StormOver")];
     check(Mode::Auto, (Pager, Critical), &held, &PAGE);
     check(Mode::Observe, (Pager, Critical), &held, &[]);
+    let given_up = [&held[..], &[End(Escalated)]].concat();
+    check(Mode::Auto, (Feed, Critical), &given_up, &[PAGE[0]; 2]);
     let life = [&held[..], &[Lock]].concat();
     let told = [PAGE[0], "opened critical resolved"];
     check(Mode::Auto, (Pager, Critical), &life, &told);

@@ -102,6 +102,7 @@ fn conditions(story: &Story) -> Value {
     let is_committed =
         story.repair.as_ref().is_some_and(|it| it.commit.is_some()) || !story.attempts.is_empty();
     let needs_person = story.can_approve
+        || story.severity == regraft_api::Severity::Critical
         || story.outcome == Some(OutcomeKind::Escalated)
         || story.unresolved == Some(Unresolved::Failing);
     let grade = story.hindsight.as_ref().map(|hindsight| hindsight.grade);
