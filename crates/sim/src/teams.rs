@@ -38,6 +38,8 @@ const STORM_WINDOW_S: u64 = 150;
 const ROUND_MS: i64 = 110_000;
 /// No round begins later.
 const LAST_ROUND_MS: i64 = 170_000;
+/// The default `approvalTimeout`. In a world with a past, all members are away for longer.
+const APPROVAL_LASTS_MS: i64 = 24 * 3_600_000;
 /// Interval of the checker.
 const CHECK_MS: i64 = 2_000;
 
@@ -218,7 +220,10 @@ impl World {
         let Some(incident) = known.filter(uncommitted) else {
             return;
         };
-        let promise = if incident.is_approved() {
+        let approved_at = incident.approval.as_ref().map(|approval| approval.at);
+        let lasts =
+            approved_at.is_some_and(|at| self.clock(member).millis_since(at) < APPROVAL_LASTS_MS);
+        let promise = if incident.is_approved() && lasts {
             APPROVALS
         } else if self
             .teams
