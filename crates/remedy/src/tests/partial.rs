@@ -59,7 +59,8 @@ fn pushed(repository: &mut Repository) -> Plan {
 #[test]
 fn the_bad_tag_goes_back_and_the_good_one_stays_wherever_they_are_written() {
     let images = "images:\n- name: shop/web\n  newTag: WEB\n- name: shop/api\n  newTag: API\n";
-    let places: [(fn() -> Repository, &str, &str); 5] = [
+    type Place = (fn() -> Repository, &'static str, &'static str);
+    let places: [Place; 5] = [
         (chart, VALUES, LINES),
         (chart, VALUES, FLOW_MAP),
         (
