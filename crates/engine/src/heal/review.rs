@@ -95,8 +95,8 @@ pub(super) fn grace(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
     if is_approval_pending(incident) || is_planned_again {
         return Some(approved_at.plus(policy.review.timeout.max(PUSH_DEADLINE)));
     }
-    let is_due = incident.has_timed_out() && incident.committed.is_none();
-    is_due.then(|| approved_at.plus(PUSH_DEADLINE))
+    let is_due = incident.is_approved() || incident.has_timed_out();
+    (is_due && incident.committed.is_none()).then(|| approved_at.plus(PUSH_DEADLINE))
 }
 
 /// Whether a person approved the plan, and regraft has still to commit it.
