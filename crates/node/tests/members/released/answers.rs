@@ -36,6 +36,25 @@ fn moving(document: &Map<String, Value>) -> &'static [&'static str] {
     let has = |name: &str| document.contains_key(name);
     match document.get("phase").and_then(Value::as_str) {
         Some("Ended") => return &[],
+        // Its rung has run out since, and became an attempt. The test of the commits looks for it.
+        Some("Committed") => {
+            return &[
+                "phase",
+                "phaseSince",
+                "deadline",
+                "waitsFor",
+                "outcome",
+                "endedAt",
+                "guards",
+                "rejected",
+                "steps",
+                "plan",
+                "approval",
+                "committed",
+                "committedAt",
+                "committedTime",
+            ];
+        }
         // It was open, and ended since.
         Some(_) => {
             return &[
@@ -59,7 +78,11 @@ fn moving(document: &Map<String, Value>) -> &'static [&'static str] {
         ];
     }
     if has("connection") {
-        return &["connection", "message", "version"];
+        return &["connection", "message", "version", "metrics"];
+    }
+    if has("drills") {
+        // The live objects of a cluster.
+        return &["objects", "drills", "message"];
     }
     if has("url") {
         return &["url", "problem", "message", "head", "recordedAt"];

@@ -7,7 +7,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::incident::Incident;
 use regraft_model::time::Timestamp;
 use regraft_state::memo;
-use regraft_state::record::{Assignment, Closed, Configuration, Head, Lock, Suspension, Veto};
+use regraft_state::record::{Assignment, Closed, Configuration, Head, Suspension, Veto};
 use regraft_state::store::Memory;
 use regraft_state::table::prefix;
 use regraft_state::view::View;
@@ -43,7 +43,6 @@ fn every_record_keeps_its_fields() {
     check_kept::<Configuration>(table(prefix::CONFIGURATIONS));
     check_kept::<Head>(table(prefix::HEADS));
     check_kept::<Assignment>(table(prefix::ASSIGNMENTS));
-    check_kept::<Lock>(table(prefix::LOCKS));
     check_kept::<Veto>(table(prefix::VETOES));
     check_kept::<Closed>(table(prefix::CLOSED));
     check_kept::<Suspension>(table(prefix::SUSPENSIONS));
