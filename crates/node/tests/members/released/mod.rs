@@ -33,6 +33,8 @@ const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
 /// The released commits. Each has a folder of fixtures.
 const FIRST: &str = "70a775f";
 const SECOND: &str = "ed6f6503";
+/// Decisions after this time are those of today's member.
+const SECOND_KILLED_AT: &str = "2026-12-26T19:13";
 /// The cluster of members that they ran as.
 const CLUSTER: &str = "testbed";
 
@@ -233,7 +235,8 @@ fn the_data_of_the_second_release_opens_whole_and_its_decisions_can_be_replayed(
         for decision in replay.json()["decisions"].as_array().unwrap() {
             // A newer version may decide otherwise, but it has to read the record.
             assert_ne!(decision["result"], "failed", "{decision:#}");
-            replayed += usize::from(decision["result"] != "no record");
+            let made_at = decision["at"].as_str();
+            replayed += usize::from(made_at.is_some_and(|time| time < SECOND_KILLED_AT));
         }
     }
     assert_eq!(replayed, 67, "the folder has so many records");
