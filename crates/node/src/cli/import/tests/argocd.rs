@@ -113,20 +113,20 @@ fn an_application_that_is_switched_off_is_named_and_not_imported() {
     let parent = application("live/old.yaml", "old", "more") + &leaf("more/child.yaml", "child");
     let nested = leaf("live/old/app.yaml", "old")
         + "=== live/old/kustomization.yaml\nresources: [app.yaml]\n";
-    let library = leaf("shared/old.yaml", "old");
-    let excluded = application("root.yaml", "root", "shared") + "    directory: {exclude: 'o*'}\n";
+    let library = leaf("stored/old.yaml", "old");
+    let excluded = application("root.yaml", "root", "stored") + "    directory: {exclude: 'o*'}\n";
     for (listed, others) in [
         (
-            "resources: [../shared/web.yaml]",
+            "resources: [../stored/web.yaml]",
             leaf("live/old.yaml", "old"),
         ),
-        ("resources: [../shared/web.yaml]", nested),
-        ("resources: [../shared/web.yaml]", library.clone()),
+        ("resources: [../stored/web.yaml]", nested),
+        ("resources: [../stored/web.yaml]", library.clone()),
         ("resources:\n# - old.yaml", parent),
         ("resources: []", excluded + &library),
     ] {
         let all = format!("=== live/kustomization.yaml\n{listed}\n")
-            + &leaf("shared/web.yaml", "web")
+            + &leaf("stored/web.yaml", "web")
             + &others;
         let found = imported(Tool::Argocd, &all);
         assert_eq!(names(&found), ["web in default"], "{found}");
