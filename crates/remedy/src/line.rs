@@ -81,12 +81,15 @@ impl<'a> Line<'a> {
             let Some(applied) = &trouble.applied else {
                 continue;
             };
-            let is_it = |point: &Point<'_>| point.files.id == applied.tree;
-            let after = self.after.iter().rposition(is_it).map(|index| index + 1);
-            if let Some(after) = after.or_else(|| is_it(&self.base).then_some(0)) {
-                let newest = began.entry(workload).or_default();
-                *newest = after.max(*newest);
-            }
+            let has_files = |point: &Point<'_>| point.files.id == applied.tree;
+            let has_inputs = |point: &Point<'_>| {
+                point.inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)
+            };
+            // A force push can take the applied commit off the branch. If its inputs are gone too, every commit is later.
+            let after = self.count_up_to(has_files);
+            let after = after.or_else(|| self.count_up_to(has_inputs)).unwrap_or(0);
+            let newest = began.entry(workload).or_default();
+            *newest = after.max(*newest);
         }
         let is_later = |index: &usize| {
             let (now, before) = (&self.after[*index].inputs, &self.before(*index).inputs);
@@ -97,6 +100,12 @@ impl<'a> Line<'a> {
         };
         let later = (0..self.after.len()).filter(is_later);
         later.filter_map(|index| self.after[index].commit).collect()
+    }
+
+    /// How many commits lead to the newest state that matches.
+    fn count_up_to(&self, matches: impl Fn(&Point<'a>) -> bool) -> Option<usize> {
+        let count = self.after.iter().rposition(&matches).map(|index| index + 1);
+        count.or_else(|| matches(&self.base).then_some(0))
     }
 
     /// Indices of the commits that changed the inputs since they last were those of the base, oldest first.

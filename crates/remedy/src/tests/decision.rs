@@ -1,6 +1,7 @@
 use super::scenario::{
     API, INSTALLATION, SETTINGS, Scenario, WEB, at, blob, deployment, put, revision, settings, web,
 };
+use crate::line::Line;
 use crate::{Basis, Decision, check, restored};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::plan::Delivery;
@@ -416,6 +417,30 @@ fn what_was_committed_after_it_began_to_fail_is_not_taken_back_without_a_person(
     // One that came before the failure is a suspect like any other.
     scenario.began_with('b');
     assert_eq!(scenario.plan().delivery, Delivery::Push);
+}
+
+#[test]
+fn a_force_push_does_not_hide_that_a_commit_came_after_the_failure() {
+    let delivery = |last_applied: &str| {
+        let mut scenario = Scenario::bad_release();
+        scenario.commit('b', "Try web 3", &[(WEB, Some(&deployment("web", "3")))]);
+        scenario.seen_at('b');
+        // The failure began at a commit that has left the branch since.
+        scenario.began_with('a');
+        let text = deployment("web", last_applied);
+        let mut lost = scenario.clone();
+        lost.commit('c', "Lost", &[(WEB, Some(&text))]);
+        let inputs = lost.with(|case| Line::of(case, &[web()].into()).tip().inputs.clone());
+        for finding in scenario.incident.targets.values_mut().flatten() {
+            let trouble = finding.trouble.as_mut().unwrap();
+            trouble.applied.as_mut().unwrap().tree = lost.history.tip.id.clone();
+            trouble.inputs = inputs[&web()].clone().unwrap();
+        }
+        scenario.plan().delivery
+    };
+    assert_eq!(delivery("2"), Delivery::Propose);
+    assert_eq!(delivery("never-on-the-branch"), Delivery::Propose);
+    assert_eq!(delivery("3"), Delivery::Push);
 }
 
 #[test]
