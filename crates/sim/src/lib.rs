@@ -171,6 +171,8 @@ pub struct Summary {
     pub tally: Tally,
     /// Occurrences in all seeds together.
     pub steps: u64,
+    /// The hash of each seed's trace.
+    pub trace_hashes: std::collections::BTreeMap<u64, u64>,
 }
 
 /// Whether to go on after a broken seed.
@@ -211,6 +213,9 @@ pub fn run_many(
                         .unwrap_or_else(std::sync::PoisonError::into_inner);
                     summary.seeds += 1;
                     summary.steps += outcome.steps;
+                    summary
+                        .trace_hashes
+                        .insert(outcome.seed, outcome.trace_hash);
                     summary.tally.add(&outcome.tally);
                     if outcome.violation.is_some() {
                         summary.broken.push(outcome);

@@ -8,7 +8,7 @@
 use regraft_sim::{OnBroken, Options, PlantedBug, TraceLength, Troubles, run, run_many};
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles | --teams] [--steps N] [--threads N] [--trace] [--all]\n\n  \
+const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles | --teams] [--steps N] [--threads N] [--trace] [--hashes] [--all]\n\n  \
                      --seeds N    run N seeds (default 100), from --seed on\n  \
                      --seed S     without --seeds: run this seed alone\n  \
                      --plant BUG  put a known bug back\n  \
@@ -17,6 +17,7 @@ const USAGE: &str = "usage: sim [--seeds N] [--seed S] [--plant BUG] [--troubles
                      --steps N    cut each run short after N occurrences\n  \
                      --threads N  threads (default: the machine's)\n  \
                      --trace      print the whole trace of a single seed\n  \
+                     --hashes     print the hash of each seed's trace: a refactoring leaves them equal\n  \
                      --all        go on after a broken seed";
 /// Seeds without `--seeds` and `--seed`.
 const DEFAULT_SEEDS: u64 = 100;
@@ -31,7 +32,12 @@ struct Arguments {
     threads: Option<usize>,
     options: Options,
     on_broken: OnBroken,
+    prints_hashes: bool,
 }
+
+/// The allocator of a member. With glibc's, a seed takes a fifth longer.
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
     match arguments(std::env::args().skip(1)) {
@@ -91,6 +97,11 @@ fn simulate(arguments: &Arguments) -> ExitCode {
             }
         },
     );
+    if arguments.prints_hashes {
+        for (seed, hash) in &summary.trace_hashes {
+            println!("trace {seed} {hash:016x}");
+        }
+    }
     if let Some(first) = summary.broken.first() {
         println!("{}", first.report());
     }
@@ -124,6 +135,7 @@ fn arguments(mut words: impl Iterator<Item = String>) -> Result<Option<Arguments
         threads: None,
         options: Options::default(),
         on_broken: OnBroken::Stop,
+        prints_hashes: false,
     };
     while let Some(word) = words.next() {
         let mut value = || words.next().ok_or_else(|| format!("{word} needs a value"));
@@ -140,6 +152,7 @@ fn arguments(mut words: impl Iterator<Item = String>) -> Result<Option<Arguments
             "--troubles" => found.options.troubles = Troubles::All,
             "--teams" => found.options.troubles = Troubles::Teams,
             "--trace" => found.options.trace = TraceLength::Whole,
+            "--hashes" => found.prints_hashes = true,
             "--all" => found.on_broken = OnBroken::Continue,
             _ => return Err(format!("{word} is not known")),
         }

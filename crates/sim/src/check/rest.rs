@@ -211,6 +211,8 @@ pub(crate) fn is_settled(status: &TargetStatus) -> bool {
         && status.health == Health::Healthy
         && status.findings.is_empty()
         && status.troubles.is_empty()
+        // A workload that settles late is verified after the others.
+        && status.unsettled.unverified.is_empty()
         // The same files that came back with a revert are verified anew, so the trees say too little.
         && status.applied == status.verified
 }
