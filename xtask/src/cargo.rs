@@ -1,5 +1,6 @@
 //! Cargo as xtask starts it: always with the prebuilt parts, one target folder, and clippy as the compiler of our crates.
 
+use std::ffi::OsStr;
 use std::process::Command;
 
 use crate::bootstrap::Prepared;
@@ -29,6 +30,16 @@ pub(crate) fn command(workspace: &Workspace, prepared: &Prepared, args: &[&str])
         .env("CARGO_TARGET_DIR", workspace.target_dir())
         .envs(LINTING)
         .envs([leftovers::mark()]);
+    for (name, _) in std::env::vars_os().filter(|(name, _)| describes_xtask(name)) {
+        command.env_remove(name);
+    }
     command.envs(prepared.environment.iter().map(|(key, value)| (key, value)));
     command
+}
+
+/// Whether `cargo run` set this variable for xtask's own package. The build script of `ring` watches these variables, so with
+/// them a plain `cargo` or another checkout would rebuild everything that uses TLS.
+fn describes_xtask(variable: &OsStr) -> bool {
+    let name = variable.to_string_lossy();
+    name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")
 }
