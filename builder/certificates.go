@@ -171,13 +171,21 @@ var smallPrimes = func() []uint64 {
 }()
 
 func authority(name, key string) (certificate, error) {
-	template, err := certificateFor(name, nil, nil)
+	template, err := authorityTemplate(name)
 	if err != nil {
 		return certificate{}, err
 	}
+	return issue(template, nil, key)
+}
+
+func authorityTemplate(name string) (*x509.Certificate, error) {
+	template, err := certificateFor(name, nil, nil)
+	if err != nil {
+		return nil, err
+	}
 	template.KeyUsage |= x509.KeyUsageCertSign
 	template.IsCA = true
-	return issue(template, nil, key)
+	return template, nil
 }
 
 func signed(name string, ips, dns []any, by *certificate, key string) (certificate, error) {
@@ -189,12 +197,12 @@ func signed(name string, ips, dns []any, by *certificate, key string) (certifica
 }
 
 func certificateFor(name string, ips, dns []any) (*x509.Certificate, error) {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
+	serial, err := serialNumber()
 	if err != nil {
 		return nil, err
 	}
 	template := &x509.Certificate{
-		SerialNumber:          serial.Add(serial, big.NewInt(1)),
+		SerialNumber:          serial,
 		Subject:               pkix.Name{CommonName: name},
 		NotBefore:             epoch,
 		NotAfter:              expiry,

@@ -42,7 +42,10 @@ func (p *pass) markConfidential(answer, public built) built {
 }
 
 // neverQuoteValues are the reasons whose messages hold no text of a library.
-var neverQuoteValues = []string{undecryptable, invalidSeed, invalidReference, predictableSecret, schemaNotChecked, tooDeep, tooManyValues}
+var neverQuoteValues = []string{
+	undecryptable, invalidSeed, invalidReference, predictableSecret, schemaNotChecked, tooDeep, tooManyValues,
+	ambiguousValue, upgradeNotRendered,
+}
 
 // isInPlainFile reports whether a warning names a variable at its place in a committed file. A chart may fail without keys,
 // and then the pass with placeholders repeats no warning.

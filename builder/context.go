@@ -51,56 +51,48 @@ func (c chartContext) now() time.Time {
 
 // guesses are what one run of the templates takes over from the runs before it.
 type guesses struct {
-	// installing are the templates that call `lookup`. It finds nothing, as at an install, so they see an install: at an
-	// upgrade they would fail, or leave a password empty.
-	installing map[string]bool
+	// modes say what `lookup` does for each template at an upgrade, and installed is what it can find.
+	modes     map[string]lookupMode
+	installed map[objectKey]object
 	// apis are assumed without a cluster, because the chart fails without them.
 	apis []string
 	// warnings are those of the pass before the first run.
 	warnings []problem
 }
 
-// maxRuns bounds the runs of a chart's templates. Each may fail at one more template that calls `lookup`.
-const maxRuns = 16
-
 // helm builds a chart as `helm template` does, without its tests, for the context in its options.
 func (p *pass) helm() ([]object, []problem) {
 	if wrong := p.readSeed(); wrong != nil {
 		return nil, []problem{*wrong}
 	}
-	known := guesses{installing: map[string]bool{}, warnings: p.warnings}
-	for run := 1; ; run++ {
-		before := len(known.installing)
-		h := p.newHelmBuild(known)
-		objects, problems := h.run()
-		if len(known.installing) > before && p.reads.Release && run < maxRuns {
-			continue
+	known := guesses{warnings: p.warnings}
+	h := p.newHelmBuild(known)
+	objects, problems := h.render()
+	if hasError(problems) && p.asked.Helm.Context.Cluster == nil && len(h.namedAPIs) > 0 {
+		// Healing compares builds without a cluster, so they must succeed wherever a cluster's would.
+		known.apis = h.namedAPIs
+		if objects, problems := p.newHelmBuild(known).render(); !hasError(problems) {
+			return objects, problems
 		}
-		if hasError(problems) && p.asked.Helm.Context.Cluster == nil && len(h.namedAPIs) > 0 {
-			// Healing compares builds without a cluster, so they must succeed wherever a cluster's would.
-			known.apis = h.namedAPIs
-			if objects, problems := p.newHelmBuild(known).run(); !hasError(problems) {
-				return objects, problems
-			}
-		}
-		return objects, problems
 	}
+	return objects, problems
+}
+
+// render runs the templates once, or more often for an upgrade that calls `lookup`.
+func (h *helmBuild) render() ([]object, []problem) {
+	objects, problems := h.run()
+	if len(h.lookups) > 0 && h.pass.reads.Release && h.options.Context.isUpgrade() {
+		return h.upgradeWithLookups(objects, problems)
+	}
+	return objects, problems
 }
 
 // showOccasion sets install or upgrade for the template that runs.
 func (h *helmBuild) showOccasion(values common.Values, template string) {
 	if release, ok := values["Release"].(map[string]any); ok {
-		isUpgrade := h.options.Context.isUpgrade() && !h.guesses.installing[template]
+		isUpgrade := h.options.Context.isUpgrade() && h.guesses.modes[template] != seesInstall
 		release["IsInstall"], release["IsUpgrade"] = !isUpgrade, isUpgrade
 	}
-}
-
-// lookup finds nothing, and notes the template that asked.
-func (h *helmBuild) lookup(template string) map[string]any {
-	if h.options.Context.isUpgrade() {
-		h.guesses.installing[template] = true
-	}
-	return map[string]any{}
 }
 
 // capabilities are those of the cluster, or those that Helm knows. The options win.

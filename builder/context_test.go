@@ -54,17 +54,6 @@ func TestTemplatesSeeTheirReleaseAndTheirCluster(t *testing.T) {
 	}
 }
 
-func TestOnlyATemplateThatCallsLookupSeesAnInstallAtAnUpgrade(t *testing.T) {
-	const secret = `-- app/templates/secret.yaml --
-apiVersion: v1
-kind: Secret
-metadata: {name: s}
-stringData: {a: {{ if .Release.IsInstall }}first{{ else }}{{ (lookup "v1" "Secret" "" "s").data.a }}{{ end }}}`
-	value := `{{ include (print .Template.BasePath "/secret.yaml") . | contains "first" }} {{ .Release.IsUpgrade }}`
-	found, _ := buildFor(t, secondRelease, value, secret)
-	check(t, found, "true true")
-}
-
 func TestWithoutAClusterAChartGetsWhatItInsistsOnAndTheBuildSaysSo(t *testing.T) {
 	const insists = `{{ if not (.Capabilities.APIVersions.Has "example.com/v1") }}{{ fail "no operator" }}{{ end }}ok`
 	const old = "-- app/Chart.yaml --\n{apiVersion: v2, name: shop, version: 1.0.0, kubeVersion: '<1.19'}"

@@ -58,6 +58,12 @@ type helmBuild struct {
 	guesses guesses
 	// namedAPIs are those that templates ask for by name.
 	namedAPIs []string
+	random    *random
+	// lookups are the objects that each template asked for, and rendered is its text. A failed run has no texts.
+	lookups  map[string][]objectKey
+	rendered map[string]string
+	// firstAlias holds, for each template of a further alias of a subchart, its name in the first alias.
+	firstAlias map[string]string
 
 	// parsedCharts holds each Chart.yaml by its folder: every template and object asks for its place.
 	parsedCharts map[string]chart.Metadata
@@ -67,7 +73,10 @@ func (p *pass) newHelmBuild(known guesses) *helmBuild {
 	options := p.asked.Helm
 	options.Release = cmp.Or(options.Release, defaultRelease)
 	options.Namespace = cmp.Or(options.Namespace, defaultNamespace)
-	return &helmBuild{pass: p, files: p.files, folder: p.asked.Path, options: options, guesses: known}
+	return &helmBuild{
+		pass: p, files: p.files, folder: p.asked.Path, options: options, guesses: known,
+		random: newRandom(), lookups: map[string][]objectKey{}, firstAlias: map[string]string{},
+	}
 }
 
 // run runs the templates once.
@@ -80,10 +89,14 @@ func (h *helmBuild) run() ([]object, []problem) {
 		return nil, problems
 	}
 	random := newRandom(p.seed+p.seedSuffix, h.chart.Name(), options.Release, options.Namespace)
+	h.random, random.firstAlias = random, h.firstAlias
 	functions := random.functions()
+	maps.Copy(functions, yamlWriters())
 	maps.Copy(functions, clocks(options.Context.now()))
 	running := func() string { return random.runs[len(random.runs)-1].file }
-	functions["lookup"] = func(_, _, _, _ string) map[string]any { return h.lookup(running()) }
+	functions["lookup"] = func(_, kind, namespace, name string) map[string]any {
+		return h.lookup(running(), objectKey{kind, namespace, name})
+	}
 	functions[reached] = func(template string) string {
 		p.running(h.place(template).File)
 		random.begin(template)
@@ -98,9 +111,12 @@ func (h *helmBuild) run() ([]object, []problem) {
 	p.ledger.attach(random, functions)
 	h.addPlaces(h.chart)
 	rendered, err := engine.Engine{CustomTemplateFuncs: functions}.RenderWithContext(context.Background(), h.chart, values)
-	if err != nil {
+	if err != nil && strings.Contains(err.Error(), errTooDeep.Error()) {
+		return nil, []problem{*tooDeepAt(h.explain(err).Place)}
+	} else if err != nil {
 		return nil, []problem{h.explain(err)}
 	}
+	h.rendered = rendered
 	objects, problems := h.objects(rendered)
 	p.generated = random.texts
 	if p.seed == "" && len(problems) == 0 {
@@ -224,9 +240,18 @@ func (h *helmBuild) values() (map[string]any, []problem) {
 
 // addPlaces tells the random functions of all templates where they are.
 func (h *helmBuild) addPlaces(in *chart.Chart) {
+	// The aliases of a subchart share its templates. They keep the places of the first alias, which decide their random values.
+	if slices.ContainsFunc(in.Templates, func(file *common.File) bool { return begunAs(file.Data) != "" }) {
+		in.Templates = slices.Clone(in.Templates)
+	}
 	for i, template := range in.Templates {
-		changed := *template
-		changed.Data = []byte(withPlaces(path.Join(in.ChartFullPath(), template.Name), string(template.Data)))
+		changed, name := *template, path.Join(in.ChartFullPath(), template.Name)
+		if first := begunAs(template.Data); first != "" {
+			h.firstAlias[name] = cmp.Or(h.firstAlias[first], first)
+			changed.Data = slices.Concat([]byte(beginOf(name)), template.Data[len(beginOf(first)):])
+		} else {
+			changed.Data = []byte(withPlaces(name, string(template.Data)))
+		}
 		in.Templates[i] = &changed
 	}
 	for _, it := range in.Dependencies() {

@@ -43,6 +43,8 @@ type field struct {
 	pointer string
 	// seeded is its text in the first build, and live its text in the cluster, if any.
 	seeded, live string
+	// built is its text in the answer. It differs from the seeded text only in a further alias of a subchart.
+	built string
 	// mayHoldPassword is true if the live text may have been generated.
 	mayHoldPassword bool
 	isSecret        bool
@@ -92,6 +94,7 @@ func (p *pass) keepExisting(answer, reseeded built, newPass func() *pass) built 
 		k.names += k.decoded[len(k.decoded)-1].name() + "\n"
 	}
 	k.findFields(k.paired(reseeded))
+	k.separateAliases()
 	k.findMovedValues()
 	k.pinDraws()
 	pinned := k.render(nil)
@@ -107,7 +110,7 @@ func (p *pass) keepExisting(answer, reseeded built, newPass func() *pass) built 
 	if lost := k.lostValues(texts); len(lost) > 0 {
 		return built{Problems: lost}
 	}
-	answer.Objects = k.write(texts)
+	answer.Objects, answer.Problems = k.write(texts), append(answer.Problems, k.addedAuthorities(texts)...)
 	return answer
 }
 
@@ -160,7 +163,7 @@ func (k *keeper) findFields(reseeded []map[string]string) {
 				continue
 			}
 			found := &field{
-				object: i, pointer: pointer, seeded: texts[pointer], live: liveTexts[pointer],
+				object: i, pointer: pointer, seeded: texts[pointer], built: texts[pointer], live: liveTexts[pointer],
 				isSecret: own.text("kind") == "Secret" && strings.HasPrefix(pointer, "/data/"), mayHoldPassword: !isOurs || liveMarks[pointer] != "",
 			}
 			isMissing := func(part string) bool {
@@ -172,6 +175,24 @@ func (k *keeper) findFields(reseeded []map[string]string) {
 			}
 			k.fields = append(k.fields, found)
 		}
+	}
+}
+
+// separateAliases gives each alias of a subchart draws of its own. The seed gives all the same values, but a cluster may not.
+func (k *keeper) separateAliases() {
+	for _, drawn := range k.first.ledger.draws {
+		if drawn.isOfFurtherAlias && !k.isInName(drawn.text) {
+			k.ledger.salts[drawn.id] = drawn.id
+		}
+	}
+	if len(k.ledger.salts) == 0 {
+		return
+	}
+	k.first = k.newPass()
+	k.first.ledger.salts = maps.Clone(k.ledger.salts)
+	separate := k.paired(k.first.run())
+	for _, f := range k.fields {
+		f.seeded = cmp.Or(separate[f.object][f.pointer], f.seeded)
 	}
 }
 
@@ -200,6 +221,7 @@ func (k *keeper) pinDraws() {
 		k.pinTexts(f)
 		k.pinBlocks(f, storesKey)
 	}
+	k.findAuthorityKeys()
 	kept := map[string]bool{}
 	for id, pinned := range k.ledger.pins {
 		if storesKey[id] && pinned.key == "" {
@@ -274,7 +296,7 @@ func (k *keeper) pinTexts(f *field) {
 // pinBlocks pairs the certificates and keys of a field with the live ones, in their order.
 func (k *keeper) pinBlocks(f *field, storesKey map[string]bool) {
 	for _, isKey := range []bool{false, true} {
-		live := pemBlocks(f.live, isKey)
+		live := joinSuccessors(pemBlocks(f.live, isKey))
 		for i, block := range pemBlocks(f.seeded, isKey) {
 			for _, drawn := range k.first.ledger.draws {
 				if block != drawn.text && block != drawn.key {
@@ -297,18 +319,21 @@ func (k *keeper) pinBlocks(f *field, storesKey map[string]bool) {
 	}
 }
 
-// render runs the templates with the pins. An authority that cannot sign loses its pin, so each round has fewer.
+// render runs the templates with the pins. An authority that cannot sign gets a successor in the next round.
 func (k *keeper) render(salts map[string]string) built {
 	for {
 		again := k.newPass()
 		again.ledger = k.ledger
 		again.ledger.salts = maps.Clone(k.ledger.salts)
 		maps.Copy(again.ledger.salts, salts)
-		answer, pins := again.run(), len(k.ledger.pins)
+		answer, isFinal := again.run(), true
 		for _, id := range again.ledger.unusable {
-			delete(k.ledger.pins, id)
+			pinned := k.ledger.pins[id]
+			isFinal = isFinal && pinned.needsSuccessor
+			pinned.needsSuccessor = true
+			k.ledger.pins[id] = pinned
 		}
-		if len(k.ledger.pins) == pins {
+		if isFinal {
 			return answer
 		}
 	}
@@ -415,12 +440,12 @@ func (k *keeper) lostValues(texts map[*field]string) []problem {
 func (k *keeper) write(texts map[*field]string) []object {
 	objects := slices.Clone(k.objects)
 	for _, f := range k.fields {
-		if texts[f] == f.seeded {
+		if texts[f] == f.built {
 			continue
 		}
 		fields := objects[f.object].decoded()
 		rewriteTexts(fields, func(pointer, text string) string {
-			if pointer == f.pointer && text == f.seeded {
+			if pointer == f.pointer && text == f.built {
 				return texts[f]
 			}
 			return text

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"maps"
+	"path"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +24,10 @@ type liveCluster struct {
 	t       *testing.T
 	objects []record
 	now     time.Time
+	context chartContext
+	// files are further files of the chart, and warnings the reasons of all warnings so far.
+	files    string
+	warnings []string
 }
 
 // installedByHelm renders with Helm's own functions, so the values are truly random.
@@ -53,8 +59,9 @@ func installedByRegraft(t *testing.T, template string) *liveCluster {
 var installers = map[string]func(*testing.T, string) *liveCluster{"Helm": installedByHelm, "regraft": installedByRegraft}
 
 func (c *liveCluster) build(file, template string) built {
-	root := folderOf(c.t, bareChart+"-- app/templates/"+file+" --\n"+template)
+	root := folderOf(c.t, cmp.Or(c.files, bareChart)+"-- "+path.Join("app/templates", file)+" --\n"+template)
 	asked := seeded(c.t, root, "a")
+	asked.Helm.Context = c.context
 	if len(c.objects) > 0 {
 		asked.Existing = &existing{Objects: c.objects, NowS: c.now.Unix()}
 	}
@@ -68,8 +75,11 @@ func (c *liveCluster) release(file, template string) map[string]string {
 	for range 2 {
 		first = c.texts()
 		answer := c.build(file, template)
-		if len(answer.Problems) > 0 {
-			c.t.Fatal(answer.Problems)
+		for _, found := range answer.Problems {
+			if found.Reason != authorityAdded && found.Reason != upgradeNotRendered {
+				c.t.Fatal(answer.Problems)
+			}
+			c.warnings = append(c.warnings, found.Reason)
 		}
 		c.objects = nil
 		for _, applied := range answer.Objects {
@@ -207,6 +217,47 @@ func TestAnAuthorityStaysAndSignsNewNames(t *testing.T) {
 				t.Errorf("%s: a new name replaced a key or the authority", installer)
 			}
 		}
+	}
+}
+
+func TestAnAuthorityWithoutAStoredKeyStaysWhenItsCallMovesAndItMustSign(t *testing.T) {
+	const second = "---\nkind: Secret\nmetadata: {name: other}\nstringData: {ca: {{ quote $other.Cert }}, crt: {{ (genSignedCert `NAME` nil nil 9 $other).Cert | quote }} }\n"
+	version := func(name string) string {
+		return `{{ $other := genCA "other" 9 }}` + strings.NewReplacer("web.svc", name, "NAME", name).Replace(webhook+second)
+	}
+	for installer, install := range installers {
+		c := install(t, webhook)
+		old := fromBase64(c.texts()["hook/caBundle"])
+		added := c.release("a.yaml", version("api.svc"))
+		verifyCertificate(t, added, "api.svc", c.now)
+		bundle := fromBase64(added["hook/caBundle"])
+		if installer == "Helm" {
+			// Helm threw the key away.
+			contains(t, bundle, old)
+			check(t, strings.Join(c.warnings, " "), authorityAdded)
+		} else if bundle != old || len(c.warnings) > 0 {
+			t.Errorf("the authority changed: %v", c.warnings)
+		}
+		later := c.release("a.yaml", `{{ $_ := genCA "third" 9 }}`+version("shop.svc"))
+		verifyCertificate(t, later, "shop.svc", c.now)
+		if later["hook/caBundle"] != added["hook/caBundle"] || later["other/data/ca"] != added["other/data/ca"] {
+			t.Errorf("%s: a further name changed an authority", installer)
+		}
+	}
+}
+
+func TestEachAliasOfASubchartKeepsItsOwnPassword(t *testing.T) {
+	const template = "{{ $p := randAlpha 16 }}kind: Secret\nmetadata: {name: NAME}\nstringData: {password: {{ $p }}, url: 'db://me:{{ $p }}@host'}\n"
+	named := func(name string) string { return strings.Replace(template, "NAME", name, 1) }
+	c := installedByHelm(t, named("one")+"---\n"+named("two")+"---\n"+named("three"))
+	c.files = `
+-- app/Chart.yaml --
+{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [{name: db, version: 1.0.0, alias: one}, {name: db, version: 1.0.0, alias: two}, {name: db, version: 1.0.0, alias: three}]}
+-- app/charts/db/Chart.yaml --
+{apiVersion: v2, name: db, version: 1.0.0}
+`
+	if before, after := c.texts(), c.release("../charts/db/templates/a.yaml", named("{{ .Chart.Name }}")); !maps.Equal(before, after) {
+		t.Errorf("%v became %v", before, after)
 	}
 }
 

@@ -21,6 +21,8 @@ type draw struct {
 	text, key string
 	// isSigner is true for an authority that signed a certificate.
 	isSigner bool
+	// isOfFurtherAlias is true if another alias of the same subchart has the same value.
+	isOfFurtherAlias bool
 }
 
 func (d *draw) isHash() bool { return d.function == "bcrypt" || d.function == "htpasswd" }
@@ -34,14 +36,17 @@ type pin struct {
 	text, key string
 	// hashes may be those of the password that the template hashes.
 	hashes []string
+	// needsSuccessor is true for an authority that must sign and has no key.
+	needsSuccessor bool
 }
 
 // ledger records the draws of one pass. It answers a pinned draw with the value of the cluster, so that the templates derive
 // URLs, hashes, checksums and certificates from that value.
 type ledger struct {
-	draws []*draw
-	byID  map[string]*draw
-	pins  map[string]pin
+	random *random
+	draws  []*draw
+	byID   map[string]*draw
+	pins   map[string]pin
 	// salts give draws another value than the seed alone does.
 	salts map[string]string
 	// stored holds the draws that some field shows.
@@ -56,7 +61,7 @@ type ledger struct {
 
 // attach connects the ledger to the functions of a chart.
 func (l *ledger) attach(r *random, functions template.FuncMap) {
-	r.ledger = l
+	r.ledger, l.random = l, r
 	findNothing := functions["lookup"].(func(_, _, _, _ string) map[string]any)
 	functions["lookup"] = func(apiVersion, kind, namespace, name string) map[string]any {
 		l.usesLookup = true
@@ -73,7 +78,7 @@ func (l *ledger) attach(r *random, functions template.FuncMap) {
 func (l *ledger) call(id, name string, function reflect.Value, arguments []reflect.Value) []reflect.Value {
 	current := l.byID[id]
 	if current == nil {
-		current = &draw{id: id, function: name}
+		current = &draw{id: id, function: name, isOfFurtherAlias: l.random.isInFurtherAlias()}
 		if l.byID == nil {
 			l.byID = map[string]*draw{}
 		}
@@ -100,6 +105,8 @@ func (l *ledger) call(id, name string, function reflect.Value, arguments []refle
 func (l *ledger) kept(current *draw, arguments []reflect.Value) (value any, isKept bool) {
 	pinned, isPinned := l.pins[current.id]
 	switch {
+	case current.function == "genCA" && pinned.text == "" && pinned.key == "" && l.salts[current.id] != "":
+		return l.random.addedAuthority(arguments[0].String())
 	case current.isCertificate():
 		return l.keptCertificate(l.certificateRequest(current.function, arguments), pinned)
 	case current.isHash():
@@ -149,18 +156,21 @@ func (l *ledger) certificateRequest(function string, arguments []reflect.Value) 
 
 // keptCertificate returns the live certificate while it fits the request. Otherwise it issues a new one for the live key.
 func (l *ledger) keptCertificate(asked certificateRequest, pinned pin) (certificate, bool) {
+	live, unreadable := parseCertificate(pinned.text)
+	isHidden := func(other *draw) bool { return other.text == asked.key && !l.stored[other.id] }
+	if asked.isAuthority && unreadable == nil && !isKeyOf(live, asked.key) && slices.ContainsFunc(l.draws, isHidden) {
+		// The chart generates a key that no field shows, so nothing depends on that key.
+		asked.key = ""
+	}
 	key := asked.key
 	if _, err := parseKey(pinned.key); key == "" && err == nil {
 		key = pinned.key
 	}
-	if live, err := parseCertificate(pinned.text); err == nil && l.fits(live, key, asked) {
-		if key == "" && asked.isAuthority {
-			// Most charts store no key of their authority. The seed still gives it, unless the call has moved.
-			if drawn, err := authority(asked.name, ""); err == nil && isKeyOf(live, drawn.Key) {
-				key = drawn.Key
-			}
-		}
+	if unreadable == nil && !pinned.needsSuccessor && l.fits(live, key, asked) {
 		return certificate{Cert: pinned.text, Key: key}, true
+	}
+	if unreadable == nil && asked.isAuthority && key == "" {
+		return l.successor(asked.name, live, pinned.text)
 	}
 	if asked.issuerDraw != nil && asked.issuer.Key == "" {
 		l.unusable = append(l.unusable, asked.issuerDraw.id)

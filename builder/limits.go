@@ -2,14 +2,18 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
+	"text/template"
 
 	yaml "go.yaml.in/yaml/v3"
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	"helm.sh/helm/v4/pkg/chart/loader/archive"
+	jsonyaml "sigs.k8s.io/yaml"
 )
 
 // kustomize and Helm expand aliases and copy nested values without a bound, so a small file can use up the time or the
@@ -164,6 +168,52 @@ func checkRendered(at place, document string) *problem {
 		return nil
 	}
 	return checkEmbedded(at, document)
+}
+
+// maxWrittenDepth bounds what a template writes as YAML, whose size grows with the square of the depth. It is above maxDepth,
+// because the text may end up inside a string.
+const maxWrittenDepth = 500
+
+var errTooDeep = errors.New("the value is nested too deeply to write it as YAML")
+
+// yamlWriters are Helm's functions of the same names, with a bound.
+func yamlWriters() template.FuncMap {
+	bounded := func(marshal func(any) ([]byte, error), reportsErrors bool) func(any) (string, error) {
+		return func(value any) (string, error) {
+			if isDeeper(reflect.ValueOf(value), maxWrittenDepth) {
+				return "", errTooDeep
+			}
+			written, err := marshal(value)
+			if err != nil && !reportsErrors {
+				return "", nil
+			}
+			return strings.TrimSuffix(string(written), "\n"), err
+		}
+	}
+	pretty := func(value any) ([]byte, error) {
+		var written bytes.Buffer
+		encoder := yaml.NewEncoder(&written)
+		encoder.SetIndent(2)
+		err := encoder.Encode(value)
+		return written.Bytes(), err
+	}
+	return template.FuncMap{
+		"toYaml": bounded(jsonyaml.Marshal, false), "mustToYaml": bounded(jsonyaml.Marshal, true), "toYamlPretty": bounded(pretty, false),
+	}
+}
+
+func isDeeper(value reflect.Value, levels int) bool {
+	if value.Kind() == reflect.Interface {
+		value = value.Elem()
+	}
+	if value.Kind() == reflect.Map || value.Kind() == reflect.Slice {
+		for _, inner := range value.Seq2() {
+			if levels == 0 || isDeeper(inner, levels-1) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkDepth checks the built objects: patches, templates and variables can nest what was flat.

@@ -54,6 +54,14 @@ func TestDeepNestingAndAliasBombsAreRefusedWhereverTheyStand(t *testing.T) {
 	}
 }
 
+func TestATemplateCannotWriteADeepValueAsYAML(t *testing.T) {
+	for _, function := range []string{"toYaml", "mustToYaml", "toYamlPretty"} {
+		deep := strings.Repeat(`{"a":`, 9_000) + "1" + strings.Repeat("}", 9_000)
+		files := bareChart + "-- app/templates/a.yaml --\nkind: A\nsize: {{ fromJson `" + deep + "` | " + function + " | len }}"
+		contains(t, told(t, folderOf(t, files), request{Tool: toolHelm}), "app/templates/a.yaml:2:", tooDeep)
+	}
+}
+
 func TestTheValuesOfAPackedSubchartAreChecked(t *testing.T) {
 	var packed bytes.Buffer
 	zipped := gzip.NewWriter(&packed)

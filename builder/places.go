@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"path"
 	"slices"
@@ -18,10 +19,6 @@ const (
 // withPlaces gives a template in which each random function knows its place: the template, and how often that asked for
 // such a value before. Lines stay where they are.
 func withPlaces(name, text string) string {
-	// The aliases of a subchart share its templates. They keep the places of the first alias, which decide their random values.
-	if strings.HasPrefix(text, "{{"+reached+" ") {
-		return text
-	}
 	// What only defines templates never runs itself.
 	begin, end := beginOf(name), fmt.Sprintf("{{%s}}", left)
 	if begin == "" {
@@ -60,6 +57,18 @@ func beginOf(name string) string {
 		return ""
 	}
 	return fmt.Sprintf("{{%s %s}}", reached, strconv.Quote(name))
+}
+
+// begunAs returns the name that withPlaces wrote into a template, or "".
+func begunAs(text []byte) string {
+	rest, hasBegun := bytes.CutPrefix(text, []byte("{{"+reached+" "))
+	if !hasBegun {
+		return ""
+	}
+	// beginOf quoted it.
+	quoted, _ := strconv.QuotedPrefix(string(rest))
+	name, _ := strconv.Unquote(quoted)
+	return name
 }
 
 // call is where a template calls a random function, and what to write there.

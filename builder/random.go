@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -33,6 +34,10 @@ type random struct {
 	// texts are all random texts that templates got.
 	texts  []string
 	ledger *ledger
+	// firstAlias gives the file whose values a template of a further alias has.
+	firstAlias map[string]string
+	// files have run, and authorityTemplates have called `genCA`.
+	files, authorityTemplates map[string]bool
 }
 
 // run is one run of a file's template.
@@ -54,15 +59,23 @@ func newRandom(seed ...string) *random {
 		fmt.Fprintf(key, "%d:%s", len(part), part)
 	}
 	r := &random{seed: key.Sum(nil), drawn: map[string]string{}, ledger: &ledger{}}
+	r.files, r.authorityTemplates = map[string]bool{}, map[string]bool{}
+	r.ledger.random = r
 	r.begin("")
 	return r
 }
 
 func (r *random) begin(file string) {
+	r.files[file] = true
 	r.runs = append(r.runs, run{file: file, uses: map[string]uint64{}})
 }
 
 func (r *random) end() { r.runs = r.runs[:len(r.runs)-1] }
+
+func (r *random) isInFurtherAlias() bool {
+	file := r.runs[len(r.runs)-1].file
+	return cmp.Or(r.firstAlias[file], file) != file
+}
 
 // isSecret tells the functions whose values nobody else may know.
 func isSecret(function string) bool {
@@ -135,6 +148,9 @@ func (r *random) seeded(name string, function any) (plain, withPlace any) {
 		if isSecret(name) {
 			r.drawn[r.runs[len(r.runs)-1].file] = name
 		}
+		if template, isPlaced := strings.CutPrefix(at, " at "); isPlaced && name == "genCA" {
+			r.authorityTemplates[strings.TrimSuffix(strings.TrimRight(template, "0123456789"), " ")] = true
+		}
 		id, restore := r.draw(name + at)
 		defer restore()
 		if kind.IsVariadic() {
@@ -166,15 +182,20 @@ func (r *random) seeded(name string, function any) (plain, withPlace any) {
 // draw puts the numbers of a place where libraries take theirs, until the returned function is called.
 func (r *random) draw(place string) (id string, restore func()) {
 	now := r.runs[len(r.runs)-1]
-	mac := hmac.New(sha256.New, r.seed)
-	fmt.Fprintf(mac, "%q %s", now.file, place)
-	mac.Write(binary.BigEndian.AppendUint64(nil, now.uses[place]))
-	id = fmt.Sprintf("%q %s #%d", now.file, place, now.uses[place])
-	mac.Write([]byte(r.ledger.salts[id]))
+	repetition := now.uses[place]
 	now.uses[place]++
+	id = fmt.Sprintf("%q %s #%d", now.file, place, repetition)
+	return id, r.drawAt(cmp.Or(r.firstAlias[now.file], now.file), place, repetition, r.ledger.salts[id])
+}
+
+func (r *random) drawAt(file, place string, repetition uint64, salt string) (restore func()) {
+	mac := hmac.New(sha256.New, r.seed)
+	fmt.Fprintf(mac, "%q %s", file, place)
+	mac.Write(binary.BigEndian.AppendUint64(nil, repetition))
+	mac.Write([]byte(salt))
 	before := rand.Reader
 	rand.Reader = chance.NewChaCha8([sha256.Size]byte(mac.Sum(nil)))
-	return id, func() { rand.Reader = before }
+	return func() { rand.Reader = before }
 }
 
 // source gives the drawn numbers to math/rand.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -94,14 +93,19 @@ func dataOf(it record) (data map[string]string, invalid []string) {
 // variables merges `substituteFrom` and the inline variables.
 func (p *pass) variables() (substituteOptions, []problem) {
 	merged := substituteOptions{Variables: map[string]string{}, From: p.asked.Substitute.From, Strict: p.asked.Substitute.Strict}
+	merged.secret = map[string]bool{}
 	for _, reference := range p.asked.Substitute.From {
 		data, _, problems := p.data(reference)
 		if len(problems) > 0 {
 			return merged, problems
 		}
-		maps.Copy(merged.Variables, data)
+		for name, value := range data {
+			merged.Variables[name], merged.secret[name] = value, reference.Kind == "Secret"
+		}
 	}
-	maps.Copy(merged.Variables, p.asked.Substitute.Variables)
+	for name, value := range p.asked.Substitute.Variables {
+		merged.Variables[name], merged.secret[name] = value, false
+	}
 	return merged, nil
 }
 

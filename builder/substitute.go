@@ -20,6 +20,8 @@ type substituteOptions struct {
 	From      []dataReference   `json:"from,omitempty"`
 	// Strict refuses a name that has neither a value nor a default.
 	Strict bool `json:"strict,omitempty"`
+	// secret holds the variables that come from a Secret.
+	secret map[string]bool
 }
 
 // switchedOff as a label or annotation with the value `disabled` keeps an object as it is.
@@ -34,6 +36,9 @@ const unsetVariable = "UnsetVariable"
 // document. This fills in each string by itself, and the type of the field decides whether the result stays a string.
 type substitution struct {
 	values map[string]string
+	secret map[string]bool
+	// used are the variables in the string that expand filled last.
+	used   []string
 	strict bool
 	files  *files
 	// origin is the place of the current object.
@@ -49,8 +54,8 @@ func (p *pass) substitute(objects []object, options substituteOptions) ([]object
 	if len(options.Variables) == 0 && len(options.From) == 0 {
 		return objects, nil
 	}
-	s := &substitution{values: map[string]string{}, strict: options.Strict, files: p.files, warned: map[[2]string]bool{}}
-	for name, value := range options.Variables {
+	s := &substitution{values: options.Variables, secret: options.secret, strict: options.Strict, files: p.files, warned: map[[2]string]bool{}}
+	for name := range options.Variables {
 		if !variableName.MatchString(name) {
 			return nil, []problem{{
 				Place:   place{File: p.asked.Path},
@@ -59,11 +64,6 @@ func (p *pass) substitute(objects []object, options substituteOptions) ([]object
 				Action:  "use letters, digits and `_`, with no digit first",
 			}}
 		}
-		// A file or a YAML block ends a single line with a line break, which is not part of the value.
-		if line := strings.TrimSuffix(value, "\n"); !strings.Contains(line, "\n") {
-			value = line
-		}
-		s.values[name] = value
 	}
 	types := newFieldTypes(objects)
 	filled := slices.Clone(objects)
@@ -117,12 +117,14 @@ func (s *substitution) fill(value any, field fieldType) any {
 
 // expand fills in the variables of one string.
 func (s *substitution) expand(template string) string {
+	s.used = nil
 	if !strings.Contains(template, "$") {
 		return template
 	}
 	filled, err := envsubst.Eval(template, func(name string) (string, bool) {
-		value, isSet := s.values[name]
-		return value, isSet || !s.strict
+		_, isSet := s.values[name]
+		s.used = append(s.used, name)
+		return s.valueIn(template, name), isSet || !s.strict
 	})
 	if err != nil {
 		s.problems = append(s.problems, problem{
@@ -260,25 +262,6 @@ func (s *substitution) meansTyped(template, filled string, parsed any) bool {
 }
 
 var bareWord = regexp.MustCompile(`^[\w.+~-]+$`)
-
-// unquoted removes the quotes with which users of Flux keep a value a string: `'"8080"'`, `${N:="1"}`, `${q}${N}${q}`.
-// Quotes that protect nothing belong to the value, if the manifest has quotes of its own.
-func (s *substitution) unquoted(template, filled string) string {
-	hasQuotes := len(filled) >= 2 && strings.ContainsAny(filled[:1], `"'`) && strings.HasSuffix(filled, filled[:1])
-	if !hasQuotes && !strings.HasPrefix(filled, "!!str ") || filled == template || !isPlainScalar(template) {
-		return filled
-	}
-	parsed, _ := parseValue(filled)
-	inner, isString := parsed.(string)
-	if !isString {
-		return filled
-	}
-	isOneValue := slices.Contains(slices.Collect(maps.Values(s.values)), filled)
-	if bare, _ := parseValue(inner); isOneValue && bare == any(inner) && s.isQuoted(template) {
-		return filled
-	}
-	return inner
-}
 
 // isPlainScalar reports whether Flux has a string without quotes when it fills it in. Only such a string can change its type.
 func isPlainScalar(template string) bool {

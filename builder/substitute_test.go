@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -22,7 +23,7 @@ metadata: {name: b, labels: {kustomize.toolkit.fluxcd.io/substitute: disabled}}
 data: {region: "${region}"}
 `
 	root := folderOf(t, files)
-	asked := request{Tool: toolKustomize, Substitute: substituteOptions{Variables: map[string]string{"region": "eu\n"}}}
+	asked := request{Tool: toolKustomize, Substitute: substituteOptions{Variables: map[string]string{"region": "eu"}}}
 	check(t, told(t, root, asked), `
 app/a.yaml:1:1 {"apiVersion":"v1","data":{"kept":"${region}","none":"a","region":"eu","size":"small"},"kind":"ConfigMap","metadata":{"name":"a"}}
 app/b.yaml:1:1 {"apiVersion":"v1","data":{"region":"${region}"},"kind":"ConfigMap","metadata":{"labels":{"kustomize.toolkit.fluxcd.io/substitute":"disabled"},"name":"b"}}
@@ -39,7 +40,7 @@ func substituted(t *testing.T, manifest string, variables map[string]string) rec
 	t.Helper()
 	asked := request{Path: "app", Tool: toolKustomize, Substitute: substituteOptions{Variables: variables}}
 	answer := build(asked, onDisk(folderOf(t, "-- app/a.yaml --\n"+manifest)), func(string) {})
-	if len(answer.Problems) > 0 {
+	if slices.ContainsFunc(answer.Problems, func(found problem) bool { return found.Reason != ambiguousValue }) {
 		t.Fatalf("%q: %v", variables, answer.Problems)
 	}
 	return answer.Objects[len(answer.Objects)-1].decoded()
@@ -49,6 +50,7 @@ func TestASubstitutedValueArrivesAsItIs(t *testing.T) {
 	for _, value := range []string{
 		"#a1", "*a1", "&a1", "!a1", "48151623", "007", "1.10", "1e3", "true", "no", "null", "~", "a: b", "a #b", "- a", "[a]", "{a: b}",
 		"{", "it's", `"quoted"`, `'`, `a\nb`, " padded ", "|", ">", "%", "@a", "`a`", "${other}", "$$", "one\ntwo\n", "\tü", "---",
+		"'#q'", `"a: b"`, "!!str a",
 	} {
 		variables := map[string]string{"v": value}
 		secret := substituted(t, `{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {whole: "${v}", part: "x: '${v}'", block: "a\n${v}\n"}}`, variables)
@@ -107,6 +109,35 @@ kind: Widget`
 		spec, _ := json.Marshal(substituted(t, manifest, map[string]string{"v": row[2], "q": `"`})["spec"])
 		if string(spec) != row[3] {
 			t.Errorf("%s with %q gives %s", row[1], row[2], spec)
+		}
+	}
+}
+
+func TestQuotesAndLineBreaksGoOnlyWithAWarningAndNeverFromASecret(t *testing.T) {
+	for _, row := range [][5]string{
+		{"Secret", "${v}", "'#q'", "'#q'", ""},
+		{"Secret", "${v}", "'q'", "'q'", ""},
+		{"Secret", "${v:=a}", `"a\tb"`, `"a\tb"`, ""},
+		{"Secret", `${q:="}${v}${q:="}`, `a\tb`, `a\tb`, ""},
+		{"Secret", "${v}", "'123'", "'123'", "keeps its quotes"},
+		{"Secret", "x-${v}-y", "one\n", "x-one\n-y", "keeps its final line break"},
+		{"ConfigMap", `"${v}"`, "'#q'", "'#q'", ""},
+		{"ConfigMap", `"${v}"`, "one\n", "one\n", "keeps its final line break"},
+		{"ConfigMap", `"${v}"`, "'123'", "123", "loses its quotes"},
+		{"ConfigMap", "${v}", "'#q'", "#q", "loses its quotes"},
+		{"ConfigMap", "${v}", "one\n", "one", "loses its final line break"},
+	} {
+		source := record{"apiVersion": "v1", "kind": row[0], "metadata": record{"name": "vars"}, "stringData": record{"v": row[2]}}
+		root := folderOf(t, "-- vars.yaml --\n"+string(source.encoded())+"\n-- app/a.yaml --\napiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData:\n  a: "+row[1])
+		from := substituteOptions{From: []dataReference{{Kind: row[0], Name: "vars", Path: "vars.yaml"}}}
+		answer := build(request{Path: "app", Tool: toolKustomize, Substitute: from}, onDisk(root), func(string) {})
+		warning := ""
+		for _, found := range answer.Problems {
+			effect, _, _ := strings.Cut(strings.TrimPrefix(found.Message, "`${v}` "), ",")
+			warning += effect
+		}
+		if len(answer.Objects) != 1 || answer.Objects[0].decoded().at("stringData").text("a") != row[3] || warning != row[4] {
+			t.Errorf("%q gives %s and %q", row, answer.Objects[0].Object, warning)
 		}
 	}
 }

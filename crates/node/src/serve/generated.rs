@@ -20,6 +20,9 @@ use std::sync::Arc;
 /// The builder gets the time in whole days, so that it can reuse its result.
 const DAY_S: i64 = 24 * 60 * 60;
 
+/// The builder's warning that a second authority joins a live one.
+const AUTHORITY_ADDED: &str = "AuthorityAdded";
+
 /// A chart with a seed, at the revision that is being applied.
 pub(super) struct SeededChart {
     /// Absent if this member's configuration lacks the repository.
@@ -95,6 +98,18 @@ impl SeededChart {
                     problem.location, problem.message, problem.action
                 ),
             });
+        }
+        for problem in files.built.iter().flat_map(|built| &built.problems) {
+            if problem.reason == AUTHORITY_ADDED {
+                let application = &self.application.name;
+                tracing::warn!(
+                    %application,
+                    reason = AUTHORITY_ADDED,
+                    next = %problem.action,
+                    "{}",
+                    problem.message
+                );
+            }
         }
         let rendered = manifests(&self.application, &files);
         let objects = rendered.objects.into_iter().chain(rendered.namesakes);
