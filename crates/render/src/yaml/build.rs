@@ -97,6 +97,9 @@ impl<'a> Builder<'a> {
     /// Why the parser stopped: what the person did, or else what it says itself.
     fn unread(&self, text: &str, error: &ScanError) -> Problem {
         let (line, column) = (error.marker().line(), error.marker().col());
+        if matches!(error.kind(), ErrorKind::RecursionLimitExceeded) {
+            return *self.too_deep(self.position(line, column));
+        }
         let is_wrong = |why: &str| format!("is not valid YAML: {why}");
         if let Some(hint) = hint(text, line) {
             let at = self.position(hint.line, hint.column.saturating_sub(1));
@@ -427,4 +430,33 @@ fn duplicate(file: &str, key: &Key, first: &Key, entries: &[(Key, Node)]) -> Pro
         format!("`{}` is already set in line {}", key.text, first.at.line),
         "keep one of the two",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::yaml::values_of;
+
+    #[test]
+    fn deep_nesting_is_refused_as_too_deep_in_every_style() {
+        let styles = |levels: usize| {
+            let nested =
+                |open: &str, close: &str| open.repeat(levels) + "1" + &close.repeat(levels);
+            let block = (0..levels).map(|level| " ".repeat(level) + "a:\n");
+            [
+                ("a.json", nested("{\"a\":", "}")),
+                ("a.json", nested("{\n \"a\": ", "\n}")),
+                ("a.json", nested("[", "]")),
+                ("a.yaml", nested("{a: ", "}")),
+                ("a.yaml", nested("- ", "")),
+                ("a.yaml", block.collect()),
+            ]
+        };
+        for (levels, expected) in [(100, None), (101, Some("TooDeep")), (900, Some("TooDeep"))] {
+            for (file, text) in styles(levels) {
+                let (_, problems) = values_of(file, text.as_bytes());
+                let reason = problems.first().map(|problem| problem.reason.as_str());
+                assert_eq!(reason, expected, "{levels} levels of {}", &text[..12]);
+            }
+        }
+    }
 }
