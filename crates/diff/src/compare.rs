@@ -1,5 +1,6 @@
 //! One target compared: what has to be written, what must not be, and why.
 
+use crate::first_sync::{CREATED, is_disposable};
 use crate::kept::{add_derived, is_generated, may_derive, with_kept_values};
 use crate::leaf::differences;
 use crate::left;
@@ -309,6 +310,9 @@ pub(crate) fn finish(
             let leaving = leaving(desired, &wanted, cluster, inventory, confirmation);
             is_settled = !leaving.in_doubt;
             in_use = leaving.in_use;
+            let staying = leaving.staying.keys();
+            let disposable = staying.filter(|key| is_disposable(key, cluster, inventory));
+            ran.extend(disposable.map(|key| (key.clone(), CREATED.to_owned())));
             after.extend(leaving.staying);
             comparison.blocked.extend(leaving.blocked);
             comparison.notices.extend(leaving.notices);

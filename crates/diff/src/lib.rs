@@ -12,6 +12,7 @@
 //! value down (`1000m` against `1`) is out of sync until a dry run said otherwise ([`KnownEqual`]).
 
 pub mod compare;
+mod first_sync;
 pub mod health;
 mod kept;
 pub mod leaf;

@@ -4,10 +4,11 @@
 //! Guarantees (I5): only entries of our own inventory; nothing while the render has problems; nothing that another
 //! application asks for; never more than the delete cap, never a namespace, a kind or a volume claim, and never what may
 //! be in a file that is not read, without a confirmation that names the exact list. An object that pods still read
-//! stays until they are gone.
+//! stays until they are gone. What an unfinished first sync created, and holds no data, needs no confirmation.
 //! Assumptions: the edge checks label and installation again before each delete.
 
 use crate::compare::{Blocked, ClusterState, Comparison, Desired, Notice};
+use crate::first_sync::is_disposable;
 use crate::neighbours::{Claim, Neighbours};
 use crate::notes::{changed_build, doubt_about};
 use crate::order::{is_dangerous, is_never_deleted, rank};
@@ -198,9 +199,10 @@ pub(crate) fn leaving(
         leaving.orphan(gone);
         return leaving;
     }
-    let (decided, gone) = gone
-        .into_iter()
-        .partition::<Vec<_>, _>(|(key, _)| inventory.notes.in_use.contains(key));
+    let (decided, gone) = gone.into_iter().partition::<Vec<_>, _>(|(key, _)| {
+        inventory.notes.in_use.contains(key)
+            || (is_disposable(key, cluster, inventory) && doubt(key).is_none())
+    });
     // Counted over what is there and what comes, so that the answer stays the same once the new objects are applied.
     let all = inventory
         .entries

@@ -17,6 +17,7 @@ pub use marks::{
 use crate::compare::{
     ClusterState, Comparison, Complete, Demand, Desired, demand, finish, foreign_inventory,
 };
+use crate::first_sync;
 use marks::{Role, Wave, is_run, role};
 use regraft_model::apply::{Inventory, StagedObject};
 use regraft_model::config::{Prune, WavesAndHooks};
@@ -128,6 +129,9 @@ pub fn compare_in_waves(
         } else {
             waves.take(step);
         }
+    }
+    if awaited.is_some() {
+        first_sync::note_created(&mut waves.demand, cluster, inventory, progress.occasion);
     }
     let unfinished = awaited.map(|step| step.unfinished(waves.blocked_by(step, &steps), later));
     let mut paths = BTreeMap::from_iter(comparison.out_of_sync);
