@@ -227,7 +227,7 @@ pub(crate) fn minus(theirs: &Value, ours: &Value) -> Value {
 }
 
 /// The places that a set names: its leaves, and elements of lists as a whole.
-fn gather(fields: &Value, at: &mut Vec<Step>, paths: &mut Vec<FieldPath>) {
+pub(crate) fn gather(fields: &Value, at: &mut Vec<Step>, paths: &mut Vec<FieldPath>) {
     let Some(fields) = fields.as_object() else {
         return;
     };

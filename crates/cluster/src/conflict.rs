@@ -3,13 +3,15 @@
 //! Expected flow: a dry run without force; on a conflict, read the object and merge it (`model::ownership`); force what remains.
 //! Guarantees: a forced write names the resource version that was merged, so it overwrites no later write of a controller.
 //! Errors: the server's refusal. Conflicts with Flux and Argo CD, and in objects that regraft has never applied, need
-//! `conflicts: Force`.
+//! `conflicts: Force`. A conflict with a person's client that changes no value needs none.
 
+use crate::adopt;
 use crate::attempt::body;
 use crate::classify::{Contenders, contenders};
 use crate::connection::Connection;
 use crate::discovery::Resource;
 use crate::error::Error;
+use crate::managed::Entry;
 use crate::request::{self, Effect, Ownership};
 use crate::traffic::Verb;
 use crate::writers;
@@ -67,14 +69,20 @@ pub(crate) async fn settle(
             answer = dry_run(&object, Ownership::Respect).await;
         }
     }
-    let forced_on = match (&answer, &live) {
-        (Err(error), Some(live)) if may_force(error, staged, live) => {
-            Some(live.resource_version().to_owned())
+    let mut forced_on = None;
+    if let (Err(error), Some(live)) = (&answer, &live) {
+        let is_allowed = may_force(error, staged, live);
+        if is_allowed || contenders(error) == Contenders::People {
+            let forced = dry_run(&object, Ownership::Take).await;
+            if is_allowed
+                || forced
+                    .as_ref()
+                    .is_ok_and(|forced| keeps_values(&live.0, forced))
+            {
+                forced_on = Some(live.resource_version().to_owned());
+                answer = forced;
+            }
         }
-        _ => None,
-    };
-    if forced_on.is_some() {
-        answer = dry_run(&object, Ownership::Take).await;
     }
     let staged = StagedObject {
         object,
@@ -122,4 +130,40 @@ fn may_force(error: &Error, staged: &StagedObject, live: &Object) -> bool {
         Contenders::People => is_ours(&staged.object, &live.0),
         Contenders::Tools => false,
     }
+}
+
+/// Whether a forced apply leaves each field that it takes from others as it is. The server finds conflicts before it normalizes
+/// values, so `annotations: {}`, `hostNetwork: false` and `cpu: 0.5` conflict with what it has stored of the same text.
+fn keeps_values(live: &Value, forced: &Value) -> bool {
+    let before = writers::entries(&live["metadata"]["managedFields"]);
+    let after = writers::entries(&forced["metadata"]["managedFields"]);
+    let keeps = |entry: &Entry| {
+        let same = after.iter().find(|other| {
+            (
+                &other.manager,
+                &other.operation,
+                &other.api_version,
+                &other.subresource,
+            ) == (
+                &entry.manager,
+                &entry.operation,
+                &entry.api_version,
+                &entry.subresource,
+            )
+        });
+        let kept = same.map_or(&Value::Null, |same| &same.fields);
+        let mut lost = Vec::new();
+        adopt::gather(
+            &adopt::minus(&entry.fields, kept),
+            &mut Vec::new(),
+            &mut lost,
+        );
+        // Fields of another version have other names.
+        let is_comparable = live["apiVersion"] == entry.api_version.as_str();
+        lost.iter()
+            .all(|path| is_comparable && path.value_in(live) == path.value_in(forced))
+    };
+    let mut others = before.iter().filter(|entry| !entry.is_ours());
+    // Without entries, the server gives all fields to an owner that the live object does not show.
+    !before.is_empty() && others.all(keeps)
 }

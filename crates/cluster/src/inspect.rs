@@ -7,7 +7,7 @@
 use crate::connection::Connection;
 use crate::error::{Error, chain};
 use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
-use crate::{Cluster, release, request};
+use crate::{Cluster, former, release, request};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use regraft_model::release::{
     Capabilities, InspectRequest, Inspection, Predecessor, PredecessorQuery,
@@ -62,6 +62,10 @@ async fn predecessor(
     {
         helm_revision = stored_revision(connection, namespace, name).await?;
     }
+    if !query.name.is_empty() {
+        let former = former::revision(connection, &query.namespace, &query.name).await?;
+        helm_revision = helm_revision.max(former);
+    }
     if witness.is_none() && helm_revision.is_none() {
         return Ok(None);
     }
@@ -98,12 +102,22 @@ async fn stored_revision(
         request::escaped(namespace),
         request::escaped(&format!("owner=helm,name={name}"))
     );
-    let subject = "Helm's releases";
-    let request = request::list_metadata(&path, subject)?;
+    let list = list_if_allowed(connection, &path, "Helm's releases").await?;
+    Ok(installed_revision(&list))
+}
+
+/// The metadata of a list; null if the server refuses it.
+pub(crate) async fn list_if_allowed(
+    connection: &Connection,
+    path: &str,
+    subject: &str,
+) -> Result<Value, Error> {
+    let request = request::list_metadata(path, subject)?;
     match connection.call(Verb::List, subject, request).await {
-        Ok(list) => Ok(installed_revision(&list)),
-        Err(Error::Refused { status, .. }) if matches!(status.code, 400 | 403 | 404) => Ok(None),
-        Err(error) => Err(error),
+        Err(Error::Refused { status, .. }) if matches!(status.code, 400 | 403 | 404) => {
+            Ok(Value::Null)
+        }
+        other => other,
     }
 }
 

@@ -32,6 +32,7 @@ mod error;
 mod fake;
 mod follow;
 mod foreign;
+mod former;
 mod generated;
 mod get;
 mod heard;

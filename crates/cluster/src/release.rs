@@ -10,13 +10,14 @@ use crate::classify::failure;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
-use crate::{failed, request, trim};
+use crate::{failed, former, request, trim};
 use futures::{StreamExt, stream};
 use regraft_model::apply::{ApplyFailure, ApplyRequest, KindScope, KindVersion, Retry};
 use regraft_model::object::{
     APPLICATION_LABEL, DIGEST_ANNOTATION, FIELD_MANAGER, INSTALLATION_ANNOTATION,
 };
 use regraft_model::ownership::{APPLIED_FIELDS_ANNOTATION, LEFT_FIELDS_ANNOTATION};
+use regraft_model::release::Release;
 use regraft_model::{Object, ObjectKey};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -69,7 +70,15 @@ pub(crate) async fn run(connection: &Connection, request: &ApplyRequest) -> Rele
         }
     }
     let orphaned: Vec<_> = stream::iter(&request.orphan)
-        .map(|(key, version)| orphan(connection, &owner, key, version))
+        .map(|(key, version)| {
+            orphan(
+                connection,
+                &owner,
+                key,
+                version,
+                former::left_behind(request, key),
+            )
+        })
         .buffered(MAX_STAGE_IN_FLIGHT)
         .collect()
         .await;
@@ -133,6 +142,7 @@ async fn orphan(
     owner: &Owner<'_>,
     key: &ObjectKey,
     version: &str,
+    release: Option<&Release>,
 ) -> Result<(), ApplyFailure> {
     let told = |error: Error| failure(Some(key.clone()), &error);
     let mut looks = 0;
@@ -149,13 +159,16 @@ async fn orphan(
                 application,
             } => return Err(not_ours(key, &installation, &application)),
         }
+        let label = release.map(|release| former::label(&release.name));
+        let revision = release.map(|release| release.context.release.revision.to_string());
         // UID and version make the server refuse when the object was replaced or taken over since.
         let patch = json!({"metadata": {
             "uid": object.uid(),
             "resourceVersion": object.resource_version(),
-            "labels": {(APPLICATION_LABEL): null},
+            "labels": {(APPLICATION_LABEL): null, (former::RELEASE_LABEL): label},
             "annotations": {(INSTALLATION_ANNOTATION): null, (DIGEST_ANNOTATION): null,
-                (APPLIED_FIELDS_ANNOTATION): null, (LEFT_FIELDS_ANNOTATION): null},
+                (APPLIED_FIELDS_ANNOTATION): null, (LEFT_FIELDS_ANNOTATION): null,
+                (former::REVISION_ANNOTATION): revision},
         }});
         let request =
             request::merge(&path, FIELD_MANAGER, &patch, request::Effect::Write).map_err(told)?;

@@ -1,6 +1,7 @@
 //! An inventory as a ConfigMap, and back.
 
 use crate::error::Error;
+use crate::former;
 use data_encoding::HEXLOWER;
 use regraft_model::ObjectKey;
 use regraft_model::apply::Inventory;
@@ -138,6 +139,9 @@ pub(super) fn encode(
             "entries": entries,
         },
     });
+    if let Some(release) = &inventory.notes.release {
+        object["metadata"]["labels"][former::RELEASE_LABEL] = json!(former::label(&release.name));
+    }
     for (field, note) in notes {
         object["data"][field] = json!(note);
     }

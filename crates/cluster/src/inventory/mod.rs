@@ -22,6 +22,7 @@ use document::{Fingerprint, LABEL, NAME_PREFIX, decode, encode, fingerprint, nam
 use regraft_model::apply::Inventory;
 use regraft_model::id::ApplicationName;
 use regraft_model::object::FIELD_MANAGER;
+use regraft_model::release::Release;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -110,6 +111,20 @@ pub(crate) async fn read_all(
         name: connection.reach.home().to_owned(),
         what: format!("there are more than {} of them", MAX_PAGES * PAGE_SIZE),
     })
+}
+
+/// The releases in the inventories that a label selector finds, as the server has them now.
+pub(crate) async fn releases(
+    connection: &Connection,
+    selector: &str,
+) -> Result<Vec<Release>, Error> {
+    let selector = request::escaped(selector);
+    let path = format!("{}?labelSelector={selector}", collection(connection));
+    let request = request::get(&path, "inventories")?;
+    let list = connection.call(Verb::List, "inventories", request).await?;
+    let items = list["items"].as_array().into_iter().flatten();
+    let releases = items.filter_map(|object| decode(object).ok()?.1.notes.release);
+    Ok(releases.map(|release| *release).collect())
 }
 
 /// Refuses an application whose inventory cannot be read, until a person deleted it or made it readable.

@@ -18,5 +18,6 @@ mod moving_in;
 mod permissions;
 mod reading;
 mod refusals;
+mod succession;
 mod watching;
 mod world;

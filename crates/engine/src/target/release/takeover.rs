@@ -1,7 +1,7 @@
 //! Continues a release that Helm, Flux, Argo CD or an Application of another name installed.
 //!
-//! The live objects are the evidence, so the names of the release and the Application do not matter. If Git gives the objects
-//! that are live, regraft continues that release and runs no hook. Otherwise the first sync is an upgrade.
+//! The evidence is a live object of Git, or a record under the release's name. If Git gives the objects that are live, regraft
+//! continues that release and runs no hook. Otherwise the first sync is an upgrade.
 
 use super::{full_name, helm_name};
 use crate::Engine;
@@ -43,9 +43,14 @@ impl Engine {
             compared.partition(|it| is_witness(it, has_workload));
         let entry = |object: &&Object| (object.key(), object.api_version().to_owned());
         let others = witnesses.iter().skip(MAX_WITNESSES).chain(&others);
+        let (name, namespace) = (helm_name(&base.application), &base.application.namespace);
+        // A record under a name that two Applications share may be the other one's.
+        let mut neighbours = self.neighbours_of(target);
+        let is_shared =
+            neighbours.any(|other| helm_name(other) == name && other.namespace == *namespace);
         PredecessorQuery {
-            name: helm_name(&base.application).to_owned(),
-            namespace: base.application.namespace.clone(),
+            name: if is_shared { "" } else { name }.to_owned(),
+            namespace: namespace.clone(),
             witnesses: witnesses.iter().take(MAX_WITNESSES).map(entry).collect(),
             others: others.take(MAX_COMPARED).map(entry).collect(),
         }
