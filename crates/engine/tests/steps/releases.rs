@@ -1,10 +1,17 @@
 //! Releases: what templates see, and which hooks run. The fleet fills `$REVISION` and the like into manifests, as Helm would.
 
+use crate::desk::{CONFIGURATION, Desk, MANIFEST, REPOSITORY, file};
 use crate::waves::{NOTHING, Shop, job};
+use regraft_engine::Event;
+use regraft_model::apply::{ClusterEvent, KindVersion};
+use regraft_model::git::Relation;
 use regraft_model::plan::{Action, Delivery, Rollback};
-use regraft_model::{Mode, Plan, Seconds};
+use regraft_model::source::{BlobId, Built, SourceFile, SourceTree, TreeId};
+use regraft_model::{Location, Mode, Object, Plan, Seconds};
+use regraft_render::{note_build_method, values_of};
 use regraft_sim::fleet::{configured, deployment};
 use regraft_state::command::{Command, Transition};
+use std::sync::Arc;
 
 const WEB: &str = "write Deployment web";
 
@@ -306,4 +313,131 @@ fn a_mistake_in_the_only_hook_skips_neither_the_install_nor_a_migration() {
     shop.end("migrate", "Complete");
     assert_eq!(shop.commit(&[broken(), deployment("web", "2")]), NOTHING);
     assert_eq!(shop.commit(&[hook(), deployment("web", "1")]), NOTHING);
+}
+
+/// Commits a chart with a hook and always the same objects. Returns whether regraft creates the hook.
+fn runs_hook(desk: &mut Desk, commit: u32, chart_yaml: &str, readme: &str) -> bool {
+    let (revision, id) = (format!("{commit:040}"), TreeId(format!("chart-{commit}")));
+    desk.wait(60_000);
+    desk.tell(Event::Fetched {
+        repository: REPOSITORY.into(),
+        outcome: Ok((revision.as_str().into(), Some(Relation::Descends))),
+    });
+    let trees = [("apps/web".to_owned(), id.clone())];
+    desk.load_trees(REPOSITORY, &revision, CONFIGURATION, trees.into());
+    let manifests = MANIFEST.to_owned() + &helm_map("script", "pre-upgrade", "hook-succeeded");
+    let (objects, _) = values_of("all.yaml", manifests.as_bytes());
+    let objects = objects
+        .into_iter()
+        .map(|object| (Object(object), Location::default()));
+    let files = [("Chart.yaml", chart_yaml), ("README.md", readme)].map(|(name, text)| {
+        let blob = BlobId(text.to_owned());
+        (format!("apps/web/{name}"), SourceFile { blob, ..file("") })
+    });
+    let mut tree = SourceTree {
+        revision: revision.as_str().into(),
+        id: id.clone(),
+        files: files.into(),
+        built: Some(Arc::new(Built {
+            objects: objects.collect(),
+            problems: Vec::new(),
+        })),
+        ..SourceTree::default()
+    };
+    note_build_method(&mut tree, "chart");
+    desk.tell(Event::SourceRead {
+        application: "web".into(),
+        revision: revision.as_str().into(),
+        outcome: Ok((id, tree)),
+    });
+    let mut has_run = false;
+    for _ in 0..5 {
+        desk.wait(1000);
+        let Some(request) = desk.applying.clone() else {
+            continue;
+        };
+        let mut written = request.stages.iter().flat_map(|stage| &stage.objects);
+        has_run |= written.any(|staged| staged.object.name() == "script");
+        desk.apply_succeeds();
+        for (key, _) in request.prune {
+            let kind = KindVersion::new("v1", "ConfigMap");
+            let (cluster, event) = ("eu".into(), ClusterEvent::Gone { kind, key });
+            desk.tell(Event::Cluster { cluster, event });
+        }
+    }
+    has_run
+}
+
+#[test]
+fn a_new_chart_version_runs_the_upgrade_hooks_although_no_object_changes() {
+    let mut desk = Desk::new("main");
+    desk.until_applying();
+    desk.apply_succeeds();
+    assert!(runs_hook(&mut desk, 1, "version: 1.0.0", "A shop."));
+    assert!(!runs_hook(&mut desk, 2, "version: 1.0.0", "The shop."));
+    assert!(runs_hook(&mut desk, 3, "version: 1.1.0", "The shop."));
+    assert!(!runs_hook(&mut desk, 4, "version: 1.1.0", "Our shop."));
+}
+
+fn plain(kind: &str, name: &str) -> String {
+    format!("---\n{{apiVersion: v1, kind: {kind}, metadata: {{name: {name}}}}}\n")
+}
+
+/// A release that waits for pods which never start, if the tag says so.
+fn first_release(tag: &str) -> Vec<String> {
+    vec![
+        plain("ConfigMap", "a"),
+        plain("ConfigMap", "b"),
+        plain("ConfigMap", "c"),
+        deployment("old", tag),
+        helm_job("seed", "post-install"),
+    ]
+}
+
+#[test]
+fn what_an_unfinished_first_sync_created_leaves_without_a_confirmation() {
+    for hooks in [String::new(), helm_job("seed", "post-install")] {
+        let mut shop = Shop::new();
+        shop.commit(&first_release("1-missing"));
+        shop.restart();
+        let changes = shop.commit(&[deployment("web", "1"), hooks.clone()]);
+        let changes = if hooks.is_empty() {
+            changes
+        } else {
+            shop.end("seed", "Complete")
+        };
+        let deleted = changes
+            .iter()
+            .filter(|change| change.starts_with("delete") && !change.contains("Job"));
+        assert_eq!(deleted.count(), 4, "{changes:?}");
+        assert_eq!(shop.told(), "Healthy, Synced: ");
+    }
+}
+
+#[test]
+fn adopted_objects_claims_and_the_objects_of_a_finished_sync_need_a_confirmation() {
+    let waiting = |mut shop: Shop, name: &str| {
+        shop.commit(&[deployment("web", "1")]);
+        let pending = shop.0.status(name, "eu").pending_deletion.unwrap();
+        let names = pending.objects.into_iter().map(|key| key.name);
+        names.collect::<Vec<_>>().join(" ")
+    };
+    let mut shop = Shop::new();
+    shop.commit(&first_release("1"));
+    shop.end("seed", "Complete");
+    assert_eq!(waiting(shop, "shop"), "a b c old seed");
+
+    let mut shop = Shop::new();
+    let claim = plain("PersistentVolumeClaim", "data");
+    shop.commit(&[first_release("1-missing").concat(), claim]);
+    assert_eq!(waiting(shop, "shop"), "data");
+
+    let mut shop = Shop::new();
+    shop.commit(&first_release("1")[..3]);
+    shop.0.commit([(
+        "shop/all.yaml".to_owned(),
+        first_release("1-missing").concat(),
+    )]);
+    shop.configure("store", "");
+    assert_eq!(waiting(shop, "store"), "a b c seed");
 }

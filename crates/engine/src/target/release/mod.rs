@@ -6,6 +6,7 @@
 //! these builds: it compares those without a cluster, which only a commit changes.
 //! Errors: a failed inspection or build holds the target, and is repeated.
 
+mod digest;
 mod succession;
 mod takeover;
 
@@ -158,7 +159,7 @@ impl Engine {
                 return self.completed(target, base, last.clone(), memory);
             }
             // Other fields of the Application, such as `exclude`, change plain manifests without their tree.
-            if !reads.is_nothing() || last.digest == base.digest {
+            if !reads.is_nothing() || digest::of_objects(&last.digest) == base.digest {
                 self.build_for(target, base, &last.context)?;
                 memory.inspection = None;
                 return Ok(last.clone());
@@ -189,9 +190,11 @@ impl Engine {
             let inspection = inspection.ok_or(Question::Inspection(None))?;
             next.context.cluster = Some(inspection.capabilities.clone());
         }
-        // A comment, or a shared variable that only others read, is no release.
+        // A comment in a manifest, or a shared variable that only others read, is no release.
         let digest = self.digest_for(target, base, &next.context, memory)?;
-        if let Some(last) = last.filter(|it| cause == Cause::Person && it.digest == digest) {
+        if let Some(last) =
+            last.filter(|it| cause == Cause::Person && digest::is_same(&it.digest, &digest))
+        {
             let context = ChartContext {
                 release: last.context.release,
                 ..next.context
@@ -223,8 +226,20 @@ impl Engine {
         })
     }
 
-    /// A digest that changes with the objects of an install or an upgrade, but not with the revision or the time.
+    /// The [`Release::digest`] of the newest inputs.
     fn digest_for(
+        &self,
+        target: &TargetKey,
+        base: &Rendered,
+        context: &ChartContext,
+        memory: &mut ReleaseMemory,
+    ) -> Result<String, Question> {
+        let objects = self.digest_of_objects(target, base, context, memory)?;
+        Ok(digest::of_release(&objects, &base.application, &base.files))
+    }
+
+    /// A digest that changes with the objects of an install or an upgrade, but not with the revision or the time.
+    fn digest_of_objects(
         &self,
         target: &TargetKey,
         base: &Rendered,
