@@ -426,17 +426,22 @@ const TARGETS: &str = r#"
 namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="renamed",exported_instance="1" | k8s_namespace_name="shop",k8s_pod_name="renamed-1-a" | http_server_request_duration_seconds
 namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="renamed",exported_instance="2" | k8s_namespace_name="shop",k8s_pod_name="renamed-1-b" | http_server_request_duration_seconds
 namespace="shop",pod="collector-1-a",job="honored",instance="1" | k8s_namespace_name="shop",k8s_pod_name="honored-1-a" | http_server_request_duration_seconds
+namespace="shop",pod="federated-1-a",job="remote",instance="1" | k8s_namespace_name="shop",k8s_pod_name="remote-1-a" | http_server_request_duration_seconds
 namespace="tracing",pod="gateway-1-a",job="otel",instance="g:1",exported_job="far" | k8s_namespace_name="shop",k8s_pod_name="far-1-a" | http_server_request_duration_seconds
 namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="spring" | k8s_namespace_name="shop",k8s_pod_name="spring-1-a" | http_server_requests_seconds
 namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="stranger" | k8s_namespace_name="bank",k8s_pod_name="stranger-1-a" | http_server_request_duration_seconds
 namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="nameless" | host_name="x" | http_server_request_duration_seconds
 namespace="shop",pod="collector-1-a",job="nameless",instance="2" | host_name="x" | http_server_request_duration_seconds
 namespace="shop",pod="collector-1-a",job="otel",instance="c:1",exported_job="twice" | k8s_namespace_name="shop",k8s_pod_name="twice-1-a" | http_server_request_duration_seconds
+namespace="shop",pod="beside-7d9c5b6f4-x2k9p",job="pods",instance="d:1",exported_job="shop/beside" | host_name="x" | http_server_request_duration_seconds
+namespace="shop",pod="ledger-0",job="ledger",instance="3" | host_name="x" | http_server_request_duration_seconds
+namespace="shop",pod="cart-collector-x2k9p",job="otel",instance="e:1",exported_job="cart" | host_name="x" | http_server_request_duration_seconds
 namespace="shop",pod="scraped-1-a",job="pods",instance="s:1" | host_name="x" | http_server_request_duration_seconds
 namespace="shop",pod="both-1-a",job="pods",instance="b:1" | k8s_namespace_name="shop",k8s_pod_name="both-1-a" | http_server_request_duration_seconds
 "#;
 /// The scrapes, and a second pod for the target `twice`.
-const BESIDE_TARGETS: [&str; 4] = [
+const BESIDE_TARGETS: [&str; 5] = [
+    r#"up{namespace="shop",pod="ledger-0",job="pods",instance="l:1"}"#,
     r#"up{namespace="shop",pod="collector-1-a",job="otel",instance="c:1"}"#,
     r#"up{namespace="shop",pod="scraped-1-a",job="pods",instance="s:1"}"#,
     r#"up{namespace="shop",pod="both-1-a",job="pods",instance="b:1"}"#,
@@ -477,12 +482,18 @@ fn requests_that_a_collector_relays_count_for_the_pods_that_served_them() {
     };
     let read = runtime.block_on(prometheus.read(&shop(), range)).unwrap();
     insta::assert_snapshot!(newest(&read).join("\n"), @r"
+        beside requests 10.0
+        beside latency 1.9
         both requests 10.0
         both latency 1.9
         far requests 10.0
         far latency 1.9
         honored requests 10.0
         honored latency 1.9
+        ledger requests 10.0
+        ledger latency 1.9
+        remote requests 10.0
+        remote latency 1.9
         renamed requests 20.0
         renamed latency 1.9
         scraped requests 10.0
