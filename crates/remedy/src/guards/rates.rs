@@ -62,7 +62,7 @@ pub(super) fn action_rate(case: &Case<'_>, action: &Action) -> GuardResult {
             .incidents
             .iter()
             .filter(|incident| shares_budget(case, incident) && touches(case, incident, cluster))
-            .flat_map(|incident| deeds(incident))
+            .flat_map(|incident| deeds(incident).chain(pending(case, incident)))
             .filter(|deed| deed.is_like(action))
             .map(|deed| deed.at)
             .filter(|at| case.now.millis_since(*at) < HOUR.as_millis())
@@ -220,6 +220,26 @@ fn deeds(incident: &Incident) -> impl Iterator<Item = Deed<'_>> {
         at,
         is_approved: incident.is_approved(),
     }))
+}
+
+/// The repair of another incident that is about to land, or may have landed: its executor died with the lock, and the next one
+/// has not read the branch yet.
+fn pending<'a>(case: &Case<'_>, incident: &'a Incident) -> Option<Deed<'a>> {
+    let mut reasons = incident.steps.iter().rev().map(|step| step.reason.as_str());
+    let is_pending = match incident.phase {
+        Phase::Planned | Phase::Locked => true,
+        Phase::Open => {
+            reasons.next() == Some("Replanned")
+                && reasons.find(|reason| matches!(*reason, "Planned" | "LockGranted"))
+                    == Some("LockGranted")
+        }
+        Phase::Proposed | Phase::Committed | Phase::Ended => false,
+    };
+    (is_pending && incident.id != case.incident.id).then(|| Deed {
+        action: incident.plan.as_ref().map(|plan| &plan.action),
+        at: case.now,
+        is_approved: incident.is_approved(),
+    })
 }
 
 fn of_application<'a>(

@@ -1,6 +1,6 @@
 use super::scenario::{
-    API, SETTINGS, Scenario, WEB, application, at, deployment, finding, put, repaired, revision,
-    seconds, secret, settings,
+    API, SETTINGS, Scenario, WEB, application, at, deployment, finding, incident, put, repaired,
+    revision, seconds, secret, settings,
 };
 use crate::{Decision, INCIDENT_TRAILER, PLAN_TRAILER, Storm, fingerprint};
 use regraft_model::config::PartialFailure;
@@ -482,6 +482,20 @@ fn actions_in_an_hour_are_counted_in_each_cluster() {
         repaired("cart-0", "cart", -4000, Some(-3900)),
     ];
     asked.check(&scenario, Answer::Passed, "at most 2 of 3");
+    // A push may have landed before its executor died.
+    let mut in_doubt = incident("cart-4", "cart");
+    let step = |reason: &str| Step {
+        at: at(100),
+        actor: String::new(),
+        reason: reason.to_owned(),
+        message: String::new(),
+    };
+    in_doubt.steps = ["Planned", "LockGranted", "Replanned"].map(step).into();
+    let mut doubtful = scenario.clone();
+    doubtful.others.push(in_doubt);
+    asked.check(&doubtful, Answer::Wait(at(600)), "3 of at most 3");
+    doubtful.others[3].steps.push(step("Waiting"));
+    asked.check(&doubtful, Answer::Passed, "at most 2 of 3");
     scenario
         .others
         .push(repaired("cart-3", "cart", -1000, Some(-900)));
