@@ -40,7 +40,9 @@ impl World {
         });
         let is_lost = |target: &TargetKey| {
             let since = self.checks.lost.get(target);
+            // The application may have left that cluster since.
             since.is_some_and(|index| *index <= applied)
+                && engine.is_some_and(|engine| engine.view().statuses.contains_key(target))
         };
         if let Some(target) = targets.into_iter().find(is_lost) {
             let message = format!("{incident} is committed though {target} cannot be seen");
