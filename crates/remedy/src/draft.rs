@@ -9,7 +9,7 @@ use crate::edit::restored;
 use crate::hooks::{self, HookRuns, without_hooks};
 use crate::line::{self, Inputs, Line, OPTIONS, changed_paths, path_of, same_file};
 use crate::options;
-use crate::partial::{is_read_by_pods, revert_hunks, spare_other_workloads};
+use crate::partial::{has_bystander, is_read_by_pods, revert_hunks, spare_other_workloads};
 use crate::splice::{Sides, edit_of};
 use regraft_model::plan::{Touch, Touched};
 use regraft_model::text::{one_line, truncate};
@@ -31,7 +31,7 @@ pub(crate) struct Draft<'a> {
     pub(crate) edits: Vec<Edit>,
     /// Whether the edits revert hunks, and so do not restore the verified files or documents.
     pub(crate) is_partial: bool,
-    /// The hooks that the suspects started.
+    /// The hooks and Jobs that the suspects started.
     pub(crate) hook_runs: HookRuns,
     /// What happens to objects.
     pub(crate) touched: Vec<Touched>,
@@ -90,7 +90,10 @@ pub(crate) fn draft<'a>(
     let mut revert = revert(case, line, &failing, &documents)?;
     // Plain manifests are divided by documents. A leak is reverted with its whole commit, or not at all.
     let is_divisible = case.is_built() || revert.is_partial;
-    if is_divisible && !is_ordered && case.knows_troubles && case.incident.class.signal().is_none()
+    if is_divisible
+        && case.knows_troubles
+        && case.incident.class.signal().is_none()
+        && (!is_ordered || has_bystander(case, line, &failing))
     {
         let spared = spare_other_workloads(case, &failing, &revert.edits, (&tip, &revert.after))?;
         if let Some((edits, after)) = spared {
@@ -107,12 +110,12 @@ pub(crate) fn draft<'a>(
         (after, base) => after != base,
     };
     let objects = without_hooks(case.application, touched_objects(&tip, &revert.after));
+    let mut hook_runs = hooks::job_runs(case, &objects, &failing);
+    if is_ordered || case.history.tip.reads.release {
+        hook_runs.extend(hooks::runs(case, line, &failing));
+    }
     Ok(Draft {
-        hook_runs: if is_ordered || case.history.tip.reads.release {
-            hooks::runs(case, line, &failing)
-        } else {
-            HookRuns::new()
-        },
+        hook_runs,
         failing,
         suspects: commits(line, |index| suspects.contains(&index)),
         kept: commits(line, |index| !suspects.contains(&index)),

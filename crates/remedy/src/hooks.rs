@@ -1,4 +1,4 @@
-//! The hooks that ran for a release. A rollback restores manifests: it cannot undo a migration, and says so.
+//! The hooks and Jobs that ran for a release. A rollback restores manifests: it cannot undo a migration, and says so.
 
 use crate::case::Case;
 use crate::draft::{Changes, Draft};
@@ -31,8 +31,18 @@ pub(crate) enum HookRun {
     MayHaveRun,
 }
 
-/// The clusters of each hook.
-pub(crate) type HookRuns = BTreeMap<(HookRun, ObjectKey), BTreeSet<String>>;
+/// What a release started.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Task {
+    /// Hooks whose names the history does not show.
+    UpgradeHooks,
+    Hook(ObjectKey),
+    /// A Job that is no hook.
+    Job(ObjectKey),
+}
+
+/// The clusters of each task.
+pub(crate) type HookRuns = BTreeMap<(HookRun, Task), BTreeSet<String>>;
 
 /// The sentences of a rollback's message on the hooks that it does not undo; none if no hook ran.
 #[must_use]
@@ -77,7 +87,7 @@ pub(crate) fn runs(case: &Case<'_>, line: &Line<'_>, failing: &BTreeSet<ObjectKe
             // The history holds installs. A hook that only an upgrade has shows in the status, and has no name here.
             let ordered = statuses.iter();
             for status in ordered.filter(|it| it.unfinished.is_some() || !it.releases.is_empty()) {
-                let unnamed = runs.entry((HookRun::MayHaveRun, ObjectKey::default()));
+                let unnamed = runs.entry((HookRun::MayHaveRun, Task::UpgradeHooks));
                 unnamed.or_default().insert(status.key.cluster.to_string());
             }
         }
@@ -97,7 +107,36 @@ pub(crate) fn runs(case: &Case<'_>, line: &Line<'_>, failing: &BTreeSet<ObjectKe
                 Some(_) if !is_early && is_failing && !has_event(hook, &["Sync"]) => continue,
                 Some(_) => HookRun::MayHaveRun,
             };
-            let clusters = runs.entry((run, hook.key())).or_default();
+            let clusters = runs.entry((run, Task::Hook(hook.key()))).or_default();
+            clusters.insert(status.key.cluster.to_string());
+        }
+    }
+    runs
+}
+
+/// The plain Jobs that a revert removes or changes, in the clusters that have applied the failing release.
+pub(crate) fn job_runs(
+    case: &Case<'_>,
+    changes: &Changes,
+    failing: &BTreeSet<ObjectKey>,
+) -> HookRuns {
+    let mut runs = HookRuns::new();
+    let jobs = changes.iter().filter(|(key, (tip, _))| {
+        (key.group.as_str(), key.kind.as_str()) == ("batch", "Job") && tip.is_some()
+    });
+    for (job, _) in jobs {
+        for status in clusters(case).filter_map(|cluster| status(case, cluster)) {
+            let is_failing = case.incident.targets.contains_key(&status.key.cluster);
+            let applied = status.applied.as_ref().map(|applied| &applied.tree);
+            let run = match applied {
+                _ if is_failing && failing.contains(job) => HookRun::Failed,
+                Some(tree) if *tree == case.history.tip.id && status.unfinished.is_none() => {
+                    HookRun::Ran
+                }
+                Some(tree) if *tree != case.history.base.id => HookRun::MayHaveRun,
+                _ => continue,
+            };
+            let clusters = runs.entry((run, Task::Job(job.clone()))).or_default();
             clusters.insert(status.key.cluster.to_string());
         }
     }
@@ -110,7 +149,7 @@ pub(crate) fn write(text: &mut String, draft: &Draft<'_>) {
         return;
     }
     text.push_str(HEADING);
-    for ((run, hook), clusters) in draft.hook_runs.iter().take(MAX_NAMED) {
+    for ((run, task), clusters) in draft.hook_runs.iter().take(MAX_NAMED) {
         let verb = match run {
             HookRun::Ran => "ran",
             HookRun::Failed => "ran and failed",
@@ -120,24 +159,28 @@ pub(crate) fn write(text: &mut String, draft: &Draft<'_>) {
             0..=MAX_NAMED => in_words(&Vec::from_iter(clusters)),
             count => counted(count, "cluster"),
         };
-        let sentence = match hook.name.as_str() {
-            "" => format!("Hooks of the upgrade {verb} in {clusters}."),
-            name => format!("Hook {} {name} {verb} in {clusters}.", hook.kind),
+        let sentence = match task {
+            Task::UpgradeHooks => format!("Hooks of the upgrade {verb} in {clusters}."),
+            Task::Hook(hook) => format!("Hook {} {} {verb} in {clusters}.", hook.kind, hook.name),
+            Task::Job(job) => format!("Job {} {verb} in {clusters}.", job.name),
         };
         wrap(text, INDENT, &quote(&sentence));
     }
+    let mut tasks = draft.hook_runs.keys();
+    let has_job = tasks.any(|(_, task)| matches!(task, Task::Job(_)));
+    let noun = if has_job { "Job" } else { "hook" };
     let more = draft.hook_runs.len().saturating_sub(MAX_NAMED);
     if more > 0 {
         wrap(
             text,
             INDENT,
-            &format!("{} may have run.", counted(more, "more hook")),
+            &format!("{} may have run.", counted(more, &format!("more {noun}"))),
         );
     }
     wrap(
         text,
         INDENT,
-        "A revert does not undo a hook: a migration that ran stays.",
+        &format!("A revert does not undo a {noun}: a migration that ran stays."),
     );
 }
 
@@ -147,7 +190,8 @@ pub(crate) fn never_runs(object: &Object) -> bool {
     is_passing(object) && !events.iter().any(|events| has_event(object, events))
 }
 
-fn is_run_once(object: &Object) -> bool {
+/// Whether an object is a hook that runs, and is not kept in sync.
+pub(crate) fn is_run_once(object: &Object) -> bool {
     matches!(object.kind(), "Job" | "Pod" | "Workflow") && is_passing(object)
 }
 

@@ -5,11 +5,13 @@
 
 use crate::case::{Case, Stop};
 use crate::edit::diff_hash;
+use crate::hooks::is_run_once;
 use crate::hunks::{Hunk, Text, hunks};
 use crate::line::{self, Line, OPTIONS, same_file};
 use crate::options;
 use crate::splice::blob_id;
 use crate::trial::affected;
+use crate::version_marks::without_version_marks;
 use regraft_model::git::History;
 use regraft_model::plan::assemble;
 use regraft_model::source::FileMode;
@@ -71,16 +73,19 @@ pub(crate) fn revert_hunks(
 }
 
 /// The same revert without the hunks that release other workloads, and its build. It is none unless that leaves all of those
-/// workloads untouched: half of a release is worse than the verified one.
+/// workloads untouched, apart from the chart's version: half of a release is worse than the verified one.
 pub(crate) fn spare_other_workloads(
     case: &Case<'_>,
     failing: &BTreeSet<ObjectKey>,
     edits: &[Edit],
     (tip, reverted): (&Rendered, &Rendered),
 ) -> Result<Option<(Vec<Edit>, Rendered)>, Stop> {
-    let changed = affected(tip, reverted);
+    let unmarked = without_version_marks(tip);
+    let released = |after: &Rendered| affected(&unmarked, &without_version_marks(after));
+    let changed = released(reverted);
     let objects = tip.objects.iter().map(|one| &one.object);
     let others: BTreeSet<ObjectKey> = objects
+        .filter(|object| !is_run_once(object))
         .filter(|object| {
             object.0.pointer("/spec/template/spec").is_some() || object.kind() == "CronJob"
         })
@@ -108,10 +113,30 @@ pub(crate) fn spare_other_workloads(
     let Some(rendered) = build(case, &narrowed)? else {
         return Ok(None);
     };
-    let is_own = |key: &ObjectKey| failing.contains(key) || is_read_by_pods(key);
-    let is_complete = affected(tip, &rendered).iter().all(is_own)
+    let hooks = tip.objects.iter().chain(&rendered.objects);
+    let hooks = hooks.filter(|one| is_run_once(&one.object));
+    let hooks: BTreeSet<ObjectKey> = hooks.map(|one| one.object.key()).collect();
+    let is_own =
+        |key: &ObjectKey| failing.contains(key) || is_read_by_pods(key) || hooks.contains(key);
+    let is_complete = released(&rendered).iter().all(is_own)
         && line::inputs(&rendered, failing) == line::inputs(reverted, failing);
     Ok(is_complete.then_some((narrowed, rendered)))
+}
+
+/// Whether a commit is a suspect only because its chart version shows on the failing workloads.
+pub(crate) fn has_bystander(
+    case: &Case<'_>,
+    line: &Line<'_>,
+    failing: &BTreeSet<ObjectKey>,
+) -> bool {
+    let inputs = |files: &SourceTree| {
+        let rendered = line::render(case.application, files).ok()?;
+        Some(line::inputs(&without_version_marks(&rendered), failing))
+    };
+    line.suspects().into_iter().any(|index| {
+        let before = inputs(line.before(index).files);
+        before.is_some() && before == inputs(line.after[index].files)
+    })
 }
 
 /// Whether an object is of a kind that counts among a workload's inputs.

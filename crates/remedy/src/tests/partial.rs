@@ -88,6 +88,49 @@ fn the_bad_tag_goes_back_and_the_good_one_stays_wherever_they_are_written() {
     }
 }
 
+/// A chart whose objects and pods carry its version.
+fn labelled_chart() -> Repository {
+    let mut repository = chart();
+    let label = "helm.sh/chart: 'web-{{ .Chart.Version }}'";
+    let template = repository.file(TEMPLATE);
+    *template = template
+        .replace(
+            "\nmetadata:\n",
+            &format!("\nmetadata:\n  labels: {{{label}}}\n"),
+        )
+        .replace(
+            "      labels:",
+            "      annotations: {checksum/config: '{{ sha256sum .Chart.Version }}'}\n      labels:",
+        );
+    assert!(template.contains(label) && template.contains("checksum"));
+    repository
+}
+
+#[test]
+fn the_good_tag_stays_although_each_commit_raises_the_version_of_the_chart() {
+    let hook = "---\napiVersion: batch/v1\nkind: Job\nmetadata: {name: migrate, annotations: {helm.sh/hook: pre-upgrade}}\n\
+                spec: {template: {spec: {containers: [{name: main, image: 'tools:{{ .Values.api }}'}]}}}\n";
+    for (hook, delivery) in [("", Delivery::Push), (hook, Delivery::Propose)] {
+        for tags in [
+            [("one", "two"), ("bad", "two")],
+            [("bad", "one"), ("bad", "two")],
+        ] {
+            let mut repository = labelled_chart();
+            repository.add(TEMPLATE, hook);
+            release(&mut repository, VALUES, LINES, &[]);
+            for (patch, pair) in tags.into_iter().enumerate() {
+                *repository.commit().file(VALUES) = filled(LINES, pair);
+                let [old, new] = [patch, patch + 1].map(|patch| format!("1.0.{patch}"));
+                repository.change("chart/Chart.yaml", &old, &new);
+            }
+            let plan = repository.plan(&mut repository.failing(&[]));
+            let values = &repository.edited(&plan.edits)[VALUES];
+            assert_eq!(*values, filled(LINES, ("one", "two")), "{tags:?}");
+            assert_eq!(plan.delivery, delivery, "{}", plan.message);
+        }
+    }
+}
+
 #[test]
 fn the_message_of_a_partial_revert_claims_no_restored_file() {
     let mut repository = chart();

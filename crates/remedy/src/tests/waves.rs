@@ -110,3 +110,15 @@ fn a_revert_names_no_hook_that_an_unfinished_release_has_not_reached() {
     let expected = "Hook Job announce ran in us-east. Hook Job migrate ran in eu-west and us-east.";
     assert!(told.starts_with(expected), "{told}");
 }
+
+#[test]
+fn a_revert_says_that_a_migration_ran_in_a_job_that_is_no_hook() {
+    let job = "---\napiVersion: batch/v1\nkind: Job\nmetadata: {name: migrate-2}\n\
+               spec: {template: {spec: {containers: [{name: main, image: 'tools:{{ .Values.tag }}'}]}}}\n";
+    let mut repository = Repository::releases(&[]);
+    repository.commit().change(VALUES, "one", "bad");
+    repository.add(TEMPLATE, job);
+    let plan = repository.plan(&mut repository.failing(&[]));
+    let expected = "Job migrate-2 ran in eu-west and us-east. A revert does not undo a Job: a migration that ran stays.";
+    assert_eq!(hooks_not_undone(&plan).as_deref(), Some(expected));
+}
