@@ -5,7 +5,7 @@ use crate::case::{Basis, Case, Stop};
 use crate::diagnosis::{current, excuse};
 use crate::storm::failing_since;
 use regraft_model::finding::Change;
-use regraft_model::{ClusterName, Finding, ObjectKey, TargetKey, Trouble};
+use regraft_model::{ClusterName, Finding, ObjectKey, Seconds, TargetKey, Trouble};
 use std::collections::BTreeSet;
 
 /// The failing workloads whose inputs commits changed, or why no commit is to blame.
@@ -63,8 +63,8 @@ pub(crate) fn findings<'a>(
 }
 
 /// Whether a failure began together with those that a commit changed: then they may have one cause.
-pub(crate) fn began_together(case: &Case<'_>, finding: &Finding) -> bool {
-    let window_ms = case.application.policy.storm_window.as_millis();
+pub(crate) fn began_together(case: &Case<'_>, finding: &Finding, window: Seconds) -> bool {
+    let window_ms = window.as_millis();
     let apart_ms = |other| failing_since(finding).0.abs_diff(failing_since(other).0);
     blamed(case).any(|(_, other)| apart_ms(other) <= window_ms.unsigned_abs())
 }

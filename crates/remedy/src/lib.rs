@@ -48,6 +48,7 @@ mod storm;
 #[cfg(test)]
 mod tests;
 mod trial;
+mod version_marks;
 
 pub use adjust::{Raised, before_leak, facts, is_due, is_unwanted, most, raised, unwanted_since};
 pub use admission::{Admission, Admissions, admission_request};
@@ -68,5 +69,5 @@ pub use regraft_signals::rank;
 pub use revisions::{Reads, Revisions, built_history, try_out};
 pub use set::{Obstacle, Refusal, candidates, differs_only_in, set, set_all};
 pub use splice::blob_id;
-pub use storm::{STORM_HOLD, STORM_OVER, Storm, storm, storm_beside, storm_step};
+pub use storm::{STORM_HOLD, STORM_OVER, Storm, storm, storm_beside, storm_may_last, storm_step};
 pub use trial::{Trial, TrialRequest, Trials};

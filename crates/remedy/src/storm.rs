@@ -5,10 +5,11 @@
 //! and applications run it. A failure is as old as its trouble, whichever class it has now.
 
 use crate::diagnosis::{Graph, excuse_in, outside};
-use regraft_model::finding::{Change, TargetStatus, Template};
+use regraft_model::finding::{Change, FailureClass, TargetStatus, Template};
 use regraft_model::incident::Step;
 use regraft_model::{
-    ApplicationName, Cause, ClusterName, Finding, Incident, ObjectKey, Policy, TargetKey, Timestamp,
+    ApplicationName, Cause, ClusterName, Finding, Health, Incident, ObjectKey, Policy, TargetKey,
+    Timestamp, Trouble,
 };
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,6 +61,25 @@ pub fn storm_beside(
     storm(statuses, policy, now)
 }
 
+/// Whether a recent failure is out of sight, or not confirmed again yet, as after a restart. Nobody knows then that a storm is over.
+#[must_use]
+pub fn storm_may_last(
+    statuses: &BTreeMap<TargetKey, TargetStatus>,
+    policy: &Policy,
+    now: Timestamp,
+) -> bool {
+    let is_recent = |trouble: &Trouble| now <= trouble.since.plus(policy.storm_window);
+    statuses.values().any(|status| {
+        // A failure is confirmed after `confirmFor`, and its report has the same time to arrive.
+        let reported_by = status.health_since.plus(policy.confirm_for);
+        let reported_by = reported_by.plus(policy.confirm_for);
+        status.findings.is_empty()
+            && status.well_since.is_none()
+            && (status.health == Health::Unknown || now <= reported_by)
+            && status.troubles.values().any(is_recent)
+    })
+}
+
 /// The newest step of an incident that is [`STORM_HOLD`] or [`STORM_OVER`].
 #[must_use]
 pub fn storm_step(incident: &Incident) -> Option<&Step> {
@@ -91,7 +111,7 @@ pub(crate) fn storm_without(
         .values()
         .flat_map(|status| status.findings.iter().map(move |finding| (status, finding)))
         .filter(|&failure| now.millis_since(began(failure)) <= policy.storm_window.as_millis())
-        .filter(|&(status, finding)| !is_explained(status, finding))
+        .filter(|&(status, finding)| !is_explained(status, finding) && !never_ran(finding))
         .filter(|&(_, finding)| {
             let is_release = finding.change == Change::Changed
                 && finding.symptom.template == Template::Newest
@@ -125,6 +145,12 @@ pub(crate) fn storm_without(
         failing,
         total,
     })
+}
+
+/// Whether the first rollout of a workload has run out of time. It has been stuck for minutes, and nothing began just now.
+fn never_ran(finding: &Finding) -> bool {
+    finding.change == Change::Unknown
+        && finding.symptom.class == FailureClass::ProgressDeadlineExceeded
 }
 
 /// When the workload of a failure began to fail in its cluster, in any way.

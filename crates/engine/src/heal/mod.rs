@@ -42,6 +42,7 @@ use regraft_model::plan::{Answer, Delivery, Guard, GuardResult};
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_state::command::{Rejection, RejectionReason, Transition};
+use std::ops::ControlFlow;
 
 /// Pause before something is tried again that was refused, or of whose outcome nothing certain is known.
 const TRY_AGAIN_MS: i64 = 1000;
@@ -222,8 +223,10 @@ impl Engine {
         if can_pass && let Some(over) = self.without_us(step) {
             return self.unless_pushed(step, over);
         }
-        let noted = self.release_after_storm(step);
-        if let Some(noted) = noted.or_else(|| review::approval_overdue(step)) {
+        if let ControlFlow::Break(noted) = self.release_after_storm(step) {
+            return noted;
+        }
+        if let Some(noted) = review::approval_overdue(step) {
             return Some(noted);
         }
         match incident.phase {

@@ -67,6 +67,16 @@ impl Engine {
         }
         let history = self.history(step)?;
         match self.decide_admitted(step, &history)? {
+            Decision::Act(new)
+                if knows_reviews
+                    && new.delivery == Delivery::Propose
+                    && new.diff_hash != plan.diff_hash =>
+            {
+                let message = "a later commit changed the diff, which needs a new approval";
+                Some(Transition::Replan {
+                    message: message.to_owned(),
+                })
+            }
             Decision::Act(plan) if plan.delivery != Delivery::Push => {
                 let settled = match incident.has_timed_out() {
                     true => "nobody answered in time",

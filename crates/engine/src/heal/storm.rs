@@ -12,8 +12,9 @@ use regraft_model::config::Policy;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Answer, Guard, GuardResult};
 use regraft_model::time::{Seconds, Timestamp};
-use regraft_remedy::{STORM_HOLD, STORM_OVER, Storm, storm_against, storm_step};
+use regraft_remedy::{STORM_HOLD, STORM_OVER, Storm, storm_against, storm_may_last, storm_step};
 use regraft_state::command::Transition;
+use std::ops::ControlFlow;
 
 /// How long storms can keep an incident from its deadline.
 const HELD_MAX: Seconds = Seconds(7 * 24 * 3600);
@@ -28,10 +29,14 @@ impl Engine {
             .filter(|_| !self.is_planted(Bug::StormIgnored))
     }
 
-    /// Records that the storm that holds an incident is over.
-    pub(super) fn release_after_storm(&self, step: &Step<'_>) -> Option<Transition> {
-        let is_over = is_held(step.incident) && self.storm(step).is_none();
-        is_over.then(|| noted(STORM_OVER, "a new decision: the storm is over".to_owned()))
+    /// Records that the storm that holds an incident is over. Nothing is decided while that is not known.
+    pub(super) fn release_after_storm(&self, step: &Step<'_>) -> ControlFlow<Option<Transition>> {
+        if !is_held(step.incident) || self.storm(step).is_some() {
+            return ControlFlow::Continue(());
+        }
+        let is_over = !storm_may_last(&self.view.statuses, &step.application.policy, step.now);
+        let message = "a new decision: the storm is over";
+        ControlFlow::Break(is_over.then(|| noted(STORM_OVER, message.to_owned())))
     }
 
     /// Records that a storm holds an incident. A storm keeps changing, so the pauses between new texts double.

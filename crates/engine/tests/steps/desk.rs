@@ -119,6 +119,13 @@ impl Desk {
         self.restarted_tracking(&[(REPOSITORY, branch)])
     }
 
+    /// The same with the members and the configuration that it had.
+    pub(crate) fn restarted_as_before(self) -> Self {
+        let mut next = Self::new("main");
+        (next.members, next.configuration) = (self.members, self.configuration.clone());
+        self.continued_by(next)
+    }
+
     /// The same state, restored from a backup, under an engine that was started anew.
     pub(crate) fn restored(mut self) -> Self {
         self.index += 1;

@@ -224,7 +224,15 @@ fn companion(case: &Case<'_>) -> Option<String> {
         .filter(|status| case.incident.targets.contains_key(&status.key.cluster))
         .flat_map(|status| status.findings.iter().map(move |finding| (status, finding)))
         .find(|(status, finding)| {
-            let is_related = if status.key.application == case.application.name {
+            let is_own = status.key.application == case.application.name;
+            let policy = &case.application.policy;
+            // In a large cluster, something else begins to fail in most minutes.
+            let window = if is_own || case.basis == Basis::Earlier {
+                policy.storm_window
+            } else {
+                TOGETHER
+            };
+            let is_related = if is_own {
                 case.basis == Basis::Verified
             } else {
                 case.incident.class == finding.symptom.class.into()
@@ -232,7 +240,7 @@ fn companion(case: &Case<'_>) -> Option<String> {
             finding.change == Change::Unchanged
                 && is_related
                 && !graph.is_victim(finding)
-                && began_together(case, finding)
+                && began_together(case, finding, window)
         })
         .map(|(status, finding)| {
             format!(

@@ -146,3 +146,10 @@ fn a_failure_counts_from_its_beginning_whichever_class_it_has_now() {
         );
     }
 }
+
+#[test]
+fn a_first_rollout_that_runs_out_of_time_is_no_new_failure() {
+    let stuck = |found: &mut Finding| found.symptom.class = FailureClass::ProgressDeadlineExceeded;
+    assert!(!is_storm(Change::Unknown, stuck));
+    assert!(is_storm(Change::Unchanged, stuck));
+}

@@ -160,3 +160,59 @@ fn an_approval_during_a_storm_waits_for_its_end_and_is_then_carried_out() {
     assert_eq!(town.file("web"), server("web", 1, ""));
     assert!(web(&town).is_approved());
 }
+
+#[test]
+fn an_approved_diff_that_a_later_commit_changes_is_proposed_again() {
+    let approve = |town: &mut Town| {
+        let incident = web(town);
+        let asked = town.desk.replicate(&Command::Approve {
+            incident: incident.id,
+            diff_hash: incident.plan.unwrap().diff_hash,
+        });
+        town.answer(asked);
+    };
+    let mut town = town("propose", "");
+    release_bad(&mut town, "web");
+    town.wait(10);
+    break_without_commit(&mut town, &NEIGHBOURS);
+    town.wait(10);
+    approve(&mut town);
+    let noted = |version| format!("# The shop.\n{}", server("web", version, ""));
+    town.push(&[("web", noted(2))]);
+    town.crash("web", BUG);
+    recover(&mut town, &NEIGHBOURS);
+    town.wait(20);
+    let again = web(&town);
+    assert_eq!((again.phase, again.is_approved()), (Phase::Proposed, false));
+    approve(&mut town);
+    town.wait(10);
+    assert_eq!(town.file("web"), noted(1), "{:#?}", web(&town).steps);
+}
+
+#[test]
+fn a_restart_does_not_end_a_storm() {
+    let mut town = town("auto", "");
+    break_without_commit(&mut town, &NEIGHBOURS);
+    release_bad(&mut town, "web");
+    town.wait(10);
+    town.restart();
+    town.wait(20);
+    let held = web(&town);
+    let mut reasons = held.steps.iter().map(|step| step.reason.as_str());
+    assert!(!reasons.any(|reason| reason == "StormOver"), "{held:#?}");
+    recover(&mut town, &NEIGHBOURS);
+    town.crash("web", BUG);
+    town.wait(20);
+    assert_eq!(town.pushes, ["main"], "{:#?}", web(&town).steps);
+}
+
+#[test]
+fn an_earlier_failure_of_another_application_stops_no_repair_of_a_release_without_older_pods() {
+    let mut town = town("auto", "");
+    town.crash("auth", "");
+    town.wait(20);
+    release_bad(&mut town, "web");
+    town.drop_older_pods("web");
+    town.wait(10);
+    assert_eq!(town.pushes, ["main"], "{:#?}", web(&town).steps);
+}

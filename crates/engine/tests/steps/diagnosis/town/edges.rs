@@ -162,9 +162,15 @@ impl Town {
         let mut files = self.line.last().unwrap().0.clone();
         for edit in &request.edits {
             let name = edit.path.split('/').nth(1).unwrap();
-            let mut known = self.line.iter().map(|(files, _)| &files[name]);
-            let text = known.find(|it| edit.after == Some(blob(it))).unwrap();
-            files.insert(name.to_owned(), text.clone());
+            let held = |id: &BlobId| {
+                let mut known = self.line.iter().map(|(files, _)| &files[name]);
+                known.find(|text| blob(text) == *id).map(String::as_bytes)
+            };
+            let bytes = match held(edit.after.as_ref().unwrap()) {
+                Some(whole) => whole.to_vec(),
+                None => regraft_model::plan::assemble(&edit.parts, held).unwrap(),
+            };
+            files.insert(name.to_owned(), String::from_utf8(bytes).unwrap());
         }
         self.line.push((files, request.message.clone()));
         revision(self.line.len() - 1)

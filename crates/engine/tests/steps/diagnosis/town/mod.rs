@@ -101,6 +101,9 @@ impl Town {
     fn connect(&mut self) {
         let (uid, version) = (UID.to_owned(), "v1.34.2".to_owned());
         self.tell(ClusterEvent::Ready { uid, version });
+        for object in self.live.clone().into_values() {
+            self.see(object);
+        }
         let ours = ["Namespace", "Service", "ConfigMap", "Secret"].map(|it| ("v1", it));
         let kinds = KindVersion::ALWAYS_WATCHED
             .into_iter()
@@ -114,6 +117,13 @@ impl Town {
             self.node(node, "True");
         }
         self.tell(ClusterEvent::Inventories(BTreeMap::new()));
+    }
+
+    /// The member starts anew, and lists the cluster.
+    pub(super) fn restart(&mut self) {
+        self.desk = std::mem::replace(&mut self.desk, Desk::new("main")).restarted_as_before();
+        self.wait(3);
+        self.connect();
     }
 
     pub(super) fn wait(&mut self, seconds: i64) {
