@@ -1,4 +1,4 @@
-# values.schema.json describes and checks every value. docs/kubernetes.md is the manual.
+# values.schema.json describes and checks every value. docs/start/install.md#helm-chart is the manual.
 # No value holds a secret: values only name Secrets in the namespace of the release.
 
 # member: regraft itself. agent: lets members elsewhere manage this cluster, which they cannot reach.
@@ -54,7 +54,8 @@ clusters: []
 #    agent: true
 #    mirror: true              # that cluster needs the definitions: `mirror.enabled` for its agent, or `regraft crds`
 
-# `kubectl get incidents,applications` in the cluster that the pods run in, and Events on its workloads: docs/kubectl.md.
+# `kubectl get incidents,applications` in the cluster that the pods run in, and Events on its workloads:
+# docs/integrate/dashboard.md#kubectl.
 # For an agent, also set `mirror: true` in the members' `clusters`.
 mirror:
   enabled: false

@@ -1,4 +1,4 @@
-# Rendered from deploy/chart. Replace the example.com addresses first: docs/kubernetes.md#without-helm
+# Rendered from deploy/chart. Replace the example.com addresses first: docs/start/install.md#without-helm
 ---
 apiVersion: v1
 kind: Namespace

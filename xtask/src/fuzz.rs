@@ -1,4 +1,4 @@
-//! `cargo xtask fuzz`: libFuzzer gives every decoder any bytes, as `docs/fuzzing.md` tells.
+//! `cargo xtask fuzz`: libFuzzer gives every decoder any bytes, as `docs/develop/fuzzing.md` tells.
 //!
 //! ```text
 //! fuzz/fuzz_targets/T.rs --cargo-fuzz, the pinned compiler--> target/fuzz/.../T

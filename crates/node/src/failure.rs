@@ -4,7 +4,7 @@ use regraft_model::problem::Problem;
 use regraft_wire::admin::v1 as wire;
 use std::fmt;
 
-/// What every exit code means. `--help` prints this table; docs/operations.md has the same words.
+/// What every exit code means. `--help` prints this table; docs/run/troubleshooting.md has the same words.
 pub(crate) const EXIT_CODES: [(u8, &str); 9] = [
     (0, "done"),
     (

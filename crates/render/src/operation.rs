@@ -55,7 +55,7 @@ pub(crate) const FIELDS: &[Field] = &[
         "map",
         "",
         "{replacePod: {workload: {name: web}, pod: {name: web-7c6b8-x2x4q, uid: 6f1c2a0e-93d1}}}",
-        "[one task](actions.md#write-one-by-hand): `cordon`, `drain`, `evict`, `replacePod`, `breakCircuit` or `isolate`",
+        "[one task](../heal/nodes.md#operations): `cordon`, `drain`, `evict`, `replacePod`, `breakCircuit` or `isolate`",
     ),
 ];
 

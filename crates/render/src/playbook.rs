@@ -13,7 +13,7 @@ pub(crate) const FIELDS: &[Field] = &[field(
     "list",
     "",
     "[{issue: high_latency, action: scale_horizontal, threshold: 3, confidence: 0.8}]",
-    "up to 64 rules, in order; they replace the shipped rules of each issue that they name. `issue` and `action`: [their words](playbooks.md#issues). `threshold`: the lowest severity, if any. `confidence`: the lowest confidence in the diagnosis, 0 to 1",
+    "up to 64 rules, in order; they replace the shipped rules of each issue that they name. `issue` and `action`: [their words](../heal/policies.md#playbooks). `threshold`: the lowest severity, if any. `confidence`: the lowest confidence in the diagnosis, 0 to 1",
 )];
 
 const RULE: &str = "spec.rules[]";

@@ -66,12 +66,12 @@ pub const KINDS: &[Kind] = &[
     },
     Kind {
         name: "Playbook",
-        does: "[Which action answers which issue](playbooks.md). The one named `default` holds for policies that name none.",
+        does: "[Which action answers which issue](../heal/policies.md#playbooks). The one named `default` holds for policies that name none.",
         fields: crate::playbook::FIELDS,
     },
     Kind {
         name: "Boundary",
-        does: "A [limit for repairs](playbooks.md#boundaries). It applies where all of its lists match; a name may end in `*`.",
+        does: "A [limit for repairs](../heal/policies.md#boundaries). It applies where all of its lists match; a name may end in `*`.",
         fields: crate::boundary::FIELDS,
     },
     Kind {
@@ -81,7 +81,7 @@ pub const KINDS: &[Kind] = &[
     },
     Kind {
         name: "Operation",
-        does: "A [task](actions.md) that is no edit of a manifest. regraft commits its own to `.regraft/operations/`.",
+        does: "A [task](../heal/nodes.md#operations) that is no edit of a manifest. regraft commits its own to `.regraft/operations/`.",
         fields: crate::operation::FIELDS,
     },
 ];
@@ -106,7 +106,7 @@ const CLUSTER: &[Field] = &[
         "map",
         "{interval: 60s, history: 336h}",
         "{url: \"http://prometheus.example.com:9090\", interval: 30s}",
-        "where its metrics are. `url`: a service with Prometheus' HTTP API; without it, regraft looks for one in the cluster. `credentials`: a name under `metrics` of [the members' configuration](#metrics), if the service needs them. `labels`: what distinguishes this cluster if the service has several (`{cluster: east}`). `interval`: how often regraft reads, 5s to 10m; never shorter than the scrape interval. `history`: how far back it reads at first, 1h to 60 days. `queries`: up to 8 [metrics of your own](operations.md#metrics-of-your-own)",
+        "where its metrics are. `url`: a service with Prometheus' HTTP API; without it, regraft looks for one in the cluster. `credentials`: a name under `metrics` of [the members' configuration](#metrics), if the service needs them. `labels`: what distinguishes this cluster if the service has several (`{cluster: east}`). `interval`: how often regraft reads, 5s to 10m; never shorter than the scrape interval. `history`: how far back it reads at first, 1h to 60 days. `queries`: up to 8 [metrics of your own](../integrate/metrics.md#metrics-of-your-own)",
     ),
 ];
 

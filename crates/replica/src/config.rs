@@ -74,7 +74,7 @@ impl Default for Timings {
     fn default() -> Self {
         Self {
             // No heartbeat waits for a disk, so two that are late are no reason for an election; with 400..600 ms here it took
-            // 1.1 s until writes went on behind a killed leader, with these .7 s (docs/torture.md).
+            // 1.1 s until writes went on behind a killed leader, with these .7 s (docs/develop/torture.md).
             heartbeat_ms: 100,
             election_min_ms: 250,
             election_max_ms: 400,
@@ -82,7 +82,7 @@ impl Default for Timings {
             snapshot_every_entries: 100_000,
             // What is written while a state of 1 GiB is sent and installed on a busy machine, half a minute, and since the
             // snapshot that is sent: with 20,000 a member that joined under load was sent one state after the other
-            // without end (docs/performance.md). Where entries are large, the log's bytes are the bound.
+            // without end (docs/develop/performance.md). Where entries are large, the log's bytes are the bound.
             keep_entries: 1_000_000,
             log_bytes_max: 512 << 20,
         }

@@ -120,7 +120,7 @@ pub enum Error {
     Nameless,
     /// What comes is of other workloads, or of other things.
     #[error(
-        "its senders send no metrics of these workloads that regraft uses; see \"Metrics that are sent\" in docs/operations.md"
+        "its senders send no metrics of these workloads that regraft uses; see \"Metrics that are sent\" in docs/integrate/metrics.md"
     )]
     NothingOfUse,
 }

@@ -256,6 +256,9 @@ async fn not_found(mut request: Request) -> Response {
         let page = bundle::serve(File::Page, request.headers());
         return (StatusCode::NOT_FOUND, page).into_response();
     }
-    let (message, action) = ("there is no such route", "see docs/dashboard.md");
+    let (message, action) = (
+        "there is no such route",
+        "see docs/develop/dashboard.md#http-api",
+    );
     Refusal::new(StatusCode::NOT_FOUND, "NotFound", message, action).into_response()
 }

@@ -158,7 +158,7 @@ scale to 0, and claims outlive a release.
   {{- range list (list "replicas" "regraft.dev/replicas") (list "clusterId" "regraft.dev/cluster-id") -}}
     {{- $was := get $marks (last .) -}}
     {{- if and $was (ne $was (get $.Values (first .) | toString)) -}}
-      {{- fail (printf "The volumes of %s were made with %s=%s, and that cannot change. Keep it. Or take a backup, uninstall, delete the claims, install with awaitRestore=true and restore: see docs/kubernetes.md#backup-and-restore." $name (first .) $was) -}}
+      {{- fail (printf "The volumes of %s were made with %s=%s, and that cannot change. Keep it. Or take a backup, uninstall, delete the claims, install with awaitRestore=true and restore: see docs/start/install.md#backup-and-restore." $name (first .) $was) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}

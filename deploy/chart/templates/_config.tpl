@@ -1,4 +1,4 @@
-{{/* The files in /etc/regraft. docs/reference.md describes a member's file. */}}
+{{/* The files in /etc/regraft. docs/reference/configuration.md describes a member's file. */}}
 
 {{- define "regraft.files" -}}
 in-cluster.kubeconfig: |

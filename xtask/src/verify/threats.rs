@@ -1,4 +1,4 @@
-//! The threat model is tested: each row of the table in docs/threats.md names tests, and they exist.
+//! The threat model is tested: each row of the table in docs/develop/threats.md names tests, and they exist.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result};
 
 use crate::workspace::Workspace;
 
-const PAGE: &str = "docs/threats.md";
+const PAGE: &str = "docs/develop/threats.md";
 /// The folders with tests of the product.
 const FOLDERS: [&str; 2] = ["crates", "builder"];
 
@@ -88,11 +88,14 @@ mod tests {
         assert_eq!(
             compare(page, &tests),
             [
-                "docs/threats.md: the row \"bare\" names no test",
-                "docs/threats.md: the row \"stale\" names step, which is no test",
-                "docs/threats.md: the row \"stale\" names ignored, which is no test",
+                "docs/develop/threats.md: the row \"bare\" names no test",
+                "docs/develop/threats.md: the row \"stale\" names step, which is no test",
+                "docs/develop/threats.md: the row \"stale\" names ignored, which is no test",
             ]
         );
-        assert_eq!(compare("text", &tests), ["docs/threats.md has no table"]);
+        assert_eq!(
+            compare("text", &tests),
+            ["docs/develop/threats.md has no table"]
+        );
     }
 }

@@ -110,7 +110,7 @@ pub(super) fn run(Notify::Test(args): &Notify, path: Option<&Path>) -> Result<()
 
 fn chosen<'a>(all: &'a [Receiver], names: &[String]) -> Result<Vec<&'a Receiver>, Failure> {
     if all.is_empty() {
-        let action = "add one under `notifications.receivers`: see docs/notifications.md";
+        let action = "add one under `notifications.receivers`: see docs/integrate/notifications.md";
         return Err(Failure::new(
             Exit::Usage,
             "NoReceiver",

@@ -269,10 +269,13 @@ fn a_mode_that_was_not_recorded_is_not_told() {
 
 #[test]
 fn exit_codes_are_documented_as_they_are() {
-    let operations = include_str!("../../../../docs/operations.md");
+    let operations = include_str!("../../../../docs/run/troubleshooting.md");
     for (code, meaning) in failure::EXIT_CODES {
         let row = format!("| {code} | {meaning} |");
-        assert!(operations.contains(&row), "docs/operations.md lacks: {row}");
+        assert!(
+            operations.contains(&row),
+            "docs/run/troubleshooting.md lacks: {row}"
+        );
     }
 }
 

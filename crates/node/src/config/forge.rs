@@ -27,7 +27,7 @@ const ANSWER_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
 pub(super) const FORGE: Part = Part {
     place: "repositories[].forge",
-    does: "regraft opens [pull requests](forges.md) for its proposals there, and sets commit statuses.",
+    does: "regraft opens [pull requests](../integrate/forges.md) for its proposals there, and sets commit statuses.",
     fields: &[
         field(
             "kind",

@@ -18,7 +18,7 @@ const PROBE: &[u8] = b"regraft checks its signing key\n";
 
 pub(super) const VERIFY: Part = Part {
     place: "repositories[].verify",
-    does: "regraft applies a head only if one of these keys [signed it](security.md#verify-commits).",
+    does: "regraft applies a head only if one of these keys [signed it](../run/security.md#verify-commits).",
     fields: &[field(
         "keyFiles",
         "list of files",
@@ -30,7 +30,7 @@ pub(super) const VERIFY: Part = Part {
 
 pub(super) const SIGN: Part = Part {
     place: "repositories[].sign",
-    does: "regraft [signs its commits](security.md#sign-repairs) with this key.",
+    does: "regraft [signs its commits](../run/security.md#sign-repairs) with this key.",
     fields: &[
         field(
             "keyFile",
@@ -58,7 +58,7 @@ pub(super) const SIGN: Part = Part {
 
 pub(super) const WEBHOOK: Part = Part {
     place: "repositories[].webhook",
-    does: "The secret of the forge's [webhook](security.md#webhooks). It needs `listen.webhook`.",
+    does: "The secret of the forge's [webhook](../run/security.md#webhooks). It needs `listen.webhook`.",
     fields: &[
         field(
             "secretFile",

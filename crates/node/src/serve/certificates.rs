@@ -148,7 +148,7 @@ fn warn_of_expiry(member: &Member) {
     };
     let left_ms = tls.expires_ms().saturating_sub(clock::now().0);
     let days_left = left_ms.div_euclid(DAY_MS);
-    let next = "replace the files under `tls`: see Certificates in docs/operations.md";
+    let next = "replace the files under `tls`: see Certificates in docs/run/operations.md";
     if days_left < 0 {
         tracing::error!(
             days = -days_left,

@@ -5,7 +5,7 @@ use regraft_replica::Error;
 
 /// What a person does about a member that halted.
 pub(super) const AFTER_HALT: &str =
-    "do not delete anything: read the log, and see docs/operations.md";
+    "do not delete anything: read the log, and see docs/run/troubleshooting.md#a-halted-member";
 
 pub(super) fn not_started(error: &Error) -> Failure {
     let (exit, reason, action) = match error {

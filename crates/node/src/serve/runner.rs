@@ -229,7 +229,7 @@ fn say(level: Level, subject: &str, message: &str) {
         Level::Page => tracing::error!(
             target: PAGE,
             subject,
-            next = "see \"What pages a person\" in docs/operations.md",
+            next = "see \"What pages a person\" in docs/run/troubleshooting.md",
             "{message}"
         ),
     }

@@ -4,7 +4,7 @@ use crate::helm::{root, template};
 
 const NAMES: [&str; 3] = ["three-members", "one-member", "agent"];
 const UPDATE: &str = "REGRAFT_UPDATE_MANIFESTS";
-const HEADER: &str = "# Rendered from deploy/chart. Replace the example.com addresses first: docs/kubernetes.md#without-helm\n";
+const HEADER: &str = "# Rendered from deploy/chart. Replace the example.com addresses first: docs/start/install.md#without-helm\n";
 
 #[test]
 fn the_plain_manifests_are_what_the_chart_renders() {

@@ -1,4 +1,4 @@
-//! What the holder of each key can do, and cannot: the claims of docs/threats.md that no test of a feature makes.
+//! What the holder of each key can do, and cannot: the claims of docs/develop/threats.md that no test of a feature makes.
 
 mod calls;
 mod cluster;

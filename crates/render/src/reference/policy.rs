@@ -22,7 +22,7 @@ pub(super) const FIELDS: &[Field] = &[
         "duration",
         "0s",
         "10m",
-        "how long a [node](nodes.md) has to be not ready before it counts; 0s stands for 5m, or for 2.5 times `confirmFor` if that is longer",
+        "how long a [node](../heal/nodes.md) has to be not ready before it counts; 0s stands for 5m, or for 2.5 times `confirmFor` if that is longer",
     ),
     field(
         "verifyFor",
@@ -134,7 +134,7 @@ pub(super) const FIELDS: &[Field] = &[
         "duration",
         "0s",
         "30m",
-        "how long [before the load that it expects](healing.md#before-the-load-comes) regraft raises the number of pods, at most 2h; 0s turns this off",
+        "how long [before the load that it expects](../heal/load.md#scaling-ahead) regraft raises the number of pods, at most 2h; 0s turns this off",
     ),
     field(
         "scaleMemoryLimit",
@@ -155,7 +155,7 @@ pub(super) const FIELDS: &[Field] = &[
         "seasonal or forest",
         "seasonal",
         "forest",
-        "who says which metrics of a workload are strange: what is usual at this time of the day and the week, or an [isolation forest](detection.md#isolation-forest)",
+        "who says which metrics of a workload are strange: what is usual at this time of the day and the week, or an [isolation forest](../develop/detection.md#isolation-forest)",
     ),
     field(
         "playbook",
@@ -169,7 +169,7 @@ pub(super) const FIELDS: &[Field] = &[
         "list",
         "[]",
         "[nodes, resources]",
-        "[optional work](playbooks.md#duties). `nodes`: look after the nodes, for one application in each cluster. `resources`: propose missing requests and limits. `quarantine`: isolate a workload without asking",
+        "[optional work](../heal/policies.md#duties). `nodes`: look after the nodes, for one application in each cluster. `resources`: propose missing requests and limits. `quarantine`: isolate a workload without asking",
     ),
     field(
         "approvalTimeout",
@@ -183,6 +183,6 @@ pub(super) const FIELDS: &[Field] = &[
         "Escalate or Proceed",
         "Escalate",
         "Proceed",
-        "[what follows then](playbooks.md#approvals): a page, or the commit if only the mode `propose` asked for a person",
+        "[what follows then](../heal/policies.md#approvals): a page, or the commit if only the mode `propose` asked for a person",
     ),
 ];

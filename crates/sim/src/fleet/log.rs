@@ -9,7 +9,7 @@ use regraft_state::operation::{Operation, RaiseFormat, Request};
 use regraft_state::store::Memory;
 use std::collections::VecDeque;
 
-/// 4,000 a second: about half of what three real members reach with 16 writers (docs/performance.md).
+/// 4,000 a second: about half of what three real members reach with 16 writers (docs/develop/performance.md).
 const ENTRIES_A_STEP: usize = 1000;
 
 #[derive(Default)]

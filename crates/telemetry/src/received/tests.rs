@@ -270,7 +270,7 @@ fn what_senders_leave_out_is_told() {
     insta::assert_snapshot!(shop.problem(400), @"its senders send metrics without the names of pods; add the attributes k8s.namespace.name and k8s.pod.name, or the labels namespace and pod");
     let mut shop = Shop::new();
     shop.write(0, 400, &[(r#"up{job="a"}"#, 1.0)]);
-    insta::assert_snapshot!(shop.problem(400), @r#"its senders send no metrics of these workloads that regraft uses; see "Metrics that are sent" in docs/operations.md"#);
+    insta::assert_snapshot!(shop.problem(400), @r#"its senders send no metrics of these workloads that regraft uses; see "Metrics that are sent" in docs/integrate/metrics.md"#);
     let mut shop = Shop::new();
     assert_eq!(shop.0.take(0, &written(0, &[(OK, 1.0)]), at(900)), 0);
     insta::assert_snapshot!(shop.problem(900), @"

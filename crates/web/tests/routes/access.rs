@@ -27,8 +27,9 @@ fn routes() -> Vec<(String, Access, Call)> {
     let found = ROUTES.iter().map(|route| {
         let name = format!("{} {}", route.method, route.path);
         let row = rows.iter().find(|(it, _)| *it == name);
-        let (_, access) =
-            row.unwrap_or_else(|| panic!("{name} has no row: add one, and update docs/threats.md"));
+        let (_, access) = row.unwrap_or_else(|| {
+            panic!("{name} has no row: add one, and update docs/develop/threats.md")
+        });
         assert_eq!(route.access(), *access, "{name}");
         let path = route.path.replace(['{', '}'], "");
         let call = match route.method {

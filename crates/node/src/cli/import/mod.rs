@@ -253,7 +253,7 @@ fn execute(args: &ImportArgs) -> Result<Output, Failure> {
     }
     let file = write(sources.root(), args.from, &text)?;
     output.stdout = format!(
-        "{report}wrote {file}: {count}; {left}; next: `regraft lock`, `regraft validate`, and docs/migrating.md\n"
+        "{report}wrote {file}: {count}; {left}; next: `regraft lock`, `regraft validate`, and docs/start/migrate.md\n"
     );
     Ok(output)
 }

@@ -9,7 +9,7 @@ pub(in crate::config) use super::services::{
 
 pub(in crate::config) const ALL: Part = Part {
     place: "notifications",
-    does: "Who is [told](notifications.md) of incidents and pages. Give every member the same section.",
+    does: "Who is [told](../integrate/notifications.md) of incidents and pages. Give every member the same section.",
     fields: &[
         field(
             "receivers",

@@ -47,7 +47,7 @@ pub(super) const CLUSTER: Part = Part {
             "true or false",
             "false",
             "true",
-            "shows applications and incidents to [kubectl](kubectl.md) there, and adds Events to workloads",
+            "shows applications and incidents to [kubectl](../integrate/dashboard.md#kubectl) there, and adds Events to workloads",
         ),
     ],
 };

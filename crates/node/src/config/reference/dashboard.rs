@@ -5,7 +5,7 @@ use regraft_render::reference::field;
 
 pub(super) const DASHBOARD: Part = Part {
     place: "dashboard",
-    does: "The [dashboard](dashboard.md) on `listen.http`. `regraft dashboard` signs people in without any of this.",
+    does: "The [dashboard](../integrate/dashboard.md) on `listen.http`. `regraft dashboard` signs people in without any of this.",
     fields: &[
         field(
             "url",

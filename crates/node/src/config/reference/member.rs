@@ -76,7 +76,7 @@ pub(super) const FILE: Part = Part {
             "list",
             "none",
             "[]",
-            "[Alertmanagers](alertmanager.md) whose alerts are evidence, and whose silences hold repairs",
+            "[Alertmanagers](../integrate/notifications.md#alertmanager) whose alerts are evidence, and whose silences hold repairs",
         ),
         field(
             "receive",
@@ -146,7 +146,7 @@ pub(super) const MEMBER: Part = Part {
             "true or false",
             "false",
             "true",
-            "after the loss of its disk, the member [comes back by itself](operations.md#members-that-rejoin) under a new id; set it on all members",
+            "after the loss of its disk, the member [comes back by itself](../run/operations.md#members-that-rejoin) under a new id; set it on all members",
         ),
     ],
 };
@@ -202,7 +202,7 @@ pub(super) const LISTEN: Part = Part {
             "address",
             "none",
             "0.0.0.0:7601",
-            "where [agents](operations.md#clusters-that-dial-in) dial in",
+            "where [agents](../run/operations.md#agents) dial in",
         ),
     ],
 };

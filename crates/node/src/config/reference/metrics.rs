@@ -71,7 +71,7 @@ pub(super) const SERVICE: Part = Part {
 
 pub(super) const ALERTMANAGER: Part = Part {
     place: "alertmanagers[]",
-    does: "One [Alertmanager](alertmanager.md), or one group of its instances. Give all members the same list.",
+    does: "One [Alertmanager](../integrate/notifications.md#alertmanager), or one group of its instances. Give all members the same list.",
     fields: crate::config::alertmanagers::FIELDS,
 };
 
@@ -116,7 +116,7 @@ pub(super) const SENDER: Part = Part {
             "metrics or securityEvents",
             "metrics",
             "securityEvents",
-            "the only data that this token may send; security events come from [Falco](security-events.md#falco) at `/v1/falco`",
+            "the only data that this token may send; security events come from [Falco](../heal/nodes.md#falco) at `/v1/falco`",
         ),
         field(
             "tokenFile",

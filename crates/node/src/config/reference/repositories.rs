@@ -150,7 +150,7 @@ pub(super) const AUTHOR: Part = Part {
 
 pub(super) const SOURCE: Part = Part {
     place: "sources[]",
-    does: "How to reach the [sources](sources.md#credentials) at or below one URL. Public ones need no entry.",
+    does: "How to reach the [sources](../deploy/sources.md#credentials) at or below one URL. Public ones need no entry.",
     fields: &[
         field(
             "url",
@@ -185,14 +185,14 @@ pub(super) const SOURCE: Part = Part {
             "map",
             "none",
             "{keyFiles: [vendor.asc]}",
-            "one of these keys must have [signed](security.md#verify-sources) a pinned commit or its tag",
+            "one of these keys must have [signed](../run/security.md#verify-sources) a pinned commit or its tag",
         ),
     ],
 };
 
 pub(super) const DECRYPTION: Part = Part {
     place: "decryption[]",
-    does: "One file of private keys for [SOPS](secrets.md). The member reads it when it starts.",
+    does: "One file of private keys for [SOPS](../deploy/secrets.md). The member reads it when it starts.",
     fields: &[
         field(
             "keyFile",

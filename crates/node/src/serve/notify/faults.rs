@@ -33,7 +33,8 @@ impl Faults {
         let words = Words {
             headline: format!("A member of regraft needs a person: {subject}"),
             why: message.to_owned(),
-            next: "a person: see \"What pages a person\" in docs/operations.md.".to_owned(),
+            next: "a person: see \"What pages a person\" in docs/run/troubleshooting.md."
+                .to_owned(),
         };
         self.keep(Fault::new(subject, &words, clock::now()));
     }

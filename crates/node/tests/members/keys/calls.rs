@@ -164,7 +164,7 @@ fn paths((package, service): (&str, &str), rows: Rows) -> Vec<(String, &'static 
             .iter()
             .find(|row| row.0.split(' ').any(|it| it == name));
         let row = row.unwrap_or_else(|| {
-            panic!("{service}.{name} has no row: add one, and update docs/threats.md")
+            panic!("{service}.{name} has no row: add one, and update docs/develop/threats.md")
         });
         (format!("/regraft.{package}.v1.{service}/{name}"), row.1)
     };

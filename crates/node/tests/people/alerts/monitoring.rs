@@ -25,7 +25,10 @@ fn promtool_accepts_the_rules_and_their_tests() {
 #[test]
 fn every_rule_has_a_test_and_leads_to_a_section_of_the_docs() {
     let read = |name: &str| std::fs::read_to_string(file(name)).unwrap();
-    let (tests, operations) = (read("rules.test.yaml"), read("../../docs/operations.md"));
+    let (tests, operations) = (
+        read("rules.test.yaml"),
+        read("../../docs/run/troubleshooting.md"),
+    );
     for rule in rules() {
         let Some(name) = rule["alert"].as_str() else {
             continue;

@@ -1,4 +1,5 @@
-//! Certificates in Secrets with cert-manager's keys. Their authority is replaced in the three steps of `docs/operations.md`.
+//! Certificates in Secrets with cert-manager's keys. Their authority is replaced in the three steps of
+//! `docs/run/operations.md#certificates`.
 
 use anyhow::{Context as _, Result, bail, ensure};
 use regraft_accept::report::Report;

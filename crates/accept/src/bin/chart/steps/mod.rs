@@ -1,4 +1,4 @@
-//! The steps, in their order. Each follows `docs/kubernetes.md`.
+//! The steps, in their order. Each follows `docs/start/install.md#helm-chart`.
 
 mod agent;
 mod certificates;

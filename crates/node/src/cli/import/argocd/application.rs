@@ -237,7 +237,7 @@ fn project(
     let name = text_or(&found.spec()["project"], "default");
     if name != "default" {
         notes.insert(
-            "regraft does not import the permissions of an AppProject; see docs/security.md"
+            "regraft does not import the permissions of an AppProject; see docs/run/security.md"
                 .to_owned(),
         );
     }
