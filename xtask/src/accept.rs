@@ -59,7 +59,7 @@ fn chart(workspace: &Workspace, args: &[String]) -> Result<()> {
 fn upgrade(workspace: &Workspace, args: &[String]) -> Result<()> {
     const DRIVER: &str = "upgrade";
     let mut prepared = bootstrap::prepare(workspace, Parts::Demo)?;
-    let released = bootstrap::released::build(workspace, &prepared)?;
+    let released = bootstrap::released::build(workspace, &prepared.environment)?;
     prepared.environment.push(released);
     let binaries = drive::build_only(workspace, &prepared, Profile::Dev, &["regraft", DRIVER])?;
     let mut command = Command::new(binaries.join(DRIVER));

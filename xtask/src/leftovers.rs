@@ -64,7 +64,8 @@ pub(crate) fn running(workspace: &Workspace, prepared: &Prepared) -> BTreeSet<(u
         let Ok(program) = std::fs::read_link(process.join("exe")) else {
             continue;
         };
-        if !resolved.contains(&program) {
+        // The control plane may be a script that becomes another program of the cache.
+        if !resolved.contains(&program) && !program.starts_with(&workspace.cache) {
             continue;
         }
         let command = command_line(&process);

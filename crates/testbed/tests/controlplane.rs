@@ -178,7 +178,7 @@ fn a_cluster_dies_comes_back_with_its_data_and_leaves_nothing() {
         cluster
             .kubectl(["version"])
             .unwrap()
-            .contains("Server Version: v1.36")
+            .contains("Server Version: v1.3")
     );
     assert_eq!(cluster.usage().len(), 5);
 

@@ -1,6 +1,7 @@
 //! The cache folder: a lock per part, and files that appear whole.
 
-use std::fs::{File, OpenOptions, TryLockError};
+use std::fs::{File, OpenOptions, Permissions, TryLockError};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -38,6 +39,18 @@ pub(super) fn write(path: &Path, text: &str) -> Result<()> {
     let temporary = path.with_extension(format!("tmp{}", std::process::id()));
     std::fs::write(&temporary, text).with_context(|| format!("write {}", temporary.display()))?;
     std::fs::rename(&temporary, path).with_context(|| format!("put {} in place", path.display()))
+}
+
+/// The same for a script. An unchanged one stays, because it may be running.
+pub(super) fn write_program(path: &Path, text: &str) -> Result<()> {
+    if std::fs::read_to_string(path).is_ok_and(|known| known == text) {
+        return Ok(());
+    }
+    let temporary = path.with_extension(format!("tmp{}", std::process::id()));
+    std::fs::write(&temporary, text)
+        .and_then(|()| std::fs::set_permissions(&temporary, Permissions::from_mode(0o755)))
+        .and_then(|()| std::fs::rename(&temporary, path))
+        .with_context(|| format!("write {}", path.display()))
 }
 
 /// Makes or replaces a symbolic link in one step.

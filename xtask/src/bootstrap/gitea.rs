@@ -8,12 +8,17 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
+use super::conda::{self, Download};
 use super::{cache, go};
 use crate::progress::Progress;
+use crate::run;
 use crate::workspace::Workspace;
-use crate::{run, say};
 
-const CONDA_PACKAGE: &str = "gitea=1.25.5";
+const DOWNLOAD: Download = Download {
+    name: "gitea",
+    packages: &["gitea=1.25.5"],
+    programs: &["gitea"],
+};
 const GO_MODULE: &str = "code.gitea.io/gitea@v1.26.0";
 /// A build from the module embeds neither templates nor texts; the testbed finds them beside the program.
 const STATIC_FOLDERS: [&str; 3] = ["options", "public", "templates"];
@@ -21,42 +26,25 @@ const BUILD_TIME: Duration = Duration::from_secs(8 * 60);
 
 /// Gives the variable by which the testbed finds it.
 pub(super) fn find(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
-    let version = cache::fingerprint([CONDA_PACKAGE.as_bytes(), GO_MODULE.as_bytes()]);
-    let folder = workspace.cache.join("gitea").join(version);
-    let program = folder.join("gitea");
-    if !program.exists() {
-        let _lock = cache::lock(&workspace.cache, "gitea")?;
-        // Another run may have fetched it while this one waited for the lock.
-        if !program.exists() {
-            let temporary = workspace.cache.join("gitea/new");
-            cache::fresh(&temporary)?;
-            match run::captured(Command::new("micromamba").arg("--version")) {
-                Ok(_) => install(&temporary)?,
-                Err(_) => build(workspace, &temporary)?,
-            }
-            cache::remove(&folder)?;
-            std::fs::rename(&temporary, &folder)
-                .with_context(|| format!("put {} in place", folder.display()))?;
-        }
-    }
-    Ok(vec![("REGRAFT_GITEA".to_owned(), program)])
+    let folder = match conda::fetch(workspace, &DOWNLOAD)? {
+        Some(folder) => folder,
+        None => built(workspace)?,
+    };
+    Ok(vec![("REGRAFT_GITEA".to_owned(), folder.join("gitea"))])
 }
 
-/// The program needs only libc and the machine's Git, so its package comes without dependencies.
-fn install(folder: &Path) -> Result<()> {
-    say::note(&format!("fetching {CONDA_PACKAGE} from conda-forge"));
-    let prefix = folder.join("conda");
-    let mut create = Command::new("micromamba");
-    create
-        .args(["create", "--quiet", "--yes", "--no-deps", "--always-copy"])
-        .args(["--override-channels", "--channel", "conda-forge"])
-        .arg("--prefix")
-        .arg(&prefix)
-        .arg(CONDA_PACKAGE);
-    run::captured(&mut create)?;
-    std::fs::rename(prefix.join("bin/gitea"), folder.join("gitea"))
-        .with_context(|| format!("take the program out of {}", prefix.display()))?;
-    cache::remove(&prefix)
+fn built(workspace: &Workspace) -> Result<PathBuf> {
+    let version = cache::fingerprint([GO_MODULE.as_bytes()]);
+    let folder = workspace.cache.join("gitea").join(version);
+    let _lock = cache::lock(&workspace.cache, "gitea")?;
+    if !folder.exists() {
+        let temporary = workspace.cache.join("gitea/new");
+        cache::fresh(&temporary)?;
+        build(workspace, &temporary)?;
+        std::fs::rename(&temporary, &folder)
+            .with_context(|| format!("put {} in place", folder.display()))?;
+    }
+    Ok(folder)
 }
 
 /// Builds inside the downloaded module, because only a main module's `replace` lines count.

@@ -47,7 +47,8 @@ pub(super) fn build(workspace: &Workspace, programs: &[Program]) -> Result<Vec<(
         .collect()
 }
 
-fn build_one(workspace: &Workspace, program: &Program) -> Result<PathBuf> {
+/// Gives one binary, built if it is not in the cache.
+pub(super) fn build_one(workspace: &Workspace, program: &Program) -> Result<PathBuf> {
     let module = workspace.root.join(program.module);
     let flags = linker_flags(program);
     let parts = workspace.cache.join(program.name);

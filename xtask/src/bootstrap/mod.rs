@@ -7,6 +7,7 @@ mod alertmanager;
 mod builder;
 mod cache;
 mod cargo_fuzz;
+mod conda;
 mod controlplane;
 pub(crate) mod dashboard;
 pub(crate) mod debian;
@@ -17,9 +18,11 @@ mod node;
 mod packages;
 mod prometheus;
 pub(crate) mod python;
+mod quick_tests;
 mod receivers;
 pub(crate) mod released;
 mod rocksdb;
+mod sops;
 mod sshd;
 pub(crate) mod tools;
 mod unpack;
@@ -32,6 +35,7 @@ use anyhow::{Context as _, Result, bail};
 use clap::ValueEnum;
 
 pub(crate) use self::go::go;
+pub(crate) use self::node::missing_for_nodes;
 use crate::cargo;
 use crate::workspace::Workspace;
 
@@ -40,6 +44,8 @@ use crate::workspace::Workspace;
 pub(crate) enum Parts {
     /// Everything that tests and demo need
     All,
+    /// The same, and what a whole `cargo xtask test` adds: SOPS, the released version, and real nodes if they can run here
+    Proof,
     /// What compiling needs: RocksDB
     Build,
     /// What the demo needs: RocksDB, control plane, KWOK, Prometheus
@@ -63,6 +69,7 @@ pub(crate) fn prepare(workspace: &Workspace, parts: Parts) -> Result<Prepared> {
     let mut environment = Vec::new();
     if parts != Parts::Servers {
         environment.extend(rocksdb::build(workspace)?);
+        environment.extend(quick_tests::install(workspace)?);
         write_env(workspace, &environment)?;
     }
     if parts != Parts::Build {
@@ -74,14 +81,20 @@ pub(crate) fn prepare(workspace: &Workspace, parts: Parts) -> Result<Prepared> {
             environment.extend(sshd::find(workspace)?);
             environment.extend(alertmanager::find(workspace)?);
         }
-        if matches!(parts, Parts::All | Parts::Node) {
+        if matches!(parts, Parts::All | Parts::Proof | Parts::Node) {
             environment.extend(gitea::find(workspace)?);
         }
-        if parts == Parts::All {
+        if matches!(parts, Parts::All | Parts::Proof) {
             environment.extend(receivers::find(workspace)?);
             dashboard::browser(workspace)?;
         }
-        if parts == Parts::Node {
+        if parts == Parts::Proof {
+            environment.extend(sops::build(workspace)?);
+            if released::has_history(workspace) {
+                environment.push(released::build(workspace, &environment)?);
+            }
+        }
+        if parts == Parts::Node || (parts == Parts::Proof && missing_for_nodes().is_none()) {
             environment.extend(node::build(workspace)?);
         }
         write_env(workspace, &environment)?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 
-use super::{Prepared, cache};
+use super::cache;
 use crate::cargo;
 use crate::progress::Progress;
 use crate::run;
@@ -24,7 +24,10 @@ const SETTINGS: [&str; 4] = [
 ];
 
 /// Gives the variable by which the driver finds the program.
-pub(crate) fn build(workspace: &Workspace, prepared: &Prepared) -> Result<(String, PathBuf)> {
+pub(crate) fn build(
+    workspace: &Workspace,
+    environment: &[(String, PathBuf)],
+) -> Result<(String, PathBuf)> {
     let parts = workspace.cache.join("released");
     let folder = parts.join(COMMIT);
     let program = folder.join("regraft");
@@ -35,7 +38,7 @@ pub(crate) fn build(workspace: &Workspace, prepared: &Prepared) -> Result<(Strin
             let temporary = parts.join("new");
             cache::fresh(&temporary)?;
             export(workspace, &temporary)?;
-            let built = compile(workspace, prepared, &temporary)?;
+            let built = compile(workspace, environment, &temporary)?;
             cache::fresh(&folder)?;
             std::fs::rename(built, &program)
                 .with_context(|| format!("put {} in place", program.display()))?;
@@ -45,28 +48,42 @@ pub(crate) fn build(workspace: &Workspace, prepared: &Prepared) -> Result<(Strin
     Ok(("REGRAFT_RELEASED".to_owned(), program))
 }
 
+/// Whether this checkout has the released commit. A shallow clone or an unpacked archive does not.
+pub(crate) fn has_history(workspace: &Workspace) -> bool {
+    run::captured(git(workspace).args(["cat-file", "-t", COMMIT])).is_ok()
+}
+
+fn git(workspace: &Workspace) -> Command {
+    let mut git = Command::new("git");
+    git.current_dir(&workspace.root);
+    git
+}
+
 /// Writes the files of the commit into `folder`.
 fn export(workspace: &Workspace, folder: &Path) -> Result<()> {
-    let git = || {
-        let mut git = Command::new("git");
-        git.current_dir(&workspace.root);
-        git
-    };
-    if let Err(error) = run::captured(git().args(["cat-file", "-t", COMMIT])) {
+    if !has_history(workspace) {
         bail!(
             "this checkout lacks the released commit: in a shallow clone, run `git fetch --unshallow`; \
-             in a copy without history, clone the repository ({error:#})"
+             in a copy without history, clone the repository"
         );
     }
     let archive = folder.join("source.tar");
-    run::captured(git().args(["archive", COMMIT, "--output"]).arg(&archive))?;
+    run::captured(
+        git(workspace)
+            .args(["archive", COMMIT, "--output"])
+            .arg(&archive),
+    )?;
     let mut tar = Command::new("tar");
     tar.current_dir(folder).args(["--extract", "--file"]);
     run::captured(tar.arg(&archive)).map(drop)
 }
 
 /// Builds in a target folder below `source`; gives the program.
-fn compile(workspace: &Workspace, prepared: &Prepared, source: &Path) -> Result<PathBuf> {
+fn compile(
+    workspace: &Workspace,
+    environment: &[(String, PathBuf)],
+    source: &Path,
+) -> Result<PathBuf> {
     let mut progress = Progress::start("The released version (once per machine)", USUAL_TIME);
     let target = source.join("target");
     let mut build = Command::new("nice");
@@ -74,7 +91,7 @@ fn compile(workspace: &Workspace, prepared: &Prepared, source: &Path) -> Result<
         .current_dir(source)
         .args(["cargo", "build", "--locked", "--bin", "regraft"])
         .args(SETTINGS.iter().flat_map(|setting| ["--config", setting]))
-        .envs(prepared.environment.iter().map(|(key, value)| (key, value)))
+        .envs(environment.iter().map(|(key, value)| (key, value)))
         .env("CARGO_TARGET_DIR", &target);
     for (variable, _) in cargo::LINTING {
         build.env_remove(variable);

@@ -1,0 +1,63 @@
+//! Ready programs from conda-forge, where `micromamba` is at hand. Whoever asks for one can also build it.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context as _, Result};
+
+use super::cache;
+use crate::workspace::Workspace;
+use crate::{run, say};
+
+/// Programs that need only libc, so their packages come without dependencies.
+pub(super) struct Download {
+    /// Their folder in the cache.
+    pub(super) name: &'static str,
+    /// Each with its version.
+    pub(super) packages: &'static [&'static str],
+    pub(super) programs: &'static [&'static str],
+}
+
+/// Gives the folder with the programs; none if they have to be built.
+pub(super) fn fetch(workspace: &Workspace, download: &Download) -> Result<Option<PathBuf>> {
+    let words = download.packages.iter().chain(download.programs);
+    let version = cache::fingerprint(words.map(|word| word.as_bytes()));
+    let parts = workspace.cache.join(download.name);
+    let folder = parts.join(format!("conda-{version}"));
+    let _lock = cache::lock(&workspace.cache, download.name)?;
+    if folder.exists() {
+        return Ok(Some(folder));
+    }
+    if run::captured(Command::new("micromamba").arg("--version")).is_err() {
+        return Ok(None);
+    }
+    let temporary = parts.join("new");
+    cache::fresh(&temporary)?;
+    if let Err(error) = install(download, &temporary) {
+        // A mirror may lack a version, or an architecture.
+        say::note(&format!("building {} instead: {error:#}", download.name));
+        return Ok(None);
+    }
+    std::fs::rename(&temporary, &folder)
+        .with_context(|| format!("put {} in place", folder.display()))?;
+    Ok(Some(folder))
+}
+
+fn install(download: &Download, folder: &Path) -> Result<()> {
+    let packages = download.packages.join(", ");
+    say::note(&format!("fetching {packages} from conda-forge"));
+    let prefix = folder.join("conda");
+    let mut create = Command::new("micromamba");
+    create
+        .args(["create", "--quiet", "--yes", "--no-deps", "--always-copy"])
+        .args(["--override-channels", "--channel", "conda-forge"])
+        .arg("--prefix")
+        .arg(&prefix)
+        .args(download.packages);
+    run::captured(&mut create)?;
+    for program in download.programs {
+        std::fs::rename(prefix.join("bin").join(program), folder.join(program))
+            .with_context(|| format!("take {program} out of {}", prefix.display()))?;
+    }
+    cache::remove(&prefix)
+}

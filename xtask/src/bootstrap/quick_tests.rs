@@ -1,0 +1,28 @@
+//! Compiles test programs without optimisation. A profile cannot say that: it would hold for the libraries that they test, too.
+
+use std::path::PathBuf;
+
+use anyhow::Result;
+
+use super::cache;
+use crate::workspace::Workspace;
+
+const VARIABLE: &str = "RUSTC_WRAPPER";
+/// The unit tests of a library stay optimised, because the library is compiled into them.
+const SCRIPT: &str = r#"#!/bin/bash
+case " $* " in
+*"/src/lib.rs "*) ;;
+*" --test "*) set -- "${@/#opt-level=1/opt-level=0}" ;;
+esac
+exec "$@"
+"#;
+
+/// Gives the variable that makes cargo use it, unless a person has a wrapper of their own, such as sccache.
+pub(super) fn install(workspace: &Workspace) -> Result<Option<(String, PathBuf)>> {
+    let script = workspace.cache.join("rustc-for-tests");
+    if std::env::var_os(VARIABLE).is_some_and(|theirs| theirs != script) {
+        return Ok(None);
+    }
+    cache::write_program(&script, SCRIPT)?;
+    Ok(Some((VARIABLE.to_owned(), script)))
+}

@@ -1,0 +1,40 @@
+//! The program `sops`, with whose results the tests compare our decryption.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+
+use super::{cache, go, packages};
+use crate::progress::Progress;
+use crate::run;
+use crate::workspace::Workspace;
+
+const PACKAGE: &str = "github.com/getsops/sops/v3/cmd/sops";
+const VERSION: &str = "v3.11.0";
+const USUAL_TIME: Duration = Duration::from_secs(2 * 60);
+
+/// Gives the variable by which the builder's tests find it.
+pub(super) fn build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+    packages::install_missing(&["gnupg"])?;
+    let folder = workspace.cache.join("sops").join(VERSION);
+    let program = folder.join("sops");
+    let _lock = cache::lock(&workspace.cache, "sops")?;
+    if !program.exists() {
+        let mut progress = Progress::start("SOPS (once per machine)", USUAL_TIME);
+        let temporary = workspace.cache.join("sops/new");
+        cache::fresh(&temporary)?;
+        let mut install = go(&temporary);
+        install
+            .env("GOBIN", &temporary)
+            .args(["install", "-ldflags=-s -w"])
+            .arg(format!("{PACKAGE}@{VERSION}"));
+        let log = workspace.cache.join("logs/sops.log");
+        run::watched(&mut install, &log, &mut progress, || None)?;
+        cache::remove(&folder)?;
+        std::fs::rename(&temporary, &folder)
+            .with_context(|| format!("put {} in place", folder.display()))?;
+        progress.finish();
+    }
+    Ok(vec![("REGRAFT_SOPS".to_owned(), program)])
+}
