@@ -21,6 +21,7 @@
 
 pub mod alertmanager;
 mod binaries;
+mod chain;
 pub mod charts;
 mod clock;
 mod controlplane;
@@ -49,6 +50,7 @@ mod webhook;
 
 pub use alertmanager::Alertmanager;
 pub use binaries::Binary;
+pub use chain::Chain;
 pub use clock::{Stopwatch, unix_time_s};
 pub use controlplane::{ApiRequests, AuditMark, ControlPlane, StartOptions, start_fleet};
 pub use dir::TestDir;

@@ -42,13 +42,15 @@ fn policies_and_webhooks_judge_the_writes_of_a_plan_and_nothing_is_written() {
     gate.install(&webhook);
     let writes = gate.world.cluster.stats().writes;
 
-    gate.each_engine_is_heard_in_its_own_words();
-    gate.a_conflict_hides_no_policy();
-    gate.what_a_sync_cannot_apply_is_refused();
-    gate.what_a_sync_resolves_is_not_refused();
-    gate.a_secret_is_judged_without_words();
-    gate.the_service_account_makes_the_requests();
-    gate.operations_are_judged_and_not_carried_out();
+    regraft_testbed::one_by_one! {
+        gate.each_engine_is_heard_in_its_own_words();
+        gate.a_conflict_hides_no_policy();
+        gate.what_a_sync_cannot_apply_is_refused();
+        gate.what_a_sync_resolves_is_not_refused();
+        gate.a_secret_is_judged_without_words();
+        gate.the_service_account_makes_the_requests();
+        gate.operations_are_judged_and_not_carried_out();
+    }
 
     assert_eq!(gate.world.cluster.stats().writes, writes);
     let image = &gate.api.get(WEB).unwrap()["spec"]["template"]["spec"]["containers"][0]["image"];

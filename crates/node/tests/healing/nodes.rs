@@ -89,9 +89,11 @@ fn regraft_waits_for_other_controllers_drains_a_node_and_proposes_another() {
         },
     );
     verified.unwrap();
-    a_drain_waits_for_kured(&fleet);
-    a_rollback_waits_for_flagger(&fleet);
-    a_pod_without_room_gets_a_proposal(&fleet);
+    regraft_testbed::one_by_one! {
+        a_drain_waits_for_kured(&fleet);
+        a_rollback_waits_for_flagger(&fleet);
+        a_pod_without_room_gets_a_proposal(&fleet);
+    }
 }
 
 fn a_drain_waits_for_kured(fleet: &Fleet) {

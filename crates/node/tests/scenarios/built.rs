@@ -123,10 +123,12 @@ fn what_kustomize_and_helm_build_is_applied_and_healed() {
     built.options_of_the_application_count();
 
     built.changes_anywhere_arrive();
-    built.what_plain_manifests_gave_stays_until_a_person_confirms();
-    built.a_bad_release_in_the_overlay_and_the_application_is_reverted();
-    built.one_commit_repairs_both_readers_of_the_base();
-    built.a_base_with_a_healthy_reader_is_proposed_merged_and_vetoed();
+    regraft_testbed::one_by_one! {
+        built.what_plain_manifests_gave_stays_until_a_person_confirms();
+        built.a_bad_release_in_the_overlay_and_the_application_is_reverted();
+        built.one_commit_repairs_both_readers_of_the_base();
+        built.a_base_with_a_healthy_reader_is_proposed_merged_and_vetoed();
+    }
 }
 
 impl Built {

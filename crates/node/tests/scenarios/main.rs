@@ -76,20 +76,22 @@ fn healing_does_what_its_mode_says_and_no_more() {
     stage.only_one_cluster_and_three_modes();
     stage.fleet.wait_verified(SETTLE_BOUND).unwrap();
 
-    stage.drift_is_put_back_and_what_left_git_is_pruned();
-    stage.a_diff_tells_deletions_and_no_secrets();
-    stage.what_lives_outside_namespaces_is_kept_in_sync();
-    stage.deletions_beyond_the_cap_wait_for_a_person();
-    stage.a_late_autoscaler_owns_the_replicas();
-    stage.observe_says_what_it_would_do_and_a_fix_supersedes();
-    stage.a_proposal_waits_for_the_approval_of_its_diff();
-    stage.a_veto_ends_a_proposal();
-    stage.other_failures_that_a_commit_brings_are_reverted_as_well();
-    stage.a_suspension_is_heard_until_the_push();
-    stage.a_revert_of_our_commit_is_a_veto();
-    stage.a_fault_without_a_commit_is_handed_to_a_person();
-    stage.nothing_is_written_while_everything_is_in_sync();
-    stage.a_lost_disk_is_mended_by_one_command();
+    regraft_testbed::one_by_one! {
+        stage.drift_is_put_back_and_what_left_git_is_pruned();
+        stage.a_diff_tells_deletions_and_no_secrets();
+        stage.what_lives_outside_namespaces_is_kept_in_sync();
+        stage.deletions_beyond_the_cap_wait_for_a_person();
+        stage.a_late_autoscaler_owns_the_replicas();
+        stage.observe_says_what_it_would_do_and_a_fix_supersedes();
+        stage.a_proposal_waits_for_the_approval_of_its_diff();
+        stage.a_veto_ends_a_proposal();
+        stage.other_failures_that_a_commit_brings_are_reverted_as_well();
+        stage.a_suspension_is_heard_until_the_push();
+        stage.a_revert_of_our_commit_is_a_veto();
+        stage.a_fault_without_a_commit_is_handed_to_a_person();
+        stage.nothing_is_written_while_everything_is_in_sync();
+        stage.a_lost_disk_is_mended_by_one_command();
+    }
 }
 
 impl Stage {

@@ -24,9 +24,11 @@ fn a_protected_branch_gets_proposals_and_a_merge_of_any_kind_counts() {
     forge.fleet.wait_verified(SETTLE_BOUND).unwrap();
 
     forge.protect_the_branch();
-    forge.a_squashed_merge_is_verified_and_its_branch_goes();
-    forge.a_branch_with_a_persons_commit_stays_after_its_merge();
-    forge.credentials_that_may_only_read_leave_it_to_a_person();
+    regraft_testbed::one_by_one! {
+        forge.a_squashed_merge_is_verified_and_its_branch_goes();
+        forge.a_branch_with_a_persons_commit_stays_after_its_merge();
+        forge.credentials_that_may_only_read_leave_it_to_a_person();
+    }
 }
 
 impl Forge {

@@ -153,12 +153,14 @@ fn secrets_reach_the_cluster_and_nothing_else() {
     let fleet = Fleet::start("secrets", &options).unwrap();
     let person = fleet.git.work_clone(&Author::named("alice")).unwrap();
     let mut it = Secrets { fleet, person };
-    it.without_a_key_only_siblings_are_applied();
-    it.the_password_of_a_running_release_stays(&key, folder.path());
-    it.a_chart_version_adds_a_password_and_keeps_the_old_one();
-    it.a_bad_release_beside_an_encrypted_file_is_reverted();
-    it.a_diff_and_a_refusal_hide_decrypted_values();
-    it.a_file_with_a_wrong_mac_changes_nothing();
+    regraft_testbed::one_by_one! {
+        it.without_a_key_only_siblings_are_applied();
+        it.the_password_of_a_running_release_stays(&key, folder.path());
+        it.a_chart_version_adds_a_password_and_keeps_the_old_one();
+        it.a_bad_release_beside_an_encrypted_file_is_reverted();
+        it.a_diff_and_a_refusal_hide_decrypted_values();
+        it.a_file_with_a_wrong_mac_changes_nothing();
+    }
     let member = it.fleet.member(1);
     assert!(member.stop());
     assert_no_password_below(&it.fleet.dir().join("regraft"));

@@ -59,14 +59,16 @@ fn what_is_not_read_is_not_gone() {
     let mut sources = Sources { fleet, person };
     sources.fleet.wait_verified(SETTLE_BOUND).unwrap();
 
-    sources.an_object_moves_between_applications_of_two_members();
-    sources.every_member_tells_where_metrics_come_from();
-    sources.files_that_are_saved_or_linked_otherwise_are_read();
-    sources.a_folder_that_became_a_submodule_keeps_its_objects();
-    sources.what_controllers_write_is_left_to_them();
-    sources.a_finalizer_is_named_until_it_lets_go();
-    sources.the_default_namespace_is_let_go();
-    sources.a_job_runs_once_also_when_its_member_changes();
+    regraft_testbed::one_by_one! {
+        sources.an_object_moves_between_applications_of_two_members();
+        sources.every_member_tells_where_metrics_come_from();
+        sources.files_that_are_saved_or_linked_otherwise_are_read();
+        sources.a_folder_that_became_a_submodule_keeps_its_objects();
+        sources.what_controllers_write_is_left_to_them();
+        sources.a_finalizer_is_named_until_it_lets_go();
+        sources.the_default_namespace_is_let_go();
+        sources.a_job_runs_once_also_when_its_member_changes();
+    }
 }
 
 impl Sources {

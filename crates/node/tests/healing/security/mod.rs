@@ -87,15 +87,17 @@ struct Stage {
 fn a_falco_event_leads_to_an_isolation_and_drills_clean_up_after_themselves() {
     let mut stage = Stage::start();
     stage.fleet.wait_verified(BOUND).unwrap();
-    stage.the_receiver_refuses_strangers_and_floods();
-    stage.an_approved_isolation_lasts_until_its_revert();
-    stage.a_drill_needs_a_label_on_the_namespace();
-    stage.dry_runs_edit_a_chart_and_use_litmus();
-    stage.a_bad_image_is_healed();
-    stage.an_interrupted_drill_takes_its_experiment_back();
-    stage.a_drill_that_times_out_takes_its_experiment_back();
-    stage.a_cut_dependency_is_named_and_comes_back();
-    stage.a_runtime_result_of_a_policy_report_is_an_event();
+    regraft_testbed::one_by_one! {
+        stage.the_receiver_refuses_strangers_and_floods();
+        stage.an_approved_isolation_lasts_until_its_revert();
+        stage.a_drill_needs_a_label_on_the_namespace();
+        stage.dry_runs_edit_a_chart_and_use_litmus();
+        stage.a_bad_image_is_healed();
+        stage.an_interrupted_drill_takes_its_experiment_back();
+        stage.a_drill_that_times_out_takes_its_experiment_back();
+        stage.a_cut_dependency_is_named_and_comes_back();
+        stage.a_runtime_result_of_a_policy_report_is_an_event();
+    }
 }
 
 impl Stage {

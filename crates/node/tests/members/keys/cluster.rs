@@ -62,11 +62,13 @@ fn secrets_reach_an_agent_and_the_data_folder_but_no_viewer_probe_or_backup() {
     let world = World::start(folder.path(), &git);
     world.the_folder_of_any_member_makes_every_certificate();
     let _agent = world.start_agent();
-    world.a_push_lifts_an_allow_list();
-    world.the_agent_gets_the_secrets_of_its_cluster_only();
-    world.a_viewer_sees_values_but_no_secrets();
-    world.the_network_sees_names_but_no_secrets();
-    world.a_backup_has_the_state_and_the_data_folder_has_git();
+    regraft_testbed::one_by_one! {
+        world.a_push_lifts_an_allow_list();
+        world.the_agent_gets_the_secrets_of_its_cluster_only();
+        world.a_viewer_sees_values_but_no_secrets();
+        world.the_network_sees_names_but_no_secrets();
+        world.a_backup_has_the_state_and_the_data_folder_has_git();
+    }
 }
 
 impl World {

@@ -14,13 +14,15 @@ use stage::{BOUND, CLUSTER, Stage};
 fn alerts_are_evidence_and_silences_hold_repairs() {
     let mut stage = Stage::start();
     let (incident, silence) = stage.a_silence_stops_a_push_that_is_under_way();
-    stage.alerts_are_evidence_also_late_ones(&incident);
-    stage.the_dashboard_shows_alerts_and_silences(&incident);
-    stage.a_silence_of_regrafts_own_alert_holds_too_and_its_end_lets_the_repair_go(&silence);
-    stage.without_alertmanager_repairs_wait_but_pages_do_not();
-    monitoring::the_escalation_rule_fires_once(&stage.prometheus);
-    monitoring::every_panel_has_data(&stage.prometheus, stage.started_s);
-    monitoring::every_metric_and_label_exists(&stage.prometheus);
+    regraft_testbed::one_by_one! {
+        stage.alerts_are_evidence_also_late_ones(&incident);
+        stage.the_dashboard_shows_alerts_and_silences(&incident);
+        stage.a_silence_of_regrafts_own_alert_holds_too_and_its_end_lets_the_repair_go(&silence);
+        stage.without_alertmanager_repairs_wait_but_pages_do_not();
+        monitoring::the_escalation_rule_fires_once(&stage.prometheus);
+        monitoring::every_panel_has_data(&stage.prometheus, stage.started_s);
+        monitoring::every_metric_and_label_exists(&stage.prometheus);
+    }
     stage.alertmanager.restart().unwrap();
     stage.wait_for_commits(2);
 }

@@ -61,9 +61,11 @@ fn proposals_are_pull_requests_and_what_people_do_there_counts() {
         &stage.clone.read(&manifest("blog")).unwrap(),
     )]);
     stage.wait_for(&MERGED, "Verified");
-    stage.the_incident_names_the_user_who_merged();
-    stage.only_the_closing_is_a_veto(&pulls);
-    stage.a_dead_forge_delays_no_repair(&pulls["replan"]);
+    regraft_testbed::one_by_one! {
+        stage.the_incident_names_the_user_who_merged();
+        stage.only_the_closing_is_a_veto(&pulls);
+        stage.a_dead_forge_delays_no_repair(&pulls["replan"]);
+    }
     assert_eq!(stage.wait_told(&theirs, "no problem at").len(), 1);
     stage.nothing_is_said_twice(&pulls);
 }

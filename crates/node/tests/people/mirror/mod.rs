@@ -13,16 +13,18 @@ const INSTALLATION: &str = "mirror.regraft.dev/installation";
 #[test]
 fn kubectl_users_see_what_regraft_did_and_why() {
     let mut world = World::start();
-    world.the_mirror_waits_for_its_definitions_and_its_rights();
-    world.kubectl_lists_and_explains_applications();
-    world.break_releases();
-    world.edits_are_refused_or_restored();
-    world.a_proposal_and_its_veto_are_shown();
-    world.a_rollback_is_told_in_each_cluster();
-    evidence::own_warnings_do_not_come_back(world.plane("east"));
-    world.a_take_over_writes_nothing_that_did_not_change();
-    world.the_last_application_takes_its_objects_along();
-    world.the_policy_holds_up_no_deletion();
+    regraft_testbed::one_by_one! {
+        world.the_mirror_waits_for_its_definitions_and_its_rights();
+        world.kubectl_lists_and_explains_applications();
+        world.break_releases();
+        world.edits_are_refused_or_restored();
+        world.a_proposal_and_its_veto_are_shown();
+        world.a_rollback_is_told_in_each_cluster();
+        evidence::own_warnings_do_not_come_back(world.plane("east"));
+        world.a_take_over_writes_nothing_that_did_not_change();
+        world.the_last_application_takes_its_objects_along();
+        world.the_policy_holds_up_no_deletion();
+    }
 }
 
 /// The cells of a table, with one space between them.

@@ -34,13 +34,15 @@ fn people_follow_and_decide_at_any_member_while_members_are_lost() {
     let mut stage = Stage::start();
     stage.every_member_shows_the_fleet_and_what_only_one_of_them_knows();
     let incidents = stage.an_open_page_hears_of_new_incidents();
-    stage.a_veto_needs_a_reason_and_the_audit_names_the_person(&incidents["catalog"]);
-    stage.an_approval_names_the_diff(&incidents["storefront"]);
-    stage.no_route_shows_the_value_of_a_secret(&incidents["storefront"]);
-    stage.pages_of_the_audit_join_up();
-    stage.a_link_works_once_among_all_members();
-    stage.a_session_outlives_its_member_and_ends_everywhere();
-    stage.a_member_without_a_majority_lets_people_look();
+    regraft_testbed::one_by_one! {
+        stage.a_veto_needs_a_reason_and_the_audit_names_the_person(&incidents["catalog"]);
+        stage.an_approval_names_the_diff(&incidents["storefront"]);
+        stage.no_route_shows_the_value_of_a_secret(&incidents["storefront"]);
+        stage.pages_of_the_audit_join_up();
+        stage.a_link_works_once_among_all_members();
+        stage.a_session_outlives_its_member_and_ends_everywhere();
+        stage.a_member_without_a_majority_lets_people_look();
+    }
 }
 
 impl Stage {
