@@ -1,5 +1,5 @@
-//! What is generated: code from `proto/`, the bundle from `dashboard/`, and the reference of the configuration from the
-//! parsers' own tables. It is compared with what is committed.
+//! What is generated: code from `proto/`, the bundle from `dashboard/`, and the reference of configuration, commands
+//! and metrics from the program itself. It is compared with what is committed.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,8 @@ use crate::workspace::Workspace;
 const GENERATOR: &str = "xtask-codegen";
 /// The program that prints the reference, and where that is committed.
 const PROGRAM: &str = "regraft";
-const REFERENCE: &str = "docs/reference.md";
+const REFERENCE: &str = "docs/reference";
+const PAGES: [&str; 3] = ["configuration", "commands", "metrics"];
 /// Where generated files live. A crate's own file names say which it wants.
 const FOLDERS: [&str; 2] = ["crates/wire/src/generated", "crates/state/src/generated"];
 
@@ -53,10 +54,15 @@ fn build(workspace: &Workspace, prepared: &Prepared, name: &str) -> Result<PathB
 
 fn reference(workspace: &Workspace, prepared: &Prepared) -> Result<BTreeMap<PathBuf, String>> {
     let program = build(workspace, prepared, PROGRAM)?;
-    let page = run::captured(Command::new(program).arg("reference"))?;
-    let home = workspace.root.join(REFERENCE);
-    let is_same = std::fs::read_to_string(&home).unwrap_or_default() == page;
-    Ok((!is_same).then_some((home, page)).into_iter().collect())
+    let mut differing = BTreeMap::new();
+    for name in PAGES {
+        let page = run::captured(Command::new(&program).args(["reference", name]))?;
+        let home = workspace.root.join(REFERENCE).join(format!("{name}.md"));
+        if std::fs::read_to_string(&home).unwrap_or_default() != page {
+            differing.insert(home, page);
+        }
+    }
+    Ok(differing)
 }
 
 fn code(workspace: &Workspace, prepared: &Prepared) -> Result<BTreeMap<PathBuf, String>> {

@@ -198,8 +198,12 @@ enum Command {
     /// Print the definitions and roles for `kubectl get incidents,applications`
     #[command(after_help = crds::HELP)]
     Crds(crds::CrdsArgs),
-    /// Print every field of the configuration, with defaults and examples
-    Reference,
+    /// Print every field of the configuration, every command, or every metric
+    Reference {
+        /// Which page
+        #[arg(value_enum, default_value_t)]
+        page: reference::Page,
+    },
     /// Print the completion script of a shell; it completes names, too
     Completion {
         /// Which
@@ -284,7 +288,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Health(args) => health::run(&args),
         Command::Completion { shell } => print(&complete::script(&shell.to_string())),
         Command::Crds(args) => crds::run(&args),
-        Command::Reference => reference::run(),
+        Command::Reference { page } => reference::run(page),
         Command::Help { command } => help::run(&command),
         Command::Version => print(&format!("regraft {}\n", env!("CARGO_PKG_VERSION"))),
         Command::Status(args) => connection::ask(&connection, async |client| {

@@ -51,6 +51,7 @@ mod state;
 mod web;
 mod webhook;
 
+pub(crate) use metrics::describe_metrics;
 pub(crate) use prepare::replica_config;
 pub(crate) use start::bind;
 

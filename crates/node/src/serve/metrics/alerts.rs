@@ -1,22 +1,22 @@
 //! What holds repairs back: guards, silences, and Alertmanagers that do not answer.
 
+use super::catalog::Catalog;
 use super::series::ByApplication;
 use crate::clock;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::registry::Registry;
 use regraft_engine::alerts::{self, Alertmanager, HoldKind};
 use regraft_model::incident::Phase;
 use regraft_model::plan::Answer;
 use regraft_state::view::View;
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ByAlertmanager {
     alertmanager: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ByIncident {
     application: String,
     class: String,
@@ -33,7 +33,7 @@ pub(super) struct AlertSeries {
 }
 
 impl AlertSeries {
-    pub(super) fn register(&self, registry: &mut Registry) {
+    pub(super) fn register(&self, registry: &mut Catalog) {
         registry.register(
             "alertmanager_reachable",
             "Whether this member knows the current alerts and silences of an Alertmanager",

@@ -1,14 +1,15 @@
 //! What `/metrics` tells. Counters live as long as the process; what others count is copied at each scrape.
 
 mod alerts;
+mod catalog;
 mod copy;
 pub(super) mod notifications;
 mod score;
 mod series;
 
 use super::member::Member;
+use catalog::{Catalog, MetricDescription};
 use prometheus_client::encoding::text;
-use prometheus_client::registry::Registry;
 use regraft_api::ReportDocument;
 use regraft_engine::{Effect, ProposeOutcome};
 use regraft_model::InvariantId;
@@ -25,7 +26,7 @@ pub(super) struct Metrics(Arc<Inner>);
 
 #[derive(Default)]
 struct Inner {
-    registry: Mutex<Registry>,
+    registry: Mutex<Catalog>,
     series: Series,
 }
 
@@ -56,6 +57,15 @@ impl<T, E> From<&Result<T, E>> for GitResult {
             Err(_) => Self::Failed,
         }
     }
+}
+
+/// Every metric that a member can have, by name.
+pub(crate) fn describe_metrics() -> Vec<MetricDescription> {
+    let metrics = Metrics::new();
+    metrics.of_notifications();
+    let mut descriptions = std::mem::take(&mut metrics.0.registry().descriptions);
+    descriptions.sort_by(|one, other| one.name.cmp(&other.name));
+    descriptions
 }
 
 impl Metrics {
@@ -187,20 +197,20 @@ impl Metrics {
         report: Option<&ReportDocument>,
     ) -> Result<String, std::fmt::Error> {
         // Held while copying: another scrape must not see a family that was just emptied.
-        let registry = self.0.registry();
+        let catalog = self.0.registry();
         let series = &self.0.series;
         series.copy_clusters(member);
         series.copy_state(member);
         series.copy_report(member, report);
         series.copy_process();
         let mut out = String::new();
-        text::encode(&mut out, &registry)?;
+        text::encode(&mut out, &catalog.registry)?;
         Ok(out)
     }
 }
 
 impl Inner {
-    fn registry(&self) -> MutexGuard<'_, Registry> {
+    fn registry(&self) -> MutexGuard<'_, Catalog> {
         self.registry.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,18 +1,28 @@
 //! The series of notifications. They exist only where receivers are configured.
 
 use super::Metrics;
+use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use regraft_notify::Error;
 
-type Labels = Vec<(&'static str, String)>;
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ByReceiver {
+    receiver: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct ByReceiverAndOutcome {
+    receiver: String,
+    outcome: String,
+}
 
 /// The series of all receivers.
 #[derive(Clone, Default)]
 pub(in crate::serve) struct OfNotifications {
-    attempts: Family<Labels, Counter>,
-    due: Family<Labels, Gauge>,
+    attempts: Family<ByReceiverAndOutcome, Counter>,
+    due: Family<ByReceiver, Gauge>,
 }
 
 /// The series of one receiver.
@@ -27,9 +37,9 @@ impl Metrics {
         let series = OfNotifications::default();
         let mut registry = self.0.registry();
         let help = "Attempts to send a notification, by receiver and outcome";
-        registry.register("regraft_notifications", help, series.attempts.clone());
+        registry.register("notifications", help, series.attempts.clone());
         let help = "Notifications that wait for a receiver; only the leader has any";
-        registry.register("regraft_notifications_due", help, series.due.clone());
+        registry.register("notifications_due", help, series.due.clone());
         series
     }
 }
@@ -56,18 +66,16 @@ impl OfReceiver {
     }
 
     pub(in crate::serve) fn set_due(&self, count: usize) {
-        let gauge = self
-            .all
-            .due
-            .get_or_create(&vec![("receiver", self.name.clone())]);
+        let receiver = self.name.clone();
+        let gauge = self.all.due.get_or_create(&ByReceiver { receiver });
         gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
     fn add(&self, outcome: &str, count: u64) {
-        let labels = vec![
-            ("receiver", self.name.clone()),
-            ("outcome", outcome.to_owned()),
-        ];
+        let labels = ByReceiverAndOutcome {
+            receiver: self.name.clone(),
+            outcome: outcome.to_owned(),
+        };
         self.all.attempts.get_or_create(&labels).inc_by(count);
     }
 }

@@ -3,10 +3,10 @@
 //! A counter would fall when the state drops an incident, and `rate` would take that for a restart. Every member exports the same
 //! values. The kept incidents bound the number of series.
 
+use super::catalog::Catalog;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::registry::Registry;
 use regraft_api::{Score, ScoreFilter, ScoreRow, Tally};
 use regraft_state::view::View;
 use std::sync::atomic::AtomicU64;
@@ -56,7 +56,7 @@ const FIGURES: [Figure; 8] = [
     }),
 ];
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct ByAction {
     application: String,
     // Prometheus Operator gives every target the label `service`.
@@ -73,9 +73,9 @@ pub(super) struct ScoreSeries {
 }
 
 impl ScoreSeries {
-    pub(super) fn register(&self, registry: &mut Registry) {
+    pub(super) fn register(&self, registry: &mut Catalog) {
         for ((name, help, _), family) in FIGURES.iter().zip(&self.figures) {
-            registry.register(*name, *help, family.clone());
+            registry.register(name, help, family.clone());
         }
         registry.register(
             "score_since_timestamp_seconds",

@@ -1,20 +1,21 @@
 //! The series there are: labels, names and what each says.
 
+use super::catalog::Catalog;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::registry::{Registry, Unit};
+use prometheus_client::registry::Unit;
 use std::sync::atomic::AtomicU64;
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByApplicationAndStatus {
     pub(super) application: String,
     pub(super) cluster: String,
     pub(super) status: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByApplicationAndRevision {
     pub(super) application: String,
     pub(super) cluster: String,
@@ -22,68 +23,68 @@ pub(super) struct ByApplicationAndRevision {
     pub(super) revision: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByApplication {
     pub(super) application: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByApplicationAndState {
     pub(super) application: String,
     pub(super) state: &'static str,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByRepository {
     pub(super) repository: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByInvariant {
     pub(super) invariant: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByKind {
     pub(super) kind: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByResult {
     pub(super) result: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByCluster {
     pub(super) cluster: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByClusterAndResult {
     pub(super) cluster: String,
     pub(super) result: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByClusterAndVerb {
     pub(super) cluster: String,
     pub(super) verb: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByGit {
     pub(super) repository: String,
     pub(super) operation: String,
     pub(super) result: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByPhase {
     pub(super) phase: String,
     pub(super) outcome: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub(super) struct ByForge {
     pub(super) repository: String,
     pub(super) work: &'static str,
@@ -126,7 +127,7 @@ pub(super) struct Series {
 
 impl Series {
     /// Gives every series its name.
-    pub(super) fn register(&self, registry: &mut Registry) {
+    pub(super) fn register(&self, registry: &mut Catalog) {
         // The names that every Prometheus client uses for its process have no prefix of ours.
         registry.register_with_unit(
             "process_resident_memory",
@@ -140,7 +141,6 @@ impl Series {
             Unit::Seconds,
             self.cpu_seconds.clone(),
         );
-        let registry = registry.sub_registry_with_prefix("regraft");
         self.alerts.register(registry);
         self.score.register(registry);
         registry.register(
@@ -261,13 +261,13 @@ impl Series {
             self.last_log.clone(),
         );
         registry.register_with_unit(
-            "confirmed_timestamp",
+            "regraft_confirmed_timestamp",
             "Last proof that the state here is the majority's, since the epoch",
             Unit::Seconds,
             self.confirmed_seconds.clone(),
         );
         registry.register_with_unit(
-            "certificate_expiration_timestamp",
+            "regraft_certificate_expiration_timestamp",
             "When the own certificate or every authority under `tls` has run out, since the epoch",
             Unit::Seconds,
             self.certificate_expires_seconds.clone(),
