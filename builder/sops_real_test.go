@@ -1,11 +1,10 @@
-//go:build sops
-
-// Compares decryption with the programs `sops` and `gpg` on the PATH: go test -tags sops -run RealSOPS .
+// Compares decryption with the real programs: `sops` at REGRAFT_SOPS, and `gpg` on the PATH.
 
 package main
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -42,6 +41,10 @@ again: *a
 }
 
 func TestFilesDecryptByteForByteAsWithTheRealSOPS(t *testing.T) {
+	sops := os.Getenv("REGRAFT_SOPS")
+	if sops == "" {
+		t.Skip("REGRAFT_SOPS is not set: `cargo xtask test` builds that program")
+	}
 	t.Chdir(t.TempDir())
 	t.Setenv("GNUPGHOME", t.TempDir())
 	t.Setenv("SOPS_AGE_KEY", memberKey.String()+"\n"+otherKey.String())
@@ -74,9 +77,9 @@ func TestFilesDecryptByteForByteAsWithTheRealSOPS(t *testing.T) {
 				continue
 			}
 			write(t, name, []byte(content))
-			encrypted := run("sops", "encrypt", name)
+			encrypted := run(sops, "encrypt", name)
 			write(t, name, []byte(encrypted))
-			if ours, real := plainOf(keys, name, encrypted), run("sops", "decrypt", name); ours != real {
+			if ours, real := plainOf(keys, name, encrypted), run(sops, "decrypt", name); ours != real {
 				t.Errorf("%s with %s:\n%q\nis not\n%q", name, rule, ours, real)
 			}
 		}

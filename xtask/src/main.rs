@@ -6,7 +6,7 @@
 //! control plane, KWOK ─────┘
 //! Python (once, cached) ────> quality, bench isotree: what others made is run beside ours
 //! cargo-fuzz (once, cached) > fuzz
-//! real nodes (once, cached) > incidents, accept chart
+//! real nodes (once, cached) > incidents, accept chart, test
 //! ```
 //!
 //! It links none of our crates, so that it compiles in seconds on a machine
@@ -88,7 +88,7 @@ enum Command {
     /// Build what is shipped into target/dist: image, SBOM, tarball, Debian package and chart
     Package(package::Options),
     /// Run every check, test and a bounded simulation; what continuous integration runs
-    Test,
+    Test(test::Options),
     /// Check habits: purity, lints, generated code, licences, formatting, no warning of rustc or clippy; no source changes
     Verify,
     /// Format, apply clippy's suggestions, and generate code
@@ -251,7 +251,7 @@ fn act(cli: &Cli) -> Result<()> {
             Ok(())
         }
         Command::Package(options) => package::package(&workspace, options).map(drop),
-        Command::Test => test::test(&workspace),
+        Command::Test(options) => test::test(&workspace, options),
         Command::Verify => {
             verify::verify(&workspace, &bootstrap::prepare(&workspace, Parts::Build)?)
         }

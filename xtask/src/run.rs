@@ -43,8 +43,8 @@ pub(crate) fn captured(command: &mut Command) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Runs only while nothing else wants a processor. Gives all that the program wrote, and how it ended.
-pub(crate) fn at_low_priority(command: &Command) -> (String, Result<()>) {
+/// The same command, to run only while nothing else wants a processor.
+pub(crate) fn at_low_priority(command: &Command) -> Command {
     let mut nice = Command::new("nice");
     nice.args(["-n", "19"])
         .arg(command.get_program())
@@ -57,17 +57,21 @@ pub(crate) fn at_low_priority(command: &Command) -> (String, Result<()>) {
     if let Some(folder) = command.get_current_dir() {
         nice.current_dir(folder);
     }
-    let output = match nice.stdin(Stdio::null()).output() {
+    nice
+}
+
+/// Runs, and gives all that the program wrote, and how it ended.
+pub(crate) fn collected(command: &mut Command) -> (String, Result<()>) {
+    let program = command.get_program().to_string_lossy().into_owned();
+    let output = match command.stdin(Stdio::null()).output() {
         Ok(output) => output,
-        Err(error) => return (String::new(), Err(error).context("start nice")),
+        Err(error) => return (String::new(), Err(anyhow!("start {program}: {error}"))),
     };
-    let told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    match output.status.success() {
-        true => (told, Ok(())),
-        false => (
-            told,
-            Err(anyhow!("{} ended with {}", text(command), output.status)),
-        ),
+    let written = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    if output.status.success() {
+        (written, Ok(()))
+    } else {
+        (written, Err(anyhow!("it ended with {}", output.status)))
     }
 }
 

@@ -30,17 +30,7 @@ pub(crate) fn bench(workspace: &Workspace, what: &str, args: &[String]) -> Resul
 pub(crate) fn torture(workspace: &Workspace, args: &[String]) -> Result<()> {
     let prepared = bootstrap::prepare(workspace, Parts::Build)?;
     let binaries = drive::build(workspace, &prepared, Profile::Dev)?;
-    torture_built(workspace, &prepared, &binaries, args)
-}
-
-/// Tortures with what is built already.
-pub(crate) fn torture_built(
-    workspace: &Workspace,
-    prepared: &Prepared,
-    binaries: &Path,
-    args: &[String],
-) -> Result<()> {
-    run(workspace, prepared, binaries, "torture", args)
+    run(workspace, &prepared, &binaries, "torture", args)
 }
 
 fn run(

@@ -20,11 +20,8 @@ struct Score {
     total: usize,
 }
 
-fn measure(file: &str, profile: Profile) -> Option<Score> {
-    let Some(data) = std::env::var_os("REGRAFT_DATA").filter(|data| !data.is_empty()) else {
-        println!("skipped {file}: REGRAFT_DATA is not set");
-        return None;
-    };
+fn measure(file: &str, profile: Profile) -> Score {
+    let data = std::env::var_os("REGRAFT_DATA").expect("REGRAFT_DATA names the suites");
     let path = PathBuf::from(data).join("health").join(file);
     let text = std::fs::read_to_string(&path).expect("REGRAFT_DATA holds the suites");
     let (mut score, mut wrong) = (Score { right: 0, total: 0 }, BTreeMap::<_, Vec<_>>::new());
@@ -55,33 +52,33 @@ fn measure(file: &str, profile: Profile) -> Option<Score> {
             println!("    {name}");
         }
     }
-    Some(score)
+    score
 }
 
 #[test]
+#[ignore = "skipped without REGRAFT_DATA: `cargo xtask test` runs it if that is set"]
 fn kstatus_agrees_with_kstatus() {
-    if let Some(score) = measure("kstatus.jsonl", Profile::Kstatus) {
-        assert_eq!(score.right, score.total);
-    }
+    let score = measure("kstatus.jsonl", Profile::Kstatus);
+    assert_eq!(score.right, score.total);
 }
 
 #[test]
+#[ignore = "skipped without REGRAFT_DATA: `cargo xtask test` runs it if that is set"]
 fn argo_agrees_with_the_built_in_assessments_of_argo_cd() {
-    if let Some(score) = measure("argo-builtin-health.jsonl", Profile::Argo) {
-        assert_eq!(score.right, score.total);
-    }
+    let score = measure("argo-builtin-health.jsonl", Profile::Argo);
+    assert_eq!(score.right, score.total);
 }
 
 #[test]
+#[ignore = "skipped without REGRAFT_DATA: `cargo xtask test` runs it if that is set"]
 fn regraft_is_measured_on_custom_kinds() {
-    if let Some(score) = measure("argo-custom-health.jsonl", Profile::Regraft) {
-        assert!(score.right * 100 >= score.total * 89, "as many as ever");
-    }
+    let score = measure("argo-custom-health.jsonl", Profile::Regraft);
+    assert!(score.right * 100 >= score.total * 89, "as many as ever");
 }
 
 #[test]
+#[ignore = "skipped without REGRAFT_DATA: `cargo xtask test` runs it if that is set"]
 fn argo_is_measured_on_custom_kinds() {
-    if let Some(score) = measure("argo-custom-health.jsonl", Profile::Argo) {
-        assert!(score.right * 100 >= score.total * 90, "as many as ever");
-    }
+    let score = measure("argo-custom-health.jsonl", Profile::Argo);
+    assert!(score.right * 100 >= score.total * 90, "as many as ever");
 }

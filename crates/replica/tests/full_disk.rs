@@ -107,13 +107,11 @@ fn alone(test: &str, run: impl AsyncFnOnce()) {
         tried.args(["mount", "-t", "tmpfs", "tmpfs", "/mnt"]);
         tried.output().is_ok_and(|tried| tried.status.success())
     };
-    let Some(rights) = rights.iter().find(may) else {
-        eprintln!("{test} is skipped: no process may have mounts of its own here");
-        return;
-    };
+    let rights = rights.iter().find(may);
+    let rights = rights.expect("a process may have mounts of its own");
     let ended = unshare(rights)
         .arg(std::env::current_exe().unwrap())
-        .args(["--exact", test, "--nocapture"])
+        .args(["--include-ignored", "--exact", test, "--nocapture"])
         .env(OWN_MOUNTS, "1")
         .status();
     assert!(ended.unwrap().success());
@@ -189,6 +187,7 @@ async fn all_have_the_same(members: &BTreeMap<u64, Replica>, last: u64) {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn a_follower_whose_tables_find_no_room_goes_on_when_there_is_some() {
     let test = "a_follower_whose_tables_find_no_room_goes_on_when_there_is_some";
     alone(test, async || {
@@ -210,6 +209,7 @@ fn a_follower_whose_tables_find_no_room_goes_on_when_there_is_some() {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn a_leader_whose_disk_is_full_has_another_one_lead() {
     let test = "a_leader_whose_disk_is_full_has_another_one_lead";
     alone(test, async || {
@@ -233,6 +233,7 @@ fn a_leader_whose_disk_is_full_has_another_one_lead() {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn the_one_whose_disk_has_room_leads_in_the_end() {
     let test = "the_one_whose_disk_has_room_leads_in_the_end";
     alone(test, async || {
@@ -268,6 +269,7 @@ fn the_one_whose_disk_has_room_leads_in_the_end() {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn where_all_disks_are_full_nothing_is_accepted_until_there_is_room() {
     let test = "where_all_disks_are_full_nothing_is_accepted_until_there_is_room";
     alone(test, async || {
@@ -308,6 +310,7 @@ fn where_all_disks_are_full_nothing_is_accepted_until_there_is_room() {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn a_snapshot_that_finds_no_room_is_taken_when_there_is_some() {
     let test = "a_snapshot_that_finds_no_room_is_taken_when_there_is_some";
     alone(test, async || {
@@ -337,6 +340,7 @@ fn a_snapshot_that_finds_no_room_is_taken_when_there_is_some() {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn a_snapshot_that_finds_no_room_is_sent_again() {
     let test = "a_snapshot_that_finds_no_room_is_sent_again";
     alone(test, async || {
@@ -382,6 +386,7 @@ fn a_snapshot_that_finds_no_room_is_sent_again() {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn a_member_starts_on_a_full_disk_or_says_why_not() {
     let test = "a_member_starts_on_a_full_disk_or_says_why_not";
     alone(test, async || {

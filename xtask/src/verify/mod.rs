@@ -5,6 +5,7 @@ mod clippy;
 mod deny;
 mod go;
 mod licence;
+mod links;
 mod lints;
 mod locks;
 mod purity;
@@ -13,6 +14,7 @@ mod threats;
 
 use anyhow::{Result, bail};
 
+pub(crate) use self::purity::PURE;
 use crate::bootstrap::Prepared;
 use crate::cargo;
 use crate::clock::{Stopwatch, human};
@@ -52,6 +54,9 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     })?;
     check("ARCHITECTURE.md names the crates there are", &mut || {
         architecture::problems(workspace)
+    })?;
+    check("links in the docs lead somewhere", &mut || {
+        links::problems(workspace)
     })?;
     check("the threat model names tests that exist", &mut || {
         threats::problems(workspace)

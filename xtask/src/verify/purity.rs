@@ -6,7 +6,7 @@ use anyhow::{Context as _, Result};
 
 use crate::metadata::{Metadata, Package};
 
-const PURE: [&str; 9] = [
+pub(crate) const PURE: [&str; 9] = [
     "model", "render", "diff", "detect", "signals", "remedy", "state", "engine", "api",
 ];
 /// Packages that act; none may be linked by a pure crate.
