@@ -1,4 +1,4 @@
-//! `cargo xtask accept`: what is shipped, tried as users run it. The drivers are binaries of `crates/accept`.
+//! `cargo xtask accept`: what is shipped, tried as users run it. The drivers are binaries of `tools/accept`.
 
 use std::process::Command;
 

@@ -12,7 +12,7 @@
 //! asks for. It never decides what is applied, planned or committed.
 
 mod agent;
-mod build;
+mod builds;
 mod cli;
 mod client;
 mod clock;

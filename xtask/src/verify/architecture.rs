@@ -10,17 +10,18 @@ pub(super) fn problems(workspace: &Workspace) -> Result<Vec<String>> {
     let path = workspace.root.join("ARCHITECTURE.md");
     let text =
         std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
-    let folder = workspace.root.join("crates");
-    let there: BTreeSet<String> = std::fs::read_dir(&folder)
-        .with_context(|| format!("list {}", folder.display()))?
-        .flatten()
-        .filter(|entry| entry.path().join("Cargo.toml").exists())
-        .map(|entry| entry.file_name().to_string_lossy().into_owned())
-        .collect();
+    let mut there = BTreeSet::new();
+    for folder in ["crates", "tools"].map(|name| workspace.root.join(name)) {
+        let entries = std::fs::read_dir(&folder);
+        let entries = entries.with_context(|| format!("list {}", folder.display()))?;
+        let crates = entries.flatten();
+        let crates = crates.filter(|entry| entry.path().join("Cargo.toml").exists());
+        there.extend(crates.map(|entry| entry.file_name().to_string_lossy().into_owned()));
+    }
     Ok(compare(&code_map(&text), &there))
 }
 
-/// First cells of the table below the heading "Code map".
+/// First cells of the tables below the heading "Code map".
 fn code_map(text: &str) -> BTreeSet<String> {
     text.lines()
         .skip_while(|line| *line != "## Code map")
@@ -34,10 +35,10 @@ fn code_map(text: &str) -> BTreeSet<String> {
 fn compare(named: &BTreeSet<String>, there: &BTreeSet<String>) -> Vec<String> {
     let unnamed = there
         .difference(named)
-        .map(|name| format!("the code map does not name crates/{name}"));
+        .map(|name| format!("the code map does not name the crate {name}"));
     let unreal = named
         .difference(there)
-        .map(|name| format!("the code map names crates/{name}, which is not there"));
+        .map(|name| format!("the code map names the crate {name}, which is not there"));
     unnamed.chain(unreal).collect()
 }
 
@@ -52,8 +53,8 @@ mod tests {
         assert_eq!(
             compare(&code_map(text), &there),
             [
-                "the code map does not name crates/node",
-                "the code map names crates/ghost, which is not there"
+                "the code map does not name the crate node",
+                "the code map names the crate ghost, which is not there"
             ]
         );
     }

@@ -10,7 +10,7 @@ use crate::workspace::Workspace;
 
 const LINTED: [&str; 2] = [
     "crates/isotree/benches/peers.py",
-    "crates/testbed/src/mail.py",
+    "tools/testbed/src/mail.py",
 ];
 
 pub(super) fn problems(workspace: &Workspace) -> Result<Vec<String>> {

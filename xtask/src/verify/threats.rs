@@ -9,7 +9,7 @@ use crate::workspace::Workspace;
 
 const PAGE: &str = "docs/develop/threats.md";
 /// The folders with tests of the product.
-const FOLDERS: [&str; 2] = ["crates", "builder"];
+const FOLDERS: [&str; 3] = ["crates", "tools", "builder"];
 
 pub(super) fn problems(workspace: &Workspace) -> Result<Vec<String>> {
     let mut tests = BTreeSet::new();

@@ -2,7 +2,7 @@
 
 use super::misspelt::Names;
 use super::{Exit, Failure, complain};
-use crate::build::{Builds, Made, for_commands};
+use crate::builds::{Builds, Made, for_commands};
 use regraft_model::config::{Application, CONFIG_API_VERSION, CONFIG_FOLDER, Fleet};
 use regraft_model::git::Snapshot;
 use regraft_model::id::{ApplicationName, RepositoryName};

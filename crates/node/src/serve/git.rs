@@ -16,7 +16,7 @@ use super::engine::Engine;
 use super::gate::Gate;
 use super::metrics::{GitOperation, GitResult, Metrics};
 use super::secret;
-use crate::build::Builds;
+use crate::builds::Builds;
 use crate::clock;
 use crate::config;
 use crate::failure::{self, Exit, Failure};

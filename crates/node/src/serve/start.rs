@@ -17,7 +17,7 @@ use super::receive::{self, Receiver};
 use super::refusal::{AFTER_HALT, not_started};
 use super::runner::Runner;
 use super::{EmptyFolder, admin, agents, announce, engine, follow, git, http, keep, webhook};
-use crate::build::Builds;
+use crate::builds::Builds;
 use crate::clock;
 use crate::config::{AdminAddress, MemberConfig};
 use crate::failure::{Exit, Failure};

@@ -9,13 +9,13 @@
 //! writes or prints a secret. Without a terminal it asks nothing.
 
 mod again;
+mod cluster;
 mod context;
 mod credentials;
 mod folder;
 mod person;
 mod plan;
 mod survey;
-mod target;
 mod url;
 
 use super::{act, print};
@@ -77,7 +77,7 @@ fn set_up(args: &UpArgs, folder: &Folder, scratch: &Path) -> Result<(), Failure>
     let context = context::find(args, &person)?;
     let address = url::find(args.repository.as_deref(), &person)?;
     let survey = survey::read(args, &address, &person, scratch)?;
-    let cluster = target::find(
+    let cluster = cluster::find(
         &survey.fleet,
         args.cluster.as_deref(),
         &context.name,

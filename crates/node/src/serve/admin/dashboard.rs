@@ -1,10 +1,10 @@
 //! The calls of this API, for the dashboard: the same rules, roles and refusals as for the command line.
 
-pub(in crate::serve) use super::target::{objects, services};
+pub(in crate::serve) use super::deployment::{objects, services};
 
 use super::caller::Caller;
 use super::refusal::Refusal;
-use super::{act, clusters, read, target};
+use super::{act, clusters, deployment, read};
 use crate::clock;
 use crate::serve::member::Member;
 use regraft_api::{ClusterDocument, DiffDocument};
@@ -101,7 +101,7 @@ pub(in crate::serve) async fn drift(
     key: &TargetKey,
     holder: Option<MemberId>,
 ) -> Answer<DiffDocument> {
-    Ok(target::drift(member, view, key, holder).await?)
+    Ok(deployment::drift(member, view, key, holder).await?)
 }
 
 pub(in crate::serve) fn incident<'a>(view: &'a View, id: &IncidentId) -> Answer<&'a Incident> {

@@ -13,6 +13,7 @@ mod baselines;
 mod caller;
 mod clusters;
 pub(super) mod dashboard;
+mod deployment;
 mod diff;
 pub(super) mod leader;
 mod listen;
@@ -23,7 +24,6 @@ mod read;
 mod refusal;
 mod replay;
 mod services;
-mod target;
 
 pub(super) use listen::{Listener, Place};
 
@@ -113,7 +113,7 @@ impl Admin for Service {
 
     async fn target(&self, request: Request<wire::TargetRequest>) -> Answer<wire::Document> {
         answer(request, async |_, request| {
-            target::target(&self.0, request).await
+            deployment::target(&self.0, request).await
         })
         .await
     }

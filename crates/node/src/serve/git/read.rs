@@ -2,7 +2,7 @@
 
 use super::reload::Incomplete;
 use super::{Loaded, Worker};
-use crate::build::{Builds, Made, is_unfinished};
+use crate::builds::{Builds, Made, is_unfinished};
 use crate::failure;
 use regraft_build::Limits;
 use regraft_model::config::Application;

@@ -3,7 +3,7 @@
 //! Both are measured against the commit where the branch left the tracked one. Older mistakes are not its author's.
 
 use super::Coverage;
-use crate::build::{Builds, is_unfinished};
+use crate::builds::{Builds, is_unfinished};
 use crate::serve::git::Reader;
 use crate::{clock, failure};
 use regraft_forge::dry_run::Review;

@@ -1,7 +1,7 @@
 //! Branches of a real repository, built by the real helper.
 
 use super::files::examine;
-use crate::build::Builds;
+use crate::builds::Builds;
 use regraft_repo::{Config, Repository};
 use regraft_testbed::{Author, BareRepository, TestDir};
 

@@ -19,7 +19,7 @@ use regraft_wire::store::v1 as store;
 use std::path::PathBuf;
 
 /// A log of commands of format 1.
-const COMMANDS: &str = include_str!("../../../state/tests/machine/format-1.txt");
+const COMMANDS: &str = include_str!("../../../../crates/state/tests/machine/format-1.txt");
 /// One of each command that is not in it; the letter before each is its client.
 const MORE: &[&str] = &[
     r#"{"recordHead":{"repository":"fleet","branch":"main","revision":"aa","previous":null,"relation":"first"}}"#,

@@ -1,0 +1,72 @@
+//! The page of commands, from the parser of the command line.
+
+use crate::cli::Cli;
+use crate::failure::exit_codes;
+use clap::{Arg, Command, CommandFactory as _};
+use std::fmt::Write as _;
+
+const HEAD: &str = "\
+# Command reference
+
+`regraft help COMMAND` also explains the values of each option, and `regraft reference commands` prints this page.
+
+## All commands
+
+These options select a member.
+";
+
+pub(super) fn page() -> String {
+    let mut page = HEAD.to_owned();
+    let mut cli = Cli::command();
+    cli.build();
+    table(
+        &mut page,
+        cli.get_arguments().filter(|arg| arg.is_global_set()),
+    );
+    let _ = writeln!(page, "\n```text\n{}\n```", exit_codes());
+    sections(&mut page, "regraft", &cli);
+    page
+}
+
+fn sections(page: &mut String, above: &str, parent: &Command) {
+    let commands = parent.get_subcommands();
+    for command in commands.filter(|command| !command.is_hide_set()) {
+        let name = format!("{above} {}", command.get_name());
+        let about = command.get_about().unwrap_or_default();
+        let _ = writeln!(page, "\n## {name}\n\n{about}.");
+        let options = command.get_arguments();
+        let is_inherited = |arg: &Arg| {
+            parent
+                .get_arguments()
+                .any(|own| own == arg && own.is_global_set())
+        };
+        table(page, options.filter(|arg| !is_inherited(arg)));
+        sections(page, &name, command);
+    }
+}
+
+fn table<'a>(page: &mut String, args: impl Iterator<Item = &'a Arg>) {
+    let mut args = args
+        .filter(|arg| !arg.is_hide_set() && arg.get_id() != "help")
+        .peekable();
+    if args.peek().is_some() {
+        page.push_str("\n| Argument | Meaning |\n|---|---|\n");
+    }
+    for arg in args {
+        let short = arg.get_short().map(|short| format!("-{short}, "));
+        let mut meaning = arg.get_help().unwrap_or_default().to_string();
+        if arg.get_action().takes_values() {
+            let values = arg.get_possible_values();
+            let values = values.iter().filter(|value| !value.is_hide_set());
+            let values: Vec<&str> = values.map(|value| value.get_name()).collect();
+            if !values.is_empty() {
+                let _ = write!(meaning, " ({})", values.join(", "));
+            }
+            if let [default] = arg.get_default_values() {
+                let _ = write!(meaning, "; default `{}`", default.display());
+            }
+        }
+        let (short, meaning) = (short.unwrap_or_default(), meaning.replace('|', "\\|"));
+        let _ = writeln!(page, "| `{short}{arg}` | {meaning} |");
+    }
+}
