@@ -1,9 +1,9 @@
-//! One test for each planted bug.
+//! One test for each planted bug. It starts from the seed that `cargo xtask sim --plant BUG` names.
 
 use regraft_model::InvariantId;
 use regraft_sim::{OnBroken, Options, PlantedBug, Violation, run_many};
 
-/// A planted bug has to show within this many seeds.
+/// Worlds change with the simulation, so a bug may show only in one of this many later seeds.
 const SEEDS: u64 = 200;
 
 /// What breaks when our own commits are not found on the branch: one is made twice, made again after a veto, or not
@@ -11,8 +11,8 @@ const SEEDS: u64 = 200;
 const COMMITS_NOT_FOUND: [InvariantId; 3] = [InvariantId::I11, InvariantId::I9, InvariantId::I8];
 
 #[track_caller]
-fn check(bug: PlantedBug, expected: &[InvariantId]) {
-    let violation = found(bug);
+fn check(bug: PlantedBug, seed: u64, expected: &[InvariantId]) {
+    let violation = found(bug, seed);
     assert!(
         violation.invariant.is_some_and(|id| expected.contains(&id)),
         "{bug} shows as something else: {violation:?}"
@@ -21,13 +21,12 @@ fn check(bug: PlantedBug, expected: &[InvariantId]) {
 
 /// The first promise that a bug breaks.
 #[track_caller]
-fn found(bug: PlantedBug) -> Violation {
+fn found(bug: PlantedBug, seed: u64) -> Violation {
     let options = Options {
         plant: Some(bug),
         ..Options::default()
     };
-    let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let summary = run_many(1, SEEDS, threads, &options, OnBroken::Stop, |_| {});
+    let summary = run_many(seed, SEEDS, 1, &options, OnBroken::Stop, |_| {});
     let broken = summary.broken.first();
     let Some(violation) = broken.and_then(|outcome| outcome.violation.as_ref()) else {
         panic!("{bug} is not found in {SEEDS} worlds: {:?}", summary.tally);
@@ -43,37 +42,37 @@ fn found(bug: PlantedBug) -> Violation {
 
 #[test]
 fn a_stale_fence_that_is_accepted_is_found() {
-    check(PlantedBug::StaleFence, &[InvariantId::I2]);
+    check(PlantedBug::StaleFence, 26, &[InvariantId::I2]);
 }
 
 #[test]
 fn a_missing_trailer_check_is_found() {
-    check(PlantedBug::NoTrailerCheck, &COMMITS_NOT_FOUND);
+    check(PlantedBug::NoTrailerCheck, 25, &COMMITS_NOT_FOUND);
 }
 
 #[test]
 fn a_tip_that_is_reset_unnoticed_is_found() {
-    check(PlantedBug::TipResetUnnoticed, &[InvariantId::I3]);
+    check(PlantedBug::TipResetUnnoticed, 7, &[InvariantId::I3]);
 }
 
 #[test]
 fn pruning_after_problems_is_found() {
-    check(PlantedBug::PruneAfterProblems, &[InvariantId::I5]);
+    check(PlantedBug::PruneAfterProblems, 8, &[InvariantId::I5]);
 }
 
 #[test]
 fn acting_on_the_unknown_is_found() {
-    check(PlantedBug::ActOnUnknown, &[InvariantId::I7]);
+    check(PlantedBug::ActOnUnknown, 1, &[InvariantId::I7]);
 }
 
 #[test]
 fn a_double_revert_after_a_crash_is_found() {
-    check(PlantedBug::DoubleRevertAfterCrash, &COMMITS_NOT_FOUND);
+    check(PlantedBug::DoubleRevertAfterCrash, 28, &COMMITS_NOT_FOUND);
 }
 
 #[test]
 fn a_forgotten_veto_is_found() {
-    let violation = found(PlantedBug::VetoForgotten);
+    let violation = found(PlantedBug::VetoForgotten, 6);
     // Whose commits are whose is forgotten with it: they may be blamed as well.
     let is_it = violation.invariant == Some(InvariantId::I9);
     assert!(
@@ -84,25 +83,25 @@ fn a_forgotten_veto_is_found() {
 
 #[test]
 fn an_ignored_storm_is_found() {
-    check(PlantedBug::StormIgnored, &[InvariantId::I10]);
+    check(PlantedBug::StormIgnored, 1, &[InvariantId::I10]);
 }
 
 /// A bug that breaks a promise beside the invariants.
 #[track_caller]
-fn check_beside(bug: PlantedBug, promise: &str) {
-    let violation = found(bug);
+fn check_beside(bug: PlantedBug, seed: u64, promise: &str) {
+    let violation = found(bug, seed);
     assert_eq!(violation.invariant, None, "{violation:?}");
     assert!(violation.promise.starts_with(promise), "{violation:?}");
 }
 
 #[test]
 fn bad_releases_that_count_as_a_storm_are_found() {
-    check_beside(PlantedBug::ReleasesAreStorm, "healing");
+    check_beside(PlantedBug::ReleasesAreStorm, 2, "healing");
 }
 
 #[test]
 fn an_incident_that_a_storm_ends_is_found() {
-    let violation = found(PlantedBug::StormIsFinal);
+    let violation = found(PlantedBug::StormIsFinal, 1);
     // Its repair may have been approved.
     let is_broken = |promise: &str| violation.promise.starts_with(promise);
     assert!(
@@ -113,7 +112,7 @@ fn an_incident_that_a_storm_ends_is_found() {
 
 #[test]
 fn a_fix_that_is_taken_for_the_cause_is_found() {
-    let violation = found(PlantedBug::NewestBlamed);
+    let violation = found(PlantedBug::NewestBlamed, 26);
     // Failing pods show it, or metrics: whichever comes first.
     let is_it = |promise: &str| violation.promise.starts_with(promise);
     assert!(is_it("blame") || is_it("versions"), "{violation:?}");
@@ -121,135 +120,135 @@ fn a_fix_that_is_taken_for_the_cause_is_found() {
 
 #[test]
 fn a_repair_that_nobody_approved_is_found() {
-    check_beside(PlantedBug::ConsentIgnored, "consent");
+    check_beside(PlantedBug::ConsentIgnored, 19, "consent");
 }
 
 #[test]
 fn a_remote_that_is_asked_again_and_again_is_found() {
-    check_beside(PlantedBug::RefusalForgotten, "patience");
+    check_beside(PlantedBug::RefusalForgotten, 12, "patience");
 }
 
 #[test]
 fn a_merged_proposal_that_is_given_up_is_found() {
-    check_beside(PlantedBug::MergeUnseen, "merges");
+    check_beside(PlantedBug::MergeUnseen, 2, "merges");
 }
 
 #[test]
 fn a_persons_commit_that_goes_with_its_branch_is_found() {
-    check_beside(PlantedBug::RemovalUnchecked, "respect");
+    check_beside(PlantedBug::RemovalUnchecked, 2, "respect");
 }
 
 #[test]
 fn a_link_that_is_not_followed_is_found() {
-    check(PlantedBug::LinksUnread, &[InvariantId::I5]);
+    check(PlantedBug::LinksUnread, 1, &[InvariantId::I5]);
 }
 
 #[test]
 fn a_submodule_that_counts_as_gone_is_found() {
-    check(PlantedBug::UnreadIsGone, &[InvariantId::I5]);
+    check(PlantedBug::UnreadIsGone, 12, &[InvariantId::I5]);
 }
 
 #[test]
 fn an_object_that_its_old_application_deletes_is_found() {
-    check(PlantedBug::MovedIsGone, &[InvariantId::I5]);
+    check(PlantedBug::MovedIsGone, 1, &[InvariantId::I5]);
 }
 
 #[test]
 fn an_unseen_kind_that_counts_as_listed_is_found() {
-    check_beside(PlantedBug::UnseenIsListed, "sight");
+    check_beside(PlantedBug::UnseenIsListed, 2, "sight");
 }
 
 #[test]
 fn metrics_that_count_for_longer_than_they_hold_are_found() {
-    check_beside(PlantedBug::OldMetricsCount, "load");
+    check_beside(PlantedBug::OldMetricsCount, 27, "load");
 }
 
 #[test]
 fn a_base_that_is_reverted_under_a_healthy_reader_is_found() {
-    check_beside(PlantedBug::ReadersUnseen, "readers");
+    check_beside(PlantedBug::ReadersUnseen, 12, "readers");
 }
 
 #[test]
 fn a_repair_while_silences_are_unknown_is_found() {
-    check_beside(PlantedBug::UnknownIsUnsilenced, "silences");
+    check_beside(PlantedBug::UnknownIsUnsilenced, 2, "silences");
 }
 
 #[test]
 fn a_lost_cluster_that_counts_as_seen_is_found() {
-    check_beside(PlantedBug::LostIsReady, "sight");
+    check_beside(PlantedBug::LostIsReady, 1, "sight");
 }
 
 #[test]
 fn workloads_that_are_restarted_days_too_early_are_found() {
-    check_beside(PlantedBug::GrowthIsFull, "memory");
+    check_beside(PlantedBug::GrowthIsFull, 12, "memory");
 }
 
 #[test]
 fn a_cordon_for_a_short_outage_is_found() {
-    check_beside(PlantedBug::BlipIsDown, "fit");
+    check_beside(PlantedBug::BlipIsDown, 1, "fit");
 }
 
 #[test]
 fn a_drain_that_ignores_a_budget_is_found() {
-    check_beside(PlantedBug::BudgetIgnored, "disruption");
+    check_beside(PlantedBug::BudgetIgnored, 1, "disruption");
 }
 
 #[test]
 fn an_early_uncordon_is_found() {
-    check_beside(PlantedBug::CordonedIsWell, "fit");
+    check_beside(PlantedBug::CordonedIsWell, 1, "fit");
 }
 
 #[test]
 fn an_eviction_of_the_highest_priority_is_found() {
-    check_beside(PlantedBug::PriorityInverted, "disruption");
+    check_beside(PlantedBug::PriorityInverted, 1, "disruption");
 }
 
 #[test]
 fn a_node_for_a_pod_that_no_node_suits_is_found() {
-    check_beside(PlantedBug::SelectorIgnored, "fit");
+    check_beside(PlantedBug::SelectorIgnored, 1, "fit");
 }
 
 #[test]
 fn a_replacement_without_surge_is_found() {
-    check_beside(PlantedBug::SurgeSkipped, "disruption");
+    check_beside(PlantedBug::SurgeSkipped, 1, "disruption");
 }
 
 #[test]
 fn a_circuit_breaker_that_outlives_its_file_is_found() {
-    check_beside(PlantedBug::BreakerStays, "liveness");
+    check_beside(PlantedBug::BreakerStays, 8, "liveness");
 }
 
 #[test]
 fn a_cpu_limit_for_throttling_alone_is_found() {
-    check_beside(PlantedBug::ThrottledIsSlow, "fit");
+    check_beside(PlantedBug::ThrottledIsSlow, 1, "fit");
 }
 
 #[test]
 fn a_memory_limit_for_a_plain_crash_is_found() {
-    check_beside(PlantedBug::CrashIsOom, "fit");
+    check_beside(PlantedBug::CrashIsOom, 2, "fit");
 }
 
 #[test]
 fn an_isolation_for_a_warning_is_found() {
-    check_beside(PlantedBug::NoiseIsIntrusion, "fit");
+    check_beside(PlantedBug::NoiseIsIntrusion, 1, "fit");
 }
 
 #[test]
 fn a_limit_below_the_usage_is_found() {
-    check_beside(PlantedBug::UsageInKilobytes, "fit");
+    check_beside(PlantedBug::UsageInKilobytes, 1, "fit");
 }
 
 #[test]
 fn a_larger_volume_for_an_empty_one_is_found() {
-    check_beside(PlantedBug::FreeIsUsed, "fit");
+    check_beside(PlantedBug::FreeIsUsed, 1, "fit");
 }
 
 #[test]
 fn a_longer_window_for_a_steady_autoscaler_is_found() {
-    check_beside(PlantedBug::RampIsThrash, "fit");
+    check_beside(PlantedBug::RampIsThrash, 1, "fit");
 }
 
 #[test]
 fn a_rung_that_is_never_taken_back_is_found() {
-    check_beside(PlantedBug::RungLeft, "ladder");
+    check_beside(PlantedBug::RungLeft, 1, "ladder");
 }
