@@ -49,7 +49,12 @@ pub(crate) fn test(workspace: &Workspace, options: &Options) -> Result<()> {
         (false, false) => (Scope::All, Parts::All),
         (false, true) => (Scope::All, Parts::Proof),
     };
-    let prepared = bootstrap::prepare(workspace, parts)?;
+    let mut prepared = bootstrap::prepare(workspace, parts)?;
+    if options.fast {
+        // The tests of `remedy` revert real charts.
+        let builder = ("REGRAFT_BUILDER".to_owned(), bootstrap::builder(workspace)?);
+        prepared.environment.push(builder);
+    }
     let before = leftovers::running(workspace, &prepared);
     if is_whole {
         step("verify and build");
