@@ -76,9 +76,21 @@ pub fn decide(case: &Case<'_>) -> Decision {
         return Decision::Act(Box::new(plan));
     }
     let listed: Vec<_> = violations.iter().map(ToString::to_string).collect();
+    let listed = listed.join("; ");
+    // A later commit can write a suspect's value again. The merge of texts cannot see that, and the check of objects does.
+    let is_loss = |violation| matches!(violation, &crate::Violation::LosesChange { .. });
+    let (reason, message) = if draft.is_partial && violations.iter().all(is_loss) {
+        let message = format!("the revert conflicts: {listed}; repair it by hand");
+        ("Conflict", message)
+    } else {
+        (
+            "BrokenPlan",
+            format!("the plan breaks its own rules: {listed}"),
+        )
+    };
     Decision::Escalate {
-        reason: "BrokenPlan".to_owned(),
-        message: format!("the plan breaks its own rules: {}", listed.join("; ")),
+        reason: reason.to_owned(),
+        message,
         guards: plan.guards,
         rejected: plan.rejected,
     }
