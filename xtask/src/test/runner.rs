@@ -13,6 +13,8 @@ use crate::{leftovers, run, say};
 
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
 const WAITING_MIN: usize = 4;
+/// Gives property tests the same cases in each run. Set it to try others.
+const SEED: &str = "PROPTEST_RNG_SEED";
 /// The suite whose output people read: how far our verdicts agree with those of other projects.
 const SHOWN: &str = "diff/health_suites";
 
@@ -34,6 +36,7 @@ impl Task {
             .current_dir(&job.suite.folder)
             .env("CARGO_MANIFEST_DIR", &job.suite.folder)
             .env("INSTA_WORKSPACE_ROOT", &workspace.root)
+            .env(SEED, std::env::var_os(SEED).unwrap_or_else(|| "1".into()))
             .envs([leftovers::mark()])
             .envs(prepared.environment.iter().map(|(key, value)| (key, value)))
             .args(["--include-ignored", "--exact"])
