@@ -2,13 +2,14 @@
 //! question about them is answered no at compile time.
 
 use crate::Engine;
+use crate::member::MemberState;
 use regraft_model::apply::{ClusterEvent, KindScope};
-use regraft_model::finding::{Change, TargetStatus};
+use regraft_model::finding::{Change, SyncState, TargetStatus};
 use regraft_model::git::History;
 use regraft_model::id::IncidentId;
 use regraft_model::plan::{Action, TakeBack};
-use regraft_model::{Incident, Policy, Signal, TargetKey, Timestamp};
-use regraft_remedy::INCIDENT_TRAILER;
+use regraft_model::{Health, Incident, Plan, Policy, Signal, TargetKey, Timestamp};
+use regraft_remedy::{INCIDENT_TRAILER, PLAN_TRAILER};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -61,101 +62,14 @@ impl Engine {
     /// Puts a bug back.
     #[cfg(feature = "planted")]
     pub fn plant(&mut self, bug: Bug) {
-        self.planted.insert(bug);
+        self.state.planted.insert(bug);
     }
+}
 
+impl MemberState {
     #[cfg(feature = "planted")]
     pub(crate) fn is_planted(&self, bug: Bug) -> bool {
         self.planted.contains(&bug)
-    }
-
-    /// The history as the stages are told: a bug may hide our own commits in it.
-    pub(crate) fn told<'h>(&self, incident: &Incident, history: &'h History) -> Cow<'h, History> {
-        let all = self.is_planted(Bug::DoubleRevertAfterCrash);
-        if !all && !self.is_planted(Bug::VetoForgotten) {
-            return Cow::Borrowed(history);
-        }
-        let mut hidden = history.clone();
-        for commit in &mut hidden.commits {
-            let own = commit.trailer(INCIDENT_TRAILER) == Some(incident.id.as_str());
-            if all || !own {
-                commit.trailers.clear();
-            }
-        }
-        Cow::Owned(hidden)
-    }
-
-    /// What a cluster tells, as it is taken in: a bug may miss that something is out of sight.
-    pub(crate) fn heard(&self, event: ClusterEvent) -> Option<ClusterEvent> {
-        match event {
-            ClusterEvent::Lost { .. } if self.is_planted(Bug::LostIsReady) => None,
-            ClusterEvent::Unseen { kind, .. } if self.is_planted(Bug::UnseenIsListed) => {
-                let scope = KindScope::Namespaced;
-                Some(ClusterEvent::Listed { kind, scope })
-            }
-            event => Some(event),
-        }
-    }
-
-    /// What metrics say, as it is taken in: a bug may be in a hurry.
-    pub(crate) fn read(&self, now: Timestamp, signal: &Signal) -> Signal {
-        let is_hurried = self.is_planted(Bug::GrowthIsFull);
-        let hurried = signal.limit_at.filter(|_| is_hurried).map(|_| now);
-        Signal {
-            limit_at: hurried.or(signal.limit_at),
-            ..signal.clone()
-        }
-    }
-
-    /// What a storm is recognised by: a bug may forget that releases explain failures.
-    pub(crate) fn storm_inputs<'a>(
-        &'a self,
-        policy: &'a Policy,
-    ) -> (Cow<'a, BTreeMap<TargetKey, TargetStatus>>, Cow<'a, Policy>) {
-        let (mut statuses, mut policy) =
-            (Cow::Borrowed(&self.view.statuses), Cow::Borrowed(policy));
-        if self.is_planted(Bug::ReleasesAreStorm) {
-            let all = statuses.to_mut().values_mut();
-            for finding in all.flat_map(|status| &mut status.findings) {
-                finding.change = Change::Unknown;
-            }
-            let policy = policy.to_mut();
-            (policy.storm_workloads, policy.storm_percent) = (2, 1);
-        }
-        (statuses, policy)
-    }
-
-    /// An incident as the stages are told: a bug may pass its last rung off as taken back.
-    pub(crate) fn told_incident<'i>(&self, incident: &'i Incident) -> Cow<'i, Incident> {
-        if !self.is_planted(Bug::RungLeft) {
-            return Cow::Borrowed(incident);
-        }
-        let mut told = incident.clone();
-        if let Some(plan) = told.attempts.last_mut().map(|it| &mut it.plan)
-            && let Some((remedy, subject)) = plan.action.remedy().zip(plan.action.subject())
-        {
-            plan.action = Action::TakeBack(TakeBack {
-                plan: plan.id.clone(),
-                remedy,
-                subject,
-                values: Vec::new(),
-            });
-        }
-        Cow::Owned(told)
-    }
-
-    /// The incidents as the stages are told: a bug may hide what earlier ones were about.
-    pub(crate) fn told_incidents(&self) -> Cow<'_, BTreeMap<IncidentId, Incident>> {
-        if !self.is_planted(Bug::VetoForgotten) {
-            return Cow::Borrowed(&self.view.incidents);
-        }
-        let mut incidents = self.view.incidents.clone();
-        for plan in incidents.values_mut().filter_map(|it| it.plan.as_mut()) {
-            if let Action::Rollback(rollback) = &mut plan.action {
-                rollback.suspect_inputs.clear();
-            }
-        }
-        Cow::Owned(incidents)
     }
 
     #[cfg(not(feature = "planted"))]
@@ -166,4 +80,126 @@ impl Engine {
     pub(crate) const fn is_planted(&self, _bug: Bug) -> bool {
         false
     }
+}
+
+/// The history as the stages are told: a bug may hide our own commits in it.
+pub(crate) fn hide_own_commits<'h>(
+    state: &MemberState,
+    incident: &Incident,
+    history: &'h History,
+) -> Cow<'h, History> {
+    let all = state.is_planted(Bug::DoubleRevertAfterCrash);
+    if !all && !state.is_planted(Bug::VetoForgotten) {
+        return Cow::Borrowed(history);
+    }
+    let mut hidden = history.clone();
+    for commit in &mut hidden.commits {
+        let own = commit.trailer(INCIDENT_TRAILER) == Some(incident.id.as_str());
+        if all || !own {
+            commit.trailers.clear();
+        }
+    }
+    Cow::Owned(hidden)
+}
+
+/// What a cluster tells, as it is taken in: a bug may miss that something is out of sight.
+pub(crate) fn hide_lost_sight(state: &MemberState, event: ClusterEvent) -> Option<ClusterEvent> {
+    match event {
+        ClusterEvent::Lost { .. } if state.is_planted(Bug::LostIsReady) => None,
+        ClusterEvent::Unseen { kind, .. } if state.is_planted(Bug::UnseenIsListed) => {
+            let scope = KindScope::Namespaced;
+            Some(ClusterEvent::Listed { kind, scope })
+        }
+        event => Some(event),
+    }
+}
+
+/// What metrics say, as it is taken in: a bug may be in a hurry.
+pub(crate) fn hurry_leak(state: &MemberState, now: Timestamp, signal: &Signal) -> Signal {
+    let is_hurried = state.is_planted(Bug::GrowthIsFull);
+    let hurried = signal.limit_at.filter(|_| is_hurried).map(|_| now);
+    Signal {
+        limit_at: hurried.or(signal.limit_at),
+        ..signal.clone()
+    }
+}
+
+/// What a storm is recognised by: a bug may forget that releases explain failures.
+pub(crate) fn storm_inputs<'a>(
+    state: &'a MemberState,
+    policy: &'a Policy,
+) -> (Cow<'a, BTreeMap<TargetKey, TargetStatus>>, Cow<'a, Policy>) {
+    let (mut statuses, mut policy) = (Cow::Borrowed(&state.statuses), Cow::Borrowed(policy));
+    if state.is_planted(Bug::ReleasesAreStorm) {
+        let all = statuses.to_mut().values_mut();
+        for finding in all.flat_map(|status| &mut status.findings) {
+            finding.change = Change::Unknown;
+        }
+        let policy = policy.to_mut();
+        (policy.storm_workloads, policy.storm_percent) = (2, 1);
+    }
+    (statuses, policy)
+}
+
+/// An incident as the stages are told: a bug may pass its last rung off as taken back.
+pub(crate) fn hide_last_rung<'i>(state: &MemberState, incident: &'i Incident) -> Cow<'i, Incident> {
+    if !state.is_planted(Bug::RungLeft) {
+        return Cow::Borrowed(incident);
+    }
+    let mut told = incident.clone();
+    if let Some(plan) = told.attempts.last_mut().map(|it| &mut it.plan)
+        && let Some((remedy, subject)) = plan.action.remedy().zip(plan.action.subject())
+    {
+        plan.action = Action::TakeBack(TakeBack {
+            plan: plan.id.clone(),
+            remedy,
+            subject,
+            values: Vec::new(),
+        });
+    }
+    Cow::Owned(told)
+}
+
+/// The incidents as the stages are told: a bug may hide what earlier ones were about.
+pub(crate) fn hide_suspects(state: &MemberState) -> Cow<'_, BTreeMap<IncidentId, Incident>> {
+    if !state.is_planted(Bug::VetoForgotten) {
+        return Cow::Borrowed(&state.incidents);
+    }
+    let mut incidents = state.incidents.clone();
+    for plan in incidents.values_mut().filter_map(|it| it.plan.as_mut()) {
+        if let Action::Rollback(rollback) = &mut plan.action {
+            rollback.suspect_inputs.clear();
+        }
+    }
+    Cow::Owned(incidents)
+}
+
+/// What the branch is searched for before committing, and the message that carries it as a trailer.
+pub(crate) fn commit_key(state: &MemberState, plan: &Plan) -> (String, String) {
+    let (key, message) = (plan.id.0.clone(), plan.message.clone());
+    if !state.is_planted(Bug::DoubleRevertAfterCrash) {
+        return (key, message);
+    }
+    let another = format!("{key}.{}", state.member);
+    let trailer = |key: &str| format!("{PLAN_TRAILER}: {key}\n");
+    let message = message.replace(&trailer(&key), &trailer(&another));
+    (another, message)
+}
+
+/// Where every target stands.
+pub(crate) fn hide_unknown(state: &MemberState) -> Cow<'_, BTreeMap<TargetKey, TargetStatus>> {
+    if !state.is_planted(Bug::ActOnUnknown) {
+        return Cow::Borrowed(&state.statuses);
+    }
+    let mut statuses = state.statuses.clone();
+    for status in statuses.values_mut() {
+        if matches!(
+            status.sync.state,
+            SyncState::Unknown | SyncState::Unreachable
+        ) {
+            status.sync.state = SyncState::Synced;
+            status.health = Health::Healthy;
+        }
+    }
+    Cow::Owned(statuses)
 }

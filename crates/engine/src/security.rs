@@ -7,10 +7,9 @@
 
 pub use regraft_detect::security::{Added, Journal, Priority, SecurityEvent, falco};
 
-use crate::Engine;
-use crate::observed::ObservedCluster;
+use crate::cache::ObservedCluster;
+use crate::facts::Target;
 use regraft_detect::security::{Neighbourhood, notice, ran_in};
-use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{Stage, Task};
 use regraft_model::{
@@ -50,95 +49,83 @@ impl Journals {
     }
 }
 
-impl Engine {
-    /// Follows a write of the state, if it changes a journal.
-    pub(crate) fn follow_journal(&mut self, key: &[u8], value: Option<&[u8]>) {
-        let Some((cluster, namespace)) = self.journals.follow(key, value) else {
-            return;
-        };
-        let is_concerned = |target: &&TargetKey| {
-            let rendered = self.rendered.get(&target.application);
-            rendered.is_some_and(|it| it.inputs.keys().any(|key| key.namespace == namespace))
-        };
-        let concerned = Vec::from_iter(self.my_targets_in(&cluster).filter(is_concerned).cloned());
-        self.dirty.targets.extend(concerned);
-    }
+/// A notice for each workload of a target that has new security events.
+pub(crate) fn security_notices(target: Target<'_>) -> Vec<Signal> {
+    let parts = (target.base(), target.observed);
+    let (Some(rendered), Some(observed)) = parts else {
+        return Vec::new();
+    };
+    let workloads = rendered.inputs.keys().filter(|it| it.kind != "Service");
+    let notices = workloads.filter_map(|workload| {
+        let namespace = workload.namespace.as_str();
+        let sent = target
+            .state
+            .journals
+            .events(&target.key.cluster, namespace)
+            .iter();
+        let all = sent.chain(observed.reported_events(namespace));
+        let policy = &rendered.application.policy;
+        let counting = all.filter(|it| !it.has_expired(target.now) && is_severe(policy, it));
+        security_notice(target, workload, observed, counting.collect())
+    });
+    notices.collect()
+}
 
-    /// A notice for each workload of a target that has new security events.
-    pub(crate) fn security_notices(&self, now: Timestamp, status: &TargetStatus) -> Vec<Signal> {
-        let target = &status.key;
-        let parts = (
-            self.rendered.get(&target.application),
-            self.observed.get(&target.cluster),
-        );
-        let (Some(rendered), Some(observed)) = parts else {
-            return Vec::new();
-        };
-        let workloads = rendered.inputs.keys().filter(|it| it.kind != "Service");
-        let notices = workloads.filter_map(|workload| {
-            let namespace = workload.namespace.as_str();
-            let sent = self.journals.events(&target.cluster, namespace).iter();
-            let all = sent.chain(observed.reported_events(namespace));
-            let policy = &rendered.application.policy;
-            let counting = all.filter(|it| !it.has_expired(now) && is_severe(policy, it));
-            self.security_notice(now, (target, workload), observed, counting.collect())
-        });
-        notices.collect()
+fn security_notice(
+    target: Target<'_>,
+    workload: &ObjectKey,
+    observed: &ObservedCluster,
+    mut events: Vec<&SecurityEvent>,
+) -> Option<Signal> {
+    events.first()?;
+    let namespace = &workload.namespace;
+    let view = observed.view_of(observed.live.get(workload)?);
+    // A report's time comes from another clock. From the future, it would outlast the end of each incident.
+    events.retain(|it| {
+        it.at <= target.now && ran_in(&view, &it.pod, observed.pod(namespace, &it.pod))
+    });
+    events.first()?;
+    if is_isolated(target, workload) {
+        return None;
     }
+    // A report lists each repeat, and only the first is news.
+    let mut known = BTreeSet::new();
+    events.retain(|it| known.insert((&it.rule, &it.pod, it.priority)));
+    let ended = target.state.incidents.values();
+    let answered_at = ended
+        .filter_map(|it| answered_at(it, target.key, workload))
+        .max();
+    events.retain(|it| Some(it.at) > answered_at);
+    events.first()?;
+    let violations = observed.violations(namespace);
+    let around = Neighbourhood {
+        pods: observed.pods_in(namespace),
+        policies: observed.network_policies(namespace),
+        violations: violations.iter().collect(),
+    };
+    notice(&view, &events, &around)
+}
 
-    fn security_notice(
-        &self,
-        now: Timestamp,
-        (target, workload): (&TargetKey, &ObjectKey),
-        observed: &ObservedCluster,
-        mut events: Vec<&SecurityEvent>,
-    ) -> Option<Signal> {
-        events.first()?;
-        let namespace = &workload.namespace;
-        let view = observed.view_of(observed.live.get(workload)?);
-        // A report's time comes from another clock. From the future, it would outlast the end of each incident.
-        events
-            .retain(|it| it.at <= now && ran_in(&view, &it.pod, observed.pod(namespace, &it.pod)));
-        events.first()?;
-        if self.is_isolated(target, workload) {
-            return None;
-        }
-        // A report lists each repeat, and only the first is news.
-        let mut known = BTreeSet::new();
-        events.retain(|it| known.insert((&it.rule, &it.pod, it.priority)));
-        let ended = self.view.incidents.values();
-        let answered_at = ended
-            .filter_map(|it| answered_at(it, target, workload))
-            .max();
-        events.retain(|it| Some(it.at) > answered_at);
-        events.first()?;
-        let violations = observed.violations(namespace);
-        let around = Neighbourhood {
-            pods: observed.pods_in(namespace),
-            policies: observed.network_policies(namespace),
-            violations: violations.iter().collect(),
-        };
-        notice(&view, &events, &around)
-    }
-
-    /// Whether a workload is isolated or about to be, and no open incident still needs its notice.
-    fn is_isolated(&self, target: &TargetKey, workload: &ObjectKey) -> bool {
-        let status = self.view.statuses.get(target);
-        let has_failed = |name: &str| {
-            let progress = status.and_then(|it| it.operations.get(name));
-            progress.is_some_and(|it| matches!(it.stage, Stage::Failed | Stage::Expired))
-        };
-        let mut operations = self.fleets().flat_map(|it| it.operations.values());
-        let mut open = self.view.open_incidents(&target.application);
-        operations.any(|it| {
-            it.application == target.application
-                && it.clusters.contains(&target.cluster)
-                && matches!(&it.task, Task::Isolate { workload: own, .. } if own == workload)
-                && !has_failed(&it.name)
-        }) && !open.any(|it| {
-            it.class == Class::Signal(SignalClass::Security) && is_about(it, target, workload)
-        })
-    }
+/// Whether a workload is isolated or about to be, and no open incident still needs its notice.
+fn is_isolated(target: Target<'_>, workload: &ObjectKey) -> bool {
+    let status = target.reported();
+    let has_failed = |name: &str| {
+        let progress = status.and_then(|it| it.operations.get(name));
+        progress.is_some_and(|it| matches!(it.stage, Stage::Failed | Stage::Expired))
+    };
+    let mut operations = target
+        .sources
+        .fleets()
+        .flat_map(|it| it.operations.values());
+    let mut open = target.open_incidents();
+    operations.any(|it| {
+        it.application == target.key.application
+            && it.clusters.contains(&target.key.cluster)
+            && matches!(&it.task, Task::Isolate { workload: own, .. } if own == workload)
+            && !has_failed(&it.name)
+    }) && !open.any(|it| {
+        it.class == Class::Signal(SignalClass::Security) && is_about(it, target.key, workload)
+    })
 }
 
 /// Whether an event reaches the threshold of any rule. A weaker one must page nobody.

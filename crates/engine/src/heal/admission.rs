@@ -1,15 +1,15 @@
 //! Asks the edge for the dry runs of a plan, and keeps their answers while the head stays.
 //!
-//! Guarantees: no plan leaves [`Engine::decide_admitted`] before the clusters have answered for it. The answer is recent if the
+//! Guarantees: no plan leaves [`Remediation::decide_admitted`] before the clusters have answered for it. The answer is recent if the
 //! plan is to be pushed, or is new to its incident.
 
-use super::{DECIDE_AGAIN_MS, Step};
-use crate::Engine;
+use super::{DECIDE_AGAIN_MS, Remediation, Step};
 use crate::effect::Effect;
+use crate::outbox::Outbox;
 use regraft_model::admission::{AdmissionRequest, Ground, Objection};
 use regraft_model::git::History;
 use regraft_model::plan::Delivery;
-use regraft_model::{IncidentId, Plan, Revision, TargetKey, Timestamp};
+use regraft_model::{Plan, Revision, TargetKey, Timestamp};
 use regraft_remedy::{Admission, Admissions, Decision, admission_request};
 use regraft_state::view::View;
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,11 +42,10 @@ struct Open {
     heard_at: Option<Timestamp>,
 }
 
-impl Engine {
+impl Remediation {
     /// The answers on the tip of a history.
-    pub(super) fn admissions(&self, step: &Step<'_>, history: &History) -> &Admissions {
-        let runs = self.cases.get(&step.incident.id).map(|it| &it.dry_runs);
-        let runs = runs.filter(|it| it.parent == history.to);
+    pub(super) fn admissions(&self, history: &History) -> &Admissions {
+        let runs = Some(&self.dry_runs).filter(|it| it.parent == history.to);
         runs.map_or(&NONE_YET, |it| &it.answers)
     }
 
@@ -56,15 +55,13 @@ impl Engine {
         step: &mut Step<'_>,
         history: &History,
     ) -> Option<Decision> {
-        let incident = step.incident;
-        let id = &incident.id;
-        let runs = &mut self.cases.get_mut(id)?.dry_runs;
-        runs.renew(step, &self.view, &history.to);
+        let runs = &mut self.dry_runs;
+        runs.renew(step, step.state, &history.to);
         let decision = self.decide_case(step, history);
         let Decision::Act(plan) = &decision else {
             return Some(decision);
         };
-        let runs = &self.cases.get(id)?.dry_runs;
+        let runs = &self.dry_runs;
         if runs.has_accepted(step, plan) {
             return Some(decision);
         }
@@ -75,9 +72,9 @@ impl Engine {
         let Some(request) = request else {
             return Some(decision);
         };
-        let runs = &mut self.cases.get_mut(id)?.dry_runs;
+        let runs = &mut self.dry_runs;
         runs.answers.remove(&request.diff_hash);
-        let again = ask(step, &self.view, &request);
+        let again = ask(step, step.state, &request);
         let open = Open {
             request,
             again,
@@ -90,15 +87,14 @@ impl Engine {
     pub(crate) fn admitted(
         &mut self,
         now: Timestamp,
-        id: &IncidentId,
         request: &AdmissionRequest,
         mut objections: Vec<Objection>,
+        out: &mut Outbox,
     ) {
-        let memory = self.cases.get_mut(id);
-        let Some(memory) = memory.filter(|it| it.dry_runs.parent == request.parent) else {
+        if self.dry_runs.parent != request.parent {
             return;
-        };
-        let (runs, hash) = (&mut memory.dry_runs, &request.diff_hash);
+        }
+        let (runs, hash) = (&mut self.dry_runs, &request.diff_hash);
         let Some(open) = runs.open.get_mut(hash) else {
             return;
         };
@@ -121,8 +117,8 @@ impl Engine {
             clusters: clusters.collect::<BTreeSet<_>>().len(),
             objections,
         });
-        memory.decide_at = now;
-        self.dirty.incidents = true;
+        self.decide_at = now;
+        out.queue.incidents = true;
     }
 }
 
@@ -167,7 +163,7 @@ fn ask(step: &mut Step<'_>, view: &View, request: &AdmissionRequest) -> Timestam
         clusters.map(|cluster| TargetKey::new(&it.application.name, cluster))
     });
     let assigned = targets.filter_map(|it| view.assignments.get(&it));
-    step.effects.push(Effect::Admit {
+    step.out.push(Effect::Admit {
         incident: step.incident.id.clone(),
         request: Box::new(request.clone()),
         installation: view.installation.clone().unwrap_or_default(),

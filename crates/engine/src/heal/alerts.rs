@@ -3,10 +3,12 @@
 //! Guarantees: an alert opens no incident and enters no status. An incident takes each alert once for each cluster, by its name,
 //! and keeps it, so an alert that flaps or changes its text writes nothing to the log.
 
-use crate::Engine;
+use super::Healer;
 use crate::alerts::{Alert, Alertmanager};
-use crate::effect::Effect;
+use crate::deployed::Deployed;
+use crate::facts::Facts;
 use crate::intent::Intent;
+use crate::outbox::Outbox;
 use regraft_detect::alerts::{Subject, Tie};
 use regraft_model::finding::Evidence;
 use regraft_model::id::{ClusterName, TargetKey};
@@ -22,34 +24,32 @@ const ALERT: &str = "alert";
 /// Most alerts that an incident keeps for one cluster: more of them say the same.
 const ALERTS_MAX: usize = 5;
 
-impl Engine {
-    /// Takes what this member knows of its Alertmanagers, in place of what it knew. It acts on that with the next event.
-    ///
-    /// Call it before the first event, and after each poll. Without a call, the engine heeds no silence.
-    pub fn hear(&mut self, alertmanagers: Vec<Alertmanager>) {
+impl Healer {
+    /// Replaces what this member knows of its Alertmanagers.
+    pub(crate) fn hear(&mut self, alertmanagers: Vec<Alertmanager>, out: &mut Outbox) {
         self.alertmanagers = alertmanagers;
-        for memory in self.cases.values_mut() {
-            memory.decided_for = None;
+        for remediation in self.remediations.values_mut() {
+            remediation.decided_for = None;
         }
-        (self.dirty.alerts, self.dirty.incidents) = (true, true);
+        (out.queue.alerts, out.queue.incidents) = (true, true);
     }
 
     /// Adds the alerts that began after an incident opened, in the clusters that this member works in.
-    pub(crate) fn add_late_alerts(&mut self, now: Timestamp, effects: &mut Vec<Effect>) {
+    pub(crate) fn add_late_alerts(&mut self, facts: Facts<'_>, out: &mut Outbox) {
         // In an old state, an incident that has ended looks open, and the command would open another one.
-        if !self.is_confirmed(now) {
+        if !facts.state.is_confirmed(facts.now) {
             return;
         }
-        let open = self.view.incidents.values().filter(|it| it.is_open());
+        let open = facts.state.incidents.values().filter(|it| it.is_open());
         let faults = open.flat_map(|incident| {
             let clusters = incident.targets.keys();
-            clusters.filter_map(|cluster| self.fault_of(now, incident, cluster))
+            clusters.filter_map(|cluster| fault_of(facts, incident, cluster))
         });
         for mut fault in faults.collect::<Vec<_>>() {
-            if self.add_alerts(now, &mut fault) > 0 {
+            if self.add_alerts(facts.now, &mut fault) > 0 {
                 let target = TargetKey::new(&fault.application, &fault.cluster);
                 let command = Command::OpenIncident(fault);
-                self.propose(now, Intent::Open(target), command, effects);
+                out.propose(facts.now, Intent::Open(target), command);
             }
         }
     }
@@ -76,48 +76,43 @@ impl Engine {
         }
         added
     }
+}
 
-    /// What an incident has from one of this member's targets, to be sent again with more evidence. Absent unless the target
-    /// still shows the fault, because that command opens a new incident if this one has just ended.
-    fn fault_of(
-        &self,
-        now: Timestamp,
-        incident: &Incident,
-        cluster: &ClusterName,
-    ) -> Option<Fault> {
-        let target = TargetKey::new(&incident.application, cluster);
-        let assignment = self.view.assignments.get(&target)?;
-        let status = self.view.statuses.get(&target)?;
-        let policy = &self.application(&incident.application)?.policy;
-        let is_shown = match incident.class.signal() {
-            Some(class) => status
-                .signals_of(class)
-                .into_iter()
-                .flatten()
-                .next()
-                .is_some(),
-            None => {
-                !status.findings.is_empty()
-                    && status.applied.as_ref()?.tree == incident.suspect_tree
-            }
-        };
-        let is_mine = assignment.member == self.settings.member;
-        (is_mine && is_shown && incident.committed.is_none()).then(|| Fault {
-            application: incident.application.clone(),
-            repository: incident.repository.clone(),
-            branch: incident.branch.clone(),
-            class: incident.class,
-            seen_at: incident.seen_at.clone(),
-            suspect_tree: incident.suspect_tree.clone(),
-            cluster: cluster.clone(),
-            findings: incident.targets.get(cluster).cloned().unwrap_or_default(),
-            signals: incident.signals.get(cluster).cloned().unwrap_or_default(),
-            member: assignment.member,
-            fence: assignment.fence,
-            // Only a new incident takes it. The old deadline may be over, and would page at once.
-            deadline: now.plus(super::patience(policy)),
-        })
-    }
+/// What an incident has from one of this member's targets, to be sent again with more evidence. Absent unless the target
+/// still shows the fault, because that command opens a new incident if this one has just ended.
+fn fault_of(facts: Facts<'_>, incident: &Incident, cluster: &ClusterName) -> Option<Fault> {
+    let target = TargetKey::new(&incident.application, cluster);
+    let assignment = facts.state.assignments.get(&target)?;
+    let status = facts.state.statuses.get(&target)?;
+    let policy = &facts.sources.application(&incident.application)?.policy;
+    let is_shown = match incident.class.signal() {
+        Some(class) => status
+            .signals_of(class)
+            .into_iter()
+            .flatten()
+            .next()
+            .is_some(),
+        None => {
+            !status.findings.is_empty()
+                && Deployed::of(status).inputs?.tree == incident.suspect_tree
+        }
+    };
+    let is_mine = assignment.member == facts.state.member;
+    (is_mine && is_shown && incident.committed.is_none()).then(|| Fault {
+        application: incident.application.clone(),
+        repository: incident.repository.clone(),
+        branch: incident.branch.clone(),
+        class: incident.class,
+        seen_at: incident.seen_at.clone(),
+        suspect_tree: incident.suspect_tree.clone(),
+        cluster: cluster.clone(),
+        findings: incident.targets.get(cluster).cloned().unwrap_or_default(),
+        signals: incident.signals.get(cluster).cloned().unwrap_or_default(),
+        member: assignment.member,
+        fence: assignment.fence,
+        // Only a new incident takes it. The old deadline may be over, and would page at once.
+        deadline: facts.now.plus(super::patience(policy)),
+    })
 }
 
 /// Adds an alert to the evidence of its workload, or of the first one. False if the fault has it, or has enough.

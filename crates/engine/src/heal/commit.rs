@@ -4,22 +4,32 @@
 //! to the tracked branch is asked a few times at most, by all members together: its refusal is a step of the incident, and
 //! from then on a person is to merge the repair.
 
+use super::advance::advance;
+use super::decide::frozen;
 use super::propose::proposal_branch;
-use super::{COMMIT_FORGOTTEN_MS, Step, TRY_AGAIN_MS, end, intent, wait};
-use crate::effect::{Effect, Level, prevented, say};
+use super::review::review_deadline;
+use super::signals::still_says;
+use super::{
+    COMMIT_FORGOTTEN_MS, Remediation, Step, TRY_AGAIN_MS, end, intent, verify_deadline, wait,
+};
+use crate::deployed::Deployed;
+use crate::effect::{Effect, Level};
+use crate::facts::Facts;
+use crate::fleet::SILENT_MS;
 use crate::intent::Intent;
-use crate::observed::KIND_UNSEEN;
+use crate::outbox::Outbox;
 use crate::planted::Bug;
-use crate::{CONFIRMED_MS, Engine, SILENT_MS};
+use crate::{CONFIRMED_MS, planted};
 use regraft_model::InvariantId;
-use regraft_model::finding::SyncState;
 use regraft_model::git::{CommitOutcome, CommitRequest};
-use regraft_model::id::{BranchName, ClusterName, Fence, IncidentId, LockScope, TargetKey};
+use regraft_model::id::{
+    BranchName, ClusterName, Fence, IncidentId, LockScope, RepositoryName, TargetKey,
+};
 use regraft_model::incident::{self, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Action, Delivery, Plan};
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
-use regraft_remedy::{PLAN_TRAILER, owed};
+use regraft_remedy::owed;
 use regraft_state::command::{Command, LockRequest, Transition};
 use regraft_state::record::Lock;
 
@@ -45,21 +55,21 @@ pub(super) struct Pushes {
     failed: u32,
 }
 
-impl Engine {
+impl Remediation {
     pub(super) fn step_planned(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let (incident, application) = (step.incident, step.application);
         let plan = incident.plan.as_ref()?;
-        if self.head_of(incident).as_ref() != Some(&plan.parent) {
+        if step.head().as_ref() != Some(&plan.parent) {
             return Some(replan("the head moved before the lock was granted"));
         }
-        if let Some(refusal) = self.take_refusal(incident) {
+        if let Some(refusal) = self.take_refusal() {
             let message = format!("the lock is not free: {}", refusal.message);
             return Some(replan(message));
         }
-        if let Some(reason) = self.hands_off(step) {
+        if let Some(reason) = step.hands_off() {
             return Some(replan(reason));
         }
-        if self.awaits_reports(step) {
+        if step.awaits_reports() {
             return None;
         }
         let policy = &application.policy;
@@ -71,17 +81,18 @@ impl Engine {
             lease: policy.lock_lease,
             budget: policy.max_concurrent_repairs,
         });
-        self.propose(step.now, intent(incident), command, step.effects);
+        step.out.propose(step.now, intent(incident), command);
         None
     }
 
     pub(super) fn step_locked(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let incident = step.incident;
-        let (Some(plan), Some(lock)) = (&incident.plan, self.view.locks.get(&incident.id).cloned())
+        let (Some(plan), Some(lock)) =
+            (&incident.plan, step.state.locks.get(&incident.id).cloned())
         else {
             return Some(replan("the lock is gone"));
         };
-        if refusal_of(incident).is_some() && !self.is_planted(Bug::RefusalForgotten) {
+        if refusal_of(incident).is_some() && !step.state.is_planted(Bug::RefusalForgotten) {
             let message = format!(
                 "regraft cannot push to {}: the repair is proposed instead",
                 plan.branch
@@ -89,7 +100,7 @@ impl Engine {
             return Some(replan(message));
         }
         let keeping = self.keep_lock(step, &lock);
-        if let Some(refusal) = self.take_refusal(incident) {
+        if let Some(refusal) = self.take_refusal() {
             let message = format!("the lock was lost: {}", refusal.message);
             return Some(replan(message));
         }
@@ -106,12 +117,12 @@ impl Engine {
             }
         }
         // What is on its way to the remote cannot be called back; what is not yet must not leave.
-        if !self.is_committing(step.now, &incident.id)
-            && let Some(reason) = self.hands_off(step)
+        if !self.is_committing(step.now)
+            && let Some(reason) = step.hands_off()
         {
             return Some(replan(reason));
         }
-        if self.awaits_reports(step) {
+        if step.awaits_reports() {
             return None;
         }
         let push_to = plan.branch.clone();
@@ -127,27 +138,21 @@ impl Engine {
         lock: Option<Fence>,
     ) {
         let (now, incident) = (step.now, step.incident);
-        let (confirmed, under_way) = (
-            self.is_confirmed(now),
-            self.is_committing(now, &incident.id),
-        );
-        let Some(memory) = self.cases.get_mut(&incident.id) else {
-            return;
-        };
+        let (confirmed, under_way) = (step.state.is_confirmed(now), self.is_committing(now));
         // What became of pushes to another branch says nothing of this one.
-        let is_first = memory.pushes.to.as_ref() != Some(&push_to);
-        if under_way || !confirmed || (!is_first && now < memory.commit_again) {
+        let is_first = self.pushes.to.as_ref() != Some(&push_to);
+        if under_way || !confirmed || (!is_first && now < self.commit_again) {
             return;
         }
-        memory.committing = Some(now);
+        self.committing = Some(now);
         if is_first {
-            memory.pushes = Pushes {
+            self.pushes = Pushes {
                 to: Some(push_to.clone()),
                 ..Pushes::default()
             };
         }
-        let (key, message) = self.key_and_message(plan);
-        step.effects.push(Effect::Commit {
+        let (key, message) = planted::commit_key(step.state, plan);
+        step.out.push(Effect::Commit {
             incident: incident.id.clone(),
             lock,
             request: Box::new(CommitRequest {
@@ -164,64 +169,50 @@ impl Engine {
         });
     }
 
+    /// Returns the repository whose tracked branch has got the commit.
     pub(crate) fn commit_answered(
         &mut self,
-        now: Timestamp,
+        facts: Facts<'_>,
         id: &IncidentId,
         key: &str,
         outcome: CommitOutcome,
-        effects: &mut Vec<Effect>,
-    ) {
-        let Some(memory) = self.cases.get_mut(id) else {
-            return;
-        };
-        memory.committing = None;
-        memory.commit_again = Timestamp(now.0 + TRY_AGAIN_MS);
+        out: &mut Outbox,
+    ) -> Option<RepositoryName> {
+        self.committing = None;
+        self.commit_again = Timestamp(facts.now.0 + TRY_AGAIN_MS);
         if !matches!(outcome, CommitOutcome::Failed { .. }) {
-            memory.pushes.failed = 0;
+            self.pushes.failed = 0;
         }
-        let Some(incident) = self.view.incidents.get(id).cloned() else {
-            return;
-        };
-        let Some(plan) = incident
-            .plan
-            .clone()
-            .filter(|plan| self.key_and_message(plan).0 == key)
-        else {
-            return;
-        };
+        let incident = facts.state.incidents.get(id)?;
+        let plan = incident.plan.clone();
+        let plan = plan.filter(|plan| planted::commit_key(facts.state, plan).0 == key)?;
         if matches!(outcome, CommitOutcome::AlreadyThere(_)) {
-            effects.push(prevented(InvariantId::I11));
+            out.prevented(InvariantId::I11);
         }
-        if let Some(transition) = self.after_commit(now, &incident, plan, outcome, effects) {
-            self.advance(now, &incident, transition, effects);
-        }
-        self.dirty.everything = true;
+        out.queue.everything = true;
+        let transition = self.after_commit(facts, incident, plan, outcome, out)?;
+        let is_committed = matches!(transition, Transition::Commit { .. });
+        advance(facts, incident, transition, out);
+        is_committed.then(|| incident.repository.clone())
     }
 
     fn after_commit(
         &mut self,
-        now: Timestamp,
+        facts: Facts<'_>,
         incident: &Incident,
         plan: Plan,
         outcome: CommitOutcome,
-        effects: &mut Vec<Effect>,
+        out: &mut Outbox,
     ) -> Option<Transition> {
         match (incident.phase, outcome) {
             (
                 Phase::Locked,
                 CommitOutcome::Committed(revision) | CommitOutcome::AlreadyThere(revision),
-            ) => {
-                // Everybody learns of the new head at the next poll; do not wait for it.
-                if let Some(tracked) = self.tracked.get_mut(&incident.repository) {
-                    tracked.asked_at = None;
-                }
-                Some(Transition::Commit {
-                    revision,
-                    lock: incident.lock.unwrap_or_default(),
-                    deadline: self.verify_deadline(now, &incident.application),
-                })
-            }
+            ) => Some(Transition::Commit {
+                revision,
+                lock: incident.lock.unwrap_or_default(),
+                deadline: verify_deadline(facts.sources, facts.now, &incident.application),
+            }),
             (
                 Phase::Open,
                 CommitOutcome::Committed(revision) | CommitOutcome::AlreadyThere(revision),
@@ -229,18 +220,16 @@ impl Engine {
                 pushed_to: proposal_branch(&plan),
                 plan: Box::new(plan),
                 revision,
-                deadline: self.review_deadline(now, incident),
+                deadline: review_deadline(facts.sources, facts.now, incident),
             }),
             (Phase::Locked, CommitOutcome::Lost { tip }) => {
-                effects.push(prevented(InvariantId::I3));
+                out.prevented(InvariantId::I3);
                 let message = format!("the tip moved to {}: planning again", tip.short());
                 Some(replan(message))
             }
             (Phase::Open, CommitOutcome::Lost { .. }) => {
-                if let Some(memory) = self.cases.get_mut(&incident.id) {
-                    memory.decide_at = now;
-                    memory.decided_for = None;
-                }
+                self.decide_at = facts.now;
+                self.decided_for = None;
                 None
             }
             (
@@ -249,7 +238,7 @@ impl Engine {
                 | CommitOutcome::AlreadyThere(_)
                 | CommitOutcome::Lost { .. },
             ) => None,
-            (_, other) => self.not_pushed(now, incident, other, effects),
+            (_, other) => self.not_pushed(facts.now, incident, other, out),
         }
     }
 
@@ -259,27 +248,26 @@ impl Engine {
         now: Timestamp,
         incident: &Incident,
         outcome: CommitOutcome,
-        effects: &mut Vec<Effect>,
+        out: &mut Outbox,
     ) -> Option<Transition> {
-        let memory = self.cases.get_mut(&incident.id)?;
-        let pushes = &mut memory.pushes;
+        let pushes = &mut self.pushes;
         // Whose push it was is forgotten when the clock is set: it is asked for again.
         let branch = pushes.to.clone()?;
         let (reason, is_final) = match outcome {
             CommitOutcome::Refused { reason } => (reason, true),
             CommitOutcome::Declined { reason } => {
                 let pause = DECLINED_AGAIN_MS << pushes.declined.min(MAX_DECLINED);
-                memory.commit_again = Timestamp(now.0 + pause);
+                self.commit_again = Timestamp(now.0 + pause);
                 pushes.declined += 1;
                 (reason, pushes.declined >= MAX_DECLINED)
             }
             CommitOutcome::Failed { reason } => {
                 let pause = TRY_AGAIN_MS << pushes.failed.min(MAX_DOUBLINGS);
-                memory.commit_again = Timestamp(now.0 + pause);
+                self.commit_again = Timestamp(now.0 + pause);
                 pushes.failed += 1;
                 let is_told = pushes.failed == TOLD_AFTER;
                 let told = format!("commit: {reason}");
-                say(effects, Level::Warning, incident.id.as_str(), told);
+                out.log(Level::Warning, incident.id.as_str(), told);
                 let message = format!("the push to {branch} to go through: {reason}");
                 return is_told.then(|| noted("Waiting", message));
             }
@@ -287,7 +275,7 @@ impl Engine {
         };
         // The reason may be regraft's own, such as a missing signing key.
         let told = format!("regraft cannot push to {branch}: {reason}");
-        say(effects, Level::Warning, incident.id.as_str(), told.clone());
+        out.log(Level::Warning, incident.id.as_str(), told.clone());
         let is_tracked = branch == incident.branch;
         match incident.phase {
             _ if !is_final => None,
@@ -306,96 +294,9 @@ impl Engine {
     }
 
     /// Whether a commit was asked for and is not answered yet.
-    fn is_committing(&self, now: Timestamp, id: &IncidentId) -> bool {
-        let since = self.cases.get(id).and_then(|memory| memory.committing);
-        since.is_some_and(|since| now.millis_since(since) < COMMIT_FORGOTTEN_MS)
-    }
-
-    /// Whether reports of other members may be from before a time without a majority (I7). Soon they report again, or lose
-    /// their targets.
-    fn awaits_reports(&self, step: &Step<'_>) -> bool {
-        let mut assignments = self.assignments_of(&step.incident.application);
-        step.now.0.abs_diff(self.back_since.0) < REPORTS_FOLLOW_MS
-            && assignments.any(|it| it.member != self.settings.member)
-    }
-
-    /// Why a plan that passed every guard must not be carried out any more: guards are about a moment, and a storm or a
-    /// person may come between the plan and its commit (I10).
-    fn hands_off(&self, step: &mut Step<'_>) -> Option<String> {
-        let application = step.application;
-        if application.suspend {
-            return Some("suspended in its configuration".to_owned());
-        }
-        let held = self.suspension_of(&application.name);
-        if let Some(reason) = held.or_else(|| self.frozen(application)) {
-            return Some(reason);
-        }
-        if let Some(hold) = self.alert_hold(step, step.incident.plan.as_ref()) {
-            return Some(hold.message);
-        }
-        let plan = step
-            .incident
-            .plan
-            .iter()
-            .filter(|_| !step.incident.is_approved());
-        let mut others = plan.flat_map(|it| it.undoes().also_restores.keys());
-        if let Some(reason) = others.find_map(|name| self.suspension_of(name)) {
-            return Some(reason);
-        }
-        if let Some(cluster) = self.lost_cluster(step.incident) {
-            step.effects.push(prevented(InvariantId::I7));
-            return Some(format!("what runs in {cluster} cannot be seen any more"));
-        }
-        let signal = step
-            .incident
-            .class
-            .signal()
-            .filter(|_| owed(step.incident).is_none());
-        if signal.is_some_and(|class| self.still_says(step.now, step.incident, class) != Some(true))
-        {
-            step.effects.push(prevented(InvariantId::I7));
-            return Some("its metrics do not show it any more".to_owned());
-        }
-        if let Some(objection) = self.objection(step) {
-            return Some(objection);
-        }
-        let storm = self.storm(step)?;
-        step.effects.push(prevented(InvariantId::I10));
-        Some(format!("a storm has begun: {}", storm.reason))
-    }
-
-    /// A cluster of an incident that was lost since its evidence was taken.
-    fn lost_cluster<'i>(&self, incident: &'i Incident) -> Option<&'i ClusterName> {
-        let is_lost = |cluster: &&ClusterName| {
-            let key = TargetKey::new(&incident.application, cluster);
-            let status = self.view.statuses.get(&key);
-            status.is_some_and(|it| match it.sync.state {
-                SyncState::Unreachable => true,
-                // It is read or listed again, unless somebody took a permission away.
-                SyncState::Unknown => it.sync.reason == KIND_UNSEEN,
-                // Nobody decided by a cluster that a person paused.
-                SyncState::Suspended => false,
-                SyncState::Synced | SyncState::OutOfSync | SyncState::Blocked => !it.is_judged(),
-            })
-        };
-        let is_planted = self.is_planted(Bug::ActOnUnknown);
-        incident
-            .targets
-            .keys()
-            .find(is_lost)
-            .filter(|_| !is_planted)
-    }
-
-    /// What the branch is searched for before committing, and the message that carries it as a trailer.
-    fn key_and_message(&self, plan: &Plan) -> (String, String) {
-        let (key, message) = (plan.id.0.clone(), plan.message.clone());
-        if !self.is_planted(Bug::DoubleRevertAfterCrash) {
-            return (key, message);
-        }
-        let another = format!("{key}.{}", self.settings.member);
-        let trailer = |key: &str| format!("{PLAN_TRAILER}: {key}\n");
-        let message = message.replace(&trailer(&key), &trailer(&another));
-        (another, message)
+    fn is_committing(&self, now: Timestamp) -> bool {
+        self.committing
+            .is_some_and(|since| now.millis_since(since) < COMMIT_FORGOTTEN_MS)
     }
 
     /// Renews the lock in good time.
@@ -406,19 +307,16 @@ impl Engine {
         if left > lease.as_millis() / 2 {
             return Keeping::Held;
         }
-        let Some(memory) = self.cases.get_mut(&incident.id) else {
-            return Keeping::Renewing;
-        };
         let holds = left > CONFIRMED_MS;
         // The lease goes by the leader's clock: where this one is ahead, what was just renewed looks half over.
         let just_asked = |at: Timestamp| now.millis_since(at) < lease.as_millis() / 3;
-        match memory.renewed {
+        match self.renewed {
             Some((at, _)) if just_asked(at) && holds => return Keeping::Held,
             Some((at, until)) if just_asked(at) && until < lock.expires_at => {
                 return Keeping::ClocksDiffer;
             }
             Some((at, _)) if just_asked(at) => return Keeping::Renewing,
-            _ => memory.renewed = Some((now, lock.expires_at)),
+            _ => self.renewed = Some((now, lock.expires_at)),
         }
         let command = Command::Renew {
             incident: incident.id.clone(),
@@ -426,11 +324,83 @@ impl Engine {
             lease,
         };
         let intent = Intent::Renew(incident.id.clone());
-        self.propose(now, intent, command, step.effects);
+        step.out.propose(now, intent, command);
         match holds {
             true => Keeping::Held,
             false => Keeping::Renewing,
         }
+    }
+}
+
+impl Step<'_> {
+    /// Whether reports of other members may be from before a time without a majority (I7). Soon they report again, or lose
+    /// their targets.
+    fn awaits_reports(&self) -> bool {
+        let mut assignments = self.state.assignments_of(&self.incident.application);
+        self.now.0.abs_diff(self.state.back_since.0) < REPORTS_FOLLOW_MS
+            && assignments.any(|it| it.member != self.state.member)
+    }
+
+    /// Why a plan that passed every guard must not be carried out any more: guards are about a moment, and a storm or a
+    /// person may come between the plan and its commit (I10).
+    fn hands_off(&mut self) -> Option<String> {
+        let application = self.application;
+        if application.suspend {
+            return Some("suspended in its configuration".to_owned());
+        }
+        let held = self.state.why_suspended(&application.name);
+        if let Some(reason) = held.or_else(|| frozen(self.state, self.sources, application)) {
+            return Some(reason);
+        }
+        if let Some(hold) = self.alert_hold(self.incident.plan.as_ref()) {
+            return Some(hold.message);
+        }
+        let plan = self
+            .incident
+            .plan
+            .iter()
+            .filter(|_| !self.incident.is_approved());
+        let mut others = plan.flat_map(|it| it.undoes().also_restores.keys());
+        if let Some(reason) = others.find_map(|name| self.state.why_suspended(name)) {
+            return Some(reason);
+        }
+        if let Some(cluster) = self.lost_cluster() {
+            self.out.prevented(InvariantId::I7);
+            return Some(format!("what runs in {cluster} cannot be seen any more"));
+        }
+        let signal = self
+            .incident
+            .class
+            .signal()
+            .filter(|_| owed(self.incident).is_none());
+        if signal.is_some_and(|class| {
+            still_says(self.state, self.now, self.incident, class) != Some(true)
+        }) {
+            self.out.prevented(InvariantId::I7);
+            return Some("its metrics do not show it any more".to_owned());
+        }
+        if let Some(objection) = self.objection() {
+            return Some(objection);
+        }
+        let storm = self.storm()?;
+        self.out.prevented(InvariantId::I10);
+        Some(format!("a storm has begun: {}", storm.reason))
+    }
+
+    /// A cluster of an incident that was lost since its evidence was taken.
+    fn lost_cluster(&self) -> Option<ClusterName> {
+        let is_lost = |cluster: &&ClusterName| {
+            let key = TargetKey::new(&self.incident.application, cluster);
+            let status = self.state.statuses.get(&key);
+            status.is_some_and(|status| Deployed::of(status).is_lost)
+        };
+        let is_planted = self.state.is_planted(Bug::ActOnUnknown);
+        self.incident
+            .targets
+            .keys()
+            .find(is_lost)
+            .filter(|_| !is_planted)
+            .cloned()
     }
 }
 

@@ -3,15 +3,19 @@
 use super::propose::{as_allowed, proposal_branch};
 use super::review::{is_approval_pending, keep_approval};
 use super::storm::is_storm_wait;
-use super::{DECIDE_AGAIN_MS, PUSH_DEADLINE, Step, count_guards, end, wait};
-use crate::Engine;
-use crate::effect::{Effect, prevented};
+use super::{
+    DECIDE_AGAIN_MS, PUSH_DEADLINE, Remediation, Step, count_guards, end, verify_deadline, wait,
+};
+use crate::assess::{has_likely_cause, recovered_since};
+use crate::deployed::Deployed;
+use crate::effect::Effect;
+use crate::fleet::Sources;
+use crate::member::MemberState;
+use crate::planted;
 use crate::planted::Bug;
-use crate::target::has_likely_cause;
 use regraft_model::config::Application;
-use regraft_model::finding::{AppliedInputs, Change, SyncState, TargetStatus};
+use regraft_model::finding::{AppliedInputs, Change, TargetStatus};
 use regraft_model::git::History;
-use regraft_model::health::Health;
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::plan::{Action, Delivery, Plan};
@@ -21,36 +25,29 @@ use regraft_model::time::Timestamp;
 use regraft_model::{Diagnosis, InvariantId};
 use regraft_remedy::{Basis, Case, Decision, decide, diagnose};
 use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
-use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-impl Engine {
+impl Remediation {
     pub(super) fn step_open(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let (now, incident) = (step.now, step.incident);
         // A lock that was refused to an earlier plan says nothing about the next one.
-        self.take_refusal(incident);
+        self.take_refusal();
         let looks_back = self.before_leak(step).is_some();
-        let case = self.cases.get_mut(&incident.id);
-        if let Some(memory) = case.filter(|_| looks_back)
-            && memory.no_history.take().is_some()
-        {
+        if looks_back && self.no_history.take().is_some() {
             // A restart needs no history.
-            memory.is_far = true;
+            self.is_far = true;
         }
-        let case = self.cases.get_mut(&incident.id);
-        if let Some(message) = case.and_then(|memory| memory.no_history.take()) {
+        if let Some(message) = self.no_history.take() {
             if is_approval_pending(incident) {
                 return keep_approval(step, &message, vec![]);
             }
             return Some(end(OutcomeKind::Escalated, message, incident.blamed()));
         }
         let Some(history) = self.history(step) else {
-            return self.follow_silence(step);
+            return step.follow_silence();
         };
-        let seen = Some((history.to.clone(), self.applied));
-        let case = self.cases.get(&incident.id);
-        if case.is_some_and(|memory| now < memory.decide_at && memory.decided_for == seen) {
+        let seen = Some((history.to.clone(), step.state.applied));
+        if now < self.decide_at && self.decided_for == seen {
             return None;
         }
         if let Some(note) = self.note_diagnosis(step, &history) {
@@ -58,18 +55,16 @@ impl Engine {
         }
         let decision = self.decide_admitted(step, &history);
         let again = Timestamp(now.0 + DECIDE_AGAIN_MS);
-        if let Some(memory) = self.cases.get_mut(&incident.id) {
-            memory.decide_at = match &decision {
-                Some(Decision::Wait { until, .. }) => again.min(*until),
-                _ => again,
-            };
-            memory.decided_for = seen;
-        }
+        self.decide_at = match &decision {
+            Some(Decision::Wait { until, .. }) => again.min(*until),
+            _ => again,
+        };
+        self.decided_for = seen;
         self.follow(step, decision?)
     }
 
     pub(super) fn follow(&mut self, step: &mut Step<'_>, decision: Decision) -> Option<Transition> {
-        if let ControlFlow::Break(instead) = self.hold_back(step, &decision) {
+        if let ControlFlow::Break(instead) = step.hold_back(&decision) {
             return instead;
         }
         let incident = step.incident;
@@ -78,13 +73,13 @@ impl Engine {
             Decision::Try(edits) => self.try_out(step, edits),
             Decision::Wait {
                 message, guards, ..
-            } if is_storm_wait(&guards) => self.hold_for_storm(step, message, guards),
+            } if is_storm_wait(&guards) => step.hold_for_storm(message, guards),
             Decision::Wait {
                 message, guards, ..
             } => wait(step, message, guards),
             Decision::AlreadyCommitted { revision } => {
-                step.effects.push(prevented(InvariantId::I11));
-                let deadline = self.verify_deadline(step.now, &incident.application);
+                step.out.prevented(InvariantId::I11);
+                let deadline = verify_deadline(step.sources, step.now, &incident.application);
                 Some(Transition::Adopt { revision, deadline })
             }
             Decision::Superseded { by, message } => {
@@ -108,7 +103,7 @@ impl Engine {
                 guards,
                 rejected,
             } => {
-                count_guards(&guards, step.effects);
+                count_guards(&guards, step.out);
                 Some(Transition::End {
                     outcome: match reason == regraft_remedy::ALREADY_PAGED {
                         true => OutcomeKind::Expired,
@@ -127,7 +122,7 @@ impl Engine {
         let incident = step.incident;
         let plan = as_allowed(incident, plan);
         let delivery = match plan.delivery {
-            Delivery::Propose if self.is_planted(Bug::ConsentIgnored) => Delivery::Push,
+            Delivery::Propose if step.state.is_planted(Bug::ConsentIgnored) => Delivery::Push,
             delivery => delivery,
         };
         match delivery {
@@ -160,12 +155,12 @@ impl Engine {
     /// Records the diagnosis when its causes have changed. One that keeps changing holds up no decision.
     fn note_diagnosis(&mut self, step: &Step<'_>, history: &History) -> Option<Transition> {
         let incident = step.incident;
-        let has_noted = std::mem::take(&mut self.cases.get_mut(&incident.id)?.has_noted);
+        let has_noted = std::mem::take(&mut self.has_noted);
         let is_routine = incident
             .class
             .signal()
             .is_some_and(|it| it.is_ahead() || it.is_over());
-        if has_noted || is_routine || self.view.format < TROUBLE_FORMAT {
+        if has_noted || is_routine || step.state.format < TROUBLE_FORMAT {
             return None;
         }
         let diagnosis = self.with_case(step, history, diagnose);
@@ -181,13 +176,13 @@ impl Engine {
         if incident.diagnosis.as_ref().is_some_and(is_known) {
             return None;
         }
-        self.cases.get_mut(&incident.id)?.has_noted = true;
+        self.has_noted = true;
         Some(Transition::Note(Note::Diagnosis(diagnosis)))
     }
 
     pub(super) fn decide_case(&self, step: &Step<'_>, history: &History) -> Decision {
         match self.with_case(step, history, decide) {
-            Decision::Act(mut plan) if self.view.format < TROUBLE_FORMAT => {
+            Decision::Act(mut plan) if step.state.format < TROUBLE_FORMAT => {
                 // Some member would drop what it does not know.
                 if let Action::Rollback(rollback) = &mut plan.action {
                     rollback.restored_inputs.clear();
@@ -211,28 +206,28 @@ impl Engine {
             application,
             ..
         } = *step;
-        let frozen = self.frozen(application);
-        let suspended = self.suspension_of(&application.name);
-        let incidents = self.told_incidents();
+        let frozen = frozen(step.state, step.sources, application);
+        let suspended = step.state.why_suspended(&application.name);
+        let incidents = planted::hide_suspects(step.state);
         let incidents: Vec<&Incident> = incidents.values().collect();
-        let vetoes = self.view.vetoes.keys().cloned().collect();
-        let closed = self.view.closed.keys().cloned().collect();
-        let storm = self.storm(step);
-        let statuses = self.statuses();
-        let history = self.told(incident, history);
-        let fleet = self.effective.get(&application.repository);
+        let vetoes = step.state.vetoes.keys().cloned().collect();
+        let closed = step.state.closed.keys().cloned().collect();
+        let storm = step.storm();
+        let statuses = planted::hide_unknown(step.state);
+        let history = planted::hide_own_commits(step.state, incident, history);
+        let fleet = step.sources.effective.get(&application.repository);
         let fleet = fleet
             .map(|effective| effective.fleet.clone())
             .unwrap_or_default();
         work(&Case {
             now,
-            installation: self.view.installation.as_deref().unwrap_or_default(),
-            incident: &self.told_incident(incident),
+            installation: step.state.installation.as_deref().unwrap_or_default(),
+            incident: &planted::hide_last_rung(step.state, incident),
             application,
             fleet: &fleet,
             history: &history,
-            basis: self.basis(incident, application).0,
-            knows_troubles: self.view.format >= TROUBLE_FORMAT,
+            basis: basis(step.state, incident, application).0,
+            knows_troubles: step.state.format >= TROUBLE_FORMAT,
             statuses: &statuses,
             incidents: &incidents,
             vetoes: &vetoes,
@@ -241,26 +236,8 @@ impl Engine {
             frozen: frozen.as_deref(),
             storm: storm.as_ref(),
             trials: self.trials(step, &history),
-            admissions: self.admissions(step, &history),
+            admissions: self.admissions(&history),
         })
-    }
-
-    /// Where every target stands.
-    fn statuses(&self) -> Cow<'_, BTreeMap<TargetKey, TargetStatus>> {
-        if !self.is_planted(Bug::ActOnUnknown) {
-            return Cow::Borrowed(&self.view.statuses);
-        }
-        let mut statuses = self.view.statuses.clone();
-        for status in statuses.values_mut() {
-            if matches!(
-                status.sync.state,
-                SyncState::Unknown | SyncState::Unreachable
-            ) {
-                status.sync.state = SyncState::Synced;
-                status.health = Health::Healthy;
-            }
-        }
-        Cow::Owned(statuses)
     }
 
     /// The history from the last inputs that were good in every target of the incident up to the head.
@@ -271,67 +248,30 @@ impl Engine {
             let from = self.before_leak(step);
             return self.history_since(step, from.unwrap_or_else(|| incident.seen_at.clone()));
         }
-        let (_, from) = self.basis(incident, application);
+        let (_, from) = basis(step.state, incident, application);
         // Never verified here: the history is empty, and remedy says that nothing can be told (I7).
-        let from = from.or_else(|| self.head_of(incident))?;
+        let from = from.or_else(|| step.head())?;
         self.history_since(step, from)
-    }
-
-    /// Where to look for causes from: what was verified last in every target of the incident, or where that fails itself,
-    /// what was verified before it and replaced not long ago.
-    fn basis(&self, incident: &Incident, application: &Application) -> (Basis, Option<Revision>) {
-        let status = |cluster: &ClusterName| {
-            let key = TargetKey::new(&application.name, cluster);
-            self.view.statuses.get(&key)
-        };
-        let findings = incident.targets.iter();
-        let findings = findings.flat_map(|(cluster, all)| all.iter().map(move |it| (cluster, it)));
-        let mut earlier: Vec<AppliedInputs> = Vec::new();
-        let mut is_likely = true;
-        for (cluster, finding) in findings {
-            let workload = &finding.symptom.workload;
-            let began = finding
-                .trouble
-                .as_ref()
-                .map_or(finding.since, |it| it.since);
-            let known = status(cluster).filter(|status| {
-                finding.change == Change::Unchanged && has_likely_cause(status, workload, began)
-            });
-            let known = known.and_then(|status| status.earlier.get(&workload.to_string()));
-            is_likely &= known.is_some();
-            earlier.extend(known.map(|known| known.verified.clone()));
-        }
-        let oldest = |all: Vec<AppliedInputs>| {
-            let oldest = all.into_iter().min_by_key(|applied| applied.at);
-            oldest.map(|applied| applied.revision)
-        };
-        if is_likely && !earlier.is_empty() {
-            return (Basis::Earlier, oldest(earlier));
-        }
-        let verified = incident.targets.keys().filter_map(status);
-        let verified = verified.filter_map(|status| status.verified.clone());
-        (Basis::Verified, oldest(verified.collect()))
     }
 
     /// The history from a revision up to the head, once the head is read.
     pub(super) fn history_since(&mut self, step: &mut Step<'_>, from: Revision) -> Option<History> {
         let (now, incident) = (step.now, step.incident);
-        let to = self.head_of(incident)?;
-        if self.tracked.get(&incident.repository)?.revision() != Some(&to) {
+        let to = step.head()?;
+        if step.sources.tracked.get(&incident.repository)?.revision() != Some(&to) {
             return None;
         }
-        let memory = self.cases.entry(incident.id.clone()).or_default();
-        if let Some(history) = &memory.history
+        if let Some(history) = &self.history
             && history.from == from
             && history.to == to
         {
             return Some(history.clone());
         }
         let question = Some((from.clone(), to.clone()));
-        if memory.asked != question || now >= memory.ask_again {
-            memory.asked = question;
-            memory.ask_again = Timestamp(now.0 + crate::ASK_AGAIN_MS);
-            step.effects.push(Effect::History {
+        if self.asked != question || now >= self.ask_again {
+            self.asked = question;
+            self.ask_again = Timestamp(now.0 + crate::ASK_AGAIN_MS);
+            step.out.push(Effect::History {
                 incident: incident.id.clone(),
                 repository: incident.repository.clone(),
                 from,
@@ -341,30 +281,32 @@ impl Engine {
         }
         None
     }
+}
 
+impl Step<'_> {
     /// Whether what failed works again without us, by itself or with other inputs.
-    pub(super) fn recovered(&self, step: &Step<'_>) -> Option<Transition> {
+    pub(super) fn recovered(&self) -> Option<Transition> {
         let Step {
             now,
             incident,
             application,
             ..
-        } = *step;
+        } = *self;
         if incident.targets.is_empty() {
             return None;
         }
         let mut same_inputs = true;
         for (cluster, findings) in &incident.targets {
             let key = TargetKey::new(&application.name, cluster);
-            let status = self.view.statuses.get(&key)?;
-            let well_since = crate::target::recovered_since(findings, status)
-                .filter(|_| status.sync.state == SyncState::Synced);
+            let status = self.state.statuses.get(&key)?;
+            let deployed = Deployed::of(status);
+            let well_since = recovered_since(findings, status).filter(|_| deployed.is_complete());
             if now < well_since?.plus(application.policy.confirm_for)
                 || !answers_well(incident, cluster, status)
             {
                 return None;
             }
-            same_inputs &= status.applied.as_ref()?.tree == incident.suspect_tree;
+            same_inputs &= deployed.inputs?.tree == incident.suspect_tree;
         }
         let (outcome, inputs) = match same_inputs {
             true => (OutcomeKind::Recovered, "the same"),
@@ -373,24 +315,68 @@ impl Engine {
         let message = format!("every cluster that showed it is healthy again with {inputs} inputs");
         Some(end(outcome, message, vec![]))
     }
+}
 
-    /// Why healing of an application's repository stands still.
-    pub(super) fn frozen(&self, application: &Application) -> Option<String> {
-        let head = self.view.heads.get(&application.repository)?;
-        if let Some(reason) = &head.frozen {
-            return Some(reason.clone());
-        }
-        if self.configured_in(&application.name).len() > 1 {
-            return Some("more than one repository configures it".to_owned());
-        }
-        let effective = self.effective.get(&application.repository)?;
-        let Some(why) = effective.kept.get(&application.name) else {
-            return effective.stopped.clone();
-        };
-        Some(format!(
-            "its configuration is broken, the last valid one holds: {why}"
-        ))
+/// Where to look for causes from: what was verified last in every target of the incident, or where that fails itself,
+/// what was verified before it and replaced not long ago.
+fn basis(
+    state: &MemberState,
+    incident: &Incident,
+    application: &Application,
+) -> (Basis, Option<Revision>) {
+    let status = |cluster: &ClusterName| {
+        let key = TargetKey::new(&application.name, cluster);
+        state.statuses.get(&key)
+    };
+    let findings = incident.targets.iter();
+    let findings = findings.flat_map(|(cluster, all)| all.iter().map(move |it| (cluster, it)));
+    let mut earlier: Vec<AppliedInputs> = Vec::new();
+    let mut is_likely = true;
+    for (cluster, finding) in findings {
+        let workload = &finding.symptom.workload;
+        let began = finding
+            .trouble
+            .as_ref()
+            .map_or(finding.since, |it| it.since);
+        let known = status(cluster).filter(|status| {
+            finding.change == Change::Unchanged && has_likely_cause(status, workload, began)
+        });
+        let known = known.and_then(|status| status.earlier.get(&workload.to_string()));
+        is_likely &= known.is_some();
+        earlier.extend(known.map(|known| known.verified.clone()));
     }
+    let oldest = |all: Vec<AppliedInputs>| {
+        let oldest = all.into_iter().min_by_key(|applied| applied.at);
+        oldest.map(|applied| applied.revision)
+    };
+    if is_likely && !earlier.is_empty() {
+        return (Basis::Earlier, oldest(earlier));
+    }
+    let verified = incident.targets.keys().filter_map(status);
+    let verified = verified.filter_map(|status| status.verified.clone());
+    (Basis::Verified, oldest(verified.collect()))
+}
+
+/// Why healing of an application's repository stands still.
+pub(super) fn frozen(
+    state: &MemberState,
+    sources: &Sources,
+    application: &Application,
+) -> Option<String> {
+    let head = state.heads.get(&application.repository)?;
+    if let Some(reason) = &head.frozen {
+        return Some(reason.clone());
+    }
+    if sources.configured_in(&application.name).len() > 1 {
+        return Some("more than one repository configures it".to_owned());
+    }
+    let effective = sources.effective.get(&application.repository)?;
+    let Some(why) = effective.kept.get(&application.name) else {
+        return effective.stopped.clone();
+    };
+    Some(format!(
+        "its configuration is broken, the last valid one holds: {why}"
+    ))
 }
 
 /// Whether metrics say that what they showed is over; true of what they did not show. Nobody can tell without them.

@@ -5,9 +5,10 @@
 //! needs no verification: once it is applied, the next rung follows.
 
 use super::{Step, end, patience};
-use crate::Engine;
+use crate::assess::well_since_for;
+use crate::deployed::Deployed;
 use regraft_detect::Swings;
-use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::finding::TargetStatus;
 use regraft_model::id::TargetKey;
 use regraft_model::incident::{Grade, Hindsight, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Action, Plan};
@@ -28,16 +29,11 @@ enum Worked {
     CannotTell,
 }
 
-impl Engine {
+impl Step<'_> {
     /// The next step after a repair that has been applied and healthy for `verifyFor`; none while more evidence may come.
-    pub(super) fn after_repair(
-        &self,
-        step: &Step<'_>,
-        plan: &Plan,
-        applied: String,
-    ) -> Option<Transition> {
-        let incident = step.incident;
-        let Some((remedy, worked)) = self.worked(step, plan) else {
+    pub(super) fn after_repair(&self, plan: &Plan, applied: String) -> Option<Transition> {
+        let incident = self.incident;
+        let Some((remedy, worked)) = self.worked(plan) else {
             return Some(end(OutcomeKind::Verified, applied, vec![]));
         };
         match &worked {
@@ -48,7 +44,7 @@ impl Engine {
             Worked::No(evidence)
                 if has_next_rung(incident) || remedy == Remedy::EvictLowPriority =>
             {
-                Some(climb(step, evidence))
+                Some(climb(self, evidence))
             }
             // A volume and a node take minutes to come.
             Worked::No(_) if matches!(remedy, Remedy::GrowVolume | Remedy::AddNodeCapacity) => None,
@@ -60,19 +56,19 @@ impl Engine {
     }
 
     /// What follows the deadline of a committed repair of a signal; none for all other deadlines.
-    pub(super) fn rung_timed_out(&self, step: &Step<'_>) -> Option<Transition> {
-        let incident = step.incident;
+    pub(super) fn rung_timed_out(&self) -> Option<Transition> {
+        let incident = self.incident;
         let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
-        let (remedy, worked) = self.worked(step, plan)?;
+        let (remedy, worked) = self.worked(plan)?;
         let is_operation = plan.action.operation().is_some();
         if !has_next_rung(incident) {
             let applied = format!("{} is applied and healthy", committed.short());
             let lacks_only_proof = !is_operation && !matches!(worked, Worked::Yes);
-            return (lacks_only_proof && self.runs_well(step))
+            return (lacks_only_proof && self.runs_well())
                 .then(|| unverified(&applied, remedy, &worked));
         }
         if is_operation || !matches!(worked, Worked::CannotTell) {
-            return Some(climb(step, "it was not verified before its deadline"));
+            return Some(climb(self, "it was not verified before its deadline"));
         }
         // The new pods may be all that carries the load.
         let message = format!(
@@ -84,15 +80,15 @@ impl Engine {
     }
 
     /// The grade of a committed repair of a signal whose incident ends this way; none if the outcome alone gives it.
-    pub(super) fn grade_repair(&self, step: &Step<'_>, outcome: OutcomeKind) -> Option<Hindsight> {
-        let (remedy, worked) = self.worked(step, step.incident.plan.as_ref()?)?;
+    pub(super) fn grade_repair(&self, outcome: OutcomeKind) -> Option<Hindsight> {
+        let (remedy, worked) = self.worked(self.incident.plan.as_ref()?)?;
         let (grade, message) = match (outcome, worked) {
             (OutcomeKind::Verified, _) => (Grade::Right, "regraft verified it"),
             (OutcomeKind::Unverified, Worked::No(_)) if !remedy.only_contains() => {
                 (Grade::Wrong, "the trouble went on after it")
             }
             (OutcomeKind::Unverified, _) => (Grade::Unknown, CANNOT_TELL),
-            (OutcomeKind::Escalated, Worked::CannotTell) if self.runs_well(step) => {
+            (OutcomeKind::Escalated, Worked::CannotTell) if self.runs_well() => {
                 (Grade::Unknown, CANNOT_TELL)
             }
             _ => return None,
@@ -102,8 +98,8 @@ impl Engine {
     }
 
     /// The action of a plan and its result; none if the plan answers no trouble that a signal shows.
-    fn worked(&self, step: &Step<'_>, plan: &Plan) -> Option<(Remedy, Worked)> {
-        let incident = step.incident;
+    fn worked(&self, plan: &Plan) -> Option<(Remedy, Worked)> {
+        let incident = self.incident;
         let issue = incident.class.signal()?.issue()?;
         let remedy = plan.action.remedy()?;
         let is_repaired = |signal: &&Signal| {
@@ -111,12 +107,12 @@ impl Engine {
             let mut reported = incident.signals.values().flatten();
             let is_reverted = plan.action.subject().is_none()
                 && reported.any(|known| known.workload == signal.workload);
-            is_due(step.now, signal) && (plan.action.answers(signal) || is_reverted)
+            is_due(self.now, signal) && (plan.action.answers(signal) || is_reverted)
         };
         let mut is_known = true;
         for cluster in incident.signals.keys() {
             let key = TargetKey::new(&incident.application, cluster);
-            let status = self.view.statuses.get(&key);
+            let status = self.state.statuses.get(&key);
             // A leak that has become a kill is the same trouble.
             let classes = SignalClass::ALL.iter();
             for &class in classes.filter(|class| class.issue() == Some(issue)) {
@@ -128,26 +124,27 @@ impl Engine {
                 }
             }
         }
-        let worked = match detectable_from(step, remedy) {
+        let worked = match detectable_from(self, remedy) {
             _ if !is_known => Worked::CannotTell,
-            Some(time) if step.now < time => Worked::NotBefore(time),
+            Some(time) if self.now < time => Worked::NotBefore(time),
             _ => Worked::Yes,
         };
         Some((remedy, worked))
     }
 
     /// Whether each cluster of an incident runs the head, and is well.
-    fn runs_well(&self, step: &Step<'_>) -> bool {
-        let head = self.head_tree(step.application);
-        let plan = step.incident.plan.as_ref();
+    fn runs_well(&self) -> bool {
+        let head = self.sources.head_tree(self.state, self.application);
+        let plan = self.incident.plan.as_ref();
         let is_well = |status: &TargetStatus| {
-            status.sync.state == SyncState::Synced
-                && plan.is_some_and(|plan| crate::target::well_since_for(plan, status).is_some())
-                && status.applied.as_ref().map(|applied| &applied.tree) == head.as_ref()
+            let deployed = Deployed::of(status);
+            deployed.is_complete()
+                && plan.is_some_and(|plan| well_since_for(plan, status).is_some())
+                && deployed.inputs.map(|applied| &applied.tree) == head.as_ref()
         };
-        step.incident.signals.keys().all(|cluster| {
-            let key = TargetKey::new(&step.incident.application, cluster);
-            self.view.statuses.get(&key).is_some_and(is_well)
+        self.incident.signals.keys().all(|cluster| {
+            let key = TargetKey::new(&self.incident.application, cluster);
+            self.state.statuses.get(&key).is_some_and(is_well)
         })
     }
 }

@@ -3,10 +3,11 @@
 //! Guarantees: an incident plans nothing until Git has told whether such a push of its application landed. A rollback needs none
 //! of this: its own history shows the commit and the revert.
 
-use super::Step;
-use super::operation::{Unrelated, operation_of, removals};
+use super::operation::{Unrelated, is_at_head, operation_of, record_veto, removals};
 use super::signals::UNWANTED_WITHIN;
-use crate::Engine;
+use super::{Remediation, Step, verify_deadline};
+use crate::fleet::Sources;
+use crate::member::MemberState;
 use regraft_model::git::History;
 use regraft_model::incident::{Incident, Phase};
 use regraft_model::plan::Plan;
@@ -14,10 +15,10 @@ use regraft_model::source::{Commit, Revision};
 use regraft_remedy::{PLAN_TRAILER, identity, undone};
 use regraft_state::command::Transition;
 
-impl Engine {
+impl Remediation {
     /// Looks in Git for such a push, and records the veto. While this is true, the incident must plan nothing.
     pub(super) fn settles_lost_push(&mut self, step: &mut Step<'_>) -> bool {
-        let Some((pusher, plan, head)) = self.lost_push(step.incident) else {
+        let Some((pusher, plan, head)) = self.lost_push(step) else {
             return false;
         };
         let from = pusher.seen_at.clone();
@@ -31,13 +32,12 @@ impl Engine {
             Err(Unrelated) => false,
         };
         if is_undone {
-            self.record_veto(step.now, &pusher, &plan, head.clone(), step.effects);
+            record_veto(step.now, &pusher, &plan, head.clone(), step.out);
         }
-        let memory = self.cases.entry(step.incident.id.clone()).or_default();
         // A decision needs the history of the application, which may have the same ends.
-        (memory.history, memory.asked) = (None, None);
+        (self.history, self.asked) = (None, None);
         if !is_undone {
-            memory.not_reverted.insert((plan.id, head));
+            self.not_reverted.insert((plan.id, head));
         }
         true
     }
@@ -54,7 +54,7 @@ impl Engine {
             incident.phase == Phase::Open
                 && had_lock(incident)
                 && plan.action.adjustment().is_some()
-                && self.head_of(incident).as_ref() != Some(&plan.parent)
+                && step.head().as_ref() != Some(&plan.parent)
         };
         let Some(plan) = incident.plan.as_ref().filter(may_have_landed) else {
             return Some(over);
@@ -66,39 +66,39 @@ impl Engine {
         let pushed = commits.find(|it| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str()));
         Some(pushed.map_or(over, |it| Transition::Adopt {
             revision: it.revision,
-            deadline: self.verify_deadline(step.now, &incident.application),
+            deadline: verify_deadline(step.sources, step.now, &incident.application),
         }))
     }
 
     /// A plan of the same application that had its lock and has no recorded commit, with the head that may have undone it.
-    fn lost_push(&self, incident: &Incident) -> Option<(Incident, Plan, Revision)> {
-        let plans_next = matches!(incident.phase, Phase::Open | Phase::Proposed);
-        let head = self.head_of(incident).filter(|_| plans_next)?;
-        let not_reverted = &self.cases.get(&incident.id)?.not_reverted;
-        let mut all = self.view.incidents.values();
+    fn lost_push(&self, step: &Step<'_>) -> Option<(Incident, Plan, Revision)> {
+        let plans_next = matches!(step.incident.phase, Phase::Open | Phase::Proposed);
+        let head = step.head().filter(|_| plans_next)?;
+        let not_reverted = &self.not_reverted;
+        let mut all = step.state.incidents.values();
         all.find_map(|other| {
             let is_settled =
-                other.committed.is_some() || (other.is_open() && other.id != incident.id);
+                other.committed.is_some() || (other.is_open() && other.id != step.incident.id);
             let plan = other.plan.as_ref().filter(|_| !is_settled)?;
-            let is_lost = other.application == incident.application
+            let is_lost = other.application == step.incident.application
                 && had_lock(other)
                 && head != plan.parent
                 && !not_reverted.contains(&(plan.id.clone(), head.clone()))
-                && !self.view.vetoes.contains_key(&identity(plan))
-                && self.may_be_reverted(other, plan);
+                && !step.state.vetoes.contains_key(&identity(plan))
+                && may_be_reverted(step.state, step.sources, other, plan);
             is_lost.then(|| (other.clone(), plan.clone(), head.clone()))
         })
     }
+}
 
-    fn may_be_reverted(&self, pusher: &Incident, plan: &Plan) -> bool {
-        let Some(name) = operation_of(plan) else {
-            // An open incident finds its own commit when it decides.
-            return plan.action.adjustment().is_some() && !pusher.is_open();
-        };
-        let mut removed = self.view.incidents.values().flat_map(removals);
-        self.is_at_head(plan) == Some(false)
-            && !(plan.action.operation().is_some() && removed.any(|it| it == name))
-    }
+fn may_be_reverted(state: &MemberState, sources: &Sources, pusher: &Incident, plan: &Plan) -> bool {
+    let Some(name) = operation_of(plan) else {
+        // An open incident finds its own commit when it decides.
+        return plan.action.adjustment().is_some() && !pusher.is_open();
+    };
+    let mut removed = state.incidents.values().flat_map(removals);
+    is_at_head(state, sources, plan) == Some(false)
+        && !(plan.action.operation().is_some() && removed.any(|it| it == name))
 }
 
 /// Whether a history has the commit of a plan, and a person's revert of it.

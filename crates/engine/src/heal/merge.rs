@@ -3,9 +3,8 @@
 //! Guarantees: a merge is known by what it made of the files, so that it counts however it was done and whatever its
 //! message says. What cannot be told is over: it is judged by itself.
 
-use super::runs_on;
-use crate::pods::value_of;
-use crate::source::Rendered;
+use crate::deployed::{runs_on, value_of};
+use crate::fleet::Rendered;
 use regraft_model::config::Application;
 use regraft_model::git::History;
 use regraft_model::plan::{Edit, Plan, assemble};

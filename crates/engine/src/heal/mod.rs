@@ -27,12 +27,16 @@ pub(crate) mod storm;
 mod trial;
 mod verify;
 
-pub(crate) use signals::is_adjusted;
-pub(crate) use verify::runs_on;
-
-use crate::Engine;
-use crate::effect::{Effect, prevented};
+use crate::alerts::Alertmanager;
+use crate::cache::Cache;
+use crate::experiments::experiment_of;
+use crate::facts::Facts;
+use crate::fleet::Sources;
 use crate::intent::Intent;
+use crate::member::MemberState;
+use crate::outbox::Outbox;
+use advance::advance;
+use operation::look_for_undone_operations;
 use regraft_model::InvariantId;
 use regraft_model::config::{Application, Policy};
 use regraft_model::git::{History, HistoryError};
@@ -42,7 +46,9 @@ use regraft_model::plan::{Answer, Delivery, Guard, GuardResult};
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_state::command::{Rejection, RejectionReason, Transition};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
+use verify::look_for_vetoes;
 
 /// Pause before something is tried again that was refused, or of whose outcome nothing certain is known.
 const TRY_AGAIN_MS: i64 = 1000;
@@ -56,9 +62,16 @@ const PUSH_DEADLINE: Seconds = Seconds(900);
 /// An incident without a plan gives up after this many times the policy's rollout wait.
 const OPEN_DEADLINE_FACTOR: u64 = 6;
 
+/// Opens incidents, and advances those that this member executes.
+#[derive(Debug, Default)]
+pub(crate) struct Healer {
+    remediations: BTreeMap<IncidentId, Remediation>,
+    alertmanagers: Vec<Alertmanager>,
+}
+
 /// What the executor remembers of an incident. All of it can be lost.
 #[derive(Debug, Default)]
-pub(crate) struct CaseMemory {
+pub(crate) struct Remediation {
     history: Option<History>,
     asked: Option<(Revision, Revision)>,
     ask_again: Timestamp,
@@ -94,99 +107,114 @@ struct Step<'a> {
     now: Timestamp,
     incident: &'a Incident,
     application: &'a Application,
-    effects: &'a mut Vec<Effect>,
+    state: &'a MemberState,
+    sources: &'a Sources,
+    cache: &'a Cache,
+    alertmanagers: &'a [Alertmanager],
+    out: &'a mut Outbox,
 }
 
-impl Engine {
+impl Healer {
     /// Carries on every incident this member executes.
-    pub(crate) fn heal(&mut self, now: Timestamp, effects: &mut Vec<Effect>) {
-        let me = self.settings.member;
-        let mine: Vec<Incident> = self
-            .view
-            .incidents
-            .values()
-            .filter(|incident| incident.is_open() && incident.executor == me)
-            .cloned()
-            .collect();
-        self.cases
+    pub(crate) fn heal(&mut self, facts: Facts<'_>, out: &mut Outbox) {
+        let me = facts.state.member;
+        let incidents = facts.state.incidents.values();
+        let mine = Vec::from_iter(
+            incidents.filter(|incident| incident.is_open() && incident.executor == me),
+        );
+        self.remediations
             .retain(|id, _| mine.iter().any(|incident| incident.id == *id));
-        for incident in &mine {
-            self.step_incident(now, incident, effects);
+        for incident in mine {
+            self.step_incident(facts, incident, out);
         }
-        self.look_for_vetoes(now, effects);
-        self.look_for_undone_operations(now, effects);
+        look_for_vetoes(facts, out);
+        look_for_undone_operations(facts, out);
     }
 
+    pub(crate) fn remediation(&mut self, id: &IncidentId) -> Option<&mut Remediation> {
+        self.remediations.get_mut(id)
+    }
+
+    /// The clock was set: no pause or deadline in memory means anything.
+    pub(crate) fn reset(&mut self) {
+        self.remediations.clear();
+    }
+
+    fn step_incident(&mut self, facts: Facts<'_>, incident: &Incident, out: &mut Outbox) {
+        let remediation = self.remediations.entry(incident.id.clone()).or_default();
+        if out.proposals.is_pending(facts.now, &intent(incident)) {
+            return;
+        }
+        let Some(application) = facts.sources.application(&incident.application) else {
+            let message = "the application is not configured any more".to_owned();
+            return advance(
+                facts,
+                incident,
+                end(OutcomeKind::Superseded, message, vec![]),
+                out,
+            );
+        };
+        let step = &mut Step {
+            now: facts.now,
+            incident,
+            application,
+            state: facts.state,
+            sources: facts.sources,
+            cache: facts.cache,
+            alertmanagers: &self.alertmanagers,
+            out,
+        };
+        if let Some(transition) = remediation.step(step) {
+            let transition = remediation.keep_score(step, transition);
+            advance(facts, incident, transition, out);
+        }
+    }
+}
+
+impl Remediation {
     pub(crate) fn history_read(
         &mut self,
         now: Timestamp,
-        id: &IncidentId,
         from: &Revision,
         to: &Revision,
         outcome: Result<History, HistoryError>,
+        out: &mut Outbox,
     ) {
-        let Some(memory) = self.cases.get_mut(id) else {
-            return;
-        };
-        if memory.asked.as_ref() != Some(&(from.clone(), to.clone())) {
+        if self.asked.as_ref() != Some(&(from.clone(), to.clone())) {
             return;
         }
         match outcome {
             Ok(history) => {
-                memory.history = Some(history);
-                memory.decide_at = now;
+                self.history = Some(history);
+                self.decide_at = now;
             }
-            Err(HistoryError::Unreadable(_)) => memory.ask_again = Timestamp(now.0 + TRY_AGAIN_MS),
+            Err(HistoryError::Unreadable(_)) => self.ask_again = Timestamp(now.0 + TRY_AGAIN_MS),
             Err(HistoryError::Rewritten) => {
                 let message = format!("{} does not descend from {}", to.short(), from.short());
-                memory.no_history = Some(message);
+                self.no_history = Some(message);
             }
             Err(HistoryError::TooLong { limit }) => {
                 let message = format!(
                     "more than {limit} commits changed it since {}",
                     from.short()
                 );
-                memory.no_history = Some(message);
+                self.no_history = Some(message);
             }
         }
-        self.dirty.everything = true;
+        out.queue.everything = true;
     }
 
     /// Remembers a refusal that a step has to react to.
-    pub(crate) fn note_refusal(&mut self, now: Timestamp, intent: &Intent, rejection: &Rejection) {
-        let (Intent::Incident(id) | Intent::Renew(id)) = intent else {
-            return;
-        };
-        if let Some(memory) = self.cases.get_mut(id) {
-            memory.decide_at = Timestamp(now.0 + TRY_AGAIN_MS);
-            if rejection.reason == RejectionReason::Busy {
-                memory.refused = Some(rejection.clone());
-            }
-        }
-    }
-
-    fn step_incident(&mut self, now: Timestamp, incident: &Incident, effects: &mut Vec<Effect>) {
-        self.cases.entry(incident.id.clone()).or_default();
-        if self.proposals.is_pending(now, &intent(incident)) {
-            return;
-        }
-        if let Some(transition) = self.step(now, incident, effects) {
-            let transition = self.keep_score(now, incident, transition, effects);
-            self.advance(now, incident, transition, effects);
+    pub(crate) fn note_refusal(&mut self, now: Timestamp, rejection: &Rejection) {
+        self.decide_at = Timestamp(now.0 + TRY_AGAIN_MS);
+        if rejection.reason == RejectionReason::Busy {
+            self.refused = Some(rejection.clone());
         }
     }
 
     /// What its phase asks for; none while it waits for what is under way.
-    fn step(
-        &mut self,
-        now: Timestamp,
-        incident: &Incident,
-        effects: &mut Vec<Effect>,
-    ) -> Option<Transition> {
-        let Some(application) = self.application(&incident.application).cloned() else {
-            let message = "the application is not configured any more".to_owned();
-            return Some(end(OutcomeKind::Superseded, message, vec![]));
-        };
+    fn step(&mut self, step: &mut Step<'_>) -> Option<Transition> {
+        let (now, incident, application) = (step.now, step.incident, step.application);
         if application.repository != incident.repository {
             let message = format!(
                 "the repository {} configures it now",
@@ -194,15 +222,10 @@ impl Engine {
             );
             return Some(end(OutcomeKind::Superseded, message, vec![]));
         }
-        let step = &mut Step {
-            now,
-            incident,
-            application: &application,
-            effects,
-        };
-        if now > silence::deadline(incident, &application.policy) && !self.awaits_forge(step) {
-            let next = self.rung_timed_out(step);
-            let next = next.or_else(|| self.review_timed_out(step));
+
+        if now > silence::deadline(incident, &application.policy) && !step.awaits_forge() {
+            let next = step.rung_timed_out();
+            let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| give_up(incident)));
         }
         if self.settles_lost_push(step) {
@@ -211,7 +234,7 @@ impl Engine {
         if let std::ops::ControlFlow::Break(found) = self.found_operation(step) {
             return found;
         }
-        if let Some(tag) = self.experiment_of(now, incident) {
+        if let Some(tag) = experiment_of(step.state, now, incident) {
             return Some(tag);
         }
         // Nobody merges more replicas for a load that is gone.
@@ -223,7 +246,7 @@ impl Engine {
         if can_pass && let Some(over) = self.without_us(step) {
             return self.unless_pushed(step, over);
         }
-        if let ControlFlow::Break(noted) = self.release_after_storm(step) {
+        if let ControlFlow::Break(noted) = step.release_after_storm() {
             return noted;
         }
         if let Some(noted) = review::approval_overdue(step) {
@@ -245,39 +268,34 @@ impl Engine {
             // A rung that did not help goes back, even if the signal has ended since.
             Some(_) if regraft_remedy::owed(step.incident).is_some() => None,
             Some(class) => self.passed(step, class),
-            None => self.recovered(step),
+            None => step.recovered(),
         }
     }
 
-    pub(super) fn take_refusal(&mut self, incident: &Incident) -> Option<Rejection> {
-        self.cases.get_mut(&incident.id)?.refused.take()
+    pub(crate) fn take_refusal(&mut self) -> Option<Rejection> {
+        self.refused.take()
     }
+}
 
-    pub(super) fn head_of(&self, incident: &Incident) -> Option<Revision> {
-        self.view
+impl Step<'_> {
+    pub(crate) fn head(&self) -> Option<Revision> {
+        self.state
             .heads
-            .get(&incident.repository)
+            .get(&self.incident.repository)
             .map(|head| head.revision.clone())
     }
+}
 
-    /// The application's tree at the recorded head, when that is read.
-    pub(super) fn head_tree(&self, application: &Application) -> Option<TreeId> {
-        self.read_head(&application.repository)?
-            .tree(application)
-            .cloned()
-    }
-
-    pub(super) fn verify_deadline(
-        &self,
-        now: Timestamp,
-        application: &ApplicationName,
-    ) -> Timestamp {
-        let policy = self
-            .application(application)
-            .map(|it| it.policy.clone())
-            .unwrap_or_default();
-        now.plus(policy.verify_for).plus(policy.verify_deadline)
-    }
+pub(crate) fn verify_deadline(
+    sources: &Sources,
+    now: Timestamp,
+    application: &ApplicationName,
+) -> Timestamp {
+    let policy = sources
+        .application(application)
+        .map(|it| it.policy.clone())
+        .unwrap_or_default();
+    now.plus(policy.verify_for).plus(policy.verify_deadline)
 }
 
 /// Whether an open incident needs a person: a storm keeps it from a decision, or regraft cannot carry out its approval.
@@ -317,7 +335,7 @@ fn give_up(incident: &Incident) -> Transition {
 }
 
 /// An end that no decision came before.
-pub(super) fn end(outcome: OutcomeKind, message: String, closed: Vec<TreeId>) -> Transition {
+pub(crate) fn end(outcome: OutcomeKind, message: String, closed: Vec<TreeId>) -> Transition {
     Transition::End {
         outcome,
         message,
@@ -332,7 +350,7 @@ fn wait(step: &mut Step<'_>, message: String, guards: Vec<GuardResult>) -> Optio
     if step.incident.waits_for == message {
         return None;
     }
-    count_guards(&guards, step.effects);
+    count_guards(&guards, step.out);
     Some(Transition::Wait {
         reason: "Waiting".to_owned(),
         message,
@@ -343,7 +361,7 @@ fn wait(step: &mut Step<'_>, message: String, guards: Vec<GuardResult>) -> Optio
 }
 
 /// Counts the invariants whose guards hold a repair back.
-pub(super) fn count_guards(guards: &[GuardResult], effects: &mut Vec<Effect>) {
+pub(crate) fn count_guards(guards: &[GuardResult], out: &mut Outbox) {
     let held_back = |said: &&GuardResult| matches!(said.answer, Answer::Wait(_) | Answer::Refused);
     for said in guards.iter().filter(held_back) {
         let invariant = match said.guard {
@@ -368,10 +386,17 @@ pub(super) fn count_guards(guards: &[GuardResult], effects: &mut Vec<Effect>) {
             | Guard::Nodes
             | Guard::Admission => continue,
         };
-        effects.push(prevented(invariant));
+        out.prevented(invariant);
     }
 }
 
 fn intent(incident: &Incident) -> Intent {
     Intent::Incident(incident.id.clone())
+}
+
+impl Step<'_> {
+    fn adopt(&self, revision: Revision) -> Transition {
+        let deadline = verify_deadline(self.sources, self.now, &self.incident.application);
+        Transition::Adopt { revision, deadline }
+    }
 }

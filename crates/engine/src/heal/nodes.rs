@@ -1,20 +1,23 @@
 //! Asks the guards HandsOff and Nodes again, right before a commit.
 
 use super::Step;
-use crate::Engine;
 use regraft_model::Incident;
 use regraft_remedy::Standing;
 
-impl Engine {
+impl Step<'_> {
     /// Why the plan would get in another controller's way now, or take a node that its cluster cannot spare.
-    pub(super) fn objection(&self, step: &Step<'_>) -> Option<String> {
-        let action = &step.incident.plan.as_ref()?.action;
-        let incidents: Vec<&Incident> = self.view.incidents.values().collect();
+    pub(super) fn objection(&self) -> Option<String> {
+        let action = &self.incident.plan.as_ref()?.action;
+        let incidents: Vec<&Incident> = self.state.incidents.values().collect();
         let standing = Standing {
-            incident: step.incident,
+            incident: self.incident,
             incidents: &incidents,
-            fleet: &self.effective.get(&step.application.repository)?.fleet,
-            statuses: &self.view.statuses,
+            fleet: &self
+                .sources
+                .effective
+                .get(&self.application.repository)?
+                .fleet,
+            statuses: &self.state.statuses,
         };
         let objection = standing
             .claim(action)

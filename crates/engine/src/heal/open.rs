@@ -2,32 +2,35 @@
 //!
 //! Guarantees: one fault is one incident. A fault that was left to people opens none until it has ended or changed.
 
-use super::patience;
-use crate::Engine;
-use crate::effect::Effect;
+use super::{Healer, patience};
+use crate::deployed::Deployed;
+use crate::facts::Facts;
 use crate::intent::Intent;
+use crate::member::MemberState;
+use crate::outbox::Outbox;
 use regraft_model::finding::{Change, Finding, TargetStatus};
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::source::TreeId;
 use regraft_model::time::Timestamp;
 use regraft_state::command::{Command, Fault};
 
-impl Engine {
+impl Healer {
     /// Opens an incident, or joins one, for what a target's report confirms.
     pub(crate) fn open_incident(
         &mut self,
-        now: Timestamp,
+        facts: Facts<'_>,
         status: &TargetStatus,
-        effects: &mut Vec<Effect>,
+        out: &mut Outbox,
     ) {
-        let (Some(first), Some(applied)) = (status.findings.first(), status.applied.clone()) else {
+        let (Some(first), Some(applied)) = (status.findings.first(), Deployed::of(status).inputs)
+        else {
             return;
         };
-        let Some(application) = self.application(&status.key.application).cloned() else {
+        let Some(application) = facts.sources.application(&status.key.application) else {
             return;
         };
         let name = &status.key.application;
-        if self.is_known_fault(status, &applied.tree) {
+        if is_known_fault(facts.state, status, &applied.tree) {
             return;
         }
         let is_in_hand = |open: &Incident| {
@@ -37,10 +40,10 @@ impl Engine {
             let ours = open.phase == Phase::Committed || open.suspect_tree != applied.tree;
             open.class.signal().is_none() && (known || ours)
         };
-        if self.view.open_incidents(name).any(is_in_hand) {
+        if facts.state.open_incidents(name).any(is_in_hand) {
             return;
         }
-        let Some(head) = self.view.heads.get(&application.repository) else {
+        let Some(head) = facts.state.heads.get(&application.repository) else {
             return;
         };
         let patience = patience(&application.policy);
@@ -49,48 +52,48 @@ impl Engine {
             repository: application.repository.clone(),
             branch: head.branch.clone(),
             class: first.symptom.class.into(),
-            seen_at: applied.revision,
-            suspect_tree: applied.tree,
+            seen_at: applied.revision.clone(),
+            suspect_tree: applied.tree.clone(),
             cluster: status.key.cluster.clone(),
             findings: status.findings.clone(),
             signals: vec![],
             member: status.member,
             fence: status.fence,
-            deadline: now.plus(patience),
+            deadline: facts.now.plus(patience),
         };
-        self.add_alerts(now, &mut fault);
+        self.add_alerts(facts.now, &mut fault);
         let command = Command::OpenIncident(fault);
-        self.propose(now, Intent::Open(status.key.clone()), command, effects);
+        out.propose(facts.now, Intent::Open(status.key.clone()), command);
     }
+}
 
-    /// Whether people were told of what fails, and it neither worked nor changed since: one fault is one incident.
-    fn is_known_fault(&self, status: &TargetStatus, tree: &TreeId) -> bool {
-        let name = &status.key.application;
-        let closed = self.view.closed.get(&(name.clone(), tree.clone()));
-        let verified = status.verified.as_ref();
-        if closed.is_some_and(|closed| !closed.is_over(&status.findings, verified)) {
-            return true;
-        }
-        let is_over = |finding: &Finding, at: Timestamp| {
-            let trouble = finding.trouble.as_ref();
-            trouble.is_some_and(|trouble| trouble.since > at)
-        };
-        let ended = self.view.incidents.values().filter(|incident| {
-            let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
-            let is_left_to_people = matches!(
-                outcome,
-                Some(OutcomeKind::Escalated | OutcomeKind::Vetoed | OutcomeKind::Expired)
-            );
-            incident.application == *name && is_left_to_people
-        });
-        let ended: Vec<&Incident> = ended.collect();
-        status.findings.iter().all(|finding| {
-            ended.iter().any(|incident| {
-                let at = incident.ended_at.unwrap_or_default();
-                !is_over(finding, at) && was_about(incident, finding)
-            })
-        })
+/// Whether people were told of what fails, and it neither worked nor changed since: one fault is one incident.
+fn is_known_fault(state: &MemberState, status: &TargetStatus, tree: &TreeId) -> bool {
+    let name = &status.key.application;
+    let closed = state.closed.get(&(name.clone(), tree.clone()));
+    let verified = status.verified.as_ref();
+    if closed.is_some_and(|closed| !closed.is_over(&status.findings, verified)) {
+        return true;
     }
+    let is_over = |finding: &Finding, at: Timestamp| {
+        let trouble = finding.trouble.as_ref();
+        trouble.is_some_and(|trouble| trouble.since > at)
+    };
+    let ended = state.incidents.values().filter(|incident| {
+        let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
+        let is_left_to_people = matches!(
+            outcome,
+            Some(OutcomeKind::Escalated | OutcomeKind::Vetoed | OutcomeKind::Expired)
+        );
+        incident.application == *name && is_left_to_people
+    });
+    let ended: Vec<&Incident> = ended.collect();
+    status.findings.iter().all(|finding| {
+        ended.iter().any(|incident| {
+            let at = incident.ended_at.unwrap_or_default();
+            !is_over(finding, at) && was_about(incident, finding)
+        })
+    })
 }
 
 /// Whether an incident knows only of failures that no commit explains, and the status has one that a commit may. Callers

@@ -5,13 +5,14 @@
 
 mod veto;
 
-pub(super) use veto::removals;
+pub(crate) use veto::{look_for_undone_operations, record_veto, removals};
 
 use super::commit::noted;
 use super::ladder::{climb, is_step_back};
-use super::{Step, end};
-use crate::Engine;
-use crate::target::{InGit, is_only_tidying};
+use super::{Remediation, Step, end, verify_deadline};
+use crate::fleet::{InGit, Sources};
+use crate::member::MemberState;
+use crate::operate::is_only_tidying;
 use regraft_model::build::Options;
 use regraft_model::git::History;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
@@ -56,20 +57,7 @@ pub(super) fn quietly(incident: &Incident, transition: Transition) -> Transition
     end(OutcomeKind::Expired, message, vec![])
 }
 
-impl Engine {
-    /// Whether the head has what a plan makes of an operation's file; none while nobody can tell.
-    pub(super) fn is_at_head(&self, plan: &Plan) -> Option<bool> {
-        let adds = plan.action.operation().is_some();
-        match self
-            .read_head(&plan.repository)?
-            .operation(operation_of(plan)?)
-        {
-            InGit::Yes(_) => Some(adds),
-            InGit::No => Some(!adds),
-            InGit::Unclear => None,
-        }
-    }
-
+impl Remediation {
     /// Adopts a commit that nobody recorded: a person merged the proposal, or a member died after its push.
     pub(super) fn found_operation(
         &mut self,
@@ -79,9 +67,9 @@ impl Engine {
         let plan = incident.plan.as_ref().filter(|it| {
             matches!(incident.phase, Phase::Open | Phase::Proposed)
                 && it.delivery != Delivery::Observe
-                && self.is_at_head(it) == Some(true)
+                && is_at_head(step.state, step.sources, it) == Some(true)
         });
-        let (Some(plan), Some(head)) = (plan, self.head_of(incident)) else {
+        let (Some(plan), Some(head)) = (plan, step.head()) else {
             return ControlFlow::Continue(());
         };
         let history = match self.history_of_operations(step, incident.seen_at.clone()) {
@@ -90,7 +78,7 @@ impl Engine {
             Err(Unrelated) => None,
         };
         let revision = history.and_then(|it| made_by(plan, &it)).unwrap_or(head);
-        let deadline = self.verify_deadline(step.now, &incident.application);
+        let deadline = verify_deadline(step.sources, step.now, &incident.application);
         ControlFlow::Break(Some(Transition::Adopt { revision, deadline }))
     }
 
@@ -106,10 +94,9 @@ impl Engine {
             ..step.application.clone()
         };
         let step = &mut Step {
-            now: step.now,
-            incident: step.incident,
             application: &folder,
-            effects: step.effects,
+            out: step.out,
+            ..*step
         };
         self.related_history(step, from)
     }
@@ -120,8 +107,7 @@ impl Engine {
         step: &mut Step<'_>,
         from: Revision,
     ) -> Result<Option<History>, Unrelated> {
-        let memory = self.cases.entry(step.incident.id.clone()).or_default();
-        if memory.no_history.take().is_some() {
+        if self.no_history.take().is_some() {
             return Err(Unrelated);
         }
         Ok(self.history_since(step, from))
@@ -134,26 +120,27 @@ impl Engine {
         plan: &Plan,
         committed: &Revision,
     ) -> Option<Transition> {
-        if !self.is_at_head(plan)? {
+        if !is_at_head(step.state, step.sources, plan)? {
             self.undone_before_recorded(step, plan, committed);
             return None;
         }
         let name = operation_of(plan)?;
-        match self.read_head(&plan.repository)?.operation(name) {
-            InGit::Yes(operation) => self.carried_out(step, plan, operation),
-            InGit::No | InGit::Unclear => self.taken_back(step, plan, name),
+        match step
+            .sources
+            .read_head(step.state, &plan.repository)?
+            .operation(name)
+        {
+            InGit::Yes(operation) => step.carried_out(plan, operation),
+            InGit::No | InGit::Unclear => step.taken_back(plan, name),
         }
     }
+}
 
-    fn carried_out(
-        &self,
-        step: &Step<'_>,
-        plan: &Plan,
-        operation: &Operation,
-    ) -> Option<Transition> {
+impl Step<'_> {
+    fn carried_out(&self, plan: &Plan, operation: &Operation) -> Option<Transition> {
         let (mut done_at, mut told) = (None, Vec::new());
         let mut waits_for = None;
-        for (cluster, progress) in self.progress_of(step, &operation.name) {
+        for (cluster, progress) in self.progress_of(&operation.name) {
             let Some(progress) = progress else {
                 if operation.clusters.contains(cluster) {
                     waits_for = Some(format!("{cluster} to begin operation {}", operation.name));
@@ -162,7 +149,7 @@ impl Engine {
             };
             let message = format!("{cluster}: {}", progress.message);
             match progress.stage {
-                Stage::Failed | Stage::Expired => return Some(climb(step, &message)),
+                Stage::Failed | Stage::Expired => return Some(climb(self, &message)),
                 Stage::Lifted => return Some(end(OutcomeKind::Superseded, message, vec![])),
                 Stage::Waiting | Stage::Begun | Stage::Undone => {
                     waits_for = Some(format!("operation {} in {message}", operation.name));
@@ -174,40 +161,40 @@ impl Engine {
             }
         }
         if let Some(message) = waits_for {
-            return waiting(step, message);
+            return waiting(self, message);
         }
-        let verify_for = step.application.policy.verify_for;
-        if step.now < done_at?.plus(verify_for) {
+        let verify_for = self.application.policy.verify_for;
+        if self.now < done_at?.plus(verify_for) {
             return waiting(
-                step,
+                self,
                 format!("`verifyFor` to pass after operation {}", operation.name),
             );
         }
         let verified = format!("operation {} is done; {}", operation.name, told.join("; "));
-        let next = self.after_repair(step, plan, verified)?;
-        let may_linger = step.incident.class.signal() == Some(SignalClass::NodePressure)
-            && step.now < done_at?.plus(PRESSURE_LINGERS);
+        let next = self.after_repair(plan, verified)?;
+        let may_linger = self.incident.class.signal() == Some(SignalClass::NodePressure)
+            && self.now < done_at?.plus(PRESSURE_LINGERS);
         match next {
             Transition::Climb { .. } if may_linger => waiting(
-                step,
+                self,
                 "the kubelet to report the end of the pressure".to_owned(),
             ),
             next => Some(next),
         }
     }
 
-    fn taken_back(&self, step: &Step<'_>, plan: &Plan, name: &str) -> Option<Transition> {
-        let mut all = self.progress_of(step, name);
+    fn taken_back(&self, plan: &Plan, name: &str) -> Option<Transition> {
+        let mut all = self.progress_of(name);
         let standing = all
             .find_map(|(cluster, it)| Some((cluster, it.filter(|it| it.stage != Stage::Undone)?)));
         if let Some((cluster, progress)) = standing {
             return waiting(
-                step,
+                self,
                 format!("{cluster} to undo operation {name}: {}", progress.message),
             );
         }
-        Some(match is_step_back(step.incident, plan) {
-            true => climb(step, ""),
+        Some(match is_step_back(self.incident, plan) {
+            true => climb(self, ""),
             false => end(
                 OutcomeKind::Verified,
                 format!("operation {name} has left Git, and has no effect any more"),
@@ -219,21 +206,33 @@ impl Engine {
     /// How far each active cluster of the application has come with an operation.
     fn progress_of<'a>(
         &'a self,
-        step: &Step<'a>,
         name: &'a str,
     ) -> impl Iterator<Item = (&'a ClusterName, Option<&'a Progress>)> {
-        let application = step.application;
-        let effective = self.effective.get(&application.repository);
+        let application = self.application;
+        let effective = self.sources.effective.get(&application.repository);
         let clusters = effective
             .into_iter()
             .flat_map(move |it| it.fleet.active_clusters(application));
         clusters.map(move |cluster| {
             let status = self
-                .view
+                .state
                 .statuses
                 .get(&TargetKey::new(&application.name, cluster));
             (cluster, status.and_then(|it| it.operations.get(name)))
         })
+    }
+}
+
+/// Whether the head has what a plan makes of an operation's file; none while nobody can tell.
+pub(super) fn is_at_head(state: &MemberState, sources: &Sources, plan: &Plan) -> Option<bool> {
+    let adds = plan.action.operation().is_some();
+    match sources
+        .read_head(state, &plan.repository)?
+        .operation(operation_of(plan)?)
+    {
+        InGit::Yes(_) => Some(adds),
+        InGit::No => Some(!adds),
+        InGit::Unclear => None,
     }
 }
 

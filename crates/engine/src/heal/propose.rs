@@ -10,9 +10,9 @@
 use super::commit::refusal_of;
 use super::merge::{Standing, is_made, last_change, standing};
 use super::operation::operation_of;
-use super::{DECIDE_AGAIN_MS, Step, end, wait};
+use super::{DECIDE_AGAIN_MS, Remediation, Step, end, wait};
+use crate::DRILL_TRAILER;
 use crate::planted::Bug;
-use crate::{DRILL_TRAILER, Engine};
 use regraft_model::git::PROPOSAL_BRANCHES;
 use regraft_model::id::BranchName;
 use regraft_model::incident::{Incident, OutcomeKind};
@@ -26,18 +26,16 @@ use regraft_state::command::{TROUBLE_FORMAT, Transition};
 /// What the state calls the step that made a proposal.
 const PROPOSED: &str = "Proposed";
 
-impl Engine {
+impl Remediation {
     pub(super) fn step_proposed(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let incident = step.incident;
         let plan = incident.plan.as_ref()?;
         let knows_reviews =
-            self.view.format >= TROUBLE_FORMAT && !self.is_planted(Bug::MergeUnseen);
+            step.state.format >= TROUBLE_FORMAT && !step.state.is_planted(Bug::MergeUnseen);
         match self.standing(step, plan)? {
             Standing::Waits => {}
-            Standing::Merged(revision)
-                if knows_reviews && !self.is_of_drill(incident, &revision) =>
-            {
-                return Some(self.adopt(step, revision));
+            Standing::Merged(revision) if knows_reviews && !self.is_of_drill(&revision) => {
+                return Some(step.adopt(revision));
             }
             Standing::Outdated(path) if knows_reviews => {
                 let message = format!("{path} changed: the proposal cannot be merged any more");
@@ -59,7 +57,7 @@ impl Engine {
             );
             return wait(step, message, vec![]);
         }
-        if let Some(why) = self.unconfirmed_pull_request(step) {
+        if let Some(why) = step.unconfirmed_pull_request() {
             return wait(step, why, vec![]);
         }
         if !incident.is_approved() && !incident.has_timed_out() {
@@ -99,14 +97,13 @@ impl Engine {
     fn other_first(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Transition> {
         let (now, incident) = (step.now, step.incident);
         let proposed = plan.action.subject()?;
-        let memory = self.cases.get_mut(&incident.id)?;
-        if now < memory.decide_at {
+        if now < self.decide_at {
             return None;
         }
-        memory.decide_at = Timestamp(now.0 + DECIDE_AGAIN_MS);
+        self.decide_at = Timestamp(now.0 + DECIDE_AGAIN_MS);
         let history = self.history(step)?;
         let other = match self.decide_admitted(step, &history)? {
-            Decision::Act(other) if self.alert_hold(step, Some(&other)).is_none() => other,
+            Decision::Act(other) if step.alert_hold(Some(&other)).is_none() => other,
             Decision::Try(edits) => return self.try_out(step, edits),
             _ => return None,
         };
@@ -121,28 +118,26 @@ impl Engine {
     /// Where the proposal stands at the head; none while that is being read.
     fn standing(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Standing> {
         let incident = step.incident;
-        let head = self.head_of(incident)?;
-        let tree = self.head_tree(step.application);
+        let head = step.head()?;
+        let tree = step.sources.head_tree(step.state, step.application);
         // A step back leads to the first tree again.
         let is_first = |tree| tree == incident.suspect_tree && incident.attempts.is_empty();
         // No other commit conflicts with the file of an operation, and `found_operation` sees its merge.
         if head == plan.parent || tree.is_none_or(is_first) || operation_of(plan).is_some() {
             return Some(Standing::Waits);
         }
-        let memory = self.cases.get_mut(&incident.id)?;
-        if let Some((parent, at, standing)) = &memory.standing
+        if let Some((parent, at, standing)) = &self.standing
             && (parent, at) == (&plan.parent, &head)
         {
             return Some(standing.clone());
         }
-        if memory.no_history.take().is_some() {
+        if self.no_history.take().is_some() {
             // The head does not come from what the proposal was made on, or is far away from it.
             return Some(Standing::Over);
         }
         let history = self.history(step)?;
         let standing = standing(plan, step.application, &history);
-        let memory = self.cases.get_mut(&incident.id)?;
-        memory.standing = Some((plan.parent.clone(), head, standing.clone()));
+        self.standing = Some((plan.parent.clone(), head, standing.clone()));
         Some(standing)
     }
 
@@ -150,26 +145,17 @@ impl Engine {
     pub(super) fn merged_meanwhile(&self, step: &Step<'_>) -> Option<Transition> {
         let incident = step.incident;
         let mut steps = incident.steps.iter();
-        let history = self.cases.get(&incident.id)?.history.as_ref()?;
+        let history = self.history.as_ref()?;
         let is_merged = steps.any(|step| step.reason == PROPOSED)
             && is_made(incident.plan.as_ref()?, &history.tip);
         let revision = last_change(history);
-        (is_merged && !self.is_of_drill(incident, &revision)).then(|| self.adopt(step, revision))
+        (is_merged && !self.is_of_drill(&revision)).then(|| step.adopt(revision))
     }
 
     /// The clean-up of a drill may make the same files as the repair. That is no approval.
-    fn is_of_drill(&self, incident: &Incident, revision: &Revision) -> bool {
-        let history = self
-            .cases
-            .get(&incident.id)
-            .and_then(|it| it.history.as_ref());
-        let mut commits = history.into_iter().flat_map(|it| &it.commits);
+    fn is_of_drill(&self, revision: &Revision) -> bool {
+        let mut commits = self.history.iter().flat_map(|it| &it.commits);
         commits.any(|it| it.revision == *revision && it.trailer(DRILL_TRAILER).is_some())
-    }
-
-    fn adopt(&self, step: &Step<'_>, revision: Revision) -> Transition {
-        let deadline = self.verify_deadline(step.now, &step.incident.application);
-        Transition::Adopt { revision, deadline }
     }
 }
 

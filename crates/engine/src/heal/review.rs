@@ -8,7 +8,8 @@
 use super::commit::{noted, refusal_of, replan};
 use super::propose::proposal_branch;
 use super::{PUSH_DEADLINE, Step, count_guards, end};
-use crate::Engine;
+use crate::fleet::Sources;
+use crate::member::MemberState;
 use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::Answer;
@@ -21,23 +22,16 @@ const FORGE_WAIT: Seconds = Seconds(600);
 /// Reason of the step that says that regraft cannot carry out an approval for now.
 pub(super) const APPROVAL_BLOCKED: &str = "ApprovalBlocked";
 
-impl Engine {
-    /// Until when a new proposal waits for a person.
-    pub(super) fn review_deadline(&self, now: Timestamp, incident: &Incident) -> Timestamp {
-        let application = self.application(&incident.application);
-        let review = application.map(|it| it.policy.review.clone());
-        now.plus(review.unwrap_or_default().timeout)
-    }
-
+impl Step<'_> {
     /// What follows the deadline of a proposal; none for all other deadlines.
-    pub(super) fn review_timed_out(&self, step: &Step<'_>) -> Option<Transition> {
-        let (incident, policy) = (step.incident, &step.application.policy);
+    pub(super) fn review_timed_out(&self) -> Option<Transition> {
+        let (incident, policy) = (self.incident, &self.application.policy);
         let is_unanswered = incident.phase == Phase::Proposed
             && !incident.is_approved()
             && !incident.has_timed_out();
         let plan = incident.plan.as_ref().filter(|_| is_unanswered)?;
-        let unconfirmed = self.unconfirmed_pull_request(step);
-        if self.proceeds(incident, plan) && unconfirmed.is_none() {
+        let unconfirmed = self.unconfirmed_pull_request();
+        if proceeds(self.state, self.sources, incident, plan) && unconfirmed.is_none() {
             let diff_hash = plan.diff_hash.clone();
             return Some(Transition::Note(Note::ReviewTimedOut { diff_hash }));
         }
@@ -54,21 +48,21 @@ impl Engine {
     }
 
     /// Whether a proposal outlasts its deadline, because a person may have closed its pull request.
-    pub(super) fn awaits_forge(&self, step: &Step<'_>) -> bool {
-        step.now <= step.incident.deadline.plus(FORGE_WAIT)
-            && self.unconfirmed_pull_request(step).is_some()
+    pub(super) fn awaits_forge(&self) -> bool {
+        self.now <= self.incident.deadline.plus(FORGE_WAIT)
+            && self.unconfirmed_pull_request().is_some()
     }
 
     /// Why a proposal that would proceed by now has to wait for the forge.
-    pub(super) fn unconfirmed_pull_request(&self, step: &Step<'_>) -> Option<String> {
-        let (incident, plan) = (step.incident, step.incident.plan.as_ref()?);
+    pub(super) fn unconfirmed_pull_request(&self) -> Option<String> {
+        let (incident, plan) = (self.incident, self.incident.plan.as_ref()?);
         // Before this format, the leader may be a member that confirms nothing.
-        let is_due = self.view.format >= STATUS_FORMAT
+        let is_due = self.state.format >= STATUS_FORMAT
             && incident.phase == Phase::Proposed
-            && step.now > incident.deadline
+            && self.now > incident.deadline
             && !incident.is_approved()
-            && self.proceeds(incident, plan);
-        let pull = self.pull_requests.of(&plan.id).filter(|_| is_due)?;
+            && proceeds(self.state, self.sources, incident, plan);
+        let pull = self.state.pull_requests.of(&plan.id).filter(|_| is_due)?;
         (pull.unanswered_at < Some(incident.deadline)).then(|| {
             format!(
                 "the forge has not confirmed that pull request {} is still open",
@@ -76,14 +70,26 @@ impl Engine {
             )
         })
     }
+}
 
-    /// Whether regraft commits a proposal that nobody answers.
-    pub(super) fn proceeds(&self, incident: &Incident, plan: &Plan) -> bool {
-        let application = self.application(&incident.application);
-        application.is_some_and(|it| it.policy.review.on_timeout == OnTimeout::Proceed)
-            && self.view.format >= TROUBLE_FORMAT
-            && needs_person(incident, plan).is_none()
-    }
+/// Until when a new proposal waits for a person.
+pub(super) fn review_deadline(sources: &Sources, now: Timestamp, incident: &Incident) -> Timestamp {
+    let application = sources.application(&incident.application);
+    let review = application.map(|it| it.policy.review.clone());
+    now.plus(review.unwrap_or_default().timeout)
+}
+
+/// Whether regraft commits a proposal that nobody answers.
+pub(super) fn proceeds(
+    state: &MemberState,
+    sources: &Sources,
+    incident: &Incident,
+    plan: &Plan,
+) -> bool {
+    let application = sources.application(&incident.application);
+    application.is_some_and(|it| it.policy.review.on_timeout == OnTimeout::Proceed)
+        && state.format >= TROUBLE_FORMAT
+        && needs_person(incident, plan).is_none()
 }
 
 /// Until when an approved plan may be pushed: an approval in the last second counts too.
@@ -126,7 +132,7 @@ pub(super) fn keep_approval(
     if incident.waits_for == message {
         return None;
     }
-    count_guards(&guards, step.effects);
+    count_guards(&guards, step.out);
     Some(Transition::Wait {
         reason: APPROVAL_BLOCKED.to_owned(),
         message,

@@ -3,39 +3,23 @@
 //! Guarantees: neither changes a decision. A committed repair of a signal gets a note, because versions before format 4 called
 //! it Verified without a check.
 
-use super::Step;
-use crate::Engine;
+use super::signals::still_says;
+use super::{Remediation, Step};
 use crate::effect::Effect;
 use regraft_model::git::History;
-use regraft_model::incident::{Grade, Hindsight, Incident, OutcomeKind, Phase};
+use regraft_model::incident::{Grade, Hindsight, OutcomeKind, Phase};
 use regraft_model::plan::Plan;
-use regraft_model::time::Timestamp;
 use regraft_remedy::{Decided, Record, done_by_hand};
 use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
 
-impl Engine {
+impl Remediation {
     /// The transition, or the note that has to come before it.
-    pub(super) fn keep_score(
-        &self,
-        now: Timestamp,
-        incident: &Incident,
-        transition: Transition,
-        effects: &mut Vec<Effect>,
-    ) -> Transition {
-        let Some(application) = self.application(&incident.application) else {
-            return transition;
-        };
-        let step = Step {
-            now,
-            incident,
-            application,
-            effects,
-        };
-        if let Some(record) = self.record(&step, &transition) {
-            step.effects.push(Effect::Record(Box::new(record)));
+    pub(super) fn keep_score(&self, step: &mut Step<'_>, transition: Transition) -> Transition {
+        if let Some(record) = self.record(step, &transition) {
+            step.out.push(Effect::Record(Box::new(record)));
         }
-        let hindsight = self.hindsight(&step, &transition);
-        match hindsight.filter(|new| incident.hindsight.as_ref() != Some(new)) {
+        let hindsight = self.hindsight(step, &transition);
+        match hindsight.filter(|new| step.incident.hindsight.as_ref() != Some(new)) {
             Some(hindsight) => Transition::Note(Note::Hindsight(hindsight)),
             None => transition,
         }
@@ -52,7 +36,7 @@ impl Engine {
             } if matches!(step.incident.phase, Phase::Open | Phase::Proposed) => Some(message),
             _ => return None,
         };
-        let record = self.with_case(step, self.history_at_head(step.incident)?, Record::of)?;
+        let record = self.with_case(step, self.history_at_head(step)?, Record::of)?;
         // A deadline escalates too, without a decision.
         let is_followed = match (&record.decided, escalation) {
             (Decided::Plan(_), None) => true,
@@ -68,18 +52,18 @@ impl Engine {
         let Transition::End { outcome, .. } = transition else {
             return None;
         };
-        if self.view.format < TROUBLE_FORMAT {
+        if step.state.format < TROUBLE_FORMAT {
             return None;
         }
         if incident.committed.is_some() {
-            return self.grade_repair(step, *outcome);
+            return step.grade_repair(*outcome);
         }
         let ends_without_repair =
             matches!(outcome, OutcomeKind::Recovered | OutcomeKind::Superseded);
         let plan = incident.plan.as_ref().filter(|_| ends_without_repair)?;
         let (grade, message) = match self.by_hand(step, plan) {
             Some(message) => (Grade::Right, message),
-            None if *outcome == OutcomeKind::Recovered && self.is_untouched(step) => (
+            None if *outcome == OutcomeKind::Recovered && step.is_untouched() => (
                 Grade::Wrong,
                 "the trouble passed without a commit".to_owned(),
             ),
@@ -94,22 +78,28 @@ impl Engine {
     }
 
     fn by_hand(&self, step: &Step<'_>, plan: &Plan) -> Option<String> {
-        let fleet = &self.effective.get(&step.incident.repository)?.fleet;
-        let history = self.history_at_head(step.incident)?;
+        let fleet = &step.sources.effective.get(&step.incident.repository)?.fleet;
+        let history = self.history_at_head(step)?;
         done_by_hand(plan, step.application, fleet, history)
     }
 
-    /// Whether the trouble is over with the files that it began with. A proposal that gives way to another one still has its signal.
-    fn is_untouched(&self, step: &Step<'_>) -> bool {
-        let incident = step.incident;
-        incident.class.signal().is_none_or(|class| {
-            self.still_says(step.now, incident, class) == Some(false)
-                && self.head_tree(step.application).as_ref() == Some(&incident.suspect_tree)
-        })
+    fn history_at_head(&self, step: &Step<'_>) -> Option<&History> {
+        let history = self.history.as_ref()?;
+        (history.to == step.head()?).then_some(history)
     }
+}
 
-    fn history_at_head(&self, incident: &Incident) -> Option<&History> {
-        let history = self.cases.get(&incident.id)?.history.as_ref()?;
-        (history.to == self.head_of(incident)?).then_some(history)
+impl Step<'_> {
+    /// Whether the trouble is over with the files that it began with. A proposal that gives way to another one still has its signal.
+    fn is_untouched(&self) -> bool {
+        let incident = self.incident;
+        incident.class.signal().is_none_or(|class| {
+            still_says(self.state, self.now, incident, class) == Some(false)
+                && self
+                    .sources
+                    .head_tree(self.state, self.application)
+                    .as_ref()
+                    == Some(&incident.suspect_tree)
+        })
     }
 }

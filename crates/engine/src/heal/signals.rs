@@ -1,12 +1,13 @@
 //! Incidents that metrics open: a surge of load and its end, memory that is nearly full.
 
-use super::{Step, end};
-use crate::Engine;
-use crate::effect::Effect;
+use super::{Healer, Remediation, Step, end};
+use crate::deployed::{DeployPhase, Deployed, value_of};
+use crate::facts::Facts;
+use crate::fleet::Rendered;
 use crate::intent::Intent;
-use crate::pods::value_of;
-use crate::source::Rendered;
-use regraft_model::finding::{SyncState, TargetStatus};
+use crate::member::MemberState;
+use crate::outbox::Outbox;
+use regraft_model::finding::TargetStatus;
 use regraft_model::id::TargetKey;
 use regraft_model::incident::{Class, Incident, OutcomeKind};
 use regraft_model::plan::{Adjustment, Plan};
@@ -19,29 +20,29 @@ use regraft_state::command::{Command, Fault, Transition};
 /// A value that somebody takes back within this time was not wanted. Later, plans have changed.
 pub(super) const UNWANTED_WITHIN: Seconds = Seconds(24 * 3600);
 
-impl Engine {
+impl Healer {
     /// Opens an incident, or joins one, for what the metrics of a target say.
     pub(crate) fn open_for_signals(
         &mut self,
-        now: Timestamp,
+        facts: Facts<'_>,
         status: &TargetStatus,
-        effects: &mut Vec<Effect>,
+        out: &mut Outbox,
     ) {
         if status.signals.as_ref().is_none_or(Vec::is_empty) && status.notices.is_empty() {
             return;
         }
         let name = &status.key.application;
-        let parts = (status.applied.clone(), self.application(name).cloned());
+        let parts = (Deployed::of(status).inputs, facts.sources.application(name));
         let (Some(applied), Some(application)) = parts else {
             return;
         };
-        let Some(head) = self.view.heads.get(&application.repository) else {
+        let Some(head) = facts.state.heads.get(&application.repository) else {
             return;
         };
         let branch = head.branch.clone();
         for &class in SignalClass::ALL {
             let told = status.signals_of(class).into_iter().flatten();
-            let told = told.filter(|signal| is_due(now, signal));
+            let told = told.filter(|signal| is_due(facts.now, signal));
             let signals: Vec<Signal> = told.cloned().collect();
             let scaling = &application.policy.scaling;
             let can_wait = match class {
@@ -50,12 +51,12 @@ impl Engine {
                 | SignalClass::LoadAhead
                 | SignalClass::Scheduled => scaling.limit <= 1,
                 SignalClass::SurgeOver | SignalClass::AheadOver => {
-                    !self.is_over_everywhere(status, class)
+                    !is_over_everywhere(facts.state, status, class)
                 }
                 SignalClass::OutOfMemory => scaling.memory <= 1,
                 _ => false,
             };
-            if signals.is_empty() || can_wait || self.is_known(status, class, &signals) {
+            if signals.is_empty() || can_wait || is_known(facts.state, status, class, &signals) {
                 continue;
             }
             let patience = super::patience(&application.policy);
@@ -71,102 +72,49 @@ impl Engine {
                 signals,
                 member: status.member,
                 fence: status.fence,
-                deadline: now.plus(patience),
+                deadline: facts.now.plus(patience),
             };
-            self.add_alerts(now, &mut fault);
+            self.add_alerts(facts.now, &mut fault);
             let command = Command::OpenIncident(fault);
-            self.propose(now, Intent::Open(status.key.clone()), command, effects);
+            out.propose(facts.now, Intent::Open(status.key.clone()), command);
         }
     }
+}
 
-    /// Whether no other cluster of an application is paused or says that its surge goes on: the replicas are for all of them.
-    /// Where nobody can tell, the guards wait, and then a person is asked.
-    fn is_over_everywhere(&self, status: &TargetStatus, class: SignalClass) -> bool {
-        let all = self
-            .assignments_of(&status.key.application)
-            .map(|it| &it.target);
-        let mut others = all.filter(|it| **it != status.key);
-        others.all(|target| {
-            let told = self.view.statuses.get(target);
-            told.is_some_and(|told| {
-                let mut signals = told.signals.iter().flatten();
-                told.sync.state != SyncState::Suspended
-                    && (told.signals.is_none() || signals.any(|it| it.says(class)))
-            })
-        })
-    }
-
-    /// Whether an incident is open for it here, or people were told and it never stopped since.
-    fn is_known(&self, status: &TargetStatus, class: SignalClass, signals: &[Signal]) -> bool {
-        let all = self.view.incidents.values();
-        let same = all.filter(|incident| {
-            incident.application == status.key.application && incident.class == Class::Signal(class)
-        });
-        let (open, ended): (Vec<&Incident>, Vec<&Incident>) = same.partition(|it| it.is_open());
-        let is_in_hand = |incident: &&Incident| {
-            incident.signals.contains_key(&status.key.cluster) || incident.committed.is_some()
-        };
-        // The target itself knows which operations regraft has left to people.
-        let may_be_told = class != SignalClass::OperationOver;
-        let is_told = |signal: &Signal| may_be_told && ended.iter().any(|it| has_told(it, signal));
-        open.iter().any(is_in_hand) || signals.iter().all(is_told)
-    }
-
+impl Remediation {
     /// The revision to look for what brought a leak from; none where no commit did, or where that is too far away.
     pub(super) fn before_leak(&self, step: &Step<'_>) -> Option<Revision> {
         let (incident, application) = (step.incident, step.application);
-        let memory = self.cases.get(&incident.id);
+
         let is_leak = incident.class.signal() == Some(SignalClass::Leak);
-        if !is_leak || memory.is_some_and(|it| it.is_far) {
+        if !is_leak || self.is_far {
             return None;
         }
-        let fleet = &self.effective.get(&application.repository)?.fleet;
+        let fleet = &step.sources.effective.get(&application.repository)?.fleet;
         let clusters = fleet.active_clusters(application);
         let statuses = clusters.map(|cluster| {
             let key = TargetKey::new(&application.name, cluster);
-            self.view.statuses.get(&key)
+            step.state.statuses.get(&key)
         });
         let before = before_leak(step.now, statuses)?;
         Some(before.verified.revision)
-    }
-
-    /// Whether metrics still say what opened an incident; none where nobody can tell.
-    pub(super) fn still_says(
-        &self,
-        now: Timestamp,
-        incident: &Incident,
-        class: SignalClass,
-    ) -> Option<bool> {
-        let mut is_known = true;
-        for cluster in incident.signals.keys() {
-            let key = TargetKey::new(&incident.application, cluster);
-            let status = self.view.statuses.get(&key);
-            let signals = status.and_then(|it| it.signals_of(class));
-            match signals.map(|mut all| all.any(|it| is_due(now, it))) {
-                Some(true) => return Some(true),
-                Some(false) => {}
-                None => is_known = false,
-            }
-        }
-        is_known.then_some(false)
     }
 
     /// Whether what metrics said is over before anything was done about it.
     pub(super) fn passed(&mut self, step: &Step<'_>, class: SignalClass) -> Option<Transition> {
         let Step { now, incident, .. } = *step;
         // Where nobody can tell, it may hold.
-        let holds = self.still_says(now, incident, class) != Some(false);
-        let memory = self.cases.get_mut(&incident.id)?;
+        let holds = still_says(step.state, now, incident, class) != Some(false);
         if holds {
-            memory.calm_since = None;
+            self.calm_since = None;
             return None;
         }
-        let since = *memory.calm_since.get_or_insert(now);
+        let since = *self.calm_since.get_or_insert(now);
         if now < since.plus(step.application.policy.confirm_for) {
             return None;
         }
         let message = match class {
-            _ if self.is_tested(now, incident) => "somebody runs a load test",
+            _ if step.is_tested() => "somebody runs a load test",
             SignalClass::Surge => "the load is as usual again",
             SignalClass::AtMaximum => "the autoscaler has pods enough again",
             SignalClass::SurgeOver => "the load came back",
@@ -180,50 +128,105 @@ impl Engine {
         };
         Some(end(OutcomeKind::Recovered, message.to_owned(), vec![]))
     }
+}
 
+impl Step<'_> {
     /// Whether a workload of an incident has a load test that a person announced.
-    fn is_tested(&self, now: Timestamp, incident: &Incident) -> bool {
-        let mut signals = incident.signals.iter();
+    fn is_tested(&self) -> bool {
+        let mut signals = self.incident.signals.iter();
         signals.any(|(cluster, all)| {
-            let observed = self.observed.get(cluster);
-            let tested = |it: &Signal| observed?.load_test(now, &it.workload);
+            let observed = self.cache.observed.get(cluster);
+            let tested = |it: &Signal| observed?.load_test(self.now, &it.workload);
             all.iter().any(|it| tested(it).is_some())
         })
     }
-
-    /// Whether a person took a change of one value back: Git has the old one, and the change was ours and the newest.
-    pub(super) fn is_taken_back(
-        &self,
-        now: Timestamp,
-        committed_at: Timestamp,
-        change: &Adjustment,
-        rendered: &Rendered,
-    ) -> bool {
-        // Only a plan that led to the value that is there explains it.
-        let explains = |plan: &Plan| {
-            let mut changes = plan.action.adjustments().into_iter();
-            changes.any(|it| {
-                (&it.object, &it.field, &it.to) == (&change.object, &change.field, &change.from)
-            })
-        };
-        let is_newer = |other: &&Incident| {
-            // A commit of ours may be pushed that nobody has recorded yet.
-            let is_on_its_way = other.committed_at.is_none() && other.is_open();
-            let on_its_way = other.plan.iter().filter(|_| is_on_its_way);
-            let newer = other.repairs().filter(|it| it.at > committed_at);
-            other.application == rendered.application.name
-                && newer.map(|it| it.plan).chain(on_its_way).any(explains)
-        };
-        now < committed_at.plus(UNWANTED_WITHIN)
-            && value_of(rendered, change).as_ref() == Some(&change.from)
-            && !self.view.incidents.values().any(|it| is_newer(&it))
-    }
 }
 
-/// Whether Git still has the value that a plan gave it; none of a rollback.
-pub(crate) fn is_adjusted(plan: &Plan, rendered: &Rendered) -> Option<bool> {
-    let change = plan.action.adjustment()?;
-    Some(value_of(rendered, &change).as_ref() == Some(&change.to))
+/// Whether no other cluster of an application is paused or says that its surge goes on: the replicas are for all of them.
+/// Where nobody can tell, the guards wait, and then a person is asked.
+fn is_over_everywhere(state: &MemberState, status: &TargetStatus, class: SignalClass) -> bool {
+    let all = state
+        .assignments_of(&status.key.application)
+        .map(|it| &it.target);
+    let mut others = all.filter(|it| **it != status.key);
+    others.all(|target| {
+        let told = state.statuses.get(target);
+        told.is_some_and(|told| {
+            let mut signals = told.signals.iter().flatten();
+            Deployed::of(told).phase != DeployPhase::Suspended
+                && (told.signals.is_none() || signals.any(|it| it.says(class)))
+        })
+    })
+}
+
+/// Whether an incident is open for it here, or people were told and it never stopped since.
+fn is_known(
+    state: &MemberState,
+    status: &TargetStatus,
+    class: SignalClass,
+    signals: &[Signal],
+) -> bool {
+    let all = state.incidents.values();
+    let same = all.filter(|incident| {
+        incident.application == status.key.application && incident.class == Class::Signal(class)
+    });
+    let (open, ended): (Vec<&Incident>, Vec<&Incident>) = same.partition(|it| it.is_open());
+    let is_in_hand = |incident: &&Incident| {
+        incident.signals.contains_key(&status.key.cluster) || incident.committed.is_some()
+    };
+    // The target itself knows which operations regraft has left to people.
+    let may_be_told = class != SignalClass::OperationOver;
+    let is_told = |signal: &Signal| may_be_told && ended.iter().any(|it| has_told(it, signal));
+    open.iter().any(is_in_hand) || signals.iter().all(is_told)
+}
+
+/// Whether metrics still say what opened an incident; none where nobody can tell.
+pub(super) fn still_says(
+    state: &MemberState,
+    now: Timestamp,
+    incident: &Incident,
+    class: SignalClass,
+) -> Option<bool> {
+    let mut is_known = true;
+    for cluster in incident.signals.keys() {
+        let key = TargetKey::new(&incident.application, cluster);
+        let status = state.statuses.get(&key);
+        let signals = status.and_then(|it| it.signals_of(class));
+        match signals.map(|mut all| all.any(|it| is_due(now, it))) {
+            Some(true) => return Some(true),
+            Some(false) => {}
+            None => is_known = false,
+        }
+    }
+    is_known.then_some(false)
+}
+
+/// Whether a person took a change of one value back: Git has the old one, and the change was ours and the newest.
+pub(super) fn is_taken_back(
+    state: &MemberState,
+    now: Timestamp,
+    committed_at: Timestamp,
+    change: &Adjustment,
+    rendered: &Rendered,
+) -> bool {
+    // Only a plan that led to the value that is there explains it.
+    let explains = |plan: &Plan| {
+        let mut changes = plan.action.adjustments().into_iter();
+        changes.any(|it| {
+            (&it.object, &it.field, &it.to) == (&change.object, &change.field, &change.from)
+        })
+    };
+    let is_newer = |other: &&Incident| {
+        // A commit of ours may be pushed that nobody has recorded yet.
+        let is_on_its_way = other.committed_at.is_none() && other.is_open();
+        let on_its_way = other.plan.iter().filter(|_| is_on_its_way);
+        let newer = other.repairs().filter(|it| it.at > committed_at);
+        other.application == rendered.application.name
+            && newer.map(|it| it.plan).chain(on_its_way).any(explains)
+    };
+    now < committed_at.plus(UNWANTED_WITHIN)
+        && value_of(rendered, change).as_ref() == Some(&change.from)
+        && !state.incidents.values().any(|it| is_newer(&it))
 }
 
 /// Whether an incident that ended left a signal to people. One with a plan was about the workload of that plan.

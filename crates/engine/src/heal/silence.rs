@@ -6,7 +6,6 @@
 //! delays no page.
 
 use super::{Step, patience, wait};
-use crate::Engine;
 use crate::alerts::{Alertmanager, Hold, HoldKind, repair_hold};
 use regraft_model::config::Policy;
 use regraft_model::incident::{self, Incident, Phase};
@@ -46,19 +45,15 @@ pub fn is_silenced(incident: &Incident) -> bool {
     incident.phase == Phase::Open && was_silenced(incident)
 }
 
-impl Engine {
+impl Step<'_> {
     /// Why the Alertmanagers hold an incident's repair now.
-    pub(super) fn alert_hold(&self, step: &Step<'_>, plan: Option<&Plan>) -> Option<Hold> {
-        let (alertmanagers, view) = (&self.alertmanagers, &self.view);
-        repair_hold(alertmanagers, step.now, view, step.incident, plan)
+    pub(super) fn alert_hold(&self, plan: Option<&Plan>) -> Option<Hold> {
+        let (alertmanagers, view) = (&self.alertmanagers, self.state);
+        repair_hold(alertmanagers, self.now, view, self.incident, plan)
     }
 
     /// Breaks with the step that takes the place of a decision.
-    pub(super) fn hold_back(
-        &self,
-        step: &mut Step<'_>,
-        decision: &Decision,
-    ) -> ControlFlow<Option<Transition>> {
+    pub(super) fn hold_back(&mut self, decision: &Decision) -> ControlFlow<Option<Transition>> {
         let plan = match decision {
             // What has happened in Git is true under a silence too.
             Decision::AlreadyCommitted { .. } | Decision::Superseded { .. } => {
@@ -67,32 +62,28 @@ impl Engine {
             Decision::Act(plan) => Some(&**plan),
             Decision::Try(_) | Decision::Wait { .. } | Decision::Escalate { .. } => None,
         };
-        self.heed_holds(step, plan)
+        self.heed_holds(plan)
     }
 
     /// Without a history there is no decision. The deadline must still start again when the silence ends.
-    pub(super) fn follow_silence(&self, step: &mut Step<'_>) -> Option<Transition> {
-        if !is_silenced(step.incident) {
+    pub(super) fn follow_silence(&mut self) -> Option<Transition> {
+        if !is_silenced(self.incident) {
             return None;
         }
-        self.heed_holds(step, None).break_value().flatten()
+        self.heed_holds(None).break_value().flatten()
     }
 
-    fn heed_holds(
-        &self,
-        step: &mut Step<'_>,
-        plan: Option<&Plan>,
-    ) -> ControlFlow<Option<Transition>> {
-        let (incident, was_silenced) = (step.incident, was_silenced(step.incident));
-        let deadline = deadline(incident, &step.application.policy);
-        ControlFlow::Break(match self.alert_hold(step, plan) {
+    fn heed_holds(&mut self, plan: Option<&Plan>) -> ControlFlow<Option<Transition>> {
+        let (incident, was_silenced) = (self.incident, was_silenced(self.incident));
+        let deadline = deadline(incident, &self.application.policy);
+        ControlFlow::Break(match self.alert_hold(plan) {
             Some(hold) if hold.kind == HoldKind::Silenced => {
                 let message = waits_for(&hold);
                 let is_news = !was_silenced || incident.waits_for != message;
                 is_news.then(|| told(SILENCED, message, guard(hold, deadline)))
             }
             Some(hold) if hold.kind == HoldKind::Starting && was_silenced => None,
-            _ if self.may_be_silenced(step.now, incident) => None,
+            _ if self.may_be_silenced() => None,
             _ if was_silenced => {
                 let guard = GuardResult {
                     guard: Guard::Suspended,
@@ -103,7 +94,7 @@ impl Engine {
                 Some(told(UNSILENCED, message, guard))
             }
             Some(hold) if plan.is_some() => {
-                wait(step, waits_for(&hold), vec![guard(hold, deadline)])
+                wait(self, waits_for(&hold), vec![guard(hold, deadline)])
             }
             _ => return ControlFlow::Continue(()),
         })
@@ -111,17 +102,18 @@ impl Engine {
 
     /// Whether the incident has recorded a silence that has not run out, and this member has had no answer since. A member that
     /// starts while Alertmanager is down knows the silence only from there.
-    fn may_be_silenced(&self, now: Timestamp, incident: &Incident) -> bool {
-        let Some(silenced) = newest_step(incident).filter(|_| is_silenced(incident)) else {
+    fn may_be_silenced(&self) -> bool {
+        let Some(silenced) = newest_step(self.incident).filter(|_| is_silenced(self.incident))
+        else {
             return false;
         };
-        let lasts = |it: &GuardResult| matches!(it.answer, Answer::Wait(until) if now < until);
+        let lasts = |it: &GuardResult| matches!(it.answer, Answer::Wait(until) if self.now < until);
         let is_unheard = |it: &Alertmanager| {
             it.is_source_of(&silenced.message)
-                && it.problem(now).is_some()
+                && it.problem(self.now).is_some()
                 && it.answer().at < silenced.at
         };
-        incident.guards.iter().any(lasts) && self.alertmanagers.iter().any(is_unheard)
+        self.incident.guards.iter().any(lasts) && self.alertmanagers.iter().any(is_unheard)
     }
 }
 

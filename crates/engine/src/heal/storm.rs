@@ -6,7 +6,7 @@
 
 use super::commit::noted;
 use super::{DECIDE_AGAIN_MS, Step, count_guards, end, patience};
-use crate::Engine;
+use crate::planted;
 use crate::planted::Bug;
 use regraft_model::config::Policy;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
@@ -21,43 +21,42 @@ const HELD_MAX: Seconds = Seconds(7 * 24 * 3600);
 /// Longest pause before a held incident names the failing workloads anew. Each text is a step, and an incident keeps few.
 const RETELL_MAX_MS: i64 = 600_000;
 
-impl Engine {
+impl Step<'_> {
     /// The storm that keeps an incident from its repair, if there is one.
-    pub(super) fn storm(&self, step: &Step<'_>) -> Option<Storm> {
-        let (statuses, policy) = self.storm_inputs(&step.application.policy);
-        storm_against(step.incident, &statuses, &policy, step.now)
-            .filter(|_| !self.is_planted(Bug::StormIgnored))
+    pub(super) fn storm(&self) -> Option<Storm> {
+        let (statuses, policy) = planted::storm_inputs(self.state, &self.application.policy);
+        storm_against(self.incident, &statuses, &policy, self.now)
+            .filter(|_| !self.state.is_planted(Bug::StormIgnored))
     }
 
     /// Records that the storm that holds an incident is over. Nothing is decided while that is not known.
-    pub(super) fn release_after_storm(&self, step: &Step<'_>) -> ControlFlow<Option<Transition>> {
-        if !is_held(step.incident) || self.storm(step).is_some() {
+    pub(super) fn release_after_storm(&self) -> ControlFlow<Option<Transition>> {
+        if !is_held(self.incident) || self.storm().is_some() {
             return ControlFlow::Continue(());
         }
-        let is_over = !storm_may_last(&self.view.statuses, &step.application.policy, step.now);
+        let is_over = !storm_may_last(&self.state.statuses, &self.application.policy, self.now);
         let message = "a new decision: the storm is over";
         ControlFlow::Break(is_over.then(|| noted(STORM_OVER, message.to_owned())))
     }
 
     /// Records that a storm holds an incident. A storm keeps changing, so the pauses between new texts double.
     pub(super) fn hold_for_storm(
-        &self,
-        step: &mut Step<'_>,
+        &mut self,
         message: String,
         guards: Vec<GuardResult>,
     ) -> Option<Transition> {
-        let incident = step.incident;
-        if self.is_planted(Bug::StormIsFinal) {
+        let incident = self.incident;
+        if self.state.is_planted(Bug::StormIsFinal) {
             return Some(end(OutcomeKind::Escalated, message, incident.blamed()));
         }
         let last = incident.steps.last();
         let is_too_soon = last.is_some_and(|last| {
             let held_ms = last.at.millis_since(incident.phase_since);
             let pause_ms = held_ms.clamp(DECIDE_AGAIN_MS, RETELL_MAX_MS);
-            last.reason == STORM_HOLD && step.now.millis_since(last.at) < pause_ms
+            last.reason == STORM_HOLD && self.now.millis_since(last.at) < pause_ms
         });
         if !is_held(incident) {
-            count_guards(&guards, step.effects);
+            count_guards(&guards, self.out);
         } else if is_too_soon || incident.waits_for == message {
             return None;
         }

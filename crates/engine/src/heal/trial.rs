@@ -1,10 +1,10 @@
 //! Asks the edge for the trial builds that a decision needs, and keeps them while the head stays.
 
-use super::{DECIDE_AGAIN_MS, Step, wait};
-use crate::Engine;
+use super::{DECIDE_AGAIN_MS, Remediation, Step, wait};
 use crate::effect::Effect;
+use crate::outbox::Outbox;
 use regraft_model::git::History;
-use regraft_model::{Edit, IncidentId, Revision, Timestamp};
+use regraft_model::{Edit, Revision, Timestamp};
 use regraft_remedy::{Trial, TrialRequest, Trials, diff_hash};
 use regraft_state::command::Transition;
 
@@ -27,14 +27,14 @@ pub(super) struct Tried {
     failure: Option<String>,
 }
 
-impl Engine {
+impl Remediation {
     /// The trials on the tip of a history; none if a decision needs none.
     pub(super) fn trials(&self, step: &Step<'_>, history: &History) -> Option<&Trials> {
-        let tried = self.cases.get(&step.incident.id).map(|it| &it.tried);
-        if let Some(tried) = tried.filter(|it| it.parent == history.to) {
-            return Some(&tried.trials);
+        if self.tried.parent == history.to {
+            return Some(&self.tried.trials);
         }
-        let snapshot = self
+        let snapshot = step
+            .sources
             .tracked
             .get(&step.incident.repository)?
             .snapshot
@@ -45,9 +45,9 @@ impl Engine {
     /// Asks for one trial at a time.
     pub(super) fn try_out(&mut self, step: &mut Step<'_>, edits: Vec<Edit>) -> Option<Transition> {
         let (now, incident, application) = (step.now, step.incident, step.application);
-        let parent = self.head_of(incident)?;
-        let fleet = &self.effective.get(&incident.repository)?.fleet;
-        let tried = &mut self.cases.get_mut(&incident.id)?.tried;
+        let parent = step.head()?;
+        let fleet = &step.sources.effective.get(&incident.repository)?.fleet;
+        let tried = &mut self.tried;
         if tried.parent != parent {
             *tried = Tried {
                 parent: parent.clone(),
@@ -74,7 +74,7 @@ impl Engine {
             parent,
             edits,
         };
-        step.effects.push(Effect::Try {
+        step.out.push(Effect::Try {
             incident: incident.id.clone(),
             request: Box::new(request),
         });
@@ -84,15 +84,14 @@ impl Engine {
     pub(crate) fn tried(
         &mut self,
         now: Timestamp,
-        id: &IncidentId,
         request: &TrialRequest,
         outcome: Result<Box<Trial>, String>,
+        out: &mut Outbox,
     ) {
-        let memory = self.cases.get_mut(id);
-        let Some(memory) = memory.filter(|it| it.tried.parent == request.parent) else {
+        if self.tried.parent != request.parent {
             return;
-        };
-        let tried = &mut memory.tried;
+        }
+        let tried = &mut self.tried;
         (tried.ask_at, tried.failure) = match outcome {
             Ok(trial) => {
                 tried.trials.insert(diff_hash(&request.edits), *trial);
@@ -100,7 +99,7 @@ impl Engine {
             }
             Err(reason) => (Timestamp(now.0 + DECIDE_AGAIN_MS), Some(reason)),
         };
-        memory.decide_at = now;
-        self.dirty.everything = true;
+        self.decide_at = now;
+        out.queue.everything = true;
     }
 }

@@ -4,19 +4,21 @@ use super::commit::noted;
 use super::decide::answers_well;
 use super::ladder::{climb, has_next_rung, is_step_back};
 use super::operation::operation_of;
-use super::signals::is_adjusted;
-use super::{Step, end};
-use crate::Engine;
-use crate::effect::{Effect, prevented};
+use super::signals::is_taken_back;
+use super::{Remediation, Step, end};
+use crate::assess::well_since_for;
+use crate::deployed::{DeployPhase, Deployed, is_adjusted, runs_on};
+use crate::facts::Facts;
+use crate::fleet::{Rendered, Sources};
 use crate::intent::Intent;
+use crate::member::MemberState;
+use crate::outbox::Outbox;
 use crate::planted::Bug;
-use crate::source::Rendered;
-use regraft_diff::prune::NEEDS_CONFIRMATION;
 use regraft_model::InvariantId;
 use regraft_model::config::Application;
-use regraft_model::finding::{Finding, SyncState};
+use regraft_model::finding::Finding;
 use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
+use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::measure::SCRAPES;
 use regraft_model::plan::Plan;
 use regraft_model::source::{Revision, SourceTree, TreeId};
@@ -29,30 +31,34 @@ use std::collections::BTreeMap;
 /// How far ahead of this member's clock a leader's stamp may be and still be taken for a difference of good clocks.
 const MAX_CLOCK_SKEW: Seconds = Seconds(60);
 
-impl Engine {
+impl Remediation {
     /// Waits until the repair is applied and healthy everywhere for the window.
     pub(super) fn step_committed(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let (now, incident, application) = (step.now, step.incident, step.application);
         let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
-        if let Some(lock) = self.view.locks.get(&incident.id).cloned() {
+        if let Some(lock) = step.state.locks.get(&incident.id).cloned() {
             self.keep_lock(step, &lock);
         }
         if operation_of(plan).is_some() {
             return self.step_operation(step, plan, committed);
         }
-        if self.head_of(incident)? == plan.parent {
+        if step.head()? == plan.parent {
             return None;
         }
-        let tree = self.head_tree(application)?;
-        let is_back = self.rendered.get(&application.name).is_some_and(|it| {
-            it.tree == tree && self.is_put_back(now, plan, incident.phase_since, it)
-        });
+        let tree = step.sources.head_tree(step.state, application)?;
+        let is_back = step
+            .sources
+            .rendered
+            .get(&application.name)
+            .is_some_and(|it| {
+                it.tree == tree && is_put_back(step.state, now, plan, incident.phase_since, it)
+            });
         if (tree == incident.suspect_tree && incident.attempts.is_empty()) || is_back {
             // A person put it back: `look_for_vetoes` says so, this is no failure of ours.
             return None;
         }
         // Other commits to the application's folder do not matter while the repaired workloads run on what was restored.
-        let rendered = self.rendered.get(&application.name);
+        let rendered = step.sources.rendered.get(&application.name);
         let as_restored = rendered
             .filter(|rendered| rendered.tree == tree)
             .is_some_and(|rendered| {
@@ -60,9 +66,9 @@ impl Engine {
                     .unwrap_or_else(|| runs_on(&plan.undoes().restored_inputs, rendered))
             });
         if as_restored || self.stands(step, &tree)? {
-            return self.repaired(step, plan, committed, tree);
+            return step.repaired(plan, committed, tree);
         }
-        if self.is_being_read(application, &tree) {
+        if is_being_read(step.sources, application, &tree) {
             // Its files tell whether it puts back what we replaced.
             return None;
         }
@@ -73,21 +79,40 @@ impl Engine {
         Some(end(OutcomeKind::Superseded, message, vec![]))
     }
 
+    /// Whether the application's files at the head are those that our commit made; none while that is not known.
+    fn stands(&mut self, step: &mut Step<'_>, tree: &TreeId) -> Option<bool> {
+        let incident = step.incident;
+        let committed = incident.committed.clone()?;
+        let is_ours = step.head()? == committed;
+        if is_ours {
+            self.repaired = Some(tree.clone());
+        }
+        if let Some(repaired) = &self.repaired {
+            return Some(repaired == tree);
+        }
+        if self.no_history.take().is_some() {
+            // The head does not come from our commit, or is far away from it.
+            return Some(false);
+        }
+        let history = self.history_since(step, committed)?;
+        let stands = have_same_files(&history.base, &history.tip);
+        if stands {
+            self.repaired = Some(tree.clone());
+        }
+        Some(stands)
+    }
+}
+
+impl Step<'_> {
     /// Whether what the repair made of the application helped, as every cluster of it shows; none while one does not.
-    fn repaired(
-        &self,
-        step: &Step<'_>,
-        plan: &Plan,
-        committed: &Revision,
-        tree: TreeId,
-    ) -> Option<Transition> {
+    fn repaired(&self, plan: &Plan, committed: &Revision, tree: TreeId) -> Option<Transition> {
         let Step {
             now,
             incident,
             application,
             ..
-        } = *step;
-        let fleet = self.effective.get(&application.repository);
+        } = *self;
+        let fleet = self.sources.effective.get(&application.repository);
         let clusters = fleet.map(|it| it.fleet.active_clusters(application).cloned());
         let mut clusters: Vec<ClusterName> = clusters.into_iter().flatten().collect();
         if !application.order.is_nothing() {
@@ -106,9 +131,9 @@ impl Engine {
         };
         for cluster in &clusters {
             let key = TargetKey::new(&application.name, cluster);
-            let status = self.view.statuses.get(&key)?;
-            let applied = status.applied.as_ref();
-            let applied = applied.filter(|applied| applied.tree == tree)?;
+            let status = self.state.statuses.get(&key)?;
+            let deployed = Deployed::of(status);
+            let applied = deployed.inputs.filter(|applied| applied.tree == tree)?;
             if is_step_back(incident, plan) {
                 continue;
             }
@@ -116,43 +141,45 @@ impl Engine {
                 if has_next_rung(incident) {
                     let (workload, class) = (&finding.symptom.workload, finding.symptom.class);
                     return Some(climb(
-                        step,
+                        self,
                         &format!("{workload} fails with {class} in {cluster}"),
                     ));
                 }
-                let message = self.why_not_helped(committed, cluster, incident, finding);
-                let closed = self.closed_by(incident, tree);
+                let message = why_not_helped(self.sources, committed, cluster, incident, finding);
+                let closed = closed_by(self.state, incident, tree);
                 return Some(end(OutcomeKind::Escalated, message, closed));
             }
             // What left Git before the repair and waits for a person holds up nothing of it.
             let deletes = plan.edits.iter().any(|edit| edit.after.is_none());
-            let is_asked = status.sync.reason == NEEDS_CONFIRMATION && !deletes;
+            let is_asked = deployed.awaits_pruning && !deletes;
             let patience = committed_at.plus(application.policy.confirm_for);
-            if status.sync.state == SyncState::Blocked && !is_asked && now >= patience {
+            if let DeployPhase::Blocked(obstacle) = deployed.phase
+                && !is_asked
+                && now >= patience
+            {
                 // Only a person can go on: nobody else's repair has to wait for that.
                 let message = format!(
-                    "{} is committed, but {cluster} cannot follow it: {}",
-                    committed.short(),
-                    status.sync.message
+                    "{} is committed, but {cluster} cannot follow it: {obstacle}",
+                    committed.short()
                 );
                 return Some(end(OutcomeKind::Escalated, message, vec![]));
             }
-            if status.sync.state != SyncState::Synced && !is_asked {
+            if !deployed.is_complete() && !is_asked {
                 return None;
             }
             if !answers_well(incident, cluster, status) {
                 return None;
             }
-            let well_since = crate::target::well_since_for(plan, status)?;
+            let well_since = well_since_for(plan, status)?;
             healthy_since = healthy_since.max(well_since).max(applied.at);
         }
         if is_step_back(incident, plan) {
-            return Some(climb(step, ""));
+            return Some(climb(self, ""));
         }
         if clusters.is_empty() || now < healthy_since.plus(application.policy.verify_for) {
             return None;
         }
-        if let Some(target) = self.other_in_trouble(plan, committed_at) {
+        if let Some(target) = other_in_trouble(self.state, plan, committed_at) {
             let message = format!("{target} to recover, which the commit repairs too");
             return (incident.waits_for != message).then(|| noted("Waiting", message));
         }
@@ -162,192 +189,150 @@ impl Engine {
             counted(clusters.len(), "cluster"),
             application.policy.verify_for
         );
-        let next = self.after_repair(step, plan, message)?;
-        let is_early = now < healthy_since.plus(self.rates_forget_after(incident));
+        let next = self.after_repair(plan, message)?;
+        let is_early = now < healthy_since.plus(rates_forget_after(self.sources, incident));
         let is_verified =
             matches!(next, Transition::End { outcome, .. } if outcome == OutcomeKind::Verified);
         (is_verified || !is_early).then_some(next)
     }
+}
 
-    /// For so long after a repair, rates still tell of the pods that it replaced. Scrapes and reads add an interval each.
-    fn rates_forget_after(&self, incident: &Incident) -> Seconds {
-        let is_measured = incident.class.signal().is_some_and(|it| it.is_measured());
-        let clusters = incident.signals.keys().filter(|_| is_measured);
-        let interval = clusters.map(|it| self.metrics_of(it).interval.0).max();
-        Seconds((SCRAPES + 2) * interval.unwrap_or_default())
+/// For so long after a repair, rates still tell of the pods that it replaced. Scrapes and reads add an interval each.
+fn rates_forget_after(sources: &Sources, incident: &Incident) -> Seconds {
+    let is_measured = incident.class.signal().is_some_and(|it| it.is_measured());
+    let clusters = incident.signals.keys().filter(|_| is_measured);
+    let interval = clusters.map(|it| sources.metrics_of(it).interval.0).max();
+    Seconds((SCRAPES + 2) * interval.unwrap_or_default())
+}
+
+/// A target of another repaired application whose trouble from before the commit goes on.
+fn other_in_trouble<'a>(
+    state: &'a MemberState,
+    plan: &Plan,
+    committed_at: Timestamp,
+) -> Option<&'a TargetKey> {
+    let others = &plan.undoes().also_restores;
+    let mut statuses = state.statuses.values();
+    let found = statuses.find(|status| {
+        let workloads = others
+            .get(&status.key.application)
+            .into_iter()
+            .flat_map(BTreeMap::keys);
+        workloads
+            .filter_map(|it| status.troubles.get(it))
+            .any(|it| it.since < committed_at)
+    });
+    found.map(|status| &status.key)
+}
+
+fn why_not_helped(
+    sources: &Sources,
+    committed: &Revision,
+    cluster: &ClusterName,
+    incident: &Incident,
+    finding: &Finding,
+) -> String {
+    let workload = &finding.symptom.workload;
+    let rendered = sources.rendered.get(&incident.application);
+    let mut objects = rendered.into_iter().flat_map(|it| &*it.objects);
+    let is_paused = objects.any(|it| it.key() == *workload && it.0["spec"]["paused"] == true);
+    let next = match is_paused {
+        true => "; Git pauses it, so Kubernetes keeps its pods as they are: take `spec.paused` out",
+        false => "",
+    };
+    let (committed, class) = (committed.short(), finding.symptom.class);
+    let scaled = incident.plan.as_ref().and_then(|plan| plan.action.scale());
+    match (incident.class.signal(), scaled) {
+        (None, _) => format!(
+            "{committed} is applied in {cluster}, and {workload} still fails with {class}; the commit stays, for it \
+             restores the last state that was verified{next}"
+        ),
+        (Some(_), Some(_)) => format!(
+            "{committed} is applied in {cluster}, and {workload} fails with {class}; its replicas stay until the load \
+             is gone"
+        ),
+        (Some(_), None) => format!(
+            "{committed} is applied in {cluster}, and {workload} fails with {class}; the commit stays"
+        ),
     }
+}
 
-    /// A target of another repaired application whose trouble from before the commit goes on.
-    fn other_in_trouble(&self, plan: &Plan, committed_at: Timestamp) -> Option<&TargetKey> {
-        let others = &plan.undoes().also_restores;
-        let mut statuses = self.view.statuses.values();
-        let found = statuses.find(|status| {
-            let workloads = others
-                .get(&status.key.application)
-                .into_iter()
-                .flat_map(BTreeMap::keys);
-            workloads
-                .filter_map(|it| status.troubles.get(it))
-                .any(|it| it.since < committed_at)
-        });
-        found.map(|status| &status.key)
+/// The files of an incident whose repair did not help. What the repair restored is not among them: it is good, and
+/// heals like any other when it fails later. Members of before format 3 cannot tell that from the failure that goes on.
+fn closed_by(state: &MemberState, incident: &Incident, restored: TreeId) -> Vec<TreeId> {
+    let mut closed = incident.blamed();
+    if state.format < TROUBLE_FORMAT {
+        closed.push(restored);
     }
+    closed
+}
 
-    /// The committed rollback that gave an application these inputs, with the digests of the workloads that it repairs. After
-    /// a bad commit to shared files, that may be the incident of another application.
-    pub(crate) fn rollback_of(
-        &self,
-        rendered: &Rendered,
-    ) -> Option<(&Incident, &BTreeMap<String, String>)> {
-        let name = &rendered.application.name;
-        let incidents = self.view.incidents.values();
-        incidents
-            .filter(|it| it.phase == Phase::Committed)
-            .find_map(|incident| {
-                let rollback = incident.plan.as_ref()?.undoes();
-                let restored = match incident.application == *name {
-                    true => &rollback.restored_inputs,
-                    false => rollback.also_restores.get(name)?,
-                };
-                runs_on(restored, rendered).then_some((incident, restored))
-            })
+/// Whether files, or what the repaired workloads run on, are again what the plan replaced.
+fn is_put_back(
+    state: &MemberState,
+    now: Timestamp,
+    plan: &Plan,
+    committed_at: Timestamp,
+    rendered: &Rendered,
+) -> bool {
+    match plan.action.adjustment() {
+        Some(change) => is_taken_back(state, now, committed_at, &change, rendered),
+        None => undone(plan, &rendered.files) || inputs_are_back(plan, &rendered.inputs),
     }
+}
 
-    fn why_not_helped(
-        &self,
-        committed: &Revision,
-        cluster: &ClusterName,
-        incident: &Incident,
-        finding: &Finding,
-    ) -> String {
-        let workload = &finding.symptom.workload;
-        let rendered = self.rendered.get(&incident.application);
-        let mut objects = rendered.into_iter().flat_map(|it| &*it.objects);
-        let is_paused = objects.any(|it| it.key() == *workload && it.0["spec"]["paused"] == true);
-        let next = match is_paused {
-            true => {
-                "; Git pauses it, so Kubernetes keeps its pods as they are: take `spec.paused` out"
-            }
-            false => "",
+/// Whether this member reads the application's files and has not read these yet.
+fn is_being_read(sources: &Sources, application: &Application, tree: &TreeId) -> bool {
+    let known = sources.rendered.get(&application.name);
+    known.is_some_and(|rendered| rendered.tree != *tree)
+        && !sources.unreadable_files.contains_key(&application.name)
+}
+
+/// Finds repairs of ours that somebody put back (I9).
+pub(super) fn look_for_vetoes(facts: Facts<'_>, out: &mut Outbox) {
+    if facts.state.is_planted(Bug::VetoForgotten) {
+        return;
+    }
+    let mut found = Vec::new();
+    let incidents = facts.state.incidents.values();
+    for (incident, repair) in incidents.flat_map(|it| it.repairs().map(move |repair| (it, repair)))
+    {
+        let (plan, committed) = (repair.plan, repair.committed);
+        let rendered = facts.sources.rendered.get(&incident.application);
+        let Some(rendered) = rendered.filter(|_| operation_of(plan).is_none()) else {
+            continue;
         };
-        let (committed, class) = (committed.short(), finding.symptom.class);
-        let scaled = incident.plan.as_ref().and_then(|plan| plan.action.scale());
-        match (incident.class.signal(), scaled) {
-            (None, _) => format!(
-                "{committed} is applied in {cluster}, and {workload} still fails with {class}; the commit stays, for it \
-                 restores the last state that was verified{next}"
-            ),
-            (Some(_), Some(_)) => format!(
-                "{committed} is applied in {cluster}, and {workload} fails with {class}; its replicas stay until the load \
-                 is gone"
-            ),
-            (Some(_), None) => format!(
-                "{committed} is applied in {cluster}, and {workload} fails with {class}; the commit stays"
-            ),
+        // Heads only move on: one that is neither the plan's parent nor our commit came after both.
+        let head = facts.state.heads.get(&incident.repository);
+        let later = head.is_some_and(|head| {
+            // Another branch never had our commit: nobody put anything back there.
+            head.branch == plan.branch
+                && head.revision != plan.parent
+                && head.revision != *committed
+                && head.frozen.is_none()
+        });
+        let current = facts
+            .sources
+            .application(&incident.application)
+            .and_then(|application| facts.sources.head_tree(facts.state, application))
+            .is_some_and(|tree| tree == rendered.tree);
+        if !later || !current || !is_put_back(facts.state, facts.now, plan, repair.at, rendered) {
+            continue;
+        }
+        let print = identity(plan);
+        if let (Some(head), false) = (head, facts.state.vetoes.contains_key(&print)) {
+            found.push((incident.id.clone(), print, head.revision.clone()));
         }
     }
-
-    /// The files of an incident whose repair did not help. What the repair restored is not among them: it is good, and
-    /// heals like any other when it fails later. Members of before format 3 cannot tell that from the failure that goes on.
-    fn closed_by(&self, incident: &Incident, restored: TreeId) -> Vec<TreeId> {
-        let mut closed = incident.blamed();
-        if self.view.format < TROUBLE_FORMAT {
-            closed.push(restored);
-        }
-        closed
-    }
-
-    /// Whether files, or what the repaired workloads run on, are again what the plan replaced.
-    fn is_put_back(
-        &self,
-        now: Timestamp,
-        plan: &Plan,
-        committed_at: Timestamp,
-        rendered: &Rendered,
-    ) -> bool {
-        match plan.action.adjustment() {
-            Some(change) => self.is_taken_back(now, committed_at, &change, rendered),
-            None => undone(plan, &rendered.files) || inputs_are_back(plan, &rendered.inputs),
-        }
-    }
-
-    /// Whether the application's files at the head are those that our commit made; none while that is not known.
-    fn stands(&mut self, step: &mut Step<'_>, tree: &TreeId) -> Option<bool> {
-        let incident = step.incident;
-        let committed = incident.committed.clone()?;
-        let is_ours = self.head_of(incident)? == committed;
-        let memory = self.cases.get_mut(&incident.id)?;
-        if is_ours {
-            memory.repaired = Some(tree.clone());
-        }
-        if let Some(repaired) = &memory.repaired {
-            return Some(repaired == tree);
-        }
-        if memory.no_history.take().is_some() {
-            // The head does not come from our commit, or is far away from it.
-            return Some(false);
-        }
-        let history = self.history_since(step, committed)?;
-        let stands = have_same_files(&history.base, &history.tip);
-        if let (true, Some(memory)) = (stands, self.cases.get_mut(&incident.id)) {
-            memory.repaired = Some(tree.clone());
-        }
-        Some(stands)
-    }
-
-    /// Whether this member reads the application's files and has not read these yet.
-    fn is_being_read(&self, application: &Application, tree: &TreeId) -> bool {
-        let known = self.rendered.get(&application.name);
-        known.is_some_and(|rendered| rendered.tree != *tree)
-            && !self.unreadable_files.contains_key(&application.name)
-    }
-
-    /// Finds repairs of ours that somebody put back (I9).
-    pub(super) fn look_for_vetoes(&mut self, now: Timestamp, effects: &mut Vec<Effect>) {
-        if self.is_planted(Bug::VetoForgotten) {
-            return;
-        }
-        let mut found = Vec::new();
-        let incidents = self.view.incidents.values();
-        for (incident, repair) in
-            incidents.flat_map(|it| it.repairs().map(move |repair| (it, repair)))
-        {
-            let (plan, committed) = (repair.plan, repair.committed);
-            let rendered = self.rendered.get(&incident.application);
-            let Some(rendered) = rendered.filter(|_| operation_of(plan).is_none()) else {
-                continue;
-            };
-            // Heads only move on: one that is neither the plan's parent nor our commit came after both.
-            let head = self.view.heads.get(&incident.repository);
-            let later = head.is_some_and(|head| {
-                // Another branch never had our commit: nobody put anything back there.
-                head.branch == plan.branch
-                    && head.revision != plan.parent
-                    && head.revision != *committed
-                    && head.frozen.is_none()
-            });
-            let current = self
-                .application(&incident.application)
-                .and_then(|application| self.head_tree(application))
-                .is_some_and(|tree| tree == rendered.tree);
-            if !later || !current || !self.is_put_back(now, plan, repair.at, rendered) {
-                continue;
-            }
-            let print = identity(plan);
-            if let (Some(head), false) = (head, self.view.vetoes.contains_key(&print)) {
-                found.push((incident.id.clone(), print, head.revision.clone()));
-            }
-        }
-        for (incident, fingerprint, revision) in found {
-            effects.push(prevented(InvariantId::I9));
-            let intent = Intent::Veto(incident.clone());
-            let command = Command::RecordVeto {
-                incident,
-                fingerprint,
-                revision,
-            };
-            self.propose(now, intent, command, effects);
-        }
+    for (incident, fingerprint, revision) in found {
+        out.prevented(InvariantId::I9);
+        let intent = Intent::Veto(incident.clone());
+        let command = Command::RecordVeto {
+            incident,
+            fingerprint,
+            revision,
+        };
+        out.propose(facts.now, intent, command);
     }
 }
 
@@ -359,19 +344,6 @@ fn is_repaired(plan: &Plan, finding: &Finding) -> bool {
     }
     let failed = &plan.undoes().suspect_inputs;
     failed.is_empty() || failed.contains_key(&workload)
-}
-
-/// Whether the repaired workloads run on what the plan gave back to them.
-pub(crate) fn runs_on(restored: &BTreeMap<String, String>, rendered: &Rendered) -> bool {
-    let now: BTreeMap<String, &String> = rendered
-        .inputs
-        .iter()
-        .map(|(workload, digest)| (workload.to_string(), digest))
-        .collect();
-    !restored.is_empty()
-        && restored.iter().all(|(workload, digest)| {
-            now.get(workload).copied().or(rendered.shape.as_ref()) == Some(digest)
-        })
 }
 
 fn have_same_files(one: &SourceTree, other: &SourceTree) -> bool {

@@ -238,11 +238,11 @@ fn the_engine_gives_the_reasons_that_page() {
     for (name, theirs) in [
         (
             "CLUSTER_CHANGED",
-            include_str!("../../../engine/src/target/barred.rs"),
+            include_str!("../../../engine/src/preconditions.rs"),
         ),
         (
             "HOOK_FAILED",
-            include_str!("../../../engine/src/target/waves.rs"),
+            include_str!("../../../engine/src/deployed.rs"),
         ),
     ] {
         let value = |text: &'static str| {

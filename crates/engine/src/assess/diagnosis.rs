@@ -1,0 +1,167 @@
+//! Gives the detectors of clues and page-only notices their view of a cluster.
+
+use super::health::{change_of, is_service};
+use super::notices::known_since;
+use crate::cache::{ObservedCluster, clue_scene};
+use crate::facts::Target;
+use crate::fleet::Rendered;
+use regraft_detect::clues::Suspect;
+use regraft_detect::{WorkloadView, notices, selector};
+use regraft_diff::scale_target;
+use regraft_model::finding::{Change, TargetStatus};
+use regraft_model::health::Health;
+use regraft_model::{Object, ObjectKey, Signal, SignalClass, Timestamp};
+
+/// One look at a target.
+struct Look<'a> {
+    now: Timestamp,
+    status: &'a TargetStatus,
+    rendered: &'a Rendered,
+    observed: &'a ObservedCluster,
+}
+
+/// The notices that no action answers.
+pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal> {
+    let rendered = target.rendered();
+    let Some((rendered, observed)) = rendered.zip(target.observed) else {
+        return Vec::new();
+    };
+    let look = Look {
+        now: target.now,
+        status,
+        rendered,
+        observed,
+    };
+    let mut all = Vec::new();
+    for key in rendered.locations.keys() {
+        let live = || observed.live.get(key);
+        match (key.group.as_str(), key.kind.as_str()) {
+            // Most targets are healthy, and their pods need no second look.
+            ("apps", "Deployment" | "StatefulSet" | "DaemonSet")
+                if status.health == Health::Healthy && observed.census.has_only_ready_pods(key) => {
+            }
+            ("apps", _) => all.extend(live().into_iter().flat_map(|it| look.of_workload(it))),
+            ("", "Service") => all.extend(live().and_then(|it| look.of_service(it))),
+            ("", "Secret") | ("cert-manager.io", "Certificate") => {
+                all.extend(live().and_then(|it| notices::certificate_expiry(it, target.now)));
+            }
+            ("autoscaling", "HorizontalPodAutoscaler") => all.extend(look.of_autoscaler(key)),
+            ("keda.sh", "ScaledObject") => {
+                all.extend(live().and_then(|it| look.of_scaled_object(it)))
+            }
+            _ => {}
+        }
+    }
+    all.retain(|it| {
+        it.class != SignalClass::Unavailable || !is_covered(target, status, &it.workload)
+    });
+    for notice in all
+        .iter_mut()
+        .filter(|it| it.class != SignalClass::CertificateExpiry)
+    {
+        // The clocks of nodes differ from this one, so `confirmFor` counts from the first look.
+        notice.since = known_since(target, notice, notice.since).unwrap_or(target.now);
+    }
+    all
+}
+
+/// Whether a finding speaks for a workload. A notice that came first stays, so that the finding does not page again.
+fn is_covered(target: Target<'_>, status: &TargetStatus, workload: &ObjectKey) -> bool {
+    let mut told = target.reported().into_iter().flat_map(|it| &it.notices);
+    let came_first =
+        told.any(|it| it.class == SignalClass::Unavailable && it.workload == *workload);
+    let open = target.open_incidents();
+    let in_hand = open
+        .filter_map(|it| it.targets.get(&status.key.cluster))
+        .flatten();
+    !came_first
+        && in_hand
+            .chain(&status.findings)
+            .any(|it| it.symptom.workload == *workload)
+}
+
+impl Look<'_> {
+    fn of_workload(&self, workload: &Object) -> impl Iterator<Item = Signal> + use<> {
+        let (view, census) = (self.observed.view_of(workload), &self.observed.census);
+        let rollout_wait = self.rendered.application.policy.rollout_wait;
+        let shortage = notices::shortage(&view, census, self.now, rollout_wait);
+        let all = [
+            shortage.and_then(|it| self.unavailable(&view, &it)),
+            notices::evicted(&view, self.now),
+            notices::stuck_terminating(&view, census, self.now, rollout_wait),
+        ];
+        all.into_iter().flatten()
+    }
+
+    fn unavailable(&self, view: &WorkloadView<'_>, shortage: &str) -> Option<Signal> {
+        let key = view.workload.key();
+        let trouble = self.status.troubles.get(&key.to_string());
+        let inputs = trouble
+            .map(|it| &it.inputs)
+            .or(self.rendered.inputs.get(&key))?;
+        let suspect = match change_of(self.status, &key, inputs) {
+            Change::Changed => Suspect::Unverified,
+            Change::Unchanged | Change::Unknown => Suspect::Nobody,
+        };
+        let since = trouble.map_or(self.now, |it| it.since);
+        notices::unavailable(
+            &clue_scene(self.observed, view, suspect, since, self.now),
+            shortage,
+        )
+    }
+
+    /// A Service in front of pods that the application does not hold, such as an operator's.
+    fn of_service(&self, service: &Object) -> Option<Signal> {
+        let wanted = selector(service)?;
+        let near = |key: &&ObjectKey| !is_service(key) && key.namespace == service.namespace();
+        let own = self.rendered.inputs.keys().filter(near);
+        let mut own = own.filter_map(|it| self.observed.live.get(it));
+        let is_own = own.any(|workload| {
+            let labels = &workload.0["spec"]["template"]["metadata"]["labels"];
+            wanted.iter().all(|(key, value)| labels[*key] == *value)
+        });
+        // Pods that a commit takes away are not lost.
+        let verified = self.status.verified.as_ref();
+        let verified = verified.filter(|it| !is_own && it.tree == self.rendered.tree)?;
+        let settled = verified
+            .at
+            .plus(self.rendered.application.policy.verify_for);
+        let lost = notices::lost_endpoints(service, &self.observed.census, settled, self.now)?;
+        let (_, callee) = lost.clues.first()?.subject.split_once('/')?;
+        (!self.is_scaled_to_zero(service.namespace(), callee)).then_some(lost)
+    }
+
+    /// Whether a workload wants no pods. regraft sees the ReplicaSets of all Deployments, but only the StatefulSets in Git.
+    fn is_scaled_to_zero(&self, namespace: &str, name: &str) -> bool {
+        let key = |kind: &str, name: &str| ObjectKey {
+            group: "apps".to_owned(),
+            kind: kind.to_owned(),
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+        };
+        let (live, stateful) = (&self.observed.live, key("StatefulSet", name));
+        let sets = live.keys_like(key("ReplicaSet", name));
+        let sets = sets.take_while(|it| it.name.starts_with(name));
+        let sets = sets.filter(|it| it.name.rsplit_once('-').is_some_and(|(it, _)| it == name));
+        let all = sets.chain([&stateful]).filter_map(|it| live.get(it));
+        all.map(|it| it.number("/spec/replicas").unwrap_or(1)).max() == Some(0)
+    }
+
+    fn of_autoscaler(&self, key: &ObjectKey) -> Option<Signal> {
+        let live = &self.observed.live;
+        let autoscaler = live
+            .get(key)
+            .filter(|_| !self.observed.are_scalers_unseen())?;
+        notices::metrics_missing(autoscaler, live.get(&scale_target(autoscaler)?)?, self.now)
+    }
+
+    /// KEDA makes a HorizontalPodAutoscaler, and names it in the status.
+    fn of_scaled_object(&self, scaled: &Object) -> Option<Signal> {
+        self.of_autoscaler(&ObjectKey {
+            group: "autoscaling".to_owned(),
+            kind: "HorizontalPodAutoscaler".to_owned(),
+            namespace: scaled.namespace().to_owned(),
+            name: scaled.text("/status/hpaName").to_owned(),
+        })
+    }
+}

@@ -1,0 +1,476 @@
+//! How well a target is, what fails in it, and whether its inputs are known to be good.
+
+use super::Assessor;
+use super::objects::{ObjectHealth, judged};
+use super::regression::{Answer, answers};
+use super::trouble::{Ran, Seen};
+use crate::cache::{ObservedCluster, clue_scene};
+use crate::deployed::Rollout;
+use crate::facts::Target;
+use crate::fleet::Rendered;
+use crate::planted::Bug;
+use crate::preconditions::{CLUSTER_CHANGED, is_seen};
+use regraft_detect::clues::{Suspect, clues, decisive};
+use regraft_detect::{Confirmation, Held, selects_nothing};
+use regraft_diff::health::{Profile, Rules};
+use regraft_model::config::Application;
+use regraft_model::diagnosis::Layer;
+use regraft_model::finding::{
+    AppliedInputs, Change, FailureClass, Finding, Symptom, SyncState, TargetStatus, Trouble,
+};
+use regraft_model::health::Health;
+use regraft_model::object::{Object, ObjectKey};
+use regraft_model::source::TreeId;
+use regraft_model::time::{Seconds, Timestamp};
+use regraft_state::command::{STATUS_FORMAT, TROUBLE_FORMAT};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long after a change what it replaced may still be named as the likely way back. A leak takes hours to show.
+pub(crate) const LIKELY_CAUSE: Seconds = Seconds(24 * 3600);
+
+/// How the objects are that healing does not look after, and how they were before the newest files were applied.
+#[derive(Debug, Default)]
+pub(crate) struct Bystanders {
+    tree: TreeId,
+    /// Both are sorted. A map would take five times the memory for a small application.
+    before: Vec<(ObjectKey, Health)>,
+    now: Vec<(ObjectKey, Health)>,
+}
+
+impl Bystanders {
+    fn look(&mut self, tree: &TreeId, now: BTreeMap<ObjectKey, Health>) {
+        let last = std::mem::replace(&mut self.now, now.into_iter().collect());
+        self.now.shrink_to_fit();
+        if self.tree != *tree {
+            (self.tree, self.before) = (tree.clone(), last);
+        }
+    }
+
+    /// Whether something is broken that was well before.
+    fn are_worse(&self) -> bool {
+        let was_well = |key: &ObjectKey| {
+            let found = self.before.binary_search_by_key(&key, |(key, _)| key);
+            found.is_ok_and(|at| self.before[at].1 == Health::Healthy)
+        };
+        let mut broken = self
+            .now
+            .iter()
+            .filter(|(_, health)| matches!(health, Health::Degraded | Health::Missing));
+        broken.any(|(key, _)| was_well(key))
+    }
+}
+
+/// Objects that remove themselves once they are done, with the digests they were made with.
+type Made = BTreeMap<ObjectKey, String>;
+
+/// What the workloads of a target are judged by.
+pub(super) struct Court<'a> {
+    pub(super) now: Timestamp,
+    rendered: &'a Rendered,
+    observed: &'a ObservedCluster,
+    pub(super) application: &'a Application,
+    /// Whether what Git says is applied in full: between a new head and its apply nothing that fails is told.
+    pub(super) is_settled: bool,
+    /// Whether the format allows to tell of lost readiness, and on what a workload ran.
+    tells_troubles: bool,
+    /// A known bug.
+    blames_newest: bool,
+    /// What removes itself once it is done, and was made.
+    made: Option<&'a Made>,
+    rollout: Rollout<'a>,
+    /// How the repository wants objects to be judged.
+    rules: &'a Rules,
+    /// How workloads answer since their newest versions came, where that is worse.
+    pub(super) worse: BTreeMap<&'a ObjectKey, Answer<'a>>,
+    /// How often its metrics are read.
+    pub(super) interval: Seconds,
+}
+
+impl Assessor {
+    /// Health and findings from what is live; Unknown when it cannot be seen.
+    pub(super) fn judge_health(
+        &mut self,
+        target: Target<'_>,
+        rollout: Rollout<'_>,
+        status: &mut TargetStatus,
+    ) {
+        let suspended = status.sync.state == SyncState::Suspended;
+        let visible = match status.sync.state {
+            // Another cluster says nothing of this one.
+            SyncState::Blocked => status.sync.reason != CLUSTER_CHANGED,
+            SyncState::Synced | SyncState::OutOfSync => true,
+            SyncState::Suspended => is_seen(target),
+            SyncState::Unknown | SyncState::Unreachable => false,
+        };
+        let parts = (target.rendered(), target.observed, target.application());
+        let (true, (Some(rendered), Some(observed), Some(application))) = (visible, parts) else {
+            status.health = Health::Unknown;
+            status.health_message.clone_from(&status.sync.message);
+            self.health = None;
+            self.well_since = None;
+            self.unhealthy.interrupt();
+            status.health_since = target.now;
+            return;
+        };
+        let inventory = target.inventory();
+        let made = inventory.map(|inventory| &inventory.notes.ran);
+        let rules = target.sources.rules(&application.repository);
+        let workloads = rendered.inputs.keys().filter(|key| !is_service(key));
+        status.workloads = u32::try_from(workloads.count()).unwrap_or(u32::MAX);
+        let applied = status.applied.as_ref();
+        let court = Court {
+            now: target.now,
+            rendered,
+            observed,
+            application,
+            is_settled: applied.is_some_and(|it| it.tree == rendered.tree),
+            tells_troubles: target.state.format >= TROUBLE_FORMAT,
+            blames_newest: target.state.is_planted(Bug::NewestBlamed),
+            made,
+            rollout,
+            rules: &rules,
+            worse: answers(target, rendered),
+            interval: target.interval(),
+        };
+        let (mut health, mut message) = court.worst(self, status);
+        let unhealthy = court.judge_workloads(self, status);
+        if status.unfinished.is_some() && health < Health::Progressing {
+            (health, message) = (Health::Progressing, status.sync.message.clone());
+        }
+        if suspended {
+            // A person has what is suspended in hand: it shows how it is, and asks for no repair.
+            status.findings.clear();
+        }
+        // A rollout that goes on beside pods that are known to fail is not on its way. What only metrics say is no health.
+        let mut failing = status.findings.iter();
+        let failing = failing.find(|it| !it.symptom.class.is_measured());
+        if let (Some(finding), true) = (failing, health < Health::Degraded) {
+            let Symptom {
+                workload, class, ..
+            } = &finding.symptom;
+            health = Health::Degraded;
+            message = format!("{workload}: {class}: {}", seen(&finding.symptom));
+        }
+        status.health = health;
+        status.health_message = message;
+        let since = match self.health {
+            Some((known, since)) if known == health => since,
+            _ => target.now,
+        };
+        self.health = Some((health, since));
+        status.health_since = since;
+        let is_rest_well = status.unfinished.is_none() && !self.bystanders.are_worse();
+        let is_well = is_rest_well && unhealthy.is_empty();
+        if target.state.format >= STATUS_FORMAT {
+            self.unhealthy
+                .update(target.now, rendered, &unhealthy, status);
+        }
+        if !is_rest_well {
+            self.unhealthy.interrupt();
+            status.unsettled.others_well_since = None;
+        }
+        self.well_since = is_well.then(|| self.well_since.unwrap_or(target.now));
+        status.well_since = self.well_since.filter(|_| court.tells_troubles);
+        if !court.tells_troubles {
+            status.troubles.clear();
+        }
+    }
+}
+
+impl Court<'_> {
+    /// Takes down what fails, and returns the workloads that do not do their work.
+    fn judge_workloads(
+        &self,
+        memory: &mut Assessor,
+        status: &mut TargetStatus,
+    ) -> BTreeSet<ObjectKey> {
+        let is_wanted = |key: &ObjectKey| self.rendered.inputs.contains_key(key);
+        memory.dwell.keep_only(is_wanted);
+        memory.workloads.keep_only(is_wanted);
+        // At first those that another member reported, or this one before it was started anew.
+        let reported = std::mem::take(&mut status.troubles);
+        let mut troubles = memory.troubles.take().unwrap_or(reported);
+        let mut unhealthy = BTreeSet::new();
+        for key in self.rendered.inputs.keys() {
+            let trouble = troubles.remove(&key.to_string());
+            let Some(workload) = self.observed.live.get(key) else {
+                memory.dwell.forget(key);
+                if !self.made.is_some_and(|made| made.contains_key(key)) {
+                    unhealthy.insert(key.clone());
+                }
+                continue;
+            };
+            if is_service(key) {
+                if let Some(trouble) = self.judge_service(memory, status, (key, workload), trouble)
+                {
+                    unhealthy.insert(key.clone());
+                    status.troubles.insert(key.to_string(), trouble);
+                }
+                continue;
+            }
+            let (trouble, is_well) = self.judge_one(memory, status, (key, workload), trouble);
+            if !is_well {
+                unhealthy.insert(key.clone());
+            }
+            if let Some(trouble) = trouble {
+                status.troubles.insert(key.to_string(), trouble);
+            }
+        }
+        memory.troubles = Some(status.troubles.clone());
+        let confirm_for = self.application.policy.confirm_for;
+        memory
+            .excuses
+            .prolong(&mut status.findings, self.now, confirm_for);
+        status.findings.retain(|it| !is_unready_with_node(it));
+        unhealthy
+    }
+
+    fn judge_one(
+        &self,
+        memory: &mut Assessor,
+        status: &mut TargetStatus,
+        (key, workload): (&ObjectKey, &Object),
+        trouble: Option<Trouble>,
+    ) -> (Option<Trouble>, bool) {
+        let view = self.observed.view_of(workload);
+        let confirm_for = self.application.policy.confirm_for;
+        let held = memory.dwell.observe_view(&view, self.now, confirm_for);
+        let is_well = held.is_empty() && self.does_its_work(workload);
+        let seen = Seen {
+            now: self.now,
+            key,
+            view: &view,
+            wanted: self.due(status, key),
+            applied: status.applied.clone(),
+            is_unsent: !self.is_settled && !self.rollout.is_applying,
+            fails_since: held.iter().map(|held| held.since).min(),
+            is_only_unready: held
+                .iter()
+                .all(|it| it.symptom.class == FailureClass::NotReady),
+            is_well: is_well && !self.worse.contains_key(key),
+            quiet: confirm_for,
+        };
+        let trouble = memory
+            .workloads
+            .look(&seen, trouble.filter(|_| !self.blames_newest));
+        let speaks = self.is_settled
+            && !self.rollout.unsent.contains(key)
+            && memory
+                .workloads
+                .speaks_against_inputs(&seen, trouble.as_ref());
+        let confirmed = held
+            .into_iter()
+            .filter(|held| speaks && held.confirmation == Confirmation::Confirmed);
+        for held in confirmed {
+            let finding = self.finding(status, held, &seen, trouble.as_ref());
+            status.findings.extend(finding);
+        }
+        let trouble = self.judge_answers(&memory.workloads, status, &seen, trouble);
+        (trouble, is_well)
+    }
+
+    /// The inputs that a workload is to run on now. A commit that was kept from it causes none of its failures.
+    fn due(&self, status: &TargetStatus, key: &ObjectKey) -> Ran {
+        if self.rollout.unsent.contains(key) {
+            let verified = status.verified_inputs.get(&key.to_string());
+            return Ran {
+                inputs: verified.cloned().unwrap_or_default(),
+                applied: status.verified.clone(),
+            };
+        }
+        let newest = AppliedInputs {
+            revision: self.rendered.revision.clone(),
+            tree: self.rendered.tree.clone(),
+            at: self.now,
+        };
+        let applied = status.applied.clone().filter(|_| self.is_settled);
+        Ran {
+            inputs: self.rendered.inputs[key].clone(),
+            applied: applied.or(Some(newest)),
+        }
+    }
+
+    /// A Service that selected pods when it was verified, and selects none since a commit: its trouble lasts as long as that.
+    fn judge_service(
+        &self,
+        memory: &mut Assessor,
+        status: &mut TargetStatus,
+        (key, service): (&ObjectKey, &Object),
+        trouble: Option<Trouble>,
+    ) -> Option<Trouble> {
+        let own =
+            |workload: &&ObjectKey| !is_service(workload) && workload.namespace == key.namespace;
+        let workloads = self.rendered.inputs.keys().filter(own);
+        let workloads = workloads.filter_map(|workload| self.observed.live.get(workload));
+        let pods: Vec<&Object> = workloads
+            .flat_map(|workload| self.observed.view_of(workload).pods)
+            .collect();
+        let symptom = selects_nothing(service, &pods, self.now);
+        // Its pods may belong to another application.
+        let symptom = symptom.filter(|_| {
+            let all = self.observed.pods_in(&key.namespace);
+            selects_nothing(service, &all, self.now).is_some()
+        });
+        // Its pods may come with a later wave.
+        let symptom = symptom.filter(|_| self.rollout.unsent.is_empty());
+        let confirm_for = self.application.policy.confirm_for;
+        let symptoms = symptom.into_iter().collect();
+        let held = memory.dwell.observe(key, symptoms, self.now, confirm_for);
+        let held = held.into_iter().next()?;
+        let inputs = &self.rendered.inputs[key];
+        let is_known = status.verified_inputs.contains_key(&key.to_string());
+        let follows = is_known && change_of(status, key, inputs) == Change::Changed;
+        let counts = held.confirmation == Confirmation::Confirmed && self.is_settled;
+        if !(self.tells_troubles && follows && counts) {
+            return trouble;
+        }
+        let trouble = trouble.unwrap_or_else(|| Trouble {
+            since: held.since,
+            inputs: inputs.clone(),
+            applied: status.applied.clone(),
+        });
+        status.findings.push(Finding {
+            symptom: held.symptom,
+            since: held.since,
+            change: Change::Changed,
+            inputs: inputs.clone(),
+            trouble: Some(trouble.clone()),
+            outside: String::new(),
+            clues: vec![],
+        });
+        Some(trouble)
+    }
+
+    /// The worst health among the application's objects, and who has it.
+    fn worst(&self, memory: &mut Assessor, status: &TargetStatus) -> (Health, String) {
+        let has_run = status.applied.is_some();
+        let mut worst = (Health::Healthy, String::new());
+        let mut bystanders = BTreeMap::new();
+        let placed = self.observed.placed(&self.rendered.objects);
+        for object in judged(self.now, self.rules, &placed, self.observed, self.made) {
+            if object.health == Health::Missing
+                && self.rollout.unsent.contains(&object.key)
+                && has_run
+            {
+                // It is not due yet.
+                continue;
+            }
+            if object.health > worst.0 {
+                worst = (object.health, object.told());
+            }
+            let ObjectHealth { key, health, .. } = object;
+            // An autoscaler that finds no metrics says so only after a while, whatever was committed meanwhile.
+            let is_scaler = matches!(
+                key.kind.as_str(),
+                "HorizontalPodAutoscaler" | "ScaledObject"
+            );
+            if !self.rendered.inputs.contains_key(&key) && !is_scaler {
+                bystanders.insert(key, health);
+            }
+        }
+        memory.bystanders.look(&self.rendered.tree, bystanders);
+        worst
+    }
+
+    /// Whether a workload does what it is for; one that a person paused, and a Job on its way, do as well.
+    fn does_its_work(&self, workload: &Object) -> bool {
+        let health = self
+            .rules
+            .judge(workload, Profile::Regraft, self.now)
+            .health;
+        match workload.kind() {
+            "Job" => health < Health::Missing,
+            _ => matches!(health, Health::Healthy | Health::Suspended),
+        }
+    }
+
+    /// A text that members of before format 3 do not know.
+    fn if_known(&self, text: String) -> String {
+        match self.tells_troubles {
+            true => text,
+            false => String::new(),
+        }
+    }
+
+    /// A failure that counts, and what it may be put down to.
+    pub(super) fn finding(
+        &self,
+        status: &TargetStatus,
+        held: Held,
+        seen: &Seen<'_>,
+        trouble: Option<&Trouble>,
+    ) -> Option<Finding> {
+        let inputs = trouble.map_or(&seen.wanted.inputs, |trouble| &trouble.inputs);
+        let change = change_of(status, seen.key, inputs);
+        let suspect = match change {
+            Change::Changed | Change::Unknown => Suspect::Unverified,
+            Change::Unchanged if has_likely_cause(status, seen.key, held.since) => Suspect::Recent,
+            Change::Unchanged => Suspect::Nobody,
+        };
+        let clues = match self.tells_troubles {
+            true => clues(&clue_scene(
+                self.observed,
+                seen.view,
+                suspect,
+                held.since,
+                self.now,
+            )),
+            false => Vec::new(),
+        };
+        let outside = decisive(&clues);
+        if held.symptom.class == FailureClass::NotReady {
+            // Readiness comes and goes with what a service depends on: it is a failure where it follows a commit.
+            let follows = change == Change::Changed || suspect == Suspect::Recent;
+            if !self.tells_troubles || !follows {
+                return None;
+            }
+        }
+        Some(Finding {
+            symptom: held.symptom,
+            since: held.since,
+            change,
+            inputs: self.if_known(seen.wanted.inputs.clone()),
+            trouble: trouble.filter(|_| self.tells_troubles).cloned(),
+            outside: outside.map(|it| it.text.clone()).unwrap_or_default(),
+            clues,
+        })
+    }
+}
+
+/// Pods lose their readiness with their node. That is a notice if it lasts, and never a failure of the workload.
+fn is_unready_with_node(finding: &Finding) -> bool {
+    let layer = decisive(&finding.clues).and_then(|it| it.cause.layer());
+    finding.symptom.class == FailureClass::NotReady && layer == Some(Layer::Node)
+}
+
+pub(super) fn is_service(key: &ObjectKey) -> bool {
+    key.group.is_empty() && key.kind == "Service"
+}
+
+/// Whether a workload was given other inputs not long before it began to fail, and what it had before was verified.
+pub(crate) fn has_likely_cause(
+    status: &TargetStatus,
+    workload: &ObjectKey,
+    began: Timestamp,
+) -> bool {
+    let earlier = status.earlier.get(&workload.to_string());
+    earlier.is_some_and(|earlier| began < earlier.until.plus(LIKELY_CAUSE))
+}
+
+/// The first thing that was seen of a failure.
+fn seen(symptom: &Symptom) -> &str {
+    symptom.evidence.first().map_or("", |it| it.text.as_str())
+}
+
+pub(super) fn change_of(status: &TargetStatus, workload: &ObjectKey, inputs: &str) -> Change {
+    let key = workload.to_string();
+    let earlier = status.earlier.get(&key);
+    match (&status.verified, status.verified_inputs.get(&key)) {
+        (None, _) => Change::Unknown,
+        _ if status.unsettled.unverified.contains(&key) => Change::Unknown,
+        (Some(_), Some(verified)) if verified == inputs => Change::Unchanged,
+        // What ran since before the newest verified inputs was good as well.
+        (Some(_), _) if earlier.is_some_and(|it| it.inputs == inputs) => Change::Unchanged,
+        (Some(_), _) => Change::Changed,
+    }
+}

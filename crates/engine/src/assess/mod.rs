@@ -1,0 +1,358 @@
+//! Judges the health of one target, verifies its revision, and reports its status. It writes to no cluster.
+
+mod diagnosis;
+mod health;
+mod nodes;
+mod notices;
+mod objects;
+mod regression;
+mod trouble;
+mod unsettled;
+mod verified;
+
+pub use objects::ObjectHealth;
+
+pub(crate) use health::has_likely_cause;
+pub(crate) use objects::objects;
+pub(crate) use unsettled::{recovered_since, well_since_for};
+
+use crate::deployed::{HOOK_FAILED, Look, Rollout};
+use crate::effect::Level;
+use crate::experiments::experiments;
+use crate::facts::Target;
+use crate::intent::Intent;
+use crate::metrics::told_signals;
+use crate::outbox::Outbox;
+use nodes::claim;
+use regraft_detect::Dwell;
+use regraft_model::diagnosis::Clue;
+use regraft_model::finding::{
+    AppliedInputs, SyncState, SyncStatus, TargetStatus, Trouble, Unsettled,
+};
+use regraft_model::{
+    ApplicationName, Fence, Health, InvariantId, Mode, ObjectKey, Policy, Seconds, SignalClass,
+    Timestamp,
+};
+use regraft_state::command::{Command, TROUBLE_FORMAT};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The current release and two before it.
+const MAX_RELEASES: usize = 3;
+
+/// By how much the pods that a load needs have to grow before they are reported again.
+const NEEDS_MORE: f64 = 1.25;
+
+/// Words alone are reported again after this: counts of pods change all the time, and reports are replicated.
+const RETELL_MS: i64 = 5_000;
+
+/// Assesses one target. All of its state can be lost.
+#[derive(Debug, Default)]
+pub(crate) struct Assessor {
+    dwell: Dwell,
+    excuses: regraft_detect::clues::Excuses,
+    health: Option<(Health, Timestamp)>,
+    /// Since when every workload does its work and nothing else is worse than before.
+    well_since: Option<Timestamp>,
+    workloads: trouble::Workloads,
+    unhealthy: unsettled::UnhealthyWorkloads,
+    /// The troubles that were reported last, by the workload's key.
+    troubles: Option<BTreeMap<String, Trouble>>,
+    bystanders: health::Bystanders,
+    /// Workloads whose leak people were warned of.
+    leaks: BTreeSet<ObjectKey>,
+    noticed: notices::Noticed,
+    /// People were paged for a failure that opens no incident.
+    is_paged: bool,
+    /// When it was last reported.
+    told_at: Timestamp,
+}
+
+impl Assessor {
+    /// Derives the health, the findings and the signals of a target, and verifies its revision when that is due.
+    pub(crate) fn assess(
+        &mut self,
+        target: Target<'_>,
+        before: &TargetStatus,
+        look: Look,
+        rollout: Rollout<'_>,
+        out: &mut Outbox,
+    ) -> Option<TargetStatus> {
+        let assignment = target.state.assignments.get(target.key)?;
+        let mut status = TargetStatus {
+            key: target.key.clone(),
+            member: assignment.member,
+            fence: assignment.fence,
+            sync: look.sync,
+            pending_deletion: look.pending_deletion,
+            applied: before.applied.clone(),
+            unfinished: before.unfinished,
+            releases: before.releases.clone(),
+            verified: before.verified.clone(),
+            verified_inputs: before.verified_inputs.clone(),
+            earlier: before.earlier.clone(),
+            troubles: before.troubles.clone(),
+            unsettled: Unsettled {
+                others_well_since: None,
+                ..before.unsettled.clone()
+            },
+            workloads: before.workloads,
+            ..TargetStatus::default()
+        };
+        if look.in_sync_with.is_some() && look.unfinished.is_none() {
+            note_release(target, &mut status);
+        }
+        if let Some((revision, tree)) = look.in_sync_with
+            && (
+                before.applied.as_ref().map(|it| &it.tree),
+                before.unfinished,
+            ) != (Some(&tree), look.unfinished)
+        {
+            status.unfinished = look.unfinished;
+            status.applied = Some(AppliedInputs {
+                revision,
+                tree,
+                at: target.now,
+            });
+            self.health = None;
+            self.well_since = None;
+            self.unhealthy.interrupt();
+        }
+        status.answered_sync = answered_sync(target, &status.sync, before.answered_sync);
+        let asks =
+            |status: &TargetStatus| status.pending_deletion.as_ref().map(|it| it.token.clone());
+        if status.pending_deletion.is_some() && asks(before) != asks(&status) {
+            out.prevented(InvariantId::I5);
+        }
+        match unjudged(target, status.sync.state) {
+            Some(why) => self.cannot_judge(target.now, why, &mut status),
+            None => self.judge_health(target, rollout, &mut status),
+        }
+        status.signals = told_signals(target, status.sync.state);
+        self.verify_and_schedule(target, &mut status, out);
+        Some(status)
+    }
+
+    /// Completes a status with its notices and claims, and proposes it if it has changed.
+    pub(crate) fn update_status(
+        &mut self,
+        target: Target<'_>,
+        before: &TargetStatus,
+        status: &mut TargetStatus,
+        out: &mut Outbox,
+    ) {
+        self.notice(target, before, status, out);
+        status.experiments = experiments(target);
+        claim(target, status);
+        let is_news = !says_the_same(before, status);
+        self.warn_of_leaks(status, out);
+        self.page(target, status, out);
+        if is_news || self.is_worth_telling(target, before, status, out) {
+            self.told_at = target.now;
+            let status = Box::new(status.clone());
+            out.propose(
+                target.now,
+                Intent::Report(target.key.clone()),
+                Command::Report { status },
+            );
+        }
+    }
+
+    /// Whether people would read something old, although nothing that is decided by has changed.
+    fn is_worth_telling(
+        &self,
+        target: Target<'_>,
+        before: &TargetStatus,
+        status: &TargetStatus,
+        out: &mut Outbox,
+    ) -> bool {
+        if before.health_message == status.health_message {
+            return false;
+        }
+        let due = Timestamp(self.told_at.0 + RETELL_MS);
+        if target.now < due {
+            out.queue.add_at(target.key, due);
+        }
+        target.now >= due
+    }
+
+    /// Verifies the applied revision when that is due, and sets the time of the next look.
+    fn verify_and_schedule(
+        &mut self,
+        target: Target<'_>,
+        status: &mut TargetStatus,
+        out: &mut Outbox,
+    ) {
+        let is_calm = status.sync.state == SyncState::Synced && status.health == Health::Healthy;
+        if is_calm {
+            out.queue.relax(target.key, target.now);
+        }
+        let quiet = confirm_for(target, &status.key.application);
+        if let Some(at) = self.workloads.next_deadline(target.now, quiet) {
+            out.queue.add_at(target.key, at);
+        }
+        if let Some(at) = verified::verify_revision(target, status) {
+            out.queue.add_at(target.key, at);
+        }
+        // What was due already and was not looked at now cannot be: it does not hasten anything.
+        let deadline = self.dwell.next_deadline();
+        if let Some(deadline) = deadline.filter(|deadline| *deadline > target.now) {
+            out.queue.add_at(target.key, deadline);
+        }
+    }
+
+    /// Tells people once of a failure that opens no incident: of a hook, or of a workload while a commit is held.
+    fn page(&mut self, target: Target<'_>, status: &TargetStatus, out: &mut Outbox) {
+        let SyncStatus {
+            state,
+            reason,
+            message,
+        } = &status.sync;
+        let confirm_for = confirm_for(target, &status.key.application);
+        let mut troubles = status.troubles.iter();
+        let lasting = troubles.find(|(_, it)| target.now >= it.since.plus(confirm_for));
+        let page = match lasting.filter(|_| status.is_held()) {
+            _ if *state == SyncState::Unknown => return,
+            // A trouble outlasts its failure for a while.
+            Some(_) if status.well_since.is_some() => return,
+            Some((workload, _)) => Some(format!(
+                "{workload} fails, and regraft does not repair it while a commit is held: {message}"
+            )),
+            None => (reason == HOOK_FAILED).then(|| message.clone()),
+        };
+        let was_paged = std::mem::replace(&mut self.is_paged, page.is_some());
+        let level = match target.application().map(|it| it.mode) {
+            Some(Mode::Observe) => Level::Warning,
+            _ => Level::Page,
+        };
+        if let Some(page) = page.filter(|_| !was_paged) {
+            out.log(level, &status.key.to_string(), page);
+        }
+    }
+}
+
+fn confirm_for(target: Target<'_>, application: &ApplicationName) -> Seconds {
+    let application = target.sources.application(application);
+    application.map_or(Policy::default().confirm_for, |it| it.policy.confirm_for)
+}
+
+/// Why nobody can say how a target's workloads are, though the cluster and what Git says are seen. What Git says is
+/// applied all the same.
+fn unjudged(target: Target<'_>, state: SyncState) -> Option<String> {
+    let rendered = target.rendered()?;
+    let is_unseen = matches!(state, SyncState::Unknown | SyncState::Unreachable);
+    if rendered.inputs.is_empty() || is_unseen {
+        return None;
+    }
+    let hidden = target.observed?.hidden_pods()?;
+    Some(format!("nothing is healed: {}", hidden.message))
+}
+
+/// The newest requested sync that a target in this state has answered.
+fn answered_sync(target: Target<'_>, sync: &SyncStatus, before: Fence) -> Fence {
+    // Written and still failing, or not seen: whoever asked has to wait.
+    let settled = matches!(sync.state, SyncState::Synced | SyncState::Blocked);
+    let request = target.state.syncs.get(&target.key.application);
+    let answered = request.filter(|request| settled && request.asked);
+    answered.map_or(before, |request| before.max(request.fence))
+}
+
+impl Assessor {
+    /// A workload was written: its new template starts with a clean record.
+    pub(crate) fn forget(&mut self, workload: &ObjectKey) {
+        self.dwell.forget(workload);
+        self.health = None;
+    }
+
+    /// The cluster went away or came back.
+    pub(crate) fn interrupt(&mut self) {
+        self.forget_pods();
+        self.noticed = notices::Noticed::default();
+        // What was reported holds, unless a person forgets the cluster.
+        self.troubles = None;
+    }
+
+    /// The clock was set.
+    pub(crate) fn reset(&mut self, now: Timestamp) {
+        self.told_at = self.told_at.min(now);
+    }
+
+    /// Pods cannot be seen: what was known of them is no evidence (I7).
+    fn forget_pods(&mut self) {
+        self.dwell.interrupt();
+        self.workloads.interrupt();
+        self.unhealthy.interrupt();
+        (self.health, self.well_since) = (None, None);
+    }
+
+    fn cannot_judge(&mut self, now: Timestamp, why: String, status: &mut TargetStatus) {
+        self.forget_pods();
+        status.health = Health::Unknown;
+        status.health_since = now;
+        status.health_message = why;
+    }
+
+    /// Tells people once of memory that is full some time soon.
+    fn warn_of_leaks(&mut self, status: &TargetStatus, out: &mut Outbox) {
+        let Some(signals) = &status.signals else {
+            return;
+        };
+        let leaks = signals.iter().filter(|it| it.class == SignalClass::Leak);
+        for leak in leaks
+            .clone()
+            .filter(|it| !self.leaks.contains(&it.workload))
+        {
+            let told = format!("{}: {}", leak.workload, leak.evidence);
+            out.log(Level::Warning, &status.key.to_string(), told);
+        }
+        self.leaks = leaks.map(|it| it.workload.clone()).collect();
+    }
+}
+
+/// Whether a report would tell nothing new. Evidence changes with every restart of a pod: it is told once.
+fn says_the_same(before: &TargetStatus, now: &TargetStatus) -> bool {
+    let bare = |status: &TargetStatus| {
+        let mut bare = status.clone();
+        let weights = |clues: &mut Vec<Clue>| clues.iter_mut().for_each(|it| it.text.clear());
+        for finding in &mut bare.findings {
+            weights(&mut finding.clues);
+            finding.symptom.evidence.clear();
+            finding.since = Timestamp(0);
+            finding.trouble = None;
+            // The clues tell the same.
+            finding.outside.clear();
+        }
+        // How long it has been healthy matters to the trio; how long unknown or on its way does not.
+        if bare.health != Health::Healthy {
+            bare.health_since = Timestamp(0);
+        }
+        bare.health_message.clear();
+        // A leak says something new once an hour, and people wait for it.
+        let signals = bare.signals.iter_mut().flatten().chain(&mut bare.notices);
+        for signal in signals.filter(|it| it.class != SignalClass::Leak) {
+            signal.evidence.clear();
+            weights(&mut signal.clues);
+            if signal.class != SignalClass::SurgeOver {
+                signal.replicas = 0;
+            }
+        }
+        bare
+    };
+    let signals = |status: &TargetStatus| status.signals.clone().unwrap_or_default();
+    let mut needs = signals(before).into_iter().zip(signals(now));
+    bare(before) == bare(now)
+        && needs.all(|(told, now)| f64::from(now.replicas) <= f64::from(told.replicas) * NEEDS_MORE)
+}
+
+/// Records that a target has completed the release in Git.
+fn note_release(target: Target<'_>, status: &mut TargetStatus) {
+    let rendered = target.rendered();
+    if let Some(release) = rendered.and_then(|it| it.release.as_ref())
+        && target.state.format >= TROUBLE_FORMAT
+    {
+        status.releases.retain(|it| it != release);
+        status.releases.push(release.clone());
+        status
+            .releases
+            .drain(..status.releases.len().saturating_sub(MAX_RELEASES));
+    }
+}

@@ -1,0 +1,161 @@
+//! The notices of the application that looks after a cluster's nodes, and the claims of other controllers on any target.
+
+use super::notices::known_since;
+use crate::facts::Target;
+use regraft_detect::claims::{self, CLAIMANTS};
+use regraft_detect::nodes::{Autoscaler, Pools, Survey, shortages, troubles};
+use regraft_model::boundary::Claim;
+use regraft_model::finding::TargetStatus;
+use regraft_model::measure::Metric;
+use regraft_model::node::{Fact, NODE_POOL, OUTAGE};
+use regraft_model::{
+    Cause, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
+};
+use regraft_state::command::TROUBLE_FORMAT;
+use std::collections::BTreeSet;
+
+/// How long a node is not ready before it counts: Kubernetes waits as long before it moves the pods.
+const DOWN_FOR: Seconds = Seconds(300);
+/// How long after it began an outage of nodes stops all repairs. People live with nodes that have been down for longer.
+const OUTAGE_FOR: Seconds = Seconds(3600);
+/// Most claims in a status, which is replicated.
+const MAX_CLAIMS: usize = 128;
+
+/// The notices about nodes and their capacity that hold now.
+pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
+    let observed = target.observed.filter(|it| {
+        it.keeper.as_ref() == Some(&target.key.application)
+            && it.sees_nodes()
+            && it.hidden_pods().is_none()
+    });
+    let (Some(observed), Some(rendered)) = (observed, target.rendered()) else {
+        return Vec::new();
+    };
+    let named = |(node, victims): (&str, Vec<&str>)| {
+        (
+            node.to_owned(),
+            victims.into_iter().map(str::to_owned).collect(),
+        )
+    };
+    let mut notices = troubles(&Survey {
+        now: target.now,
+        roster: &observed.census.roster,
+        bad: observed.census.bad_nodes().map(named).collect(),
+        rebooting: observed.rebooting(),
+        memory_bytes: &|workload| memory_bytes(target, workload),
+    });
+    for notice in &mut notices {
+        let began = observed.census.roster.troubled_since(&notice.workload.name);
+        let known = began.and_then(|it| known_since(target, notice, it));
+        notice.since = known.unwrap_or(notice.since);
+    }
+    let karpenter: Vec<&Object> = observed.foreign.of(NODE_POOL.0, NODE_POOL.1).collect();
+    let last_known = |kind| observed.foreign.last_known("", kind, None);
+    let pools = Pools {
+        autoscaler: &Autoscaler::of(last_known("Event"), last_known("ConfigMap")),
+        karpenter: &karpenter,
+        files: &rendered.objects,
+        reported: target.reported().map_or(&[], |it| &it.notices),
+    };
+    // A playbook whose thresholds ask for waiting pods wants no page before that.
+    let rules = rendered
+        .application
+        .policy
+        .playbook
+        .rules_for(Issue::PendingPods);
+    let lowest = rules.map(|it| it.threshold).min().flatten();
+    let lowest = lowest.map(|it| it.min(Ratio::ONE));
+    let shortages = shortages(target.now, &observed.census.roster, pools).into_iter();
+    notices.extend(shortages.filter(|it| it.severity >= lowest));
+    notices
+}
+
+/// How long a pressure waits for metrics that may name a noisy neighbour. They come later than the kubelet's word, and a drain
+/// would move the victims.
+pub(super) fn metrics_follow(target: Target<'_>, signal: &Signal) -> Seconds {
+    let is_open = signal.class == SignalClass::NodePressure
+        && Fact::CordonOnly.of(signal).is_none()
+        && signal.clues.iter().all(|it| it.cause != Cause::Neighbour);
+    let observed = target.observed.filter(|_| is_open);
+    let is_measured = observed.is_some_and(|it| {
+        let mut workloads = it.census.roster.workloads_on(&signal.workload.name);
+        workloads.any(|it| memory_bytes(target, &it).is_some())
+    });
+    match is_measured {
+        true => Seconds(2 * target.interval().0),
+        false => Seconds(0),
+    }
+}
+
+/// The memory of a workload's largest pod, if this member has fresh metrics of it.
+fn memory_bytes(target: Target<'_>, workload: &ObjectKey) -> Option<f64> {
+    let reading = target.measured?.monitor.reading(workload)?;
+    let memory = reading.metrics.iter().find(|it| it.0 == Metric::Memory)?;
+    (target.now <= reading.at.plus(target.patience())).then_some(memory.1)
+}
+
+/// Puts into a status who else is at work on the objects that have a finding or a signal.
+pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
+    let signals = status.signals.iter().flatten().chain(&status.notices);
+    let failing = status.findings.iter().map(|it| &it.symptom.workload);
+    let objects: BTreeSet<&ObjectKey> = signals.map(|it| &it.workload).chain(failing).collect();
+    let observed = target
+        .observed
+        .filter(|_| target.state.format >= TROUBLE_FORMAT);
+    let (Some(observed), Some(first)) = (observed, objects.first()) else {
+        return;
+    };
+    let since = Timestamp(target.now.0 - OUTAGE_FOR.as_millis());
+    let outage = observed
+        .sees_nodes()
+        .then(|| observed.census.roster.outage(since))
+        .flatten();
+    let mut all = Vec::from_iter(outage.map(|it| Claim {
+        object: (*first).clone(),
+        by: OUTAGE.to_owned(),
+        bars: BTreeSet::new(),
+        is_lasting: false,
+        evidence: it.summary,
+    }));
+    for object in objects {
+        if object.kind == "Node" {
+            all.extend(claims::of_node(
+                object,
+                &observed.census.roster,
+                &observed.rebooting(),
+            ));
+            continue;
+        }
+        let others = CLAIMANTS.iter().flat_map(|(group, kind)| {
+            observed
+                .foreign
+                .last_known(group, kind, Some(&object.namespace))
+        });
+        all.extend(others.flat_map(|it| claims::of_workload(object, it)));
+        all.extend(
+            observed
+                .scaled
+                .contains(object)
+                .then(|| claims::of_autoscaler(object)),
+        );
+    }
+    // Those that bar every repair come first.
+    all.sort_by_key(|it| it.is_lasting);
+    all.truncate(MAX_CLAIMS);
+    status.claims = all;
+}
+
+/// How long a notice about nodes has to hold before it counts; none if `confirmFor` decides.
+pub(super) fn dwell(signal: &Signal, policy: &Policy) -> Option<Seconds> {
+    match signal.class {
+        SignalClass::NodeNotReady => {
+            let longer = Seconds(policy.confirm_for.0.saturating_mul(5) / 2);
+            Some(policy.node_down_for.unwrap_or(DOWN_FOR.max(longer)))
+        }
+        // New nodes take minutes to come.
+        SignalClass::NoCapacity => Fact::Growing
+            .of(signal)
+            .map(|_| policy.rollout_wait.max(policy.confirm_for)),
+        _ => None,
+    }
+}

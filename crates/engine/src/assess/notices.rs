@@ -1,0 +1,134 @@
+//! Signals that need no metrics. Detectors report what they see now; a notice counts once it has held for a while.
+//!
+//! Guarantees: a notice keeps its beginning for as long as it holds, also across a change of member. A target that regraft
+//! cannot judge, or that a person suspended, has none (I7).
+
+use super::Assessor;
+use super::diagnosis::page_only;
+use super::nodes::{metrics_follow, node_notices};
+use crate::facts::Target;
+use crate::metrics::thrashing;
+use crate::operate::operation_over;
+use crate::outbox::Outbox;
+use crate::security::security_notices;
+use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::{ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp};
+use regraft_state::command::TROUBLE_FORMAT;
+use std::collections::BTreeMap;
+
+/// Most notices of one class in a status, which is replicated.
+const MAX_EACH: usize = 16;
+
+/// When this member first saw each notice that holds now, by its class, its object, and whether pods wait.
+#[derive(Debug, Default)]
+pub(super) struct Noticed(BTreeMap<(SignalClass, ObjectKey, bool), Timestamp>);
+
+impl Assessor {
+    /// Puts the confirmed notices into a status.
+    pub(super) fn notice(
+        &mut self,
+        target: Target<'_>,
+        before: &TargetStatus,
+        status: &mut TargetStatus,
+        out: &mut Outbox,
+    ) {
+        if matches!(
+            status.sync.reason.as_str(),
+            "RevisionNotRead" | "NotReadYet"
+        ) {
+            // The cluster stays in sight while a commit is read: no notice begins anew because of that.
+            return;
+        }
+        let known = std::mem::take(&mut self.noticed.0);
+        let is_seen = status.is_judged() && status.sync.state != SyncState::Suspended;
+        let application = target.application();
+        let (true, Some(application)) = (
+            is_seen && target.state.format >= TROUBLE_FORMAT,
+            application,
+        ) else {
+            return;
+        };
+        for mut signal in detected(target, status) {
+            let key = (signal.class, signal.workload.clone(), pods_wait(&signal));
+            let mut told = before.notices.iter();
+            let told = told.find(|it| (it.class, &it.workload) == (key.0, &key.1));
+            // Waiting pods are news after the warning that their pool is nearly full.
+            let warning = told.filter(|it| pods_wait(&signal) && !pods_wait(it));
+            let told = told.filter(|_| warning.is_none());
+            // The warning keeps its beginning meanwhile, and is no news when the pods have room again.
+            let calm = (key.0, key.1.clone(), false);
+            let warned_at = known.get(&calm).filter(|_| pods_wait(&signal));
+            self.noticed.0.extend(warned_at.map(|at| (calm, *at)));
+            let first = known.get(&key).copied().or(told.map(|it| it.since));
+            // A certificate has its own dates: its expiry is news after the warning.
+            let first = first.filter(|_| signal.class != SignalClass::CertificateExpiry);
+            // So is each new security event.
+            let first = first.filter(|_| signal.class != SignalClass::Security);
+            signal.since = first.unwrap_or(signal.since);
+            self.noticed.0.insert(key, signal.since);
+            let policy = &application.policy;
+            let held_for =
+                super::nodes::dwell(&signal, policy).unwrap_or(dwell(signal.class, policy));
+            let held_for = held_for.max(metrics_follow(target, &signal));
+            let counts_at = signal.since.plus(held_for);
+            let same = status.notices.iter().filter(|it| it.class == signal.class);
+            let has_room = same.count() < MAX_EACH;
+            let confirmed = match target.now < counts_at {
+                true => {
+                    out.queue.add_at(target.key, counts_at);
+                    warning.cloned()
+                }
+                false => Some(signal),
+            };
+            status.notices.extend(confirmed.filter(|_| has_room));
+        }
+    }
+}
+
+/// Everything that the detectors see now. `since` is now, unless an object proves an earlier beginning.
+fn detected(target: Target<'_>, status: &TargetStatus) -> Vec<Signal> {
+    let over = operation_over(target, status);
+    let mut all = Vec::from_iter(over);
+    all.extend(page_only(target, status));
+    all.extend(security_notices(target));
+    all.extend(thrashing(target));
+    all.extend(node_notices(target));
+    all
+}
+
+/// The beginning that an incident has recorded for a notice, if its objects are unchanged since. A member that
+/// restarts thus neither takes the trouble for over nor pages for it again.
+pub(super) fn known_since(
+    target: Target<'_>,
+    notice: &Signal,
+    began: Timestamp,
+) -> Option<Timestamp> {
+    let own = target
+        .state
+        .incidents
+        .values()
+        .filter(|it| it.application == target.key.application);
+    let told = own
+        .filter_map(|it| it.signals.get(&target.key.cluster))
+        .flatten();
+    let same = told.filter(|it| {
+        (it.class, &it.workload, &it.node) == (notice.class, &notice.workload, &notice.node)
+    });
+    same.map(|it| it.since)
+        .filter(|since| began <= *since)
+        .min()
+}
+
+fn pods_wait(signal: &Signal) -> bool {
+    signal.class == SignalClass::NoCapacity && signal.severity == Some(Ratio::ONE)
+}
+
+/// How long a notice has to hold before it counts.
+fn dwell(class: SignalClass, policy: &Policy) -> Seconds {
+    match class {
+        SignalClass::Security | SignalClass::CertificateExpiry | SignalClass::OperationOver => {
+            Seconds(0)
+        }
+        _ => policy.confirm_for,
+    }
+}

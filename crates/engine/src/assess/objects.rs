@@ -1,0 +1,107 @@
+//! How each object of a target is, for who asks.
+
+use crate::cache::{ObservedCluster, Sight};
+use crate::facts::Target;
+use regraft_diff::health::{Profile, Rules, WAITS_FOR_CONSUMER};
+use regraft_model::health::Health;
+use regraft_model::object::{Object, ObjectKey};
+use regraft_model::time::Timestamp;
+use std::collections::BTreeMap;
+
+/// Reason of an object that Git says and the cluster has not.
+const NOT_THERE: &str = "NotFound";
+
+/// One object that Git says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ObjectHealth {
+    /// Which.
+    pub key: ObjectKey,
+    /// How it is.
+    pub health: Health,
+    /// Stable word for why.
+    pub reason: String,
+    /// The same for people; may be empty.
+    pub message: String,
+}
+
+impl ObjectHealth {
+    /// In a sentence.
+    pub(crate) fn told(&self) -> String {
+        match self.reason.as_str() {
+            NOT_THERE => format!("{} {}", self.key, self.message),
+            reason => format!("{}: {reason}: {}", self.key, self.message),
+        }
+    }
+}
+
+/// See [`crate::Engine::objects`].
+pub(crate) fn objects(target: Target<'_>) -> Result<Vec<ObjectHealth>, String> {
+    let observed = target
+        .observed
+        .ok_or("this member does not watch the cluster")?;
+    match &observed.sight {
+        Sight::Clear { .. } => {}
+        Sight::Unknown => return Err("the cluster is being connected".to_owned()),
+        Sight::Lost { reason } => return Err(reason.clone()),
+    }
+    let rendered = target.rendered();
+    let rendered = rendered.ok_or("its files are not read yet")?;
+    let inventory = target.inventory();
+    let made = inventory.map(|inventory| &inventory.notes.ran);
+    let placed = observed.placed(&rendered.objects);
+    let rules = target.sources.rules(&rendered.application.repository);
+    let status = target.reported();
+    let failures = status.iter().flat_map(|it| &it.findings);
+    let failures = failures.filter(|it| !it.symptom.class.is_measured());
+    let failures: BTreeMap<_, _> = failures
+        .map(|it| (&it.symptom.workload, it.symptom.class))
+        .collect();
+    // A Deployment whose new pods crash calls itself Progressing.
+    let blamed = |object: ObjectHealth| match failures.get(&object.key) {
+        Some(class) if object.health == Health::Progressing => ObjectHealth {
+            health: Health::Degraded,
+            reason: class.to_string(),
+            message: format!("its pods fail with {class}"),
+            key: object.key,
+        },
+        _ => object,
+    };
+    Ok(judged(target.now, &rules, &placed, observed, made)
+        .map(blamed)
+        .collect())
+}
+
+/// Every object that Git says, judged. What was `made` and is not there removed itself when it was done.
+pub(crate) fn judged<'a>(
+    now: Timestamp,
+    rules: &'a Rules,
+    placed: &'a [Object],
+    observed: &'a ObservedCluster,
+    made: Option<&'a BTreeMap<ObjectKey, String>>,
+) -> impl Iterator<Item = ObjectHealth> + 'a {
+    placed.iter().filter_map(move |desired| {
+        let key = desired.key();
+        let (health, reason, message) = match observed.live.get(&key) {
+            None if made.is_some_and(|made| made.contains_key(&key)) => return None,
+            None => (
+                Health::Missing,
+                NOT_THERE.to_owned(),
+                "is not there".to_owned(),
+            ),
+            Some(live) => {
+                let verdict = rules.judge(live, Profile::Regraft, now);
+                let waits = Some(live).filter(|_| verdict.reason == WAITS_FOR_CONSUMER);
+                match waits.and_then(|claim| observed.provisioning_failure(now, claim)) {
+                    Some(why) => (Health::Progressing, "NotBound".to_owned(), why.to_owned()),
+                    None => (verdict.health, verdict.reason, verdict.message),
+                }
+            }
+        };
+        Some(ObjectHealth {
+            key,
+            health,
+            reason,
+            message,
+        })
+    })
+}

@@ -1,0 +1,246 @@
+//! Since when a workload is not well, and on what it ran when that began.
+//!
+//! Expected flow: [`Workloads::look`] at every sight of a workload; it keeps the trouble that the status carries.
+//! Guarantees: whatever is applied while a trouble lasts did not cause it; a failure counts against inputs only when a pod
+//! or a container shows it that was started with them.
+//! Assumptions: a member that starts anew is told the troubles that were reported. Runs that it did not see begin are
+//! taken for old ones: that delays a finding, and never makes one.
+
+use super::Assessor;
+use crate::deployed::rollback_of;
+use crate::facts::Target;
+use regraft_detect::{Runs, WorkloadView};
+use regraft_model::apply::PodToReplace;
+use regraft_model::finding::{AppliedInputs, Trouble};
+use regraft_model::object::{Object, ObjectKey};
+use regraft_model::time::{Seconds, Timestamp};
+use std::collections::BTreeMap;
+
+/// What did not start anew within this time after a change never will by itself: kubelet's longest back-off, and a bit.
+const TRIED_AGAIN: Seconds = Seconds(330);
+/// A container that ends fails its readiness probe first. Its next start has failed within this time too, or never does.
+const CRASHES_AGAIN: Seconds = Seconds(60);
+
+/// The workloads of a target.
+#[derive(Debug, Default)]
+pub(crate) struct Workloads {
+    /// Boxed: a node of the map has room for eleven, and most applications have one.
+    known: BTreeMap<ObjectKey, Box<Known>>,
+}
+
+/// One workload since its inputs changed.
+#[derive(Debug)]
+struct Known {
+    /// Digest of the inputs that Git asks for.
+    inputs: String,
+    /// What was applied before them.
+    before: Option<Ran>,
+    /// What had been started when they came.
+    runs: Runs,
+    /// When they came.
+    changed_at: Timestamp,
+    well_since: Option<Timestamp>,
+    /// Whether its trouble began under these inputs, with nothing but lost readiness, in pods that see new settings as they run.
+    began_unready: bool,
+}
+
+/// Inputs, and the revision that they were applied with.
+#[derive(Clone, Debug)]
+pub(super) struct Ran {
+    /// Digest of the workload's inputs.
+    pub(super) inputs: String,
+    /// What was applied then.
+    pub(super) applied: Option<AppliedInputs>,
+}
+
+/// What a look at a workload is taken from.
+pub(super) struct Seen<'a> {
+    pub(super) now: Timestamp,
+    pub(super) key: &'a ObjectKey,
+    pub(super) view: &'a WorkloadView<'a>,
+    /// What Git asks for.
+    pub(super) wanted: Ran,
+    /// What was applied in full before `wanted`, or is.
+    pub(super) applied: Option<AppliedInputs>,
+    /// Whether `wanted` has not been sent to the cluster yet.
+    pub(super) is_unsent: bool,
+    /// Since when something of it fails, if anything does.
+    pub(super) fails_since: Option<Timestamp>,
+    /// Whether nothing fails but readiness.
+    pub(super) is_only_unready: bool,
+    /// Whether it does its work.
+    pub(super) is_well: bool,
+    /// How long it has to be well before a trouble is over.
+    pub(super) quiet: Seconds,
+}
+
+impl Workloads {
+    /// Takes a sight of a workload in; returns its trouble, if it is in any.
+    pub(super) fn look(&mut self, seen: &Seen<'_>, trouble: Option<Trouble>) -> Option<Trouble> {
+        let known = self.follow(seen);
+        known.well_since = match seen.is_well {
+            true => known.well_since.or(Some(seen.now)),
+            false => None,
+        };
+        match (trouble, seen.fails_since) {
+            (Some(trouble), _) if known.ends_of_new_inputs(seen, &trouble) => {
+                known.began_unready = false;
+                Some(seen.wanted.clone().failing_since(trouble.since))
+            }
+            (Some(trouble), _) => {
+                let quiet = known.well_since.map(|since| since.plus(seen.quiet));
+                let is_over = quiet.is_some_and(|over| over <= seen.now);
+                (!is_over).then_some(trouble)
+            }
+            // A new pod can fail before a busy controller writes its status. Until then nothing tells its template.
+            (None, Some(since))
+                if seen.now < since.plus(seen.quiet) && known.runs.await_controller(seen.view) =>
+            {
+                None
+            }
+            (None, Some(since)) => {
+                known.began_unready =
+                    seen.is_only_unready && !seen.is_unsent && seen.view.mounts_settings();
+                Some(known.ran_when_it_failed(seen).failing_since(since))
+            }
+            (None, None) => None,
+        }
+    }
+
+    /// Whether what fails in a workload speaks against the inputs that it runs on now.
+    pub(super) fn speaks_against_inputs(&self, seen: &Seen<'_>, trouble: Option<&Trouble>) -> bool {
+        let Some(known) = self.known.get(seen.key) else {
+            return false;
+        };
+        trouble.is_none_or(|trouble| trouble.inputs == known.inputs)
+            || known.runs.show_failure_since(seen.view, seen.now)
+            || seen.now >= known.changed_at.plus(TRIED_AGAIN)
+    }
+
+    /// The trouble that metrics show since a moment. They can arrive late, so it may be older than the inputs.
+    pub(super) fn began_at(&self, seen: &Seen<'_>, since: Timestamp) -> Trouble {
+        let known = self.known.get(seen.key).filter(|it| since < it.changed_at);
+        let before = known.and_then(|it| it.before.as_ref());
+        before.unwrap_or(&seen.wanted).clone().failing_since(since)
+    }
+
+    /// What had been started when a workload's inputs came, and whether this member saw them come: else it may have been
+    /// started with them.
+    pub(super) fn runs_before(&self, workload: &ObjectKey) -> Option<(&Runs, bool)> {
+        let known = self.known.get(workload)?;
+        Some((&known.runs, known.before.is_some()))
+    }
+
+    /// When a trouble may be over though nothing is told.
+    pub(super) fn next_deadline(&self, now: Timestamp, quiet: Seconds) -> Option<Timestamp> {
+        let known = self.known.values();
+        let over = known.filter_map(|known| Some(known.well_since?.plus(quiet)));
+        over.filter(|at| *at > now).min()
+    }
+
+    /// Forgets the workloads that Git does not ask for any more.
+    pub(super) fn keep_only(&mut self, is_wanted: impl Fn(&ObjectKey) -> bool) {
+        self.known.retain(|key, _| is_wanted(key));
+    }
+
+    /// The cluster went away: what was started meanwhile was not seen.
+    pub(crate) fn interrupt(&mut self) {
+        self.known.clear();
+    }
+
+    fn follow(&mut self, seen: &Seen<'_>) -> &mut Known {
+        let fresh = || {
+            Box::new(Known {
+                inputs: seen.wanted.inputs.clone(),
+                before: None,
+                runs: Runs::of(seen.view),
+                changed_at: seen.now,
+                well_since: None,
+                began_unready: false,
+            })
+        };
+        let known = self.known.entry(seen.key.clone()).or_insert_with(fresh);
+        if known.inputs != seen.wanted.inputs {
+            let inputs = std::mem::replace(&mut known.inputs, seen.wanted.inputs.clone());
+            known.before = Some(Ran {
+                inputs,
+                applied: seen.applied.clone(),
+            });
+            known.began_unready = false;
+            (known.runs, known.changed_at) = (Runs::of(seen.view), seen.now);
+        } else if seen.is_unsent && known.before.is_some() {
+            (known.runs, known.changed_at) = (Runs::of(seen.view), seen.now);
+        }
+        known
+    }
+}
+
+impl Ran {
+    fn failing_since(self, since: Timestamp) -> Trouble {
+        Trouble {
+            since,
+            inputs: self.inputs,
+            applied: self.applied,
+        }
+    }
+}
+
+impl Known {
+    /// Whether the lost readiness of old runs was only their end, and the runs with the new inputs fail. A mounted file does that.
+    fn ends_of_new_inputs(&self, seen: &Seen<'_>, trouble: &Trouble) -> bool {
+        self.began_unready
+            && trouble.inputs != self.inputs
+            && seen.now < trouble.since.plus(CRASHES_AGAIN)
+            && self.runs.show_failure_since(seen.view, seen.now)
+    }
+
+    /// What a workload ran on that begins to fail now.
+    fn ran_when_it_failed(&self, seen: &Seen<'_>) -> Ran {
+        match &self.before {
+            Some(before) if !self.runs.show_failure_since(seen.view, seen.now) => before.clone(),
+            _ => seen.wanted.clone(),
+        }
+    }
+}
+
+impl Assessor {
+    /// The pods that hold up a committed rollback, and that no controller replaces.
+    pub(crate) fn left_behind(&self, target: Target<'_>) -> Vec<PodToReplace> {
+        let parts = (target.rendered(), target.observed);
+        let (Some(rendered), Some(observed)) = parts else {
+            return Vec::new();
+        };
+        let Some((repair, restored)) = rollback_of(target.state, rendered) else {
+            return Vec::new();
+        };
+        let committed_at = repair.committed_at;
+        let repaired = rendered
+            .inputs
+            .keys()
+            .filter(|key| restored.contains_key(&key.to_string()));
+        let mut pods = Vec::new();
+        for key in repaired {
+            let (Some(workload), Some((runs, is_exact))) =
+                (observed.live.get(key), self.workloads.runs_before(key))
+            else {
+                continue;
+            };
+            let view = observed.view_of(workload);
+            let is_older = |pod: &&Object| {
+                let created = Timestamp::parse_rfc3339(pod.text("/metadata/creationTimestamp"));
+                is_exact || created.is_some_and(|created| Some(created) < committed_at)
+            };
+            let left = runs
+                .left_behind(&view, target.now)
+                .into_iter()
+                .filter(is_older);
+            pods.extend(left.map(|pod| PodToReplace {
+                namespace: pod.namespace().to_owned(),
+                name: pod.name().to_owned(),
+                uid: pod.uid().to_owned(),
+                version: pod.resource_version().to_owned(),
+            }));
+        }
+        pods
+    }
+}

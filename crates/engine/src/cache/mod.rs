@@ -1,0 +1,157 @@
+//! The informer cache: the live objects and inventories of the clusters in which this member works.
+
+mod observed;
+
+pub(crate) use observed::{Autoscaler, Hidden, KIND_UNSEEN, ObservedCluster, Sight, Touched};
+
+use crate::effect::Effect;
+use crate::fleet::Sources;
+use crate::member::MemberState;
+use crate::outbox::Outbox;
+use regraft_detect::WorkloadView;
+use regraft_detect::clues::{Scene, Suspect};
+use regraft_model::apply::{ApplyRequest, Inventory, KindVersion};
+use regraft_model::{Application, ApplicationName, ClusterName, ObjectKey, TargetKey, Timestamp};
+use regraft_render::config_maps_of;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Debug, Default)]
+pub(crate) struct Cache {
+    pub(crate) observed: BTreeMap<ClusterName, ObservedCluster>,
+}
+
+impl Cache {
+    pub(crate) fn inventory(&self, target: &TargetKey) -> Option<&Inventory> {
+        self.observed
+            .get(&target.cluster)?
+            .inventory(&target.application)
+    }
+
+    /// Whether the files of an application are read at the head, and its clusters watch all of its kinds.
+    pub(crate) fn is_read_and_watched(
+        &self,
+        state: &MemberState,
+        sources: &Sources,
+        application: &Application,
+    ) -> bool {
+        let Some(rendered) = sources.rendered.get(&application.name) else {
+            return false;
+        };
+        let tracked = sources.read_head(state, &application.repository);
+        tracked.and_then(|it| it.tree(application)) == Some(&rendered.tree)
+            && state.my_targets_of(&application.name).all(|target| {
+                let observed = self.observed.get(&target.cluster);
+                let watched = observed.and_then(|it| it.watched.as_ref());
+                watched.is_some_and(|(_, kinds)| kinds.is_superset(&rendered.kinds))
+            })
+    }
+
+    /// The edge tells inventories once. Until the apply succeeds, what may be there is the union.
+    pub(crate) fn expect_inventory(&mut self, request: &ApplyRequest) {
+        let target = &request.target;
+        let Some(observed) = self.observed.get_mut(&target.cluster) else {
+            return;
+        };
+        let mut union = request.inventory_before.clone();
+        union
+            .installation
+            .clone_from(&request.inventory.installation);
+        union.notes.begin_release(&request.inventory.notes);
+        if union.entries.is_empty() {
+            // The edge stores the files with the first list, also if the apply then fails.
+            union.notes.files.clone_from(&request.inventory.notes.files);
+        }
+        union.entries.extend(request.inventory.entries.clone());
+        let inventories = observed.inventories.get_or_insert_default();
+        inventories.insert(target.application.0.clone(), union);
+    }
+
+    /// Tells the edges which kinds to watch where this member works.
+    pub(crate) fn watch(&mut self, state: &MemberState, sources: &Sources, out: &mut Outbox) {
+        let mut wanted: BTreeMap<_, (String, BTreeSet<_>)> = BTreeMap::new();
+        for target in state.my_targets() {
+            let named = sources.credentials_of(&target.cluster);
+            if named.len() > 1 {
+                // Nobody knows which cluster is meant: none is seen, let alone written to.
+                continue;
+            }
+            let credentials = named.into_keys().next();
+            let credentials = credentials.unwrap_or(target.cluster.as_str()).to_owned();
+            let entry = wanted.entry(target.cluster.clone()).or_default();
+            entry.0 = credentials;
+            if let Some(rendered) = sources.rendered.of(target) {
+                entry.1.extend(rendered.kinds.iter().cloned());
+            }
+            entry
+                .1
+                .extend(self.inventory(target).into_iter().flat_map(kinds_of));
+            entry.1.extend(state.operation_kinds(target));
+        }
+        let mut keepers = BTreeMap::new();
+        for (cluster, keeper) in sources.keepers() {
+            let is_mine =
+                |it: &ApplicationName| state.my_targets_of(it).any(|it| it.cluster == cluster);
+            if let (Some(keeper), Some(watched)) =
+                (keeper.filter(is_mine), wanted.get_mut(&cluster))
+            {
+                // This asks the edge for the foreign kinds that are about nodes.
+                watched.1.insert(KindVersion::new("v1", "Node"));
+                keepers.insert(cluster, keeper);
+            }
+        }
+        for (cluster, watched) in &wanted {
+            let observed = self.observed.entry(cluster.clone()).or_default();
+            observed.keep_nodes_for(keepers.remove(cluster));
+            if observed.watched.as_ref() != Some(watched) {
+                observed.watch_only(&watched.1);
+                observed.watched = Some(watched.clone());
+                out.push(Effect::Watch {
+                    cluster: cluster.clone(),
+                    credentials: watched.0.clone(),
+                    kinds: watched.1.clone(),
+                });
+            }
+        }
+        let gone: Vec<_> = self
+            .observed
+            .keys()
+            .filter(|cluster| !wanted.contains_key(*cluster))
+            .cloned()
+            .collect();
+        for cluster in gone {
+            self.observed.remove(&cluster);
+            out.push(Effect::Unwatch { cluster });
+        }
+    }
+}
+
+pub(crate) fn kinds_of(inventory: &Inventory) -> impl Iterator<Item = KindVersion> {
+    let entries = inventory.entries.iter();
+    entries.map(|(key, api_version)| KindVersion::new(api_version, &key.kind))
+}
+
+/// A failing workload with the parts of its cluster that may explain it.
+pub(crate) fn clue_scene<'a>(
+    observed: &'a ObservedCluster,
+    view: &'a WorkloadView<'a>,
+    suspect: Suspect,
+    since: Timestamp,
+    now: Timestamp,
+) -> Scene<'a> {
+    let read = config_maps_of(view.workload).filter_map(|name| {
+        observed.live.get(&ObjectKey {
+            group: String::new(),
+            kind: "ConfigMap".to_owned(),
+            namespace: view.workload.namespace().to_owned(),
+            name: name.to_owned(),
+        })
+    });
+    Scene {
+        view,
+        census: &observed.census,
+        config_maps: read.collect(),
+        suspect,
+        since,
+        now,
+    }
+}

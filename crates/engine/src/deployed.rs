@@ -1,0 +1,159 @@
+//! The seam between deploying and everything that follows it.
+//!
+//! A deployer hands a [`Look`] and a [`Rollout`] to the assessment, which puts them into the target's replicated status.
+//! Healing may run on another member, and reads them back from there as [`Deployed`].
+
+use crate::cache::KIND_UNSEEN;
+use crate::fleet::Rendered;
+use crate::member::MemberState;
+use regraft_diff::prune::NEEDS_CONFIRMATION;
+use regraft_model::finding::{AppliedInputs, PendingDeletion, SyncState, SyncStatus, TargetStatus};
+use regraft_model::order::Occasion;
+use regraft_model::plan::Adjustment;
+use regraft_model::{Incident, ObjectKey, Phase, Plan, Revision, TreeId};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Reason of a target whose hook needs a person.
+pub(crate) const HOOK_FAILED: &str = "HookFailed";
+
+/// What one look at a target found.
+pub(crate) struct Look {
+    pub(crate) sync: SyncStatus,
+    pub(crate) pending_deletion: Option<PendingDeletion>,
+    /// The tree that is applied right now: in full, unless `unfinished` is set.
+    pub(crate) in_sync_with: Option<(Revision, TreeId)>,
+    /// Later waves wait.
+    pub(crate) unfinished: Option<Occasion>,
+}
+
+/// What has not reached the cluster yet.
+#[derive(Clone, Copy)]
+pub(crate) struct Rollout<'a> {
+    /// Objects that still run on older inputs.
+    pub(crate) unsent: &'a BTreeSet<ObjectKey>,
+    pub(crate) is_applying: bool,
+}
+
+/// What runs in one target.
+pub(crate) struct Deployed<'a> {
+    /// The revision and the tree that were applied last, and when.
+    pub(crate) inputs: Option<&'a AppliedInputs>,
+    pub(crate) phase: DeployPhase<'a>,
+    /// Deletions wait for a person's confirmation.
+    pub(crate) awaits_pruning: bool,
+    /// regraft has lost sight of the cluster or of its pods.
+    pub(crate) is_lost: bool,
+}
+
+#[derive(PartialEq, Eq)]
+pub(crate) enum DeployPhase<'a> {
+    /// The cluster has all that Git says.
+    Complete,
+    /// Only a person can remove this obstacle.
+    Blocked(&'a str),
+    Suspended,
+    /// Under way, or unknown.
+    Pending,
+}
+
+impl<'a> Deployed<'a> {
+    pub(crate) fn of(status: &'a TargetStatus) -> Self {
+        let (sync, is_unjudged) = (&status.sync, !status.is_judged());
+        let (phase, is_lost) = match sync.state {
+            SyncState::Synced => (DeployPhase::Complete, is_unjudged),
+            SyncState::OutOfSync => (DeployPhase::Pending, is_unjudged),
+            SyncState::Blocked => (DeployPhase::Blocked(&sync.message), is_unjudged),
+            // Nobody decided by a cluster that a person paused.
+            SyncState::Suspended => (DeployPhase::Suspended, false),
+            // It is read or listed again, unless somebody took a permission away.
+            SyncState::Unknown => (DeployPhase::Pending, sync.reason == KIND_UNSEEN),
+            SyncState::Unreachable => (DeployPhase::Pending, true),
+        };
+        Self {
+            inputs: status.applied.as_ref(),
+            phase,
+            awaits_pruning: sync.reason == NEEDS_CONFIRMATION,
+            is_lost,
+        }
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        self.phase == DeployPhase::Complete
+    }
+}
+
+impl Look {
+    pub(crate) fn of(state: SyncState, reason: &str, message: impl Into<String>) -> Self {
+        sync_status(state, reason, message).into()
+    }
+}
+
+impl From<SyncStatus> for Look {
+    fn from(sync: SyncStatus) -> Self {
+        Self {
+            sync,
+            pending_deletion: None,
+            in_sync_with: None,
+            unfinished: None,
+        }
+    }
+}
+
+pub(crate) fn sync_status(
+    state: SyncState,
+    reason: &str,
+    message: impl Into<String>,
+) -> SyncStatus {
+    SyncStatus {
+        state,
+        reason: reason.to_owned(),
+        message: message.into(),
+    }
+}
+
+/// Whether Git still has the value that a plan gave it; none of a rollback.
+pub(crate) fn is_adjusted(plan: &Plan, rendered: &Rendered) -> Option<bool> {
+    let change = plan.action.adjustment()?;
+    Some(value_of(rendered, &change).as_ref() == Some(&change.to))
+}
+
+/// Whether the repaired workloads run on what the plan gave back to them.
+pub(crate) fn runs_on(restored: &BTreeMap<String, String>, rendered: &Rendered) -> bool {
+    let now: BTreeMap<String, &String> = rendered
+        .inputs
+        .iter()
+        .map(|(workload, digest)| (workload.to_string(), digest))
+        .collect();
+    !restored.is_empty()
+        && restored.iter().all(|(workload, digest)| {
+            now.get(workload).copied().or(rendered.shape.as_ref()) == Some(digest)
+        })
+}
+
+/// The committed rollback that gave an application these inputs, with the digests of the workloads that it repairs. After
+/// a bad commit to shared files, that may be the incident of another application.
+pub(crate) fn rollback_of<'a>(
+    state: &'a MemberState,
+    rendered: &Rendered,
+) -> Option<(&'a Incident, &'a BTreeMap<String, String>)> {
+    let name = &rendered.application.name;
+    let incidents = state.incidents.values();
+    incidents
+        .filter(|it| it.phase == Phase::Committed)
+        .find_map(|incident| {
+            let rollback = incident.plan.as_ref()?.undoes();
+            let restored = match incident.application == *name {
+                true => &rollback.restored_inputs,
+                false => rollback.also_restores.get(name)?,
+            };
+            runs_on(restored, rendered).then_some((incident, restored))
+        })
+}
+
+/// What Git says where a plan changes a value; none where it does not have the object.
+pub(crate) fn value_of(rendered: &Rendered, change: &Adjustment) -> Option<Value> {
+    let mut objects = rendered.objects.iter();
+    let found = objects.find(|it| it.key() == change.object)?;
+    Some(change.value_in(found))
+}

@@ -1,0 +1,104 @@
+//! What the deciding parts are handed to read. Nothing here is mutable, and nothing here belongs to such a part.
+
+use crate::cache::{Cache, ObservedCluster, kinds_of};
+use crate::fleet::{Rendered, Sources};
+use crate::member::MemberState;
+use crate::metrics::{Measured, Metrics};
+use regraft_model::apply::{Inventory, KindVersion};
+use regraft_model::finding::TargetStatus;
+use regraft_model::{Application, Incident, Seconds, TargetKey, Timestamp};
+
+/// The replicated state, Git and the clusters at one moment.
+#[derive(Clone, Copy)]
+pub(crate) struct Facts<'a> {
+    pub(crate) now: Timestamp,
+    pub(crate) state: &'a MemberState,
+    pub(crate) sources: &'a Sources,
+    pub(crate) cache: &'a Cache,
+    pub(crate) metrics: &'a Metrics,
+}
+
+/// One application in one cluster at one moment. It shows no other cluster.
+#[derive(Clone, Copy)]
+pub(crate) struct Target<'a> {
+    pub(crate) now: Timestamp,
+    pub(crate) key: &'a TargetKey,
+    pub(crate) state: &'a MemberState,
+    pub(crate) sources: &'a Sources,
+    pub(crate) observed: Option<&'a ObservedCluster>,
+    pub(crate) measured: Option<&'a Measured>,
+}
+
+impl<'a> Facts<'a> {
+    pub(crate) fn target(self, key: &'a TargetKey) -> Target<'a> {
+        Target {
+            now: self.now,
+            key,
+            state: self.state,
+            sources: self.sources,
+            observed: self.cache.observed.get(&key.cluster),
+            measured: self.metrics.measured.get(&key.cluster),
+        }
+    }
+}
+
+impl<'a> Target<'a> {
+    pub(crate) fn application(&self) -> Option<&'a Application> {
+        self.sources.application(&self.key.application)
+    }
+
+    /// Its objects: those of the build for its cluster, if it has one.
+    pub(crate) fn rendered(&self) -> Option<&'a Rendered> {
+        self.sources.rendered.of(self.key)
+    }
+
+    /// The application's objects, built without a cluster.
+    pub(crate) fn base(&self) -> Option<&'a Rendered> {
+        self.sources.rendered.get(&self.key.application)
+    }
+
+    /// Its status in the replicated state.
+    pub(crate) fn reported(&self) -> Option<&'a TargetStatus> {
+        self.state.statuses.get(self.key)
+    }
+
+    pub(crate) fn open_incidents(&self) -> impl Iterator<Item = &'a Incident> + use<'a> {
+        self.state.open_incidents(&self.key.application)
+    }
+
+    /// How often its metrics are read.
+    pub(crate) fn interval(&self) -> Seconds {
+        self.sources.metrics_of(&self.key.cluster).interval
+    }
+
+    /// How old its newest metrics may be.
+    pub(crate) fn patience(&self) -> Seconds {
+        self.sources.patience(&self.key.cluster)
+    }
+
+    pub(crate) fn inventory(&self) -> Option<&'a Inventory> {
+        let observed = self.observed?;
+        observed.inventory(&self.key.application)
+    }
+
+    /// The inventory of a target; where it has none, an empty one of this installation.
+    pub(crate) fn inventory_or_empty(&self) -> Inventory {
+        let empty = || Inventory {
+            installation: self.state.installation.clone().unwrap_or_default(),
+            ..Inventory::default()
+        };
+        self.inventory().cloned().unwrap_or_else(empty)
+    }
+
+    pub(crate) fn inventory_kinds(&self) -> impl Iterator<Item = KindVersion> {
+        self.inventory().into_iter().flat_map(kinds_of)
+    }
+
+    pub(crate) fn is_retiring(&self) -> bool {
+        let configured = self
+            .application()
+            .is_some_and(|application| application.clusters.contains(&self.key.cluster));
+        let retiring = self.state.retiring.get(&self.key.application);
+        !configured && retiring.is_some_and(|it| it.clusters.contains(&self.key.cluster))
+    }
+}

@@ -1,0 +1,336 @@
+//! What only the leader does: asks remotes, records heads and configurations, spreads the work.
+
+use super::Sources;
+use super::branches::Branches;
+use super::spread::spread_targets;
+use crate::effect::{Effect, Level};
+use crate::intent::Intent;
+use crate::member::MemberState;
+use crate::outbox::Outbox;
+use crate::{READ_AGAIN_MS, TrackedRepository};
+use regraft_model::boundary::Review;
+use regraft_model::build::Options;
+use regraft_model::config::{DeletionPolicy, Detector, Fleet, HandsOff, MetricsSpec, Scaling};
+use regraft_model::git::Relation;
+use regraft_model::id::RepositoryName;
+use regraft_model::order::Order;
+use regraft_model::playbook::Playbook;
+use regraft_model::source::Revision;
+use regraft_model::time::Timestamp;
+use regraft_state::command::{Command, HeadRelation, NewHead, TROUBLE_FORMAT};
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+/// A member that did not answer the leader for this long is taken for dead, and its work is given to others.
+/// More than [`crate::CONFIRMED_MS`] plus the interval of its proofs: by then it has stopped by itself.
+pub const SILENT_MS: u64 = 5000;
+/// Shortest pause between two questions to a remote, when people ask for syncs or forges report pushes.
+const REQUESTED_MS: i64 = 1000;
+
+/// What the leader does for the whole fleet.
+#[derive(Debug)]
+pub(crate) struct Leader {
+    /// The id that it gives a new installation.
+    installation: String,
+    pub(super) branches: Branches,
+}
+
+impl Leader {
+    pub(crate) fn new(installation: String) -> Self {
+        let branches = Branches::new();
+        Self {
+            installation,
+            branches,
+        }
+    }
+
+    pub(crate) fn lead(
+        &mut self,
+        state: &MemberState,
+        sources: &mut Sources,
+        now: Timestamp,
+        out: &mut Outbox,
+    ) {
+        if !state.is_leader() {
+            return;
+        }
+        if state.installation.is_none() {
+            let installation = self.installation.clone();
+            let command = Command::Initialise { installation };
+            out.propose(now, Intent::Initialise, command);
+            return;
+        }
+        sources.ask_remotes(state, now, out);
+        answer_requests(state, sources, now, out);
+        record_configurations(state, sources, now, out);
+        forget_repositories(state, sources, now, out);
+        spread_targets(state, sources, now, out);
+        replace_executors(state, now, out);
+        self.remove_branches(state, sources, now, out);
+    }
+}
+
+impl Sources {
+    pub(crate) fn pushed(&mut self, repository: &RepositoryName, out: &mut Outbox) {
+        if let Some(tracked) = self.tracked.get_mut(repository) {
+            out.queue.time |= !std::mem::replace(&mut tracked.is_pushed, true);
+        }
+    }
+
+    pub(crate) fn fetched(
+        &mut self,
+        state: &MemberState,
+        now: Timestamp,
+        repository: &RepositoryName,
+        outcome: Result<(Revision, Option<Relation>), String>,
+        out: &mut Outbox,
+    ) {
+        out.asked.remove(&format!("fetch/{repository}"));
+        let Some(tracked) = self.tracked.get_mut(repository) else {
+            return;
+        };
+        let (revision, relation) = match outcome {
+            Ok(found) => found,
+            Err(reason) => {
+                let known = tracked.unreadable.replace(reason.clone());
+                if known.as_ref() != Some(&reason) {
+                    out.log(Level::Warning, repository.as_str(), reason);
+                }
+                return;
+            }
+        };
+        tracked.unreadable = None;
+        tracked.told = Some((tracked.asked_with, revision.clone()));
+        out.queue.everything |= state.syncs.values().any(|request| !request.asked);
+        let previous = self.tracked_head(state, repository);
+        let Some(tracked) = self.tracked.get(repository) else {
+            return;
+        };
+        if tracked.asked_about != previous {
+            // The relation was told for another head: the next answer will fit.
+            return;
+        }
+        let head = state.heads.get(repository);
+        let is_restored = head.is_some_and(|head| head.restored);
+        let relation = match (relation, &previous) {
+            (_, None) => HeadRelation::First,
+            // Recording it again says that the head of the backup is still the tip.
+            (Some(Relation::Same), _) if is_restored => HeadRelation::Descends,
+            (Some(Relation::Same), _) => return,
+            (Some(Relation::Descends), _) => HeadRelation::Descends,
+            (Some(Relation::Rewritten), _) => HeadRelation::Rewritten,
+            (None, Some(_)) => return,
+        };
+        let branch = self.branch_of(repository);
+        let command = Command::RecordHead(NewHead {
+            repository: repository.clone(),
+            branch,
+            revision,
+            previous,
+            relation,
+        });
+        out.propose(now, Intent::Head(repository.clone()), command);
+    }
+
+    /// The recorded head of the branch that is tracked now; a head of a branch that was tracked before is none.
+    fn tracked_head(&self, state: &MemberState, repository: &RepositoryName) -> Option<Revision> {
+        let head = state.heads.get(repository)?;
+        (head.branch == self.branch_of(repository)).then(|| head.revision.clone())
+    }
+
+    pub(crate) fn ask_remotes(&mut self, state: &MemberState, now: Timestamp, out: &mut Outbox) {
+        let applied = state.applied;
+        for TrackedRepository {
+            name: repository,
+            poll,
+            ..
+        } in self.repositories.clone()
+        {
+            let requested = self.requested(state, &repository);
+            let repaired_at = repaired_by_others(state, &repository);
+            let Some(tracked) = self.tracked.get_mut(&repository) else {
+                continue;
+            };
+            if repaired_at > tracked.repaired_at {
+                (tracked.repaired_at, tracked.is_pushed) = (repaired_at, true);
+            }
+            let poll = match tracked.unreadable {
+                Some(_) => poll.as_millis().max(READ_AGAIN_MS),
+                None => poll.as_millis(),
+            };
+            let is_requested = requested.is_some_and(|index| index > tracked.asked_with);
+            let poll = match is_requested || tracked.is_pushed {
+                true => poll.min(REQUESTED_MS),
+                false => poll,
+            };
+            let due = tracked
+                .asked_at
+                .is_none_or(|asked| now.millis_since(asked) >= poll);
+            if !due || !out.may_ask(now, format!("fetch/{repository}")) {
+                continue;
+            }
+            let known = self.tracked_head(state, &repository);
+            if let Some(tracked) = self.tracked.get_mut(&repository) {
+                tracked.asked_at = Some(now);
+                tracked.is_pushed = false;
+                tracked.asked_with = applied;
+                tracked.asked_about.clone_from(&known);
+            }
+            out.push(Effect::Fetch { repository, known });
+        }
+    }
+
+    /// The index of the newest sync that a person asked for in a repository and that waits for its remote.
+    fn requested(&self, state: &MemberState, repository: &RepositoryName) -> Option<u64> {
+        let waiting = state.syncs.values().filter(|request| !request.asked);
+        waiting
+            .filter(|request| {
+                let application = self.application(&request.application);
+                application.is_some_and(|application| application.repository == *repository)
+            })
+            .map(|request| request.fence.0)
+            .max()
+    }
+}
+
+/// When another member committed the newest repair that is being verified. It must not wait for the next poll.
+fn repaired_by_others(state: &MemberState, repository: &RepositoryName) -> Option<Timestamp> {
+    let open = state.incidents.values().filter(|it| it.is_open());
+    open.filter(|it| it.repository == *repository && it.executor != state.member)
+        .filter_map(|it| it.committed_at)
+        .max()
+}
+
+/// Says which requests for a sync came before the remote told what is the recorded head.
+fn answer_requests(state: &MemberState, sources: &Sources, now: Timestamp, out: &mut Outbox) {
+    let mut asked = Vec::new();
+    for request in state.syncs.values().filter(|request| !request.asked) {
+        let Some(application) = sources.application(&request.application) else {
+            continue;
+        };
+        let head = sources.tracked_head(state, &application.repository);
+        let tracked = sources.tracked.get(&application.repository);
+        let told = tracked.and_then(|tracked| tracked.told.as_ref());
+        if let (Some(head), Some((index, tip))) = (head, told)
+            && head == *tip
+            && *index >= request.fence.0
+        {
+            asked.push((request.application.clone(), request.fence));
+        }
+    }
+    for (application, fence) in asked {
+        let intent = Intent::RemoteAsked(application.clone());
+        let command = Command::RemoteAsked { application, fence };
+        out.propose(now, intent, command);
+    }
+}
+
+fn record_configurations(state: &MemberState, sources: &Sources, now: Timestamp, out: &mut Outbox) {
+    let mut news = Vec::new();
+    for (repository, head) in &state.heads {
+        let Some(tracked) = sources.read_head(state, repository) else {
+            continue;
+        };
+        let recorded = state.configurations.get(repository);
+        let fleet = as_all_read_it(state, &tracked.parsed);
+        let known = recorded.is_some_and(|known| known.fleet == *fleet);
+        if tracked.is_valid() && !known {
+            let command = Command::RecordConfiguration {
+                repository: repository.clone(),
+                branch: head.branch.clone(),
+                revision: head.revision.clone(),
+                fleet: fleet.into_owned(),
+            };
+            news.push((Intent::Configuration(repository.clone()), command));
+        }
+    }
+    for (intent, command) in news {
+        out.propose(now, intent, command);
+    }
+}
+
+/// A configuration without what members of before format 3 would lose: all have to record the same.
+fn as_all_read_it<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<'a, Fleet> {
+    if state.format >= TROUBLE_FORMAT {
+        return Cow::Borrowed(fleet);
+    }
+    let mut fleet = fleet.clone();
+    fleet.health_checks.clear();
+    // A member that falls back on this record heals nothing with it, so it needs no limits for healing.
+    fleet.boundaries.clear();
+    fleet.operations.clear();
+    fleet.operation_files.clear();
+    for cluster in fleet.clusters.values_mut() {
+        cluster.metrics = MetricsSpec::default();
+    }
+    for application in fleet.applications.values_mut() {
+        application.policy.scaling = Scaling::default();
+        application.policy.detector = Detector::default();
+        application.policy.playbook = Playbook::default();
+        application.policy.review = Review::default();
+        application.policy.duties.clear();
+        // A member that falls back on this record must not apply out of order, or build without the options.
+        application.suspend |= !application.order.is_nothing() || !application.build.is_nothing();
+        application.order = Order::default();
+        application.hands_off = HandsOff::default();
+        if !std::mem::take(&mut application.access).is_unlimited() {
+            // A member that falls back on this record must not apply or delete without the limits.
+            application.suspend = true;
+            application.deletion = DeletionPolicy::Orphan;
+        }
+        application.build = Options::default();
+    }
+    Cow::Owned(fleet)
+}
+
+/// Lets go of what was recorded of repositories that are not configured any more: it would answer for ever.
+fn forget_repositories(state: &MemberState, sources: &Sources, now: Timestamp, out: &mut Outbox) {
+    // Members are configured one after the other: who leads for a moment only decides nothing.
+    if !state.has_settled(now) {
+        return;
+    }
+    let recorded = state.heads.keys().chain(state.configurations.keys());
+    let left: BTreeSet<RepositoryName> = recorded
+        .filter(|name| !sources.tracked.contains_key(*name))
+        .cloned()
+        .collect();
+    for repository in left {
+        let intent = Intent::Head(repository.clone());
+        if !out.proposals.is_pending(now, &intent) {
+            let message = "it is not configured any more: its applications are let go, and what they have in \
+                           clusters stays there";
+            out.log(Level::Warning, repository.as_str(), message.to_owned());
+        }
+        out.propose(now, intent, Command::ForgetRepository { repository });
+    }
+}
+
+fn replace_executors(state: &MemberState, now: Timestamp, out: &mut Outbox) {
+    let alive = state.alive(now);
+    let mut commands = Vec::new();
+    for incident in state
+        .incidents
+        .values()
+        .filter(|incident| incident.is_open())
+    {
+        if alive.contains(&incident.executor) {
+            continue;
+        }
+        let holders = state.assignments.values().filter(|known| {
+            known.target.application == incident.application && alive.contains(&known.member)
+        });
+        let heir = holders.map(|known| known.member).next();
+        if let Some(member) = heir.or_else(|| alive.first().copied()) {
+            let id = incident.id.clone();
+            commands.push(Command::AssignExecutor {
+                incident: id,
+                member,
+            });
+        }
+    }
+    for command in commands {
+        if let Command::AssignExecutor { incident, .. } = &command {
+            out.propose(now, Intent::Executor(incident.clone()), command);
+        }
+    }
+}

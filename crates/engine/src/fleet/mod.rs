@@ -1,0 +1,184 @@
+//! Reads Git, and assigns its targets to members.
+
+mod branches;
+mod lead;
+mod neighbours;
+mod reading;
+mod renderings;
+mod source;
+mod spread;
+
+pub use lead::SILENT_MS;
+
+pub(crate) use lead::Leader;
+pub(crate) use neighbours::Others;
+pub(crate) use renderings::TargetBuild;
+pub(crate) use source::{InGit, Rendered, Tracked, is_workload};
+
+use crate::TrackedRepository;
+use crate::member::MemberState;
+use regraft_diff::health::Rules;
+use regraft_model::boundary::Duty;
+use regraft_model::config::MetricsSpec;
+use regraft_model::id::{BranchName, RepositoryName};
+use regraft_model::{Application, ApplicationName, ClusterName, Fleet, Revision, Seconds, TreeId};
+use renderings::Renderings;
+use source::Effective;
+use std::collections::BTreeMap;
+
+/// Steps that a source may be behind before nobody can tell.
+const STEPS_BEHIND: u64 = 3;
+/// What asking takes, beside that.
+const ASKING: Seconds = Seconds(10);
+
+/// What this member has read from Git: heads, configurations and rendered applications.
+#[derive(Debug, Default)]
+pub(crate) struct Sources {
+    repositories: Vec<TrackedRepository>,
+    pub(crate) tracked: BTreeMap<RepositoryName, Tracked>,
+    pub(crate) effective: BTreeMap<RepositoryName, Effective>,
+    pub(crate) rendered: Renderings,
+    /// Why an application's files cannot be read, and of which revision. A branch that cannot be read says so itself.
+    pub(crate) unreadable_files: BTreeMap<ApplicationName, (Revision, String)>,
+}
+
+impl Sources {
+    pub(crate) fn new(repositories: Vec<TrackedRepository>) -> Self {
+        let names = repositories
+            .iter()
+            .map(|repository| repository.name.clone());
+        Self {
+            tracked: names.map(|name| (name, Tracked::default())).collect(),
+            repositories,
+            ..Self::default()
+        }
+    }
+
+    /// Polls the chosen repositories at the next chance.
+    pub(crate) fn poll_now(&mut self, is_chosen: impl Fn(&RepositoryName) -> bool) {
+        for (_, tracked) in self.tracked.iter_mut().filter(|(name, _)| is_chosen(name)) {
+            tracked.asked_at = None;
+        }
+    }
+
+    /// Whether the last attempt to read failed for no repository and no application.
+    pub(crate) fn are_readable(&self) -> bool {
+        let is_read = |tracked: &Tracked| tracked.unreadable.is_none();
+        self.unreadable_files.is_empty() && self.tracked.values().all(is_read)
+    }
+
+    /// The application's tree at the recorded head, when that is read.
+    pub(crate) fn head_tree(
+        &self,
+        state: &MemberState,
+        application: &Application,
+    ) -> Option<TreeId> {
+        self.read_head(state, &application.repository)?
+            .tree(application)
+            .cloned()
+    }
+
+    /// The repositories that configure an application: more than one is a mistake that only a person can mend.
+    pub(crate) fn configured_in(&self, name: &ApplicationName) -> Vec<&RepositoryName> {
+        let known = self.effective.iter();
+        known
+            .filter(|(_, effective)| effective.fleet.applications.contains_key(name))
+            .map(|(repository, _)| repository)
+            .collect()
+    }
+
+    /// Whether an application with this name may hold objects that carry its label. What was let go as it is, with
+    /// its repository, holds nothing any more.
+    fn holds(&self, state: &MemberState, name: &str) -> bool {
+        let name = ApplicationName::from(name);
+        let recorded = &state.configurations;
+        let mut tracked = self.tracked.keys();
+        let all_read = tracked.all(|repository| recorded.contains_key(repository));
+        let is_in = |fleet: &Fleet| fleet.applications.contains_key(&name);
+        !all_read
+            || recorded.values().any(|it| is_in(&it.fleet))
+            || self.fleets().any(is_in)
+            || state.retiring.contains_key(&name)
+    }
+
+    /// The application as it is configured now, in whichever repository.
+    pub(crate) fn application(&self, name: &ApplicationName) -> Option<&Application> {
+        self.fleets().find_map(|fleet| fleet.applications.get(name))
+    }
+
+    pub(crate) fn fleets(&self) -> impl Iterator<Item = &Fleet> {
+        self.effective.values().map(|effective| &*effective.fleet)
+    }
+
+    /// The credentials that repositories name for a cluster, each with the first repository that does.
+    pub(crate) fn credentials_of<'a>(
+        &'a self,
+        cluster: &'a ClusterName,
+    ) -> BTreeMap<&'a str, &'a RepositoryName> {
+        let mut named = BTreeMap::new();
+        for (repository, effective) in &self.effective {
+            if let Some(credentials) = source::credentials_of(&effective.fleet, cluster) {
+                named.entry(credentials).or_insert(repository);
+            }
+        }
+        named
+    }
+
+    fn branch_of(&self, repository: &RepositoryName) -> BranchName {
+        let known = self.repositories.iter().find(|it| it.name == *repository);
+        known.map(|it| it.branch.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn metrics_of(&self, cluster: &ClusterName) -> MetricsSpec {
+        let mut specs = self
+            .fleets()
+            .filter_map(|fleet| fleet.clusters.get(cluster));
+        specs
+            .next()
+            .map(|it| it.metrics.clone())
+            .unwrap_or_default()
+    }
+
+    /// How old the newest metrics of a cluster may be.
+    pub(crate) fn patience(&self, cluster: &ClusterName) -> Seconds {
+        let interval = self.metrics_of(cluster).interval;
+        Seconds(interval.0.saturating_mul(STEPS_BEHIND) + ASKING.0)
+    }
+
+    /// How a repository wants objects to be judged.
+    pub(crate) fn rules(&self, repository: &RepositoryName) -> Rules {
+        let effective = self.effective.get(repository);
+        effective.map(|it| it.rules.clone()).unwrap_or_default()
+    }
+
+    /// Why nobody knows which cluster a name is for.
+    pub(crate) fn ambiguous_cluster(&self, cluster: &ClusterName) -> Option<String> {
+        let named = self.credentials_of(cluster);
+        let told =
+            |(credentials, repository)| format!("`{credentials}` in the repository {repository}");
+        let told: Vec<_> = named.into_iter().map(told).collect();
+        (told.len() > 1).then(|| {
+            format!(
+                "{cluster} has the credentials {}: give one of them another name, or both the same credentials",
+                told.join(" and ")
+            )
+        })
+    }
+
+    pub(crate) fn is_configuration_broken(&self, repository: &RepositoryName) -> bool {
+        !self.tracked.get(repository).is_some_and(Tracked::is_valid)
+    }
+
+    /// The application that looks after the nodes of each cluster. If two have the duty, neither does.
+    pub(crate) fn keepers(&self) -> BTreeMap<ClusterName, Option<ApplicationName>> {
+        let mut keepers = BTreeMap::new();
+        let all = self.fleets().flat_map(|it| it.applications.values());
+        for application in all.filter(|it| it.policy.duties.contains(&Duty::Nodes)) {
+            for cluster in &application.clusters {
+                let keeper = keepers.entry(cluster.clone()).and_modify(|it| *it = None);
+                keeper.or_insert_with(|| Some(application.name.clone()));
+            }
+        }
+        keepers
+    }
+}

@@ -1,0 +1,360 @@
+//! What Git says now: heads, the configuration that holds, and each application's rendered objects.
+
+use regraft_detect::selector;
+use regraft_diff::health::Rules;
+use regraft_diff::{Notice, stamp, waves};
+use regraft_model::apply::KindVersion;
+use regraft_model::build::UNSET_VARIABLE;
+use regraft_model::config::{Application, Fleet};
+use regraft_model::git::Snapshot;
+use regraft_model::id::{ApplicationName, ClusterName, RepositoryName};
+use regraft_model::inventory::Doubt;
+use regraft_model::object::{Object, ObjectKey};
+use regraft_model::operation::Operation;
+use regraft_model::packed::Packed;
+use regraft_model::problem::{Location, Problem, Severity};
+use regraft_model::source::{Revision, SourceTree, TreeId};
+use regraft_model::time::Timestamp;
+use regraft_render::{HEALING_STOPPED, configuration, inputs_of, manifests};
+use regraft_state::record::Configuration;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// Most variables without a value that one status names: statuses are replicated.
+const MAX_UNSET_NAMED: usize = 10;
+
+/// One tracked branch.
+#[derive(Debug, Default)]
+pub(crate) struct Tracked {
+    /// The snapshot of the newest revision that could be read.
+    pub(crate) snapshot: Option<Snapshot>,
+    /// What its configuration says, valid or not.
+    pub(crate) parsed: Arc<Fleet>,
+    /// What is wrong with its configuration.
+    pub(crate) problems: Vec<Problem>,
+    /// Why the remote or a revision cannot be read: what is known of Git may be old. One application's files that
+    /// cannot be read are told of with the application, and stop only that.
+    pub(crate) unreadable: Option<String>,
+    /// Whether a forge has reported a push since the remote was last asked.
+    pub(crate) is_pushed: bool,
+    /// When another member committed the newest repair that the leader has fetched for.
+    pub(crate) repaired_at: Option<Timestamp>,
+    /// When the remote was last asked.
+    pub(crate) asked_at: Option<Timestamp>,
+    /// The recorded head it was asked about.
+    pub(crate) asked_about: Option<Revision>,
+    /// The log index that was applied when it was last asked.
+    pub(crate) asked_with: u64,
+    /// The tip it told last, and the log index that was applied when it was asked for that.
+    pub(crate) told: Option<(u64, Revision)>,
+}
+
+impl Tracked {
+    pub(crate) fn take(&mut self, repository: &RepositoryName, snapshot: Snapshot) {
+        let (known, new) = (
+            self.snapshot.as_ref().map(|it| &it.config),
+            &snapshot.config,
+        );
+        if known.is_none_or(|it| {
+            (&it.files, &it.beyond, &it.unread) != (&new.files, &new.beyond, &new.unread)
+        }) {
+            let (parsed, problems) = configuration(repository, new);
+            (self.parsed, self.problems) = (Arc::new(parsed), problems);
+        }
+        self.unreadable = None;
+        self.snapshot = Some(snapshot);
+    }
+
+    pub(crate) fn is_valid(&self) -> bool {
+        self.problems
+            .iter()
+            .all(|problem| problem.severity == Severity::Warning)
+    }
+
+    pub(crate) fn revision(&self) -> Option<&Revision> {
+        self.snapshot.as_ref().map(|snapshot| &snapshot.revision)
+    }
+
+    /// What an application is made from: the tree at its path, or what a tool reads to build it.
+    pub(crate) fn tree(&self, application: &Application) -> Option<&TreeId> {
+        let snapshot = self.snapshot.as_ref()?;
+        let built = snapshot.built.get(&application.name);
+        built.or_else(|| snapshot.trees.get(&application.path))
+    }
+
+    /// The configuration that holds: what is valid now, and for what is not, its last valid form.
+    pub(crate) fn effective(&self, recorded: Option<&Configuration>, basis: Basis) -> Effective {
+        let mut effective = Effective {
+            basis,
+            fleet: Arc::clone(&self.parsed),
+            kept: BTreeMap::new(),
+            stopped: self.stop_of_healing(),
+            rules: Rules::default(),
+        };
+        if let (false, Some(recorded)) = (self.is_valid() && self.snapshot.is_some(), recorded) {
+            self.keep_valid(&mut effective, &recorded.fleet);
+        }
+        effective.rules = Rules::new(effective.fleet.health_checks.values().cloned());
+        effective
+    }
+
+    fn stop_of_healing(&self) -> Option<String> {
+        let stop = self
+            .problems
+            .iter()
+            .find(|it| it.reason == HEALING_STOPPED)?;
+        Some(format!(
+            "{}: {}; `regraft validate` names the mistake",
+            stop.location, stop.message
+        ))
+    }
+
+    /// What has a problem now holds in its last valid form.
+    fn keep_valid(&self, effective: &mut Effective, recorded: &Fleet) {
+        let why = match self.problems.iter().find(|p| p.severity == Severity::Error) {
+            Some(problem) => problem.to_string(),
+            None => "the configuration could not be read yet".to_owned(),
+        };
+        let fleet = Arc::make_mut(&mut effective.fleet);
+        for (name, check) in &recorded.health_checks {
+            let checks = &mut fleet.health_checks;
+            checks.entry(name.clone()).or_insert_with(|| check.clone());
+        }
+        for (name, boundary) in &recorded.boundaries {
+            let boundaries = &mut fleet.boundaries;
+            boundaries
+                .entry(name.clone())
+                .or_insert_with(|| boundary.clone());
+        }
+        for (name, cluster) in &recorded.clusters {
+            let clusters = &mut fleet.clusters;
+            clusters
+                .entry(name.clone())
+                .or_insert_with(|| cluster.clone());
+        }
+        for (name, application) in &recorded.applications {
+            if let Some(now) = fleet.applications.get_mut(name)
+                && now.policy.playbook.is_default()
+            {
+                // Its Playbook may be in a file that cannot be read.
+                now.policy.playbook.clone_from(&application.policy.playbook);
+            }
+            if !fleet.applications.contains_key(name) {
+                fleet.applications.insert(name.clone(), application.clone());
+                effective.kept.insert(name.clone(), why.clone());
+            }
+        }
+    }
+}
+
+/// The revision that was read, and that of the last valid configuration.
+pub(crate) type Basis = (Option<Revision>, Option<Revision>);
+
+/// The configuration that holds for one repository.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Effective {
+    /// What it was derived from.
+    pub(crate) basis: Basis,
+    /// What it says.
+    pub(crate) fleet: Arc<Fleet>,
+    /// Applications kept in their last valid form, and why: their healing is stopped.
+    pub(crate) kept: BTreeMap<ApplicationName, String>,
+    /// Why regraft cannot tell the limits of healing, which stops it for all applications.
+    pub(crate) stopped: Option<String>,
+    /// How it wants objects to be judged.
+    pub(crate) rules: Rules,
+}
+
+/// An application's files, rendered.
+#[derive(Debug)]
+pub(crate) struct Rendered {
+    /// Tree they came from.
+    pub(crate) tree: TreeId,
+    /// A revision that has this tree.
+    pub(crate) revision: Revision,
+    /// Configuration they were rendered with.
+    pub(crate) application: Arc<Application>,
+    /// Installation they were stamped with.
+    pub(crate) installation: String,
+    /// Stamped objects.
+    pub(crate) objects: Packed,
+    /// Stamped hooks that have the name of a hook in `objects`.
+    pub(crate) namesakes: Vec<Object>,
+    /// Its `shape`, if it has hooks or waves.
+    pub(crate) release: Option<String>,
+    /// The digest of the build without a cluster, less the values that regraft adjusts. None if releases do not matter: it has
+    /// no hooks and no waves, and no template reads its release or its cluster.
+    pub(crate) shape: Option<String>,
+    /// The digest of all objects; empty without a `shape`.
+    pub(crate) digest: String,
+    /// Where each is written.
+    pub(crate) locations: BTreeMap<ObjectKey, Location>,
+    /// What is wrong.
+    pub(crate) problems: Vec<Problem>,
+    /// Their kinds.
+    pub(crate) kinds: BTreeSet<KindVersion>,
+    /// Digest of the inputs of each workload, and of each Service that selects pods.
+    pub(crate) inputs: BTreeMap<ObjectKey, String>,
+    /// Blob by path, to see that a person put something back.
+    pub(crate) files: SourceTree,
+    /// The files that gave objects, by their path below the application's.
+    pub(crate) sources: BTreeSet<String>,
+    /// What gave none there, though it may have given some before.
+    pub(crate) doubts: Vec<Doubt>,
+    /// Words of what has errors: an object with such a name may be in it.
+    pub(crate) unclear: BTreeSet<String>,
+}
+
+impl Rendered {
+    pub(crate) fn new(
+        application: &Application,
+        installation: &str,
+        tree: TreeId,
+        mut files: SourceTree,
+    ) -> Self {
+        let rendered = manifests(application, &files);
+        let found = rendered.objects.iter();
+        let locations = found.map(|it| (it.object.key(), it.location.clone()));
+        let locations = locations.collect();
+        let bare: Vec<Object> = rendered
+            .objects
+            .into_iter()
+            .map(|object| object.object)
+            .collect();
+        let all: Vec<&Object> = bare.iter().collect();
+        let inputs = bare
+            .iter()
+            .filter(|object| is_workload(object) || is_selecting(object))
+            .map(|object| (object.key(), inputs_of(object, &all)))
+            .collect();
+        let kinds = bare.iter().map(KindVersion::of).collect();
+        // The bytes are rendered; only the blob ids are needed from now on.
+        let all = files
+            .files
+            .values_mut()
+            .chain(files.beyond.files.values_mut());
+        all.for_each(|file| file.bytes = Vec::new());
+        files.built = None;
+        let is_ordered = waves::is_ordered(&bare, application.hands_off.waves_and_hooks);
+        let shape = (is_ordered || !files.reads.is_nothing()).then(|| waves::shape(&bare));
+        let objects = stamp(&application.name, installation, bare);
+        let namesakes = rendered.namesakes.into_iter().map(|it| it.object);
+        let namesakes = stamp(&application.name, installation, namesakes.collect());
+        let digest = shape.as_ref();
+        let digest = digest.map(|_| waves::content(objects.iter().chain(&namesakes)));
+        Self {
+            tree,
+            revision: files.revision.clone(),
+            application: Arc::new(application.clone()),
+            release: shape.clone().filter(|_| is_ordered),
+            shape,
+            digest: digest.unwrap_or_default(),
+            installation: installation.to_owned(),
+            objects: Packed::new(objects),
+            namesakes,
+            locations,
+            problems: rendered.problems,
+            kinds,
+            inputs,
+            files,
+            sources: rendered.sources,
+            doubts: rendered.doubts,
+            unclear: rendered.unclear,
+        }
+    }
+
+    /// Names the variables that have no value. The objects are applied all the same, as in Flux.
+    pub(crate) fn unset_variables(&self) -> Option<Notice> {
+        let problems = self.problems.iter();
+        let unset: Vec<_> = problems
+            .filter(|problem| problem.reason == UNSET_VARIABLE)
+            .collect();
+        let action = &unset.first()?.action;
+        let named = unset.iter().take(MAX_UNSET_NAMED);
+        let mut named: Vec<_> = named
+            .map(|problem| format!("{}: {}", problem.location, problem.message))
+            .collect();
+        if unset.len() > MAX_UNSET_NAMED {
+            let more = unset.len() - MAX_UNSET_NAMED;
+            named.push(format!("`regraft validate` names {more} more"));
+        }
+        Some(Notice {
+            reason: UNSET_VARIABLE,
+            message: format!("{}; {action}", named.join("; ")),
+            is_final: false,
+        })
+    }
+
+    /// The same inputs, built for one target. They keep their digests, so that blame and trial builds know them.
+    pub(crate) fn for_target(&self, files: SourceTree) -> Self {
+        let tree = self.tree.clone();
+        let mut built = Self::new(&self.application, &self.installation, tree, files);
+        for (key, digest) in &mut built.inputs {
+            // A Job that only this build has runs on the release as a whole.
+            let of_release = self.shape.as_ref().filter(|_| key.kind == "Job");
+            if let Some(known) = self.inputs.get(key).or(of_release) {
+                digest.clone_from(known);
+            }
+        }
+        Self {
+            revision: self.revision.clone(),
+            application: Arc::clone(&self.application),
+            release: built.release.and(self.shape.clone()),
+            shape: self.shape.clone(),
+            // The edge builds a seeded chart again before a write, and needs the same context.
+            files: SourceTree {
+                seeded_chart: built.files.seeded_chart.clone(),
+                ..SourceTree::default()
+            },
+            ..built
+        }
+    }
+
+    pub(crate) fn has_errors(&self) -> bool {
+        self.problems
+            .iter()
+            .any(|problem| problem.severity == Severity::Error)
+    }
+}
+
+/// Whether an object runs pods of its own.
+pub(crate) fn is_workload(object: &Object) -> bool {
+    matches!(
+        (object.group(), object.kind()),
+        ("apps", "Deployment" | "StatefulSet" | "DaemonSet") | ("batch", "Job")
+    )
+}
+
+/// Whether an object is a Service that finds its pods by labels.
+pub(crate) fn is_selecting(object: &Object) -> bool {
+    (object.group(), object.kind()) == ("", "Service") && selector(object).is_some()
+}
+
+/// Name of the credentials of a cluster, where the configuration has it.
+pub(crate) fn credentials_of<'a>(fleet: &'a Fleet, cluster: &'a ClusterName) -> Option<&'a str> {
+    let spec = fleet.clusters.get(cluster)?;
+    match spec.credentials.as_str() {
+        "" => Some(cluster.as_str()),
+        named => Some(named),
+    }
+}
+
+/// What the head says about an operation.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum InGit<'a> {
+    Yes(&'a Operation),
+    No,
+    /// The configuration has errors, and one of them may hide it.
+    Unclear,
+}
+
+impl Tracked {
+    /// An operation as the revision that was read has it.
+    pub(crate) fn operation(&self, name: &str) -> InGit<'_> {
+        match self.parsed.operations.get(name) {
+            Some(operation) => InGit::Yes(operation),
+            None if self.is_valid() => InGit::No,
+            None => InGit::Unclear,
+        }
+    }
+}

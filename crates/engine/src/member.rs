@@ -1,0 +1,234 @@
+//! This member's copy of the replicated state, and its role. Every part reads it; only the engine's routes change it.
+
+use crate::CONFIRMED_MS;
+use crate::event::{Proof, Role};
+use crate::fleet::SILENT_MS;
+use crate::pull_requests::PullRequests;
+use crate::security::Journals;
+use regraft_model::apply::KindVersion;
+use regraft_model::finding::TargetStatus;
+use regraft_model::operation::{Progress, Stage};
+use regraft_model::{ApplicationName, ClusterName, MemberId, TargetKey, Timestamp};
+use regraft_state::record::Assignment;
+use regraft_state::store::Write;
+use regraft_state::view::{UnreadableRecord, View};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long the leader must have led before it evens the load out: members join one by one.
+const SETTLED_MS: i64 = 5000;
+
+/// The replicated state as far as this member has applied it. It dereferences to the [`View`].
+#[derive(Debug, Default)]
+pub(crate) struct MemberState {
+    pub(crate) member: MemberId,
+    view: View,
+    /// The log index of the view.
+    pub(crate) applied: u64,
+    pub(crate) journals: Journals,
+    pub(crate) pull_requests: PullRequests,
+    /// Targets of all members that ask for an object of another application.
+    pub(crate) contesting: BTreeSet<TargetKey>,
+    pub(crate) role: Role,
+    /// The newest proof that the view has caught up with; the one in `role` may be ahead of it.
+    proved: Option<Proof>,
+    /// When the last proof was given, even if there is none now.
+    proved_at: Timestamp,
+    /// When it got its first proof after a time without a majority, or after its start.
+    pub(crate) back_since: Timestamp,
+    pub(crate) leading_since: Option<Timestamp>,
+    #[cfg(feature = "planted")]
+    pub(crate) planted: BTreeSet<crate::planted::Bug>,
+}
+
+impl std::ops::Deref for MemberState {
+    type Target = View;
+
+    fn deref(&self) -> &View {
+        &self.view
+    }
+}
+
+impl MemberState {
+    pub(crate) fn new(member: MemberId) -> Self {
+        Self {
+            member,
+            ..Self::default()
+        }
+    }
+
+    /// Replaces the state with a snapshot, and returns the assignments from before.
+    pub(crate) fn restore(
+        &mut self,
+        index: u64,
+        pairs: &[(Vec<u8>, Vec<u8>)],
+    ) -> Result<BTreeMap<TargetKey, Assignment>, UnreadableRecord> {
+        (self.journals, self.pull_requests) = Default::default();
+        for (key, value) in pairs {
+            self.journals.follow(key, Some(value));
+            self.pull_requests.follow(key, Some(value));
+        }
+        let view = View::restore(pairs.iter().map(|(key, value)| (&key[..], &value[..])))?;
+        let before = std::mem::replace(&mut self.view, view).assignments;
+        self.applied = index;
+        let contesting = self.statuses.values().filter(|status| contests(status));
+        self.contesting = contesting.map(|status| status.key.clone()).collect();
+        self.catch_up_with_proof();
+        Ok(before)
+    }
+
+    pub(crate) fn apply(&mut self, index: u64, writes: &[Write]) -> Result<(), UnreadableRecord> {
+        self.applied = index;
+        self.catch_up_with_proof();
+        self.view.apply(writes)
+    }
+
+    /// Follows a new status. Returns whether its target began or ceased to ask for another's object.
+    pub(crate) fn follow_contest(&mut self, target: &TargetKey) -> bool {
+        if self.statuses.get(target).is_some_and(contests) {
+            return self.contesting.insert(target.clone());
+        }
+        self.contesting.remove(target)
+    }
+
+    /// Returns whether the new role calls for a full resync.
+    pub(crate) fn set_role(&mut self, now: Timestamp, role: Role) -> bool {
+        let same = (self.role.leader, &self.role.members) == (role.leader, &role.members);
+        // The proof is renewed all the time; the ticks find silent members.
+        let needs_resync = !same || !self.is_confirmed(now);
+        self.role = role;
+        self.catch_up_with_proof();
+        self.leading_since = self.is_leader().then(|| self.leading_since.unwrap_or(now));
+        needs_resync
+    }
+
+    /// The clock was set: no proof counts, and a leader begins anew.
+    pub(crate) fn reset(&mut self, now: Timestamp) {
+        (self.role.confirmed, self.proved) = (None, None);
+        self.leading_since = self.is_leader().then_some(now);
+    }
+
+    /// The targets of this member.
+    pub(crate) fn my_targets(&self) -> impl Iterator<Item = &TargetKey> {
+        self.assignments.values().filter_map(|it| self.if_mine(it))
+    }
+
+    /// Its targets of one application.
+    pub(crate) fn my_targets_of(&self, name: &ApplicationName) -> impl Iterator<Item = &TargetKey> {
+        self.assignments_of(name).filter_map(|it| self.if_mine(it))
+    }
+
+    /// Its targets in one cluster.
+    pub(crate) fn my_targets_in(&self, cluster: &ClusterName) -> impl Iterator<Item = &TargetKey> {
+        let all = &self.assignments;
+        // The first assignment of each application: no name lies between a name and the same with a NUL.
+        let firsts = std::iter::successors(all.values().next(), |it| {
+            let next = ApplicationName(format!("{}\0", it.target.application));
+            self.assignments_from(next).next()
+        });
+        firsts.filter_map(move |it| {
+            self.if_mine(all.get(&TargetKey::new(&it.target.application, cluster))?)
+        })
+    }
+
+    /// The assignments of one application, to all members.
+    pub(crate) fn assignments_of(
+        &self,
+        name: &ApplicationName,
+    ) -> impl Iterator<Item = &Assignment> {
+        let own = self.assignments_from(name.clone());
+        own.take_while(move |it| it.target.application == *name)
+    }
+
+    fn assignments_from(&self, application: ApplicationName) -> impl Iterator<Item = &Assignment> {
+        let first = TargetKey {
+            application,
+            cluster: ClusterName::default(),
+        };
+        self.assignments.range(first..).map(|(_, it)| it)
+    }
+
+    fn if_mine<'a>(&self, assignment: &'a Assignment) -> Option<&'a TargetKey> {
+        (assignment.member == self.member).then_some(&assignment.target)
+    }
+
+    /// Members that do their work, as far as the leader knows. A new leader has heard of nobody yet: it waits as
+    /// long as for one that fell silent.
+    pub(crate) fn alive(&self, now: Timestamp) -> BTreeSet<MemberId> {
+        let patient = self
+            .leading_since
+            .is_some_and(|since| now.millis_since(since).unsigned_abs() < SILENT_MS);
+        let speaks = |member: &&MemberId| match self.role.silent_ms.get(member) {
+            _ if **member == self.member => true,
+            Some(silent) => *silent < SILENT_MS,
+            None => patient,
+        };
+        self.role.members.iter().filter(speaks).copied().collect()
+    }
+
+    pub(crate) fn has_settled(&self, now: Timestamp) -> bool {
+        self.leading_since
+            .is_some_and(|since| now.millis_since(since) >= SETTLED_MS)
+    }
+
+    pub(crate) fn is_leader(&self) -> bool {
+        self.role.leader == Some(self.member)
+    }
+
+    /// Takes the newest proof as this engine's own once everything it speaks of was told.
+    fn catch_up_with_proof(&mut self) {
+        let is_reached = |proof: Proof| self.applied >= proof.index;
+        if self.role.confirmed.is_none_or(is_reached) {
+            if let Some(proof) = self.role.confirmed {
+                let gap = proof
+                    .at
+                    .0
+                    .abs_diff(std::mem::replace(&mut self.proved_at, proof.at).0);
+                if gap > SILENT_MS {
+                    self.back_since = proof.at;
+                }
+            }
+            self.proved = self.role.confirmed;
+        }
+    }
+
+    /// Whether this member may still write to the outside: its state was the majority's a moment ago.
+    pub(crate) fn is_confirmed(&self, now: Timestamp) -> bool {
+        // A proof from later than now is by a clock that was set back since.
+        self.proved
+            .is_some_and(|proof| proof.at <= now && now.millis_since(proof.at) < CONFIRMED_MS)
+    }
+
+    /// Whether this member works on an application.
+    pub(crate) fn is_mine(&self, name: &ApplicationName) -> bool {
+        self.my_targets_of(name).next().is_some()
+    }
+
+    /// Why a person stopped work on an application, and what ends that.
+    pub(crate) fn why_suspended(&self, application: &ApplicationName) -> Option<String> {
+        let suspension = self.suspension_of(application)?;
+        let lifted_by = suspension.lifted_by();
+        Some(format!("{suspension}; {lifted_by} lets it go on"))
+    }
+
+    /// Whether an operation of a target may still have an effect in its cluster.
+    pub(crate) fn has_operations(&self, target: &TargetKey) -> bool {
+        self.recorded_operations(target).next().is_some()
+    }
+
+    /// The kinds of the objects that the operations of a target keep.
+    pub(crate) fn operation_kinds(&self, target: &TargetKey) -> impl Iterator<Item = KindVersion> {
+        let recorded = self.recorded_operations(target);
+        recorded.filter_map(|it| it.operation.task.object().map(KindVersion::of))
+    }
+
+    fn recorded_operations(&self, target: &TargetKey) -> impl Iterator<Item = &Progress> {
+        let status = self.statuses.get(target);
+        let all = status.into_iter().flat_map(|it| it.operations.values());
+        all.filter(|it| it.stage != Stage::Undone)
+    }
+}
+
+/// Whether a target asks for an object of another application.
+fn contests(status: &TargetStatus) -> bool {
+    status.sync.reason == "OtherApplication"
+}

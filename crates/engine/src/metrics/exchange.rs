@@ -1,0 +1,192 @@
+//! Tells other clusters what is usual for the workloads that this member looks after, and asks what is known of those that are
+//! new here.
+//!
+//! Expected flow: at each look one workload is told (`ShareBaselines`), the one that has waited the longest, and a few new ones
+//! are asked for (`Recall` -> `Recalled`). What the own cluster told before goes before what others did: a member that takes a
+//! target over goes on from there.
+//!
+//! Guarantees: at most [`SHARES_A_MINUTE`], however many workloads there are; where an hour has no room for all of them, each
+//! is told less often. Assumptions: none; a share or an answer that is lost comes again.
+//!
+//! Of workloads of one application with the same name, only the first is told and asked for: the state keeps them by name.
+
+use super::Metrics;
+use super::pods::workloads;
+use crate::baselines::{own, peers, share_summary};
+use crate::effect::{Effect, Level};
+use crate::fleet::Sources;
+use crate::intent::Intent;
+use crate::member::MemberState;
+use crate::outbox::Outbox;
+use regraft_model::id::{ClusterName, TargetKey};
+use regraft_model::object::ObjectKey;
+use regraft_model::time::Timestamp;
+use regraft_signals::monitor::Monitor;
+use regraft_state::view::Baselines;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Most commands a minute that tell others what is usual.
+pub const SHARES_A_MINUTE: i64 = 30;
+const LOOK_MS: i64 = 60_000 / SHARES_A_MINUTE;
+/// Time between telling of the same workload twice: what is usual changes by the day.
+const TELL_AGAIN_MS: i64 = 3_600_000;
+/// The same while there is nothing to tell yet.
+const NOTHING_YET_MS: i64 = 60_000;
+/// Workloads that are asked for at one look.
+const QUESTIONS: usize = 8;
+/// Time between asking for the same workload twice: somebody may have told something since.
+const ASK_AGAIN_MS: i64 = 300_000;
+
+/// When what is due.
+#[derive(Debug, Default)]
+pub(crate) struct Exchange {
+    look: Timestamp,
+    due: BTreeMap<ClusterName, BTreeMap<ObjectKey, Due>>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct Due {
+    tell: Timestamp,
+    ask: Timestamp,
+}
+
+impl Metrics {
+    /// Tells and asks for what is due.
+    pub(crate) fn exchange(
+        &mut self,
+        state: &MemberState,
+        sources: &Sources,
+        now: Timestamp,
+        out: &mut Outbox,
+    ) {
+        if now < self.exchange.look || !state.is_confirmed(now) {
+            return;
+        }
+        self.exchange.look = Timestamp(now.0 + LOOK_MS);
+        let mut telling: Option<(Timestamp, &TargetKey, &ObjectKey)> = None;
+        let mut asking = Vec::new();
+        for (target, workload, monitor) in self.known_workloads(state, sources) {
+            let due = self.exchange.due(&target.cluster, workload);
+            let is_first = telling.is_none_or(|(first, ..)| due.tell < first);
+            if due.tell <= now && is_first {
+                telling = Some((due.tell, target, workload));
+            }
+            if due.ask <= now && asking.len() < QUESTIONS && monitor.wants_peers(workload) {
+                asking.push((target.clone(), workload.clone()));
+            }
+        }
+        let telling = telling.map(|(_, target, workload)| (target.clone(), workload.clone()));
+        let measured = &self.measured;
+        self.exchange.forget(|cluster, workload| {
+            let measured = measured.get(cluster);
+            measured.is_none_or(|it| !it.monitor.knows(workload))
+        });
+        for (target, workload) in asking {
+            let due = self.exchange.due_mut(&target.cluster, &workload);
+            due.ask = Timestamp(now.0 + ASK_AGAIN_MS);
+            out.push(Effect::Recall { target, workload });
+        }
+        if let Some((target, workload)) = telling {
+            self.share(state, now, target, &workload, out);
+        }
+    }
+
+    /// Takes in what clusters told of a workload.
+    pub(crate) fn recalled(
+        &mut self,
+        target: &TargetKey,
+        workload: &ObjectKey,
+        told: &Baselines,
+        out: &mut Outbox,
+    ) {
+        let Some(measured) = self.measured.get_mut(&target.cluster) else {
+            return;
+        };
+        let (own, mut unusable) = own(&told.known, &target.cluster);
+        let (peers, more) = peers(&told.known, &target.cluster);
+        measured.monitor.start_from(workload, &own, &peers);
+        unusable.extend(more);
+        let unreadable = told.unreadable.iter().map(ToString::to_string);
+        let unusable = unusable.iter().map(|it| format!("{it}: {}", it.error));
+        let mut problems = unreadable.chain(unusable);
+        if let Some(problem) = problems.next() {
+            let more = match problems.count() {
+                0 => String::new(),
+                more => format!(" (and {more} more)"),
+            };
+            let subject = format!("{target}/{}", workload.name);
+            let message = format!("{problem}{more}; what else is known is used");
+            out.log(Level::Info, &subject, message);
+        }
+    }
+
+    fn share(
+        &mut self,
+        state: &MemberState,
+        now: Timestamp,
+        target: TargetKey,
+        workload: &ObjectKey,
+        out: &mut Outbox,
+    ) {
+        let intent = Intent::Share(target.clone());
+        if out.proposals.is_pending(now, &intent) {
+            return;
+        }
+        let measured = self.measured.get(&target.cluster);
+        let summary = measured.and_then(|it| it.monitor.summary(workload));
+        let assignment = state.assignments.get(&target);
+        let command = summary
+            .zip(assignment)
+            .and_then(|((until, summary), held)| {
+                // The few metrics of a workload fit into one.
+                let mut commands = share_summary(held, &workload.name, until, &summary).into_iter();
+                commands.next()
+            });
+        let again = match command {
+            Some(_) => TELL_AGAIN_MS,
+            None => NOTHING_YET_MS,
+        };
+        self.exchange.due_mut(&target.cluster, workload).tell = Timestamp(now.0 + again);
+        if let Some(command) = command {
+            out.propose(now, intent, command);
+        }
+    }
+
+    /// The workloads that this member has metrics of.
+    fn known_workloads<'a>(
+        &'a self,
+        state: &'a MemberState,
+        sources: &'a Sources,
+    ) -> impl Iterator<Item = (&'a TargetKey, &'a ObjectKey, &'a Monitor)> {
+        let targets = state.my_targets().filter_map(|target| {
+            let rendered = sources.rendered.get(&target.application)?;
+            let measured = self.measured.get(&target.cluster)?;
+            Some((target, rendered, &measured.monitor))
+        });
+        targets.flat_map(|(target, rendered, monitor)| {
+            let mut names = BTreeSet::new();
+            workloads(rendered)
+                .filter(move |key| names.insert(key.name.as_str()) && monitor.knows(key))
+                .map(move |key| (target, key, monitor))
+        })
+    }
+}
+
+impl Exchange {
+    fn due(&self, cluster: &ClusterName, workload: &ObjectKey) -> Due {
+        let due = self.due.get(cluster).and_then(|it| it.get(workload));
+        due.copied().unwrap_or_default()
+    }
+
+    fn due_mut(&mut self, cluster: &ClusterName, workload: &ObjectKey) -> &mut Due {
+        let due = self.due.entry(cluster.clone()).or_default();
+        due.entry(workload.clone()).or_default()
+    }
+
+    fn forget(&mut self, is_gone: impl Fn(&ClusterName, &ObjectKey) -> bool) {
+        self.due.retain(|cluster, due| {
+            due.retain(|workload, _| !is_gone(cluster, workload));
+            !due.is_empty()
+        });
+    }
+}

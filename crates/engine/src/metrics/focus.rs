@@ -1,0 +1,87 @@
+//! The ladder's first rung: a close look at the pods of suspect workloads.
+//!
+//! Expected flow: a reading -> `Focus` with the suspects -> `MeasuredClosely`, several times an interval, until none is left.
+//! Guarantees: at most [`MAX_SUSPECTS`] workloads of a cluster are in focus. A close look confirms signals and names pods; it
+//! begins no signal, and teaches no baseline.
+
+use super::pods::workloads;
+use super::strain::{asked_of, told_before};
+use super::{Measured, memory};
+use crate::effect::Effect;
+use crate::facts::{Facts, Target};
+use crate::outbox::Outbox;
+use regraft_model::measure::Sample;
+use regraft_model::{ClusterName, ObjectKey, SignalClass, Timestamp};
+use regraft_state::command::TROUBLE_FORMAT;
+use std::collections::BTreeSet;
+
+/// Close looks in one interval.
+pub const LOOKS_AN_INTERVAL: u32 = 4;
+/// Most workloads of a cluster in focus. More at once are a storm, and the metrics service has enough to do then.
+const MAX_SUSPECTS: usize = 8;
+
+impl Measured {
+    /// Tells the edge when the suspects of a cluster change.
+    pub(crate) fn focus(
+        &mut self,
+        cluster: &ClusterName,
+        workloads: BTreeSet<ObjectKey>,
+        out: &mut Outbox,
+    ) {
+        if self.suspects != workloads {
+            self.suspects.clone_from(&workloads);
+            let cluster = cluster.clone();
+            out.push(Effect::Focus { cluster, workloads });
+        }
+    }
+
+    /// Takes samples of the suspects in, and returns the suspects.
+    pub(crate) fn take_closely(
+        &mut self,
+        now: Timestamp,
+        samples: &[Sample],
+    ) -> BTreeSet<ObjectKey> {
+        self.monitor
+            .take_closely(now, samples, self.suspects.iter());
+        self.suspects.clone()
+    }
+}
+
+/// The workloads of a cluster that need a close look most.
+pub(crate) fn top_suspects(facts: Facts<'_>, cluster: &ClusterName) -> BTreeSet<ObjectKey> {
+    let keys = facts.state.my_targets_in(cluster);
+    let keys = keys.filter(|_| facts.state.format >= TROUBLE_FORMAT);
+    let mut ranked = Vec::from_iter(keys.flat_map(|key| suspects(facts.target(key))));
+    ranked.sort();
+    let top = ranked.into_iter().take(MAX_SUSPECTS);
+    top.map(|(_, key)| key.clone()).collect()
+}
+
+/// The suspects of a target, with their rank: those under repair come first, those left to a person last.
+fn suspects<'a>(target: Target<'a>) -> Vec<(u8, &'a ObjectKey)> {
+    let (Some(measured), Some(rendered)) = (target.measured, target.base()) else {
+        return Vec::new();
+    };
+    let patience = target.patience();
+    let rank = |key: &'a ObjectKey| {
+        if asked_of(target, key).next().is_some() {
+            return Some((0, key));
+        }
+        let strain = measured.monitor.strain(key, target.now, patience);
+        let is_full = strain
+            .fullness
+            .is_some_and(|it| memory::is_suspect(it) || is_killed(target, key));
+        let mut told = told_before(target).iter();
+        let is_told =
+            told.any(|it| it.workload == *key && it.class != SignalClass::MissingResources);
+        (strain.slowness.is_some() || is_full).then_some((1 + u8::from(is_told), key))
+    };
+    workloads(rendered).filter_map(rank).collect()
+}
+
+fn is_killed(target: Target<'_>, key: &ObjectKey) -> bool {
+    let view = target
+        .observed
+        .and_then(|it| Some(it.view_of(it.live.get(key)?)));
+    view.is_some_and(|it| regraft_detect::killed_for_memory(&it, target.now).is_some())
+}

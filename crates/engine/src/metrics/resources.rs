@@ -1,0 +1,122 @@
+//! Requests and a memory limit for a container that has none, from its usage.
+
+use super::strain::Scene;
+use crate::fleet::Rendered;
+use regraft_model::boundary::Duty;
+use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, quantity};
+use regraft_signals::monitor::Usage;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+const MEBIBYTE: f64 = 1024.0 * 1024.0;
+/// The request and the limit, as multiples of the most memory that a pod held. A day may have missed the weekly peak.
+const REQUEST_TIMES: f64 = 1.15;
+const LIMIT_TIMES: f64 = 2.0;
+/// Values are rounded up to so many millicores and mebibytes.
+const CPU_STEP: f64 = 10.0;
+const MEMORY_STEP: f64 = 16.0;
+
+pub(super) fn are_wanted(rendered: &Rendered) -> bool {
+    rendered
+        .application
+        .policy
+        .duties
+        .contains(&Duty::Resources)
+}
+
+/// Usage is known for whole pods, so only a workload with one container gets a signal. Its facts are the missing values.
+/// Those of an open incident, `asked`, outlast a restart: a person is reviewing them.
+pub(super) fn signal(
+    scene: &Scene<'_>,
+    asked: Option<&Signal>,
+    patience: Seconds,
+) -> Option<Signal> {
+    let containers = scene.view.workload.list("/spec/template/spec/containers");
+    let ([container], true) = (
+        containers,
+        are_wanted(scene.rendered) && scene.strain.is_measured,
+    ) else {
+        return None;
+    };
+    let name = container["name"].as_str()?;
+    // A LimitRange gives pods values that their template lacks.
+    let of_pod = |pod: &Object| {
+        pod.list("/spec/containers")
+            .iter()
+            .find(|it| it["name"] == name)
+            .cloned()
+    };
+    let in_pod = scene.running().find_map(of_pod).unwrap_or_default();
+    let has = |kind: &str, resource: &str| {
+        let whole_pod = &scene.view.workload.0["spec"]["template"]["spec"];
+        let values = [container, &in_pod, whole_pod].map(|it| &it["resources"][kind][resource]);
+        values.into_iter().find(|it| !it.is_null())
+    };
+    let usage = scene.measured.monitor.usage(scene.key, scene.now, patience);
+    let facts = missing(usage.unwrap_or_default(), has);
+    let known = scene.known(&[SignalClass::MissingResources]).or(asked);
+    if let Some(known) = known.filter(|it| it.container == name && it.facts.keys().eq(facts.keys()))
+    {
+        return Some(known.clone());
+    }
+    let usage = usage?;
+    let lacks = facts
+        .keys()
+        .map(String::as_str)
+        .collect::<Vec<_>>()
+        .join(", ");
+    let evidence = format!(
+        "container {name} has no {lacks}; over a day, a pod used about {:.0}m CPU and at most {:.0}Mi",
+        1000.0 * usage.cpu,
+        usage.memory_bytes / MEBIBYTE
+    );
+    (!facts.is_empty()).then(|| Signal {
+        container: name.to_owned(),
+        clues: vec![Clue::of(Cause::Resources, "", 95, &evidence)],
+        facts,
+        ..Signal::new(
+            scene.key,
+            SignalClass::MissingResources,
+            scene.now,
+            evidence,
+        )
+    })
+}
+
+/// The values by their path below `resources`. Kubernetes takes a limit for a missing request.
+fn missing<'v>(
+    usage: Usage,
+    has: impl Fn(&str, &str) -> Option<&'v Value>,
+) -> BTreeMap<String, String> {
+    let rounded = |value: f64, step: f64| (value / step).ceil().max(1.0) * step;
+    let memory = |bytes: f64| format!("{:.0}Mi", rounded(bytes / MEBIBYTE, MEMORY_STEP));
+    let lacks_request = |resource| {
+        has("requests", resource)
+            .or(has("limits", resource))
+            .is_none()
+    };
+    let requested = has("requests", "memory")
+        .and_then(quantity::of)
+        .unwrap_or_default();
+    let values = [
+        (
+            "requests.cpu",
+            lacks_request("cpu"),
+            format!("{:.0}m", rounded(1000.0 * usage.cpu, CPU_STEP)),
+        ),
+        (
+            "requests.memory",
+            lacks_request("memory"),
+            memory(REQUEST_TIMES * usage.memory_bytes),
+        ),
+        (
+            "limits.memory",
+            has("limits", "memory").is_none(),
+            memory(requested.max(LIMIT_TIMES * usage.memory_bytes)),
+        ),
+    ];
+    let lacking = values.into_iter().filter(|(_, lacks, _)| *lacks);
+    lacking
+        .map(|(path, _, value)| (path.to_owned(), value))
+        .collect()
+}

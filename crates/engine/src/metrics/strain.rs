@@ -1,0 +1,298 @@
+//! From the figures of a strained workload to its signals.
+//!
+//! Guarantees: a signal changes only if a rule of the playbook could tell the difference, because each change is replicated.
+//! It begins anew when it first reaches a higher threshold, so a page at a lower one does not hide that rule.
+
+use super::pods::{Git, least};
+use super::{Measured, memory, resources, slow};
+use crate::cache::ObservedCluster;
+use crate::facts::Target;
+use crate::fleet::Rendered;
+use regraft_detect::WorkloadView;
+use regraft_model::plan::{Bound, Purpose, replicas_of};
+use regraft_model::text::counted;
+use regraft_model::{
+    Clue, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
+};
+use regraft_remedy::facts;
+use regraft_signals::monitor::{PodLook, Strain, Thresholds};
+
+/// The fact that holds the highest threshold that a signal has reached.
+const REACHED: &str = "reached";
+/// Lower thresholds would make an incident of every day.
+const LOWEST: Thresholds = Thresholds {
+    latency: Ratio::percent(120),
+    memory: Ratio::percent(50),
+};
+
+/// Everything known about one workload.
+pub(super) struct Scene<'a> {
+    pub(super) now: Timestamp,
+    pub(super) key: &'a ObjectKey,
+    pub(super) rendered: &'a Rendered,
+    pub(super) observed: &'a ObservedCluster,
+    pub(super) measured: &'a Measured,
+    pub(super) interval: Seconds,
+    pub(super) strain: Strain<'a>,
+    pub(super) view: WorkloadView<'a>,
+    /// The signals in the target's status.
+    told: &'a [Signal],
+}
+
+/// The lowest thresholds of a policy's playbook.
+pub(crate) fn thresholds(policy: &Policy) -> Thresholds {
+    let lowest = |issue| {
+        policy
+            .playbook
+            .rules_for(issue)
+            .filter_map(|it| it.threshold)
+            .min()
+    };
+    let shipped = Thresholds::default();
+    Thresholds {
+        latency: lowest(Issue::HighLatency)
+            .unwrap_or(shipped.latency)
+            .max(LOWEST.latency),
+        memory: lowest(Issue::HighMemoryUsage)
+            .unwrap_or(shipped.memory)
+            .max(LOWEST.memory),
+    }
+}
+
+/// The signals of a workload's strain, and of its missing resources.
+pub(super) fn strain_signals(
+    target: Target<'_>,
+    rendered: &Rendered,
+    key: &ObjectKey,
+) -> Vec<Signal> {
+    let Some(scene) = scene(target, rendered, key) else {
+        return Vec::new();
+    };
+    let strained = [slow::signal(&scene), memory::signal(&scene)]
+        .into_iter()
+        .flatten();
+    let mut signals: Vec<Signal> = strained.map(|it| scene.steadied(it)).collect();
+    let mut asking = asking(target);
+    let asked = asking.find(|it| it.workload == *key && it.class == SignalClass::MissingResources);
+    signals.extend(resources::signal(&scene, asked, target.patience()));
+    signals
+}
+
+/// None for a workload that is plainly well: its pods stay packed.
+fn scene<'a>(target: Target<'a>, rendered: &'a Rendered, key: &'a ObjectKey) -> Option<Scene<'a>> {
+    let (measured, observed) = (target.measured?, target.observed?);
+    let strain = measured.monitor.strain(key, target.now, target.patience());
+    if strain.slowness.is_none() && strain.fullness.is_none() && !resources::are_wanted(rendered) {
+        return None;
+    }
+    Some(Scene {
+        now: target.now,
+        key,
+        rendered,
+        observed,
+        measured,
+        interval: target.interval(),
+        strain,
+        view: observed.view_of(observed.live.get(key)?),
+        told: told_before(target),
+    })
+}
+
+pub(super) fn told_before(target: Target<'_>) -> &[Signal] {
+    let status = target.reported();
+    status
+        .and_then(|it| it.signals.as_deref())
+        .unwrap_or_default()
+}
+
+/// The signals that the open incidents have from a target.
+pub(super) fn asking(target: Target<'_>) -> impl Iterator<Item = &Signal> {
+    let open = target.open_incidents();
+    open.filter_map(|it| it.signals.get(&target.key.cluster))
+        .flatten()
+}
+
+/// The classes of the open incidents about a workload's strain.
+pub(super) fn asked_of<'a>(
+    target: Target<'a>,
+    key: &'a ObjectKey,
+) -> impl Iterator<Item = SignalClass> + 'a {
+    asking(target)
+        .filter(move |it| it.workload == *key && it.class.has_to_end())
+        .map(|it| it.class)
+}
+
+/// Whether metrics show how the strain of a workload goes on; none if no open incident asks that. Strain that this member
+/// has not confirmed yet, as after a takeover, is neither a signal nor over.
+pub(super) fn shows_strain(
+    target: Target<'_>,
+    rendered: &Rendered,
+    key: &ObjectKey,
+) -> Option<bool> {
+    let (monitor, patience) = (&target.measured?.monitor, target.patience());
+    let shows = |class| {
+        let scene = scene(target, rendered, key);
+        let strain = monitor.strain(key, target.now, patience);
+        match class {
+            SignalClass::HighMemory => {
+                monitor.knows_memory(key, target.now, patience)
+                    && !memory::is_unjudged(&strain)
+                    && !scene.as_ref().is_some_and(memory::is_in_doubt)
+            }
+            _ => strain.knows_latency && !scene.as_ref().is_some_and(slow::is_in_doubt),
+        }
+    };
+    asked_of(target, key).map(shows).min()
+}
+
+/// Autoscalers whose minimum regraft raised for strain that has been over for `scaleBackAfter`.
+pub(super) fn eased(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
+    let own = target
+        .state
+        .incidents
+        .values()
+        .filter(|it| it.application == target.key.application);
+    let scales = own.filter_map(|it| it.plan.as_ref()?.action.scale());
+    let raises = scales.filter(|it| (it.bound, it.purpose) == (Bound::Least, Purpose::Load));
+    let mut workloads: Vec<&ObjectKey> = raises.map(|it| &it.workload).collect();
+    workloads.sort();
+    workloads.dedup();
+    let of = |key: &ObjectKey| {
+        let (measured, observed) = (target.measured?, target.observed?);
+        let since = measured
+            .monitor
+            .strain(key, target.now, target.patience())
+            .eased_since?;
+        let least = least(
+            target,
+            &Git::of(rendered),
+            observed,
+            Some(&observed.autoscaler_of(key)?),
+            key,
+        )?;
+        let raised = least.raised.filter(|it| it.purpose == Purpose::Load)?;
+        let since = since.max(raised.at);
+        let pods = counted(raised.from as usize, "replica");
+        let evidence =
+            format!("its load and its answers are as usual, so a minimum of {pods} will do");
+        let signal = Signal::of_load(
+            key,
+            least.autoscaler.as_ref(),
+            SignalClass::AheadOver,
+            since,
+            raised.from,
+            evidence,
+        );
+        (target.now >= since.plus(rendered.application.policy.scaling.back_after)).then_some(signal)
+    };
+    workloads.into_iter().filter_map(of).collect()
+}
+
+impl<'a> Scene<'a> {
+    pub(super) fn policy(&self) -> &'a Policy {
+        &self.rendered.application.policy
+    }
+
+    /// The workload's signal of one of these classes in the status.
+    pub(super) fn known(&self, classes: &[SignalClass]) -> Option<&'a Signal> {
+        self.told
+            .iter()
+            .find(|it| it.workload == *self.key && classes.contains(&it.class))
+    }
+
+    pub(super) fn running(&self) -> impl Iterator<Item = &'a Object> + '_ {
+        running(&self.view)
+    }
+
+    /// The running pods with their newest samples. A node with a wrong clock may date samples wrongly, so its pods are left out.
+    pub(super) fn looks(&self) -> impl Iterator<Item = (&'a Object, &'a PodLook)> + '_ {
+        let trusted = self
+            .running()
+            .filter(|it| !self.measured.survey.is_skewed(it.text("/spec/nodeName")));
+        trusted.filter_map(|pod| Some((pod, self.strain.close?.pods.get(pod.name())?)))
+    }
+
+    /// Asks for so many times the pods, if Git or an autoscaler decides their number.
+    pub(super) fn ask_for_pods(&self, signal: &mut Signal, times: f64) {
+        let autoscaler = self.observed.autoscaler_of(self.key);
+        if autoscaler.is_none() && !Git::of(self.rendered).decides(self.observed, self.key) {
+            return;
+        }
+        let pods = replicas_of(self.view.workload);
+        signal.replicas = pods
+            .saturating_mul(Ratio::from(times).0)
+            .div_ceil(Ratio::ONE.0);
+        signal
+            .facts
+            .insert(facts::PODS.to_owned(), pods.to_string());
+        if let Some(autoscaler) = autoscaler {
+            let bound = if autoscaler.is_at_maximum {
+                Bound::Most
+            } else {
+                Bound::Least
+            };
+            signal
+                .facts
+                .insert(facts::BOUND.to_owned(), bound.to_string());
+            signal.autoscaler = Some(autoscaler.key);
+        }
+    }
+
+    /// The signal as the status has it, unless it has changed in a way that matters.
+    fn steadied(&self, mut signal: Signal) -> Signal {
+        signal.clues.truncate(Clue::MAX_EACH);
+        let reaches = |signal: &Signal| {
+            let rules = signal
+                .class
+                .issue()
+                .into_iter()
+                .flat_map(|it| self.policy().playbook.rules_for(it));
+            let reached = rules
+                .filter_map(|it| it.threshold)
+                .filter(|it| Some(*it) <= signal.severity);
+            reached.max().unwrap_or_default()
+        };
+        let known = self.known(&[signal.class]);
+        let before = known
+            .and_then(|it| it.facts.get(REACHED)?.parse::<f64>().ok())
+            .map(Ratio::from);
+        let reached = reaches(&signal);
+        signal.facts.insert(
+            REACHED.to_owned(),
+            reached.max(before.unwrap_or_default()).to_string(),
+        );
+        let (Some(known), Some(before)) = (known, before) else {
+            return signal;
+        };
+        let gist = |it: &Signal| {
+            let clues = it
+                .clues
+                .iter()
+                .map(|it| (it.cause, it.subject.clone(), it.against, it.weight));
+            (
+                reaches(it),
+                clues.collect::<Vec<_>>(),
+                it.pods.clone(),
+                it.container.clone(),
+                it.facts.clone(),
+            )
+        };
+        if gist(known) == gist(&signal) && signal.replicas <= known.replicas {
+            return known.clone();
+        }
+        signal.since = if reached > before {
+            self.now
+        } else {
+            known.since
+        };
+        signal
+    }
+}
+
+/// The pods of a workload that run, and are not on their way out.
+pub(super) fn running<'a>(view: &WorkloadView<'a>) -> impl Iterator<Item = &'a Object> {
+    let pods = view.pods.iter().copied();
+    pods.filter(|it| {
+        it.text("/status/phase") == "Running" && it.text("/metadata/deletionTimestamp").is_empty()
+    })
+}

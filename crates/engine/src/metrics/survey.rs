@@ -1,0 +1,276 @@
+//! Full volumes and wrong clocks. The edge surveys them every few intervals.
+//!
+//! Guarantees: an old survey says nothing (I7). The thresholds are those of the Kubernetes and node-exporter mixins.
+
+use super::Measured;
+use super::strain::{asking, told_before};
+use crate::cache::ObservedCluster;
+use crate::facts::Target;
+use crate::fleet::Rendered;
+use regraft_model::boundary::Duty;
+use regraft_model::measure::{Gauge, Sample};
+use regraft_model::operation::Incarnation;
+use regraft_model::{Cause, Clue, Object, ObjectKey, Seconds, Signal, SignalClass, Timestamp};
+use regraft_remedy::facts;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Intervals between two surveys.
+pub const SURVEY_INTERVALS: u32 = 5;
+/// Surveys that may be missed before nobody can tell.
+const SURVEYS_BEHIND: u64 = 3;
+/// A volume is full from this share on. It is filling from that one on, if it will be full within four days.
+const FULL: f64 = 0.97;
+const FILLING: f64 = 0.85;
+/// Surveys that a forecast has to last, and that a wrong clock has to: an hour and ten minutes by default.
+const FILLING_SURVEYS: u64 = 12;
+const SKEW_SURVEYS: u64 = 2;
+/// A clock is wrong from so many seconds on.
+const SKEW_S: f64 = 0.05;
+/// Most full volumes, and most wrong clocks, that one target reports.
+const MAX_TOLD: usize = 16;
+
+/// The newest survey of a cluster.
+#[derive(Debug, Default)]
+pub(super) struct Survey {
+    at: Timestamp,
+    /// All claims that it has figures of.
+    measured: BTreeSet<ObjectKey>,
+    /// The claims with their used share, and the nodes with their offset.
+    volumes: BTreeMap<ObjectKey, Lasting>,
+    clocks: BTreeMap<String, Lasting>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Lasting {
+    since: Timestamp,
+    value: f64,
+}
+
+impl Survey {
+    pub(super) fn is_skewed(&self, node: &str) -> bool {
+        self.clocks.contains_key(node)
+    }
+
+    fn follow(&self, at: Timestamp, samples: &[Sample], observed: &ObservedCluster) -> Self {
+        let of = |gauge| samples.iter().filter(move |it| it.gauge == gauge);
+        let lasting = |known: Option<&Lasting>, value| Lasting {
+            since: known.map_or(at, |it| it.since),
+            value,
+        };
+        let claim = |it: &Sample| core_key("PersistentVolumeClaim", &it.namespace, &it.name);
+        let filling: BTreeSet<ObjectKey> = of(Gauge::VolumeExpected)
+            .filter(|it| it.value >= 1.0)
+            .map(claim)
+            .collect();
+        let used = of(Gauge::VolumeUsed).map(|it| (claim(it), it.value));
+        let full =
+            used.filter(|(key, used)| *used >= FULL || (*used >= FILLING && filling.contains(key)));
+        let volumes = full.map(|(key, used)| (key.clone(), lasting(self.volumes.get(&key), used)));
+        let skewed = of(Gauge::ClockOffset)
+            .filter(|it| it.value > SKEW_S)
+            .take(MAX_TOLD);
+        let clocks = skewed.filter_map(|it| {
+            let node = node_named(observed, &it.name)?;
+            Some((node.to_owned(), lasting(self.clocks.get(node), it.value)))
+        });
+        Self {
+            at,
+            measured: of(Gauge::VolumeUsed).map(claim).collect(),
+            volumes: volumes.collect(),
+            clocks: clocks.collect(),
+        }
+    }
+}
+
+impl Measured {
+    /// Takes a survey in. Returns whether it, or the one before, found trouble.
+    pub(crate) fn take_survey(
+        &mut self,
+        now: Timestamp,
+        interval: Seconds,
+        samples: &[Sample],
+        observed: &ObservedCluster,
+    ) -> bool {
+        let known = Some(std::mem::take(&mut self.survey));
+        let known = known
+            .filter(|it| is_fresh(it, now, interval))
+            .unwrap_or_default();
+        self.survey = known.follow(now, samples, observed);
+        let has_trouble = |it: &Survey| !it.volumes.is_empty() || !it.clocks.is_empty();
+        has_trouble(&known) || has_trouble(&self.survey)
+    }
+}
+
+/// Whether the survey shows how the volume or the clock of an open incident goes on; none if no incident asks that.
+pub(super) fn shows_surveyed(target: Target<'_>) -> Option<bool> {
+    let asking = asking(target);
+    let shown = asking.filter_map(|signal| is_surveyed(target, signal));
+    shown.min()
+}
+
+/// Whether a fresh survey covers the subject of a signal; none if no survey gives such signals.
+pub(super) fn is_surveyed(target: Target<'_>, signal: &Signal) -> Option<bool> {
+    let survey = &target.measured?.survey;
+    let is_covered = match signal.class {
+        SignalClass::VolumeFull => survey.measured.contains(&signal.workload),
+        SignalClass::ClockSkew => true,
+        _ => return None,
+    };
+    Some(is_covered && is_fresh(survey, target.now, target.interval()))
+}
+
+/// The full volumes of a target, and the wrong clocks if it looks after the nodes.
+pub(super) fn survey_signals(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
+    let interval = target.interval();
+    let survey = target.measured.map(|it| &it.survey);
+    let survey = survey.filter(|it| is_fresh(it, target.now, interval));
+    let (Some(survey), Some(observed)) = (survey, target.observed) else {
+        return Vec::new();
+    };
+    let policy = &rendered.application.policy;
+    let has_lasted = |it: &Lasting, count| {
+        survey.at
+            >= it
+                .since
+                .plus(surveys(interval, count).max(policy.confirm_for))
+    };
+    let volumes = survey.volumes.iter().filter(|(key, it)| {
+        let count = if it.value >= FULL { 0 } else { FILLING_SURVEYS };
+        // The member before a takeover has confirmed the volume of an open incident.
+        let is_asked =
+            || asking(target).any(|it| it.class == SignalClass::VolumeFull && it.workload == **key);
+        ((has_lasted(it, count) && survey.at > it.since) || is_asked()) && is_own(rendered, key)
+    });
+    let volumes = volumes
+        .take(MAX_TOLD)
+        .map(|(key, it)| volume_full(observed, key, *it));
+    let clocks = survey.clocks.iter();
+    let clocks = clocks
+        .filter(|(_, it)| policy.duties.contains(&Duty::Nodes) && has_lasted(it, SKEW_SURVEYS));
+    let clocks = clocks.map(|(node, it)| clock_skew(observed, node, *it));
+    // Each change is replicated, so figures stay as they were first told, unless the volume has become full.
+    let gist = |it: &Signal| {
+        (
+            it.class,
+            it.workload.clone(),
+            it.facts.clone(),
+            it.severity >= Some(FULL.into()),
+        )
+    };
+    let told = |signal: Signal| {
+        let known = told_before(target)
+            .iter()
+            .find(|it| gist(it) == gist(&signal));
+        known.cloned().unwrap_or(signal)
+    };
+    volumes.chain(clocks).map(told).collect()
+}
+
+fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Lasting) -> Signal {
+    let soon = if used.value >= FULL {
+        ""
+    } else {
+        ", and at this pace all of it within four days"
+    };
+    let evidence = format!("{:.0}% of the volume is in use{soon}", 100.0 * used.value);
+    let capacity = observed
+        .live
+        .get(claim)
+        .map(|it| it.text("/status/capacity/storage"));
+    let capacity = capacity.filter(|it| !it.is_empty());
+    Signal {
+        severity: Some(used.value.into()),
+        clues: vec![Clue::of(
+            Cause::Volume,
+            &format!("{}/{}", claim.namespace, claim.name),
+            95,
+            &evidence,
+        )],
+        facts: capacity
+            .map(|it| (facts::CAPACITY.to_owned(), it.to_owned()))
+            .into_iter()
+            .collect(),
+        ..Signal::new(claim, SignalClass::VolumeFull, used.since, evidence)
+    }
+}
+
+fn clock_skew(observed: &ObservedCluster, node: &str, offset: Lasting) -> Signal {
+    let key = core_key("Node", "", node);
+    let evidence = format!(
+        "its clock is wrong by {:.2}s; check its time synchronisation",
+        offset.value
+    );
+    Signal {
+        node: observed.live.get(&key).map(Incarnation::of),
+        clues: vec![Clue::of(Cause::Clock, node, 95, &evidence)],
+        ..Signal::new(&key, SignalClass::ClockSkew, offset.since, evidence)
+    }
+}
+
+/// Whether an application has a claim in its files or makes it for a StatefulSet. A read-only volume may stay full.
+fn is_own(rendered: &Rendered, claim: &ObjectKey) -> bool {
+    if !rendered
+        .locations
+        .keys()
+        .any(|it| it.namespace == claim.namespace)
+    {
+        return false;
+    }
+    let makes = |set: &Object, template: &serde_json::Value| {
+        let prefix = format!(
+            "{}-{}-",
+            template["metadata"]["name"].as_str().unwrap_or_default(),
+            set.name()
+        );
+        claim
+            .name
+            .strip_prefix(&prefix)
+            .is_some_and(|it| it.parse::<u32>().is_ok())
+    };
+    let mut objects = rendered
+        .objects
+        .iter()
+        .filter(|it| it.namespace() == claim.namespace);
+    objects.any(|it| match it.kind() {
+        "PersistentVolumeClaim" => {
+            it.name() == claim.name && it.list("/spec/accessModes") != ["ReadOnlyMany"]
+        }
+        _ => it
+            .list("/spec/volumeClaimTemplates")
+            .iter()
+            .any(|template| makes(it, template)),
+    })
+}
+
+/// The node with this name or address, with or without the port of its exporter.
+fn node_named<'a>(observed: &'a ObservedCluster, name: &str) -> Option<&'a str> {
+    let host = name.rsplit_once(':').map_or(name, |(host, _)| host);
+    let address = host.trim_matches(['[', ']']);
+    let is_at = |node: &&Object| {
+        node.list("/status/addresses")
+            .iter()
+            .any(|it| it["address"] == address)
+    };
+    let named = observed.live.get(&core_key("Node", "", host));
+    let keys = observed.live.keys_like(core_key("Node", "", ""));
+    named
+        .or_else(|| keys.filter_map(|it| observed.live.get(it)).find(is_at))
+        .map(Object::name)
+}
+
+fn core_key(kind: &str, namespace: &str, name: &str) -> ObjectKey {
+    ObjectKey {
+        group: String::new(),
+        kind: kind.to_owned(),
+        namespace: namespace.to_owned(),
+        name: name.to_owned(),
+    }
+}
+
+fn surveys(interval: Seconds, count: u64) -> Seconds {
+    Seconds(interval.0 * u64::from(SURVEY_INTERVALS) * count)
+}
+
+fn is_fresh(survey: &Survey, now: Timestamp, interval: Seconds) -> bool {
+    survey.at <= now && now <= survey.at.plus(surveys(interval, SURVEYS_BEHIND))
+}

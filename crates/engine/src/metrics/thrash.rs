@@ -1,0 +1,20 @@
+//! The notice of an autoscaler that goes up and down. It needs no metrics: the watch shows what the autoscaler wants.
+
+use super::pods::workloads;
+use crate::facts::Target;
+use regraft_model::{Cause, Clue, ObjectKey, Signal, SignalClass};
+
+pub(crate) fn thrashing(target: Target<'_>) -> Vec<Signal> {
+    let (Some(observed), Some(rendered)) = (target.observed, target.base()) else {
+        return Vec::new();
+    };
+    let of = |key: &ObjectKey| {
+        let evidence = observed.swings.get(key)?.thrash(target.now)?;
+        Some(Signal {
+            autoscaler: Some(observed.autoscaler_of(key)?.key),
+            clues: vec![Clue::of(Cause::Autoscaler, "", 90, &evidence)],
+            ..Signal::new(key, SignalClass::AutoscalerThrash, target.now, evidence)
+        })
+    };
+    workloads(rendered).filter_map(of).collect()
+}

@@ -1,0 +1,316 @@
+//! The stages of an operation, whatever its task is.
+
+use super::scene::{Scene, Site, Work};
+use super::{evict, node, object, over, surge};
+use crate::cache::KIND_UNSEEN;
+use crate::fleet::InGit;
+use regraft_model::apply::{Act, ApplyFailure, NOT_OURS, Retry};
+use regraft_model::operation::{Operation, Progress, Stage, Task};
+use regraft_model::text::{one_line, truncate};
+use regraft_model::{Seconds, TargetKey};
+use regraft_render::closed;
+
+/// How long an operation waits for a kind that regraft may not list.
+const UNSEEN_FOR: Seconds = Seconds(60);
+/// Longest message in bytes: statuses are replicated.
+const MAX_MESSAGE_BYTES: usize = 1024;
+
+const EDITED: &str =
+    "; its file has changed since it began, which has no effect: give it a new name";
+const UNCLEAR: &str =
+    "; it pauses until `regraft validate` accepts its file and the rest of `.regraft/`";
+const LIFTED: &str = "a person has uncordoned the node; regraft leaves it that way";
+
+/// The next record of an operation, and the acts that its stage asks for.
+pub(super) fn next(
+    site: &Site<'_>,
+    recorded: Option<&Progress>,
+    in_git: InGit<'_>,
+) -> Option<(Progress, Vec<Act>)> {
+    let Some(recorded) = recorded else {
+        let InGit::Yes(operation) = in_git else {
+            return None;
+        };
+        return Some((meet(site, operation), Vec::new()));
+    };
+    let mut progress = recorded.clone();
+    for note in [EDITED, UNCLEAR] {
+        progress.message = progress.message.replace(note, "");
+    }
+    let scene = &Scene {
+        site,
+        progress: &progress,
+    };
+    let (mut next, acts) = match (recorded.stage, in_git) {
+        (Stage::Undone, InGit::Yes(operation)) => (come_back(scene, operation), Vec::new()),
+        (Stage::Undone, _) => return Some((progress.clone(), leftovers(scene))),
+        (_, InGit::Unclear) => (progress.clone(), Vec::new()),
+        (Stage::Waiting, InGit::Yes(operation)) => {
+            progress.operation = operation.clone();
+            (begin(site, progress), Vec::new())
+        }
+        (Stage::Waiting, InGit::No) => {
+            let message = "it left Git before it began";
+            (enter(scene, Stage::Undone, message), Vec::new())
+        }
+        (Stage::Begun, InGit::Yes(_)) => work(scene),
+        (_, InGit::Yes(_)) => upkeep(scene),
+        (_, InGit::No) => undo(scene),
+    };
+    next.message = truncate(&one_line(&next.message), MAX_MESSAGE_BYTES);
+    match in_git {
+        InGit::Yes(operation) if *operation != next.operation => next.message.push_str(EDITED),
+        InGit::Unclear => next.message.push_str(UNCLEAR),
+        InGit::Yes(_) | InGit::No => {}
+    }
+    Some((next, acts))
+}
+
+/// The first record of an operation. If the state lacks its incident, a backup was restored, and it may have run already.
+fn meet(site: &Site<'_>, operation: &Operation) -> Progress {
+    let incidents = &site.target.state.incidents;
+    let is_forgotten = operation
+        .incident()
+        .is_some_and(|it| !incidents.contains_key(&it));
+    let mut progress = fresh(site, operation);
+    progress.is_resumed = is_forgotten;
+    if is_forgotten && !operation.task.stands() {
+        progress.stage = Stage::Expired;
+        progress.message =
+            "regraft does not know its incident any more, so it may have run already".to_owned();
+        return progress;
+    }
+    begin(site, progress)
+}
+
+fn fresh(site: &Site<'_>, operation: &Operation) -> Progress {
+    Progress {
+        operation: operation.clone(),
+        stage: Stage::Waiting,
+        since: site.now,
+        message: String::new(),
+        is_resumed: false,
+        calm_since: None,
+    }
+}
+
+/// The record with a stage and a message. `since` moves only with the stage.
+fn enter(scene: &Scene<'_>, stage: Stage, message: impl Into<String>) -> Progress {
+    let mut next = scene.progress.clone();
+    if next.stage != stage {
+        (next.stage, next.since, next.calm_since) = (stage, scene.site.now, None);
+    }
+    next.message = message.into();
+    next
+}
+
+/// A file with the name of an undone operation is in Git.
+fn come_back(scene: &Scene<'_>, operation: &Operation) -> Progress {
+    let is_same = operation == scene.operation();
+    if is_same && !operation.task.stands() {
+        let message = "its file is back in Git, but an operation runs only once";
+        return enter(scene, Stage::Expired, message);
+    }
+    let mut progress = fresh(scene.site, operation);
+    progress.is_resumed = is_same;
+    begin(scene.site, progress)
+}
+
+fn begin(site: &Site<'_>, progress: Progress) -> Progress {
+    let scene = &Scene {
+        site,
+        progress: &progress,
+    };
+    let operation = scene.operation();
+    if site.now >= operation.expires_at {
+        let mut message = format!("it did not begin before {}", operation.expires_at);
+        if !progress.message.is_empty() {
+            message = format!("{message}: {}", progress.message);
+        }
+        return enter(scene, Stage::Expired, message);
+    }
+    if let Some(incident) = site.abandoned_by(operation)
+        && !progress.is_resumed
+    {
+        // Its evidence is old by now (I7).
+        let message = format!("{} ended before the operation could begin", incident.id);
+        return enter(scene, Stage::Expired, message);
+    }
+    if let Some(hidden) = site.hidden(operation) {
+        let is_final = hidden.reason == KIND_UNSEEN && site.now >= progress.since.plus(UNSEEN_FOR);
+        let stage = match is_final {
+            true => Stage::Failed,
+            false => Stage::Waiting,
+        };
+        return enter(scene, stage, hidden.message);
+    }
+    let obstacle = window(scene).or_else(|| stranger(scene));
+    match obstacle.or_else(|| node::other_drain(scene)) {
+        Some(message) => enter(scene, Stage::Waiting, message),
+        None => enter(scene, Stage::Begun, "it begins"),
+    }
+}
+
+/// Sync windows hold a person's operation like any commit. They hold no repair.
+fn window(scene: &Scene<'_>) -> Option<String> {
+    let site = scene.site;
+    if scene.operation().incident().is_some() {
+        return None;
+    }
+    let windows = &site.application.order.windows;
+    let until = closed(windows, &site.status.key.cluster, site.now)?.until;
+    let until = until.map(|it| format!(" until {it}")).unwrap_or_default();
+    Some(format!("a sync window holds it{until}"))
+}
+
+/// An application operates only on its own workloads.
+fn stranger(scene: &Scene<'_>) -> Option<String> {
+    let task = &scene.operation().task;
+    let TargetKey { application, .. } = &scene.site.status.key;
+    let inventory = scene.site.observed.inventory(application);
+    let subject = task.subject();
+    let is_own = inventory.is_some_and(|it| it.entries.contains_key(&subject));
+    (task.node().is_none() && !is_own)
+        .then(|| format!("{subject} is not among the objects of application {application}"))
+}
+
+fn work(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
+    let (site, operation) = (scene.site, scene.operation());
+    let work = match (site.hidden(operation), &operation.task) {
+        (Some(hidden), _) => Work::Going(Vec::new(), hidden.message),
+        (_, Task::Cordon { node } | Task::Drain { node }) => node::work(scene, node),
+        (_, Task::Evict { node, pods }) => evict::named(scene, node, pods),
+        (_, Task::ReplacePod { workload, pod }) => surge::work(scene, workload, pod),
+        (_, Task::BreakCircuit { object, .. } | Task::Isolate { object, .. }) => {
+            object::work(scene, object)
+        }
+    };
+    let (stage, message) = match work {
+        Work::Done(message) => (Stage::Done, message),
+        Work::Failed(message) => (Stage::Failed, message),
+        Work::Lifted => (Stage::Lifted, LIFTED.to_owned()),
+        Work::Going(acts, message) => {
+            let failed = acts
+                .iter()
+                .filter_map(|act| Some((act, scene.failure(act)?)));
+            let worst = failed.max_by_key(|(act, failure)| is_final(act, failure));
+            let told = with_failure(message, worst.map(|(_, failure)| failure));
+            match worst {
+                Some((act, failure)) if is_final(act, failure) => (Stage::Failed, told),
+                _ if site.now >= scene.progress.deadline() => {
+                    (Stage::Expired, format!("its time ran out: {told}"))
+                }
+                _ => return (enter(scene, Stage::Begun, told), acts),
+            }
+        }
+    };
+    (enter(scene, stage, message), Vec::new())
+}
+
+/// Whether a failure ends the operation. Operators of databases deny evictions by webhook until they have moved their primary.
+fn is_final(act: &Act, failure: &ApplyFailure) -> bool {
+    match (act, failure.reason.as_str()) {
+        (Act::Evict(_), "WebhookDenied") => false,
+        (_, "NoSuchKind") => true,
+        _ => failure.retry == Retry::Stalled,
+    }
+}
+
+fn with_failure(message: String, failure: Option<&ApplyFailure>) -> String {
+    match failure {
+        Some(failure) if failure.reason == NOT_OURS => failure.message.clone(),
+        Some(ApplyFailure {
+            key: Some(key),
+            message: why,
+            ..
+        }) => format!("{message}; {key}: {why}"),
+        Some(failure) => format!("{message}; {}", failure.message),
+        None => message,
+    }
+}
+
+/// An operation has ended, and its file is still in Git.
+fn upkeep(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
+    let (operation, stage) = (scene.operation(), scene.progress.stage);
+    let mut next = scene.progress.clone();
+    if scene.site.hidden(operation).is_some() {
+        next.calm_since = None;
+        return (next, Vec::new());
+    }
+    let mut acts = Vec::new();
+    match &operation.task {
+        Task::Cordon { node } | Task::Drain { node } if node::is_lifted(scene, node) => {
+            next = enter(scene, Stage::Lifted, LIFTED);
+            acts.extend(node::concession(scene, node));
+        }
+        Task::ReplacePod { .. } => acts = leftovers(scene),
+        Task::BreakCircuit { object, .. } | Task::Isolate { object, .. }
+            if stage == Stage::Done =>
+        {
+            next.message = match object::work(scene, object) {
+                Work::Going(again, message) => {
+                    acts = again;
+                    with_failure(message, acts.iter().find_map(|it| scene.failure(it)))
+                }
+                Work::Done(message) | Work::Failed(message) => message,
+                Work::Lifted => next.message,
+            };
+        }
+        _ => {}
+    }
+    let calm_since = next.calm_since.or(Some(scene.site.now));
+    next.calm_since = calm_since.filter(|_| over::is_calm(scene));
+    (next, acts)
+}
+
+/// An operation has left Git. The cluster has to confirm the undo: the watch may not show a write of a moment ago yet.
+fn undo(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
+    let (site, stage) = (scene.site, scene.progress.stage);
+    let acts: Vec<Act> = undoing(scene).into_iter().collect();
+    let may_be_refused =
+        matches!(stage, Stage::Failed | Stage::Expired) || site.hidden(scene.operation()).is_none();
+    let is_answered = |act: &Act| match site.operating.result(&scene.operation().name, act) {
+        Some(Ok(())) => true,
+        // Without the permission it could not have written either.
+        Some(Err(failure)) => failure.retry == Retry::Stalled && may_be_refused,
+        None => false,
+    };
+    if acts.iter().all(is_answered) && !is_in_effect(scene) {
+        let message = "it left Git, and has no effect any more";
+        return (enter(scene, Stage::Undone, message), Vec::new());
+    }
+    let failure = acts.iter().find_map(|it| scene.failure(it));
+    let message = with_failure("it left Git; regraft undoes it".to_owned(), failure);
+    (enter(scene, stage, message), acts)
+}
+
+/// The undo of an effect that should be gone already.
+fn leftovers(scene: &Scene<'_>) -> Vec<Act> {
+    let acts = undoing(scene).filter(|_| is_in_effect(scene));
+    acts.into_iter().collect()
+}
+
+fn undoing(scene: &Scene<'_>) -> Option<Act> {
+    match &scene.operation().task {
+        Task::Cordon { node } | Task::Drain { node } => Some(Act::Uncordon(node.clone())),
+        Task::Evict { .. } => None,
+        Task::ReplacePod { workload, pod } => Some(surge::undoing(scene, workload, pod)),
+        Task::BreakCircuit { object, .. } | Task::Isolate { object, .. } => {
+            Some(Act::Delete(object.clone()))
+        }
+    }
+}
+
+/// Whether the watch shows a mark of the operation.
+pub(super) fn is_in_effect(scene: &Scene<'_>) -> bool {
+    match &scene.operation().task {
+        Task::Cordon { node } | Task::Drain { node } => {
+            scene.site.live(node).is_some_and(|it| scene.has_marked(it))
+        }
+        Task::Evict { .. } => false,
+        Task::ReplacePod { pod, .. } => surge::released(scene, pod).is_some(),
+        Task::BreakCircuit { object, .. } | Task::Isolate { object, .. } => {
+            object::is_in_place(scene, object)
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Carries out the operations of one target.
+//!
+//! ```text
+//! Git ─> Waiting ─> Begun ─> Done, Failed, Expired or Lifted ─ leaves Git ─> Undone
+//!                     └ acts ─> cluster ─ watch ─> next look
+//! ```
+//!
+//! Expected flow: a look derives each stage from the replicated status, the head and the cluster, and reports it. A later look
+//! finds that stage in the state and sends its acts.
+//! Guarantees: a member acts only on a stage that the state holds under the member's own fence (I2), at the recorded head (I1),
+//! and in a cluster that it sees (I7). An operation that has ended never evicts again. A configuration with errors removes no
+//! operation.
+//! Errors: the message of an operation says what it waits for, or why it failed.
+
+mod course;
+mod evict;
+mod node;
+mod object;
+mod over;
+mod scene;
+mod sending;
+mod surge;
+
+pub(crate) use over::{is_only_tidying, operation_over};
+pub(crate) use sending::Operating;
+
+use crate::facts::Target;
+use crate::fleet::{InGit, Tracked};
+use crate::outbox::Outbox;
+use crate::preconditions::operable;
+use regraft_model::finding::TargetStatus;
+use regraft_model::operation::{Operation, Progress, Stage};
+use regraft_model::{Application, Seconds, Timestamp};
+use regraft_state::command::TROUBLE_FORMAT;
+use scene::Site;
+use sending::request_for;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Pause between two looks while an operation is under way. Pods of other applications wake no target.
+const LOOK_BUSY: Seconds = Seconds(1);
+/// The same while a cordon or an object stands.
+const LOOK_STANDING: Seconds = Seconds(5);
+/// How long a status shows an undone operation at least.
+const SHOWN_UNDONE: Seconds = Seconds(3600);
+/// Most undone operations in a status, which is replicated. The oldest go first.
+const MAX_UNDONE: usize = 32;
+
+impl Operating {
+    /// Moves the operations of a target on, and puts them into its status.
+    pub(crate) fn operate(
+        &mut self,
+        target: Target<'_>,
+        before: &TargetStatus,
+        status: &mut TargetStatus,
+        out: &mut Outbox,
+    ) {
+        status.operations.clone_from(&before.operations);
+        let Some((application, tracked)) = operator(target) else {
+            return;
+        };
+        let operations = tracked.parsed.operations.values();
+        let wanted = operations.filter(|it| is_for(target, it));
+        let known = before.operations.keys();
+        let names: BTreeSet<&String> = wanted.map(|it| &it.name).chain(known).collect();
+        self.follow(before, out);
+        if names.is_empty() {
+            return;
+        }
+        let Some(observed) = operable(target) else {
+            // Nobody knows whether the reasons stay away.
+            let all = status.operations.values_mut();
+            return all.for_each(|it| it.calm_since = None);
+        };
+        let site = Site {
+            target,
+            now: target.now,
+            status,
+            application,
+            observed,
+            operating: self,
+        };
+        let mut operations = BTreeMap::new();
+        let mut due = Vec::new();
+        for name in names {
+            let recorded = before.operations.get(name);
+            let in_git = in_git(target, tracked, name);
+            let Some((progress, acts)) = course::next(&site, recorded, in_git) else {
+                continue;
+            };
+            if let Some(pause) = pause_of(&progress, in_git, !acts.is_empty()) {
+                out.queue.add_at(target.key, target.now.plus(pause));
+            }
+            // Persist before sending: the state has to hold this very stage.
+            if recorded.is_some_and(|it| it.stage == progress.stage) {
+                due.push((name.clone(), progress.stage, acts));
+            }
+            operations.insert(name.clone(), progress);
+        }
+        forget_undone(target.now, &mut operations);
+        let is_fenced = (before.member, before.fence) == (status.member, status.fence);
+        let request = request_for(target, status, application, tracked);
+        // The kinds to watch follow from the statuses.
+        out.queue.soon |= !before.operations.keys().eq(operations.keys());
+        status.operations = operations;
+        if is_fenced {
+            self.send_acts(target, request, due, out);
+        }
+    }
+}
+
+/// The application of a target, also one that has left Git, and its repository at the recorded head.
+fn operator(target: Target<'_>) -> Option<(&Application, &Tracked)> {
+    let name = &target.key.application;
+    let retiring = || target.state.retiring.get(name).map(|it| &it.application);
+    let application = target.sources.application(name).or_else(retiring)?;
+    let tracked = target
+        .sources
+        .read_head(target.state, &application.repository)?;
+    (target.state.format >= TROUBLE_FORMAT).then_some((application, tracked))
+}
+
+fn is_for(target: Target<'_>, operation: &Operation) -> bool {
+    operation.application == target.key.application
+        && operation.clusters.contains(&target.key.cluster)
+        && !target.is_retiring()
+}
+
+fn in_git<'t>(target: Target<'_>, tracked: &'t Tracked, name: &str) -> InGit<'t> {
+    match tracked.operation(name) {
+        InGit::Yes(it) if is_for(target, it) => InGit::Yes(it),
+        // A misspelt application is a mistake in the file, and no removal.
+        InGit::Yes(it)
+            if !target.is_retiring()
+                && !tracked.parsed.applications.contains_key(&it.application) =>
+        {
+            InGit::Unclear
+        }
+        InGit::Yes(_) if tracked.is_valid() => InGit::No,
+        InGit::Yes(_) => InGit::Unclear,
+        other => other,
+    }
+}
+
+/// When an operation needs the next look at the latest.
+fn pause_of(progress: &Progress, in_git: InGit<'_>, has_acts: bool) -> Option<Seconds> {
+    match (progress.stage, in_git) {
+        _ if has_acts => Some(LOOK_BUSY),
+        (Stage::Undone, _) | (_, InGit::Unclear) => None,
+        (Stage::Waiting | Stage::Begun, _) | (_, InGit::No) => Some(LOOK_BUSY),
+        _ => progress.operation.task.stands().then_some(LOOK_STANDING),
+    }
+}
+
+/// Drops undone operations that cannot begin again.
+fn forget_undone(now: Timestamp, operations: &mut BTreeMap<String, Progress>) {
+    let is_undone = |it: &Progress| it.stage == Stage::Undone;
+    operations.retain(|_, it| {
+        !is_undone(it) || now < it.operation.expires_at.max(it.since.plus(SHOWN_UNDONE))
+    });
+    let undone = operations.iter().filter(|(_, it)| is_undone(it));
+    let mut undone: Vec<_> = undone.map(|(name, it)| (it.since, name.clone())).collect();
+    undone.sort();
+    for (_, name) in undone.iter().rev().skip(MAX_UNDONE) {
+        operations.remove(name);
+    }
+}

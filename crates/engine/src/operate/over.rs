@@ -1,0 +1,180 @@
+//! When regraft removes the file of one of its own operations.
+//!
+//! Guarantees: a target notices one such operation at a time, and only once every cluster of it agrees. regraft tries each
+//! removal once. It never removes a person's file, an isolation in effect, or the cordon of a bad node.
+
+use super::course::is_in_effect;
+use super::scene::{Scene, Site, has_condition};
+use crate::facts::Target;
+use regraft_model::finding::TargetStatus;
+use regraft_model::incident::{Class, Incident, OutcomeKind};
+use regraft_model::operation::{Operation, Progress, Stage, Task, cordoned_for};
+use regraft_model::{Application, Mode, Object, ObjectKey, Signal, SignalClass, TargetKey};
+use regraft_remedy::operation::{OPERATION_FACT, REVERTED_WITHIN, removal_identity};
+use regraft_remedy::storm;
+
+/// The fact of a notice whose removal changes nothing in any cluster.
+const TIDY_FACT: &str = "onlyTidies";
+
+/// Whether an incident removes only files without an effect. Nobody has to hear of it.
+pub(crate) fn is_only_tidying(incident: &Incident) -> bool {
+    let mut signals = incident.signals.values().flatten();
+    incident.class == Class::Signal(SignalClass::OperationOver)
+        && signals.all(|it| it.facts.contains_key(TIDY_FACT))
+}
+
+/// Whether the reason for a standing operation is gone at this moment.
+pub(super) fn is_calm(scene: &Scene<'_>) -> bool {
+    let (site, operation) = (scene.site, scene.operation());
+    let stage = scene.progress.stage;
+    match &operation.task {
+        _ if operation.incident().is_none() || !operation.task.stands() => false,
+        Task::Cordon { node } | Task::Drain { node } => {
+            let Some(node) = site.live(node).filter(|_| stage != Stage::Lifted) else {
+                return true;
+            };
+            // A bad node reports itself as well, so only a person can tell that it is mended.
+            let class = site.origin(operation).and_then(|(it, _)| it.class.signal());
+            let shows = matches!(
+                class,
+                Some(SignalClass::NodePressure | SignalClass::NodeNotReady)
+            );
+            !scene.has_marked(node) || (shows && is_well(node))
+        }
+        Task::BreakCircuit { workload, .. } if stage == Stage::Done => answers_well(site, workload),
+        _ => stage != Stage::Done && !is_in_effect(scene),
+    }
+}
+
+fn is_well(node: &Object) -> bool {
+    let troubles = [
+        "MemoryPressure",
+        "DiskPressure",
+        "PIDPressure",
+        "NetworkUnavailable",
+    ];
+    has_condition(node, "Ready") && !troubles.iter().any(|it| has_condition(node, it))
+}
+
+/// Without fresh latencies of this very workload nobody can tell (I7).
+fn answers_well(site: &Site<'_>, workload: &ObjectKey) -> bool {
+    let target = site.target;
+    let strain = target
+        .measured
+        .map(|it| it.monitor.strain(workload, site.now, target.patience()));
+    strain.is_some_and(|it| it.knows_latency && it.slowness.is_none())
+        && !site.status.troubles.contains_key(&workload.to_string())
+}
+
+/// The notice of an operation whose file can leave Git. One with an effect goes first.
+pub(crate) fn operation_over(target: Target<'_>, status: &TargetStatus) -> Option<Signal> {
+    let own = status.operations.values();
+    let mut own = own.filter(|it| it.stage != Stage::Undone).peekable();
+    own.peek()?;
+    let application = target.application()?;
+    let over = own.filter_map(|it| notice_of(target, application, status, it));
+    let first = over.min_by_key(|it| it.facts.contains_key(TIDY_FACT))?;
+    // A guard would refuse the removal, and regraft tries it only once.
+    storm(&target.state.statuses, &application.policy, target.now)
+        .is_none()
+        .then_some(first)
+}
+
+fn notice_of(
+    target: Target<'_>,
+    application: &Application,
+    status: &TargetStatus,
+    progress: &Progress,
+) -> Option<Signal> {
+    let name = &progress.operation.name;
+    let fleet = &target.sources.tracked.get(&application.repository)?.parsed;
+    let operation = fleet.operations.get(name)?;
+    let incident = target.state.incidents.get(&operation.incident()?);
+    let clusters = operation.clusters.iter();
+    let mut clusters = clusters.filter(|it| application.clusters.contains(it));
+    if !fleet.operation_files.contains_key(name)
+        || incident.is_some_and(Incident::is_open)
+        || clusters.next() != Some(&status.key.cluster)
+    {
+        return None;
+    }
+    let after = application.policy.scaling.back_after;
+    let is_over = |it: &Progress| match (operation.task.stands(), it.stage) {
+        (_, Stage::Waiting | Stage::Begun | Stage::Undone) => false,
+        (true, _) => it
+            .calm_since
+            .is_some_and(|since| target.now >= since.plus(after)),
+        (false, _) => target.now >= it.since.plus(REVERTED_WITHIN),
+    };
+    let all_agree = clusters.all(|cluster| {
+        let other = target
+            .state
+            .statuses
+            .get(&TargetKey::new(&application.name, cluster));
+        other
+            .and_then(|it| it.operations.get(name))
+            .is_some_and(is_over)
+    });
+    if !is_over(progress) || !all_agree || was_left(target, operation) {
+        return None;
+    }
+    let reason = gone_reason(target, progress);
+    let may_commit = match reason {
+        Some(_) => application.mode != Mode::Observe,
+        None => application.mode == Mode::Auto,
+    };
+    let evidence = reason.as_ref().map_or_else(
+        || {
+            format!(
+                "operation {name} is {}, and has no effect any more",
+                progress.stage
+            )
+        },
+        |reason| format!("{reason} for {after}"),
+    );
+    let mut signal = Signal::new(
+        &operation.key(),
+        SignalClass::OperationOver,
+        target.now,
+        evidence,
+    );
+    signal.facts.insert(OPERATION_FACT.to_owned(), name.clone());
+    if reason.is_none() {
+        signal.facts.insert(TIDY_FACT.to_owned(), "true".to_owned());
+    }
+    may_commit.then_some(signal)
+}
+
+/// Why an operation that is in effect may go, for people; none if it has no effect.
+fn gone_reason(target: Target<'_>, progress: &Progress) -> Option<String> {
+    match &progress.operation.task {
+        Task::Cordon { node } | Task::Drain { node } => {
+            let live = target.observed?.live.get(&node.key())?;
+            let mut names = cordoned_for(live);
+            names
+                .any(|it| it == progress.operation.name)
+                .then(|| format!("node {} has been ready and without pressure", node.name))
+        }
+        Task::BreakCircuit { workload, .. } if progress.stage == Stage::Done => {
+            Some(format!("{workload} has answered well"))
+        }
+        _ => None,
+    }
+}
+
+/// Whether the file is a person's to remove: a person vetoed its removal, or an incident gave that up.
+fn was_left(target: Target<'_>, operation: &Operation) -> bool {
+    let has_given_up = |incident: &Incident| {
+        let outcome = incident.outcome.as_ref().map(|it| it.kind);
+        let mut signals = incident.signals.values().flatten();
+        matches!(
+            outcome,
+            Some(OutcomeKind::Escalated | OutcomeKind::Expired | OutcomeKind::Vetoed)
+        ) && signals.any(|it| it.workload == operation.key())
+    };
+    target
+        .state
+        .vetoes
+        .contains_key(&removal_identity(operation))
+        || target.state.incidents.values().any(has_given_up)
+}

@@ -1,0 +1,97 @@
+//! The work queue: what to reconcile, and when.
+
+use crate::member::MemberState;
+use regraft_model::{ApplicationName, ClusterName, TargetKey, Timestamp};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A target is looked at again after this even if nobody told anything; one in which all is well, more rarely.
+const LOOK_AGAIN_MS: i64 = 10_000;
+const LOOK_AGAIN_CALM_MS: i64 = 60_000;
+
+/// What has to be decided again.
+#[derive(Debug, Default)]
+pub(crate) struct WorkQueue {
+    pub(crate) targets: BTreeSet<TargetKey>,
+    /// Applies under way that this member may not, or cannot, look after any more.
+    pub(crate) lost: BTreeSet<TargetKey>,
+    /// Clusters whose connection was given up during this batch. The rest of the batch still comes from that connection.
+    pub(crate) closed: BTreeSet<ClusterName>,
+    pub(crate) incidents: bool,
+    /// An Alertmanager was polled.
+    pub(crate) alerts: bool,
+    /// What is due by now.
+    pub(crate) time: bool,
+    pub(crate) everything: bool,
+    /// Everything, at the next tick: a thousand answers in a row share one look.
+    pub(crate) soon: bool,
+    /// Applications of other members that are being read, and the targets that wait for them.
+    pub(crate) neighbours: BTreeSet<ApplicationName>,
+    pub(crate) waiting: BTreeSet<TargetKey>,
+    /// When each target that was reconciled before is due again.
+    due: BTreeMap<TargetKey, Timestamp>,
+}
+
+impl WorkQueue {
+    pub(crate) fn is_due(&self, now: Timestamp, target: &TargetKey) -> bool {
+        self.targets.contains(target) || self.due.get(target).is_none_or(|due| *due <= now)
+    }
+
+    /// Takes a target out of the queue until its periodic resync.
+    pub(crate) fn begin(&mut self, target: &TargetKey, now: Timestamp) {
+        self.reschedule(target, Timestamp(now.0 + LOOK_AGAIN_MS));
+    }
+
+    /// Delays the resync of a healthy target, unless a part has asked for an earlier one.
+    pub(crate) fn relax(&mut self, target: &TargetKey, now: Timestamp) {
+        if self.due.get(target) == Some(&Timestamp(now.0 + LOOK_AGAIN_MS)) {
+            self.reschedule(target, Timestamp(now.0 + LOOK_AGAIN_CALM_MS));
+        }
+    }
+
+    pub(crate) fn reschedule(&mut self, target: &TargetKey, at: Timestamp) {
+        self.due.insert(target.clone(), at);
+    }
+
+    /// Reconciles a target at this moment at the latest.
+    pub(crate) fn add_at(&mut self, target: &TargetKey, at: Timestamp) {
+        if let Some(due) = self.due.get_mut(target) {
+            *due = at.min(*due);
+        }
+    }
+
+    pub(crate) fn forget(&mut self, target: &TargetKey) {
+        self.due.remove(target);
+    }
+
+    /// Looks again at who waited for the files of others, once all of them have answered.
+    pub(crate) fn neighbour_read(&mut self, name: &ApplicationName) {
+        let was_last = self.neighbours.remove(name) && self.neighbours.is_empty();
+        if was_last {
+            let waited = std::mem::take(&mut self.waiting);
+            self.targets.extend(waited);
+        }
+    }
+
+    pub(crate) fn add_application(&mut self, state: &MemberState, name: &ApplicationName) {
+        let touched: Vec<TargetKey> = state.my_targets_of(name).cloned().collect();
+        self.targets.extend(touched);
+    }
+
+    pub(crate) fn add_cluster(&mut self, state: &MemberState, cluster: &ClusterName) {
+        let touched: Vec<TargetKey> = state.my_targets_in(cluster).cloned().collect();
+        self.targets.extend(touched);
+    }
+
+    pub(crate) fn add_all(&mut self, state: &MemberState) {
+        self.everything = true;
+        let touched: Vec<TargetKey> = state.my_targets().cloned().collect();
+        self.targets.extend(touched);
+    }
+}
+
+/// A pause that doubles from try to try.
+pub(crate) fn grown(tries: u32, first_ms: i64, most_ms: i64) -> i64 {
+    first_ms
+        .saturating_mul(1 << tries.saturating_sub(1).min(20))
+        .min(most_ms)
+}

@@ -1,0 +1,144 @@
+//! One reconcile of one target: sync, assess, operate, report, open incidents.
+
+use crate::Engine;
+use crate::assess::Assessor;
+use crate::deployed::Look;
+use crate::effect::Effect;
+use crate::facts::Target;
+use crate::operate::Operating;
+use crate::outbox::Outbox;
+use crate::sync::Syncer;
+use regraft_model::InvariantId;
+use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::id::TargetKey;
+use regraft_model::time::Timestamp;
+
+/// The parts that keep state for one target. They meet only here.
+#[derive(Debug, Default)]
+pub(crate) struct TargetParts {
+    pub(crate) sync: Syncer,
+    pub(crate) assess: Assessor,
+    pub(crate) operate: Operating,
+    /// It was in sync at the last reconcile, and waited for nothing: commits to other applications do not concern it.
+    pub(crate) is_at_rest: bool,
+}
+
+impl TargetParts {
+    fn deploy(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<Look> {
+        if target.is_retiring() {
+            self.is_at_rest = false;
+            return self.sync.retire(target, out);
+        }
+        let mut look = self.sync.sync(target, out);
+        if look.in_sync_with.is_some() {
+            let pods = self.assess.left_behind(target);
+            look = self.sync.replace_left_behind(target, pods, look, out);
+        }
+        self.is_at_rest = look.sync.reason == SyncState::Synced.as_str();
+        Some(look)
+    }
+
+    fn update_status(
+        &mut self,
+        target: Target<'_>,
+        look: Look,
+        out: &mut Outbox,
+    ) -> Option<TargetStatus> {
+        let (before, rollout) = (
+            target.reported().cloned().unwrap_or_default(),
+            self.sync.rollout(),
+        );
+        let mut status = self.assess.assess(target, &before, look, rollout, out)?;
+        self.operate.operate(target, &before, &mut status, out);
+        self.assess.update_status(target, &before, &mut status, out);
+        Some(status)
+    }
+
+    /// The cluster went away or came back: what held does not hold any more (I7).
+    pub(crate) fn interrupt(&mut self) {
+        self.sync.interrupt();
+        self.assess.interrupt();
+        self.operate.interrupt();
+    }
+
+    /// Whether an apply, or a step of an operation, is under way.
+    fn is_writing(&self) -> bool {
+        self.sync.rollout().is_applying || self.operate.is_acting()
+    }
+}
+
+impl Engine {
+    pub(crate) fn reconcile(&mut self, now: Timestamp, key: &TargetKey) {
+        let Some(assignment) = self.state.assignments.get(key) else {
+            return;
+        };
+        if assignment.member != self.state.member {
+            return self.forget_target(key);
+        }
+        let mut parts = self.targets.remove(key).unwrap_or_default();
+        self.out.queue.begin(key, now);
+        let sent = self.out.effects.len();
+        let (facts, _, out) = self.lend(now);
+        let look = parts.deploy(facts.target(key), out);
+        for effect in &self.out.effects[sent..] {
+            if let Effect::Apply(request) = effect
+                && !request.only_replaces()
+            {
+                self.cache.expect_inventory(request);
+            }
+        }
+        let (facts, healer, out) = self.lend(now);
+        if let Some(status) =
+            look.and_then(|look| parts.update_status(facts.target(key), look, out))
+        {
+            healer.open_incident(facts, &status, out);
+            healer.open_for_signals(facts, &status, out);
+        }
+        self.targets.insert(key.clone(), parts);
+    }
+
+    /// Stops applies that were allowed when they began and are not any more: this member lost the target or the proof
+    /// that its state is current, or a person suspended it (I2).
+    pub(crate) fn stop_applies(&mut self, now: Timestamp) {
+        let confirmed = self.state.is_confirmed(now);
+        let mut stopped: Vec<TargetKey> = std::mem::take(&mut self.out.queue.lost)
+            .into_iter()
+            .collect();
+        let under_way = self.targets.iter().filter(|(_, parts)| parts.is_writing());
+        let forbidden = under_way.filter(|(target, _)| {
+            !confirmed || self.state.why_suspended(&target.application).is_some()
+        });
+        stopped.extend(forbidden.map(|(target, _)| target.clone()));
+        for target in stopped {
+            if let Some(parts) = self.targets.get_mut(&target) {
+                parts.sync.stop();
+                parts.operate.stop();
+            }
+            self.out.prevented(InvariantId::I2);
+            self.out.push(Effect::Stop { target });
+        }
+    }
+
+    /// Has the applies under way stopped that are about to be forgotten: nobody could stop them later (I2).
+    pub(crate) fn lose_applies(&mut self, is_forgotten: impl Fn(&TargetKey) -> bool) {
+        let under_way = self
+            .targets
+            .iter()
+            .filter(|(target, parts)| parts.is_writing() && is_forgotten(target));
+        let lost = under_way.map(|(target, _)| target.clone());
+        self.out.queue.lost.extend(lost);
+    }
+
+    /// Forgets what was remembered of a target that another member has now; it would be old if it ever came back.
+    pub(crate) fn forget_target(&mut self, target: &TargetKey) {
+        self.sources.rendered.forget_build(target);
+        self.out.queue.forget(target);
+        if self
+            .targets
+            .remove(target)
+            .is_some_and(|parts| parts.is_writing())
+        {
+            self.out.queue.lost.insert(target.clone());
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! What the clusters tell, and which targets have to be looked at because of it.
+
+use crate::cache::Touched;
+use crate::fleet::is_workload;
+use crate::{Engine, planted};
+use regraft_model::apply::{ApplyOutcome, ClusterEvent, Written};
+use regraft_model::id::{ClusterName, TargetKey};
+use regraft_model::object::ObjectKey;
+use regraft_model::time::Timestamp;
+use std::collections::BTreeSet;
+
+/// The changes of pods within this time share one look at the nodes.
+const POD_NEWS_MS: i64 = 1000;
+
+impl Engine {
+    pub(crate) fn cluster_event(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        event: ClusterEvent,
+    ) {
+        if self.out.queue.closed.contains(cluster) {
+            return;
+        }
+        let Some(event) = planted::hide_lost_sight(&self.state, event) else {
+            return;
+        };
+        let lost = matches!(
+            event,
+            ClusterEvent::Lost { .. } | ClusterEvent::Ready { .. }
+        );
+        let inventories = matches!(event, ClusterEvent::Inventories(_));
+        let (key, gone) = match &event {
+            ClusterEvent::Seen(object) => (Some(object.key()), false),
+            ClusterEvent::Gone { key, .. } => (Some(key.clone()), true),
+            _ => (None, false),
+        };
+        let observed = self.cache.observed.entry(cluster.clone()).or_default();
+        observed.census.set_time(now);
+        let touched = observed.tell(event);
+        self.wake_keeper(now, cluster);
+        if lost {
+            self.interrupt_targets(now, cluster);
+        }
+        // Other kinds may have to be watched.
+        let others = |touched: &Touched| matches!(touched, Touched::Applications(names) if !names.is_empty());
+        self.out.queue.everything |= lost || (inventories && others(&touched));
+        let touched = self.touched_targets(cluster, touched, key.as_ref());
+        if let (Some(key), true) = (&key, gone) {
+            for target in &touched {
+                if let Some(parts) = self.targets.get_mut(target) {
+                    parts.sync.lose(key);
+                }
+            }
+        }
+        self.out.queue.targets.extend(touched);
+    }
+
+    /// The targets in a cluster that an event means something for; an object concerns also who asks for it.
+    fn touched_targets(
+        &self,
+        cluster: &ClusterName,
+        touched: Touched,
+        object: Option<&ObjectKey>,
+    ) -> BTreeSet<TargetKey> {
+        let mut targets: BTreeSet<TargetKey> = match touched {
+            Touched::Applications(names) => {
+                let names = names.iter();
+                names.map(|name| TargetKey::new(name, cluster)).collect()
+            }
+            Touched::All => self.state.my_targets_in(cluster).cloned().collect(),
+        };
+        let wanting = object
+            .into_iter()
+            .flat_map(|key| self.sources.rendered.wanting(key));
+        targets.extend(wanting.map(|name| TargetKey::new(name, cluster)));
+        targets
+    }
+
+    /// What held in a cluster does not hold any more (I7).
+    pub(crate) fn interrupt_targets(&mut self, now: Timestamp, cluster: &ClusterName) {
+        let targets = self.targets.iter_mut();
+        for (key, parts) in targets.filter(|(target, _)| target.cluster == *cluster) {
+            parts.interrupt();
+            self.out.queue.reschedule(key, now);
+        }
+    }
+
+    pub(super) fn applied(&mut self, now: Timestamp, outcome: ApplyOutcome) {
+        let key = outcome.target.clone();
+        let Some(parts) = self.targets.get_mut(&key) else {
+            return;
+        };
+        for (object, written) in &outcome.objects {
+            if *written == Written::Written && is_workload(object) {
+                parts.assess.forget(&object.key());
+            }
+        }
+        let observed = self.cache.observed.entry(key.cluster.clone()).or_default();
+        parts
+            .sync
+            .applied(&self.sources, now, outcome, observed, &mut self.out);
+        self.out.queue.targets.insert(key);
+    }
+
+    /// Looks at the nodes of a cluster soon, if its pods have changed.
+    pub(super) fn wake_keeper(&mut self, now: Timestamp, cluster: &ClusterName) {
+        let keeper = self
+            .cache
+            .observed
+            .get_mut(cluster)
+            .and_then(|it| it.take_pod_news());
+        if let Some(target) = keeper.map(|it| TargetKey::new(it, cluster)) {
+            self.out
+                .queue
+                .add_at(&target, Timestamp(now.0 + POD_NEWS_MS));
+        }
+    }
+}

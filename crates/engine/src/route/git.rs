@@ -1,0 +1,52 @@
+//! Routes what Git answers.
+
+use crate::Engine;
+use regraft_model::git::CommitOutcome;
+use regraft_model::{ApplicationName, IncidentId, TargetKey, Timestamp};
+
+impl Engine {
+    pub(super) fn committed(
+        &mut self,
+        now: Timestamp,
+        id: &IncidentId,
+        key: &str,
+        outcome: CommitOutcome,
+    ) {
+        let (facts, healer, out) = self.lend(now);
+        let remediation = healer.remediation(id);
+        if let Some(moved) =
+            remediation.and_then(|it| it.commit_answered(facts, id, key, outcome, out))
+        {
+            // Everybody learns of the new head at the next poll; do not wait for it.
+            self.sources.poll_now(|repository| *repository == moved);
+        }
+    }
+
+    /// New files may have kinds that no cluster is watched for yet.
+    pub(super) fn resync_unless_watched(&mut self, name: &ApplicationName) {
+        let Self { state, sources, .. } = self;
+        if let Some(application) = sources.application(name) {
+            self.out.queue.everything |=
+                !self.cache.is_read_and_watched(state, sources, application);
+        }
+    }
+
+    /// Looks again at the targets that a new head may concern: their files changed, or they wait for something.
+    pub(super) fn enqueue_changed(&mut self) {
+        let is_untouched = |target: &TargetKey| {
+            let rendered = self.sources.rendered.get(&target.application)?;
+            let tracked = self
+                .sources
+                .read_head(&self.state, &rendered.application.repository)?;
+            let is_same = *tracked.tree(&rendered.application)? == rendered.tree;
+            Some(is_same && self.targets.get(target)?.is_at_rest)
+        };
+        let touched = self
+            .state
+            .my_targets()
+            .filter(|it| is_untouched(it) != Some(true));
+        let touched: Vec<TargetKey> = touched.cloned().collect();
+        self.out.queue.targets.extend(touched);
+        self.out.queue.everything = true;
+    }
+}

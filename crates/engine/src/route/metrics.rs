@@ -1,0 +1,142 @@
+//! Routes metrics to their monitors, and queues the targets whose signals have changed.
+
+use crate::Engine;
+use crate::cache::ObservedCluster;
+use crate::facts::Target;
+use crate::fleet::Rendered;
+use crate::metrics::{signals, top_suspects, workloads_of};
+use regraft_model::config::MetricsSpec;
+use regraft_model::measure::{Sample, Series};
+use regraft_model::{ClusterName, ObjectKey, Timestamp};
+use regraft_signals::monitor::{Moment, Workload};
+use std::collections::BTreeMap;
+
+impl Engine {
+    /// Has the metrics read of the clusters in which this member works.
+    pub(crate) fn measure(&mut self, now: Timestamp) {
+        let (state, sources) = (&self.state, &self.sources);
+        for cluster in self
+            .metrics
+            .measure(state, sources, &self.cache, now, &mut self.out)
+        {
+            let workloads = self.measured_workloads(now, &cluster);
+            let measured = self.metrics.measured.get(&cluster);
+            let request = measured.and_then(|it| it.request(now, cluster, &workloads));
+            self.out.effects.extend(request);
+        }
+    }
+
+    pub(super) fn measured(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        spec: &MetricsSpec,
+        moment: Moment,
+        outcome: Result<Vec<Series>, String>,
+    ) {
+        let outcome = outcome.map(|series| (series, self.measured_workloads(now, cluster)));
+        let Some(measured) = self.metrics.of_source(cluster, spec) else {
+            return;
+        };
+        match outcome {
+            Ok((series, workloads)) => {
+                let patience = self.sources.patience(cluster);
+                measured.monitor.take(&series, moment, patience, &workloads);
+                measured.tell_unusual(cluster, &mut self.out);
+                measured.problem.clear();
+            }
+            Err(problem) => measured.problem = problem,
+        }
+        if moment != Moment::Past {
+            let suspects = top_suspects(self.facts(now), cluster);
+            if let Some(measured) = self.metrics.of_source(cluster, spec) {
+                measured.focus(cluster, suspects, &mut self.out);
+            }
+        }
+        self.enqueue_changed_signals(now, cluster, |_| true);
+    }
+
+    pub(super) fn measured_own(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        spec: &MetricsSpec,
+        series: &[Series<String>],
+    ) {
+        let workloads = self.measured_workloads(now, cluster);
+        if let Some(measured) = self.metrics.of_source(cluster, spec) {
+            measured.monitor.take_own(&spec.queries, series, &workloads);
+        }
+    }
+
+    pub(super) fn measured_closely(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        spec: &MetricsSpec,
+        samples: &[Sample],
+    ) {
+        if let Some(measured) = self.metrics.of_source(cluster, spec) {
+            let suspects = measured.take_closely(now, samples);
+            let has_suspect =
+                |it: &Rendered| suspects.iter().any(|key| it.inputs.contains_key(key));
+            self.enqueue_changed_signals(now, cluster, |it| it.base().is_some_and(has_suspect));
+        }
+    }
+
+    pub(super) fn surveyed(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        spec: &MetricsSpec,
+        samples: &[Sample],
+    ) {
+        if let Some(measured) = self.metrics.of_source(cluster, spec)
+            && let Some(observed) = self.cache.observed.get(cluster)
+            && measured.take_survey(now, spec.interval, samples, observed)
+        {
+            self.enqueue_changed_signals(now, cluster, |_| true);
+        }
+    }
+
+    /// Has those of some targets looked at whose signals differ from their status.
+    fn enqueue_changed_signals(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        is_meant: impl Fn(Target<'_>) -> bool,
+    ) {
+        let meant = self
+            .state
+            .my_targets_in(cluster)
+            .filter(|key| is_meant(self.facts(now).target(key)));
+        for key in Vec::from_iter(meant.cloned()) {
+            let target = self.facts(now).target(&key);
+            let reported = target.reported().and_then(|status| status.signals.as_ref());
+            if reported != signals(target).as_ref() {
+                self.out.queue.targets.insert(key);
+            }
+            self.tidy(cluster);
+        }
+    }
+
+    /// What the monitor has to know of the workloads in a cluster.
+    pub(super) fn measured_workloads(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+    ) -> BTreeMap<ObjectKey, Workload> {
+        let autoscalers = self
+            .cache
+            .observed
+            .get(cluster)
+            .map(ObservedCluster::autoscalers);
+        let autoscalers = autoscalers.unwrap_or_default();
+        let mut all = BTreeMap::new();
+        for target in Vec::from_iter(self.state.my_targets_in(cluster).cloned()) {
+            all.extend(workloads_of(self.facts(now).target(&target), &autoscalers));
+            self.tidy(cluster);
+        }
+        all
+    }
+}

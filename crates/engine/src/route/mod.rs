@@ -1,0 +1,196 @@
+//! Hands each event to the part that it is for, and queues the work that follows. No route decides anything.
+
+mod cluster;
+mod git;
+mod metrics;
+mod replicated;
+
+use crate::Engine;
+use crate::event::Event;
+use crate::fleet::SILENT_MS;
+use regraft_model::Timestamp;
+
+/// How often everything is looked at although nothing was told, and how often where nothing is waited for: that costs as much
+/// as there are applications.
+const LOOK_OVER_MS: i64 = 1000;
+const LOOK_OVER_CALM_MS: i64 = 10_000;
+
+impl Engine {
+    pub(crate) fn route(&mut self, now: Timestamp, event: Event) {
+        let Self {
+            state,
+            sources,
+            leader,
+            metrics,
+            targets,
+            healer,
+            out,
+            ..
+        } = self;
+        match event {
+            Event::Tick => self.tick(now),
+            Event::ClockSet => self.clock_set(now),
+            Event::Restored { index, pairs } => self.restored(now, index, &pairs),
+            Event::Replicated { index, writes } => self.replicated(now, index, &writes),
+            Event::Role(role) => out.queue.everything |= state.set_role(now, role),
+            Event::Proposed { id, outcome } => self.proposed(now, id, outcome),
+            Event::Pushed(repository) => sources.pushed(&repository, out),
+            Event::Fetched {
+                repository,
+                outcome,
+            } => sources.fetched(state, now, &repository, outcome, out),
+            Event::Branches { repository, tips } => leader.branches_listed(&repository, tips),
+            Event::Removed {
+                repository,
+                removal,
+                outcome,
+            } => leader.branch_removed(now, &repository, &removal, outcome, out),
+            Event::Loaded {
+                repository,
+                revision,
+                outcome,
+            } => {
+                if sources.loaded(state, now, &repository, &revision, outcome, out) {
+                    self.enqueue_changed();
+                }
+            }
+            Event::SourceRead {
+                application,
+                revision,
+                outcome,
+            } => {
+                sources.source_read(state, now, &application, revision, outcome, out);
+                self.resync_unless_watched(&application);
+            }
+            Event::Cluster { cluster, event } => self.cluster_event(now, &cluster, event),
+            Event::Applied(outcome) => self.applied(now, outcome),
+            Event::Built { request, outcome } => {
+                if let Some(parts) = targets.get_mut(&request.target) {
+                    parts
+                        .sync
+                        .release
+                        .built(sources, now, &request, outcome, out);
+                }
+            }
+            Event::Inspected {
+                target,
+                number,
+                outcome,
+            } => {
+                if let Some(parts) = targets.get_mut(&target) {
+                    parts
+                        .sync
+                        .release
+                        .inspected(now, &target, number, outcome, out);
+                }
+            }
+            Event::Acted(outcome) => {
+                if let Some(parts) = targets.get_mut(&outcome.target) {
+                    parts.operate.acted(now, &outcome, out);
+                }
+            }
+            Event::Measured {
+                cluster,
+                spec,
+                moment,
+                outcome,
+            } => self.measured(now, &cluster, &spec, moment, outcome),
+            Event::MeasuredOwn {
+                cluster,
+                spec,
+                series,
+            } => self.measured_own(now, &cluster, &spec, &series),
+            Event::MeasuredClosely {
+                cluster,
+                spec,
+                samples,
+            } => self.measured_closely(now, &cluster, &spec, &samples),
+            Event::Surveyed {
+                cluster,
+                spec,
+                samples,
+            } => self.surveyed(now, &cluster, &spec, &samples),
+            Event::Kept { cluster, bytes } => metrics.restore(now, cluster, &bytes, out),
+            Event::Recalled {
+                target,
+                workload,
+                told,
+            } => metrics.recalled(&target, &workload, &told, out),
+            Event::HistoryRead {
+                incident,
+                from,
+                to,
+                outcome,
+            } => {
+                if let Some(remediation) = healer.remediation(&incident) {
+                    remediation.history_read(now, &from, &to, outcome, out);
+                }
+            }
+            Event::Tried {
+                incident,
+                request,
+                outcome,
+            } => {
+                if let Some(remediation) = healer.remediation(&incident) {
+                    remediation.tried(now, &request, outcome, out);
+                }
+            }
+            Event::Admitted {
+                incident,
+                request,
+                objections,
+            } => {
+                if let Some(remediation) = healer.remediation(&incident) {
+                    remediation.admitted(now, &request, objections, out);
+                }
+            }
+            Event::Committed {
+                incident,
+                key,
+                outcome,
+            } => self.committed(now, &incident, &key, outcome),
+        }
+    }
+
+    /// Begins all spans anew: nothing is confirmed, due, or paused by a clock that does not go any more (I7).
+    fn clock_set(&mut self, now: Timestamp) {
+        self.lose_applies(|_| true);
+        for (key, parts) in &mut self.targets {
+            parts.interrupt();
+            parts.sync.reset(now);
+            parts.assess.reset(now);
+            self.out.queue.reschedule(key, now);
+        }
+        self.state.reset(now);
+        self.sources.poll_now(|_| true);
+        self.metrics.reset();
+        self.healer.reset();
+        self.out.asked.clear();
+        self.out.proposals.forget();
+        self.out.queue.add_all(&self.state);
+    }
+
+    /// Due work runs at each tick. A full resync, which makes up for lost events, runs once in a while.
+    fn tick(&mut self, now: Timestamp) {
+        self.out.proposals.expire(now);
+        let period_ms = if self.is_calm(now) {
+            LOOK_OVER_CALM_MS
+        } else {
+            LOOK_OVER_MS
+        };
+        let queue = &mut self.out.queue;
+        queue.time = true;
+        queue.everything |= std::mem::take(&mut queue.soon);
+        queue.everything |= now.millis_since(self.looked_at) >= period_ms;
+    }
+
+    /// Whether time alone changes nothing soon: no request is open, no member is silent, and the leader is not new.
+    fn is_calm(&self, now: Timestamp) -> bool {
+        let speaks = |silent: &u64| *silent < SILENT_MS / 2;
+        let is_old = |since| now.millis_since(since) > LOOK_OVER_CALM_MS;
+        self.out.asked.is_empty()
+            && self.sources.are_readable()
+            && self.state.role.silent_ms.values().all(speaks)
+            && self.state.leading_since.is_none_or(is_old)
+    }
+}

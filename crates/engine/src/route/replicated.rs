@@ -1,0 +1,225 @@
+//! What the replicated state changes, and what has to be looked at again because of it.
+
+use crate::Engine;
+use crate::effect::{Effect, Level};
+use crate::event::{ProposalId, ProposeOutcome};
+use crate::intent::Intent;
+use crate::outbox::Outbox;
+use crate::proposal::Refused;
+use regraft_model::InvariantId;
+use regraft_model::id::{ClusterName, TargetKey};
+use regraft_model::time::Timestamp;
+use regraft_state::command::{Rejection, RejectionReason};
+use regraft_state::store::Write;
+use regraft_state::table::{self, prefix, target_of};
+use regraft_state::view::{TABLES, UnreadableRecord};
+use std::collections::BTreeSet;
+
+impl Engine {
+    pub(crate) fn restored(&mut self, now: Timestamp, index: u64, pairs: &[(Vec<u8>, Vec<u8>)]) {
+        match self.state.restore(index, pairs) {
+            Ok(before) => {
+                // What happened to a target in between was not told.
+                let changed =
+                    |key: &&TargetKey| before.get(*key) != self.state.assignments.get(*key);
+                let changed: Vec<TargetKey> = before.keys().filter(changed).cloned().collect();
+                let gained = self
+                    .state
+                    .assignments
+                    .keys()
+                    .filter(|key| !before.contains_key(*key));
+                let afresh: Vec<TargetKey> = gained.chain(&changed).cloned().collect();
+                self.reconnect(now, &afresh);
+                for target in changed {
+                    self.forget_target(&target);
+                }
+                self.out.queue.add_all(&self.state);
+            }
+            Err(error) => unreadable_state(&error, &mut self.out),
+        }
+    }
+
+    pub(crate) fn replicated(&mut self, now: Timestamp, index: u64, writes: &[Write]) {
+        if index <= self.state.applied {
+            return;
+        }
+        let others = self.targets_from_elsewhere(writes);
+        if let Err(error) = self.state.apply(index, writes) {
+            unreadable_state(&error, &mut self.out);
+        }
+        self.reconnect(now, &others);
+        self.out.proposals.reached(index);
+        for write in writes {
+            let (key, value) = match write {
+                Write::Put { key, value } => (key, Some(value.as_slice())),
+                Write::Delete { key } => (key, None),
+            };
+            self.follow_journal(key, value);
+            self.state.pull_requests.follow(key, value);
+            let key = String::from_utf8_lossy(key);
+            self.out.queue.everything |= concerns_everything(&key);
+            self.enqueue_written(&key);
+        }
+        self.out.queue.incidents = true;
+    }
+
+    /// Targets whose assignment is being written and that another member may have written to since this one was told of
+    /// their inventory: another one holds them, or nobody does although there was an inventory. What has none is new
+    /// here.
+    fn targets_from_elsewhere(&self, writes: &[Write]) -> Vec<TargetKey> {
+        writes
+            .iter()
+            .filter_map(|write| {
+                let (Write::Put { key, .. } | Write::Delete { key }) = write;
+                let key = std::str::from_utf8(key).ok()?;
+                let target = target_of(key.strip_prefix(prefix::ASSIGNMENTS)?);
+                let from_elsewhere = match self.state.assignments.get(&target) {
+                    Some(held) => held.member != self.state.member,
+                    None => self.cache.inventory(&target).is_some(),
+                };
+                from_elsewhere.then_some(target)
+            })
+            .collect()
+    }
+
+    /// Connects clusters anew where a target came to this member: inventories are told once for each connection, and
+    /// whoever held the target before may have written to it since. Missing is never empty (I5).
+    fn reconnect(&mut self, now: Timestamp, others: &[TargetKey]) {
+        let me = self.state.member;
+        let mine = |target: &&TargetKey| {
+            let held = self.state.assignments.get(*target);
+            held.is_some_and(|held| held.member == me)
+        };
+        let clusters: BTreeSet<ClusterName> = others
+            .iter()
+            .filter(mine)
+            .map(|target| target.cluster.clone())
+            .collect();
+        for cluster in clusters {
+            if self.cache.observed.remove(&cluster).is_some() {
+                self.out.queue.closed.insert(cluster.clone());
+                self.out.push(Effect::Unwatch {
+                    cluster: cluster.clone(),
+                });
+            }
+            self.lose_applies(|target| target.cluster == cluster);
+            self.interrupt_targets(now, &cluster);
+        }
+    }
+
+    /// Targets whose next step may depend on a record. Heads are followed where they are read.
+    fn enqueue_written(&mut self, key: &str) {
+        let Some(end) = key.find('/') else {
+            return;
+        };
+        let (table, rest) = key.split_at(end + 1);
+        match table {
+            prefix::CLUSTERS => self.out.queue.add_cluster(&self.state, &rest.into()),
+            prefix::ASSIGNMENTS | prefix::CONFIRMATIONS => {
+                let target = target_of(rest);
+                let mine = self
+                    .state
+                    .assignments
+                    .get(&target)
+                    .is_some_and(|held| held.member == self.state.member);
+                if mine {
+                    self.out.queue.targets.insert(target);
+                } else {
+                    self.forget_target(&target);
+                }
+            }
+            prefix::STATUSES => {
+                let target = target_of(rest);
+                if self.state.follow_contest(&target) {
+                    self.out.queue.add_cluster(&self.state, &target.cluster);
+                }
+            }
+            prefix::SYNCS => self.out.queue.add_application(&self.state, &rest.into()),
+            // Who is let go may leave objects that another application asks for.
+            prefix::RETIRING | prefix::CONFIGURATIONS | prefix::SUSPENSIONS => {
+                self.out.queue.add_all(&self.state)
+            }
+            _ => {}
+        }
+    }
+
+    /// Takes note of a refusal that somebody should know of.
+    pub(super) fn refused(&mut self, now: Timestamp, intent: &Intent, rejection: &Rejection) {
+        let level = match rejection.reason {
+            RejectionReason::ClusterChanged => Level::Page,
+            RejectionReason::Busy
+            | RejectionReason::Closed
+            | RejectionReason::OtherIncidentOpen => Level::Info,
+            _ => Level::Warning,
+        };
+        if matches!(
+            rejection.reason,
+            RejectionReason::StaleFence | RejectionReason::LockExpired | RejectionReason::Busy
+        ) {
+            self.out.prevented(InvariantId::I2);
+        }
+        if let Intent::Incident(id) | Intent::Renew(id) = intent
+            && let Some(remediation) = self.healer.remediation(id)
+        {
+            remediation.note_refusal(now, rejection);
+        }
+        self.out.log(
+            level,
+            &intent.to_string(),
+            format!("{}: {}", rejection.reason, rejection.message),
+        );
+    }
+
+    pub(super) fn proposed(&mut self, now: Timestamp, id: ProposalId, outcome: ProposeOutcome) {
+        // These are by far the most frequent, and only their own targets wait for them.
+        let is_routine = matches!(
+            self.out.proposals.intent(id),
+            Some(Intent::Share(_) | Intent::Report(_))
+        );
+        match self
+            .out
+            .proposals
+            .answered(now, self.state.applied, id, outcome)
+        {
+            Some((intent, Refused::Rejected(rejection))) => {
+                self.refused(now, &intent, &rejection);
+            }
+            Some((intent, Refused::Invalid(reason))) => {
+                self.out.log(Level::Page, &intent.to_string(), reason);
+            }
+            None => {}
+        }
+        self.out.queue.everything |= !is_routine;
+    }
+
+    /// Follows a write of the state, if it changes a journal.
+    pub(super) fn follow_journal(&mut self, key: &[u8], value: Option<&[u8]>) {
+        let Some((cluster, namespace)) = self.state.journals.follow(key, value) else {
+            return;
+        };
+        let is_concerned = |target: &&TargetKey| {
+            let rendered = self.sources.rendered.get(&target.application);
+            rendered.is_some_and(|it| it.inputs.keys().any(|key| key.namespace == namespace))
+        };
+        let concerned = Vec::from_iter(
+            self.state
+                .my_targets_in(&cluster)
+                .filter(is_concerned)
+                .cloned(),
+        );
+        self.out.queue.targets.extend(concerned);
+    }
+}
+
+/// Whether a write calls for a look at everything. Statuses are by far the most frequent, and only incidents need them at
+/// once. The engine reads nothing outside of its view.
+fn concerns_everything(key: &str) -> bool {
+    let mut tables = TABLES.iter().filter(|it| **it != prefix::STATUSES);
+    tables.any(|it| key.starts_with(it))
+        || [table::INSTALLATION, table::SPREAD, table::FORMAT].contains(&key)
+}
+
+fn unreadable_state(error: &UnreadableRecord, out: &mut Outbox) {
+    let message = format!("{error}; this member is older than what the others wrote: upgrade it");
+    out.log(Level::Page, "state", message);
+}

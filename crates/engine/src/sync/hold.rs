@@ -1,0 +1,126 @@
+//! Keeps a commit from a cluster until its window is open, its dependencies are ready, and it is the cluster's turn.
+//!
+//! Guarantees: every member decides alike, from the recorded head and the replicated statuses. A missing or old status holds
+//! the commit (I7). Nothing holds the way back to the verified revision, or a repair for a cluster that needs it.
+
+use super::Syncer;
+use super::rollout::{runs, turn};
+use crate::deployed::{Look, rollback_of};
+use crate::facts::Target;
+use crate::fleet::Rendered;
+use crate::outbox::Outbox;
+use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::order::{Dependency, Hold, WindowKind};
+use regraft_model::{Application, Health, Incident, Object, Seconds, TargetKey, Timestamp};
+use regraft_render::closed;
+
+/// Pause before a target looks again at the targets that it waits for.
+const ASK_AGAIN: Seconds = Seconds(2);
+/// How long `regraft sync` overrides a window: a forgotten request must not open it hours later.
+const MANUAL_SYNC: Seconds = Seconds(300);
+
+impl Syncer {
+    /// Why a target does not get these inputs now.
+    pub(super) fn held(
+        &mut self,
+        target: Target<'_>,
+        rendered: &Rendered,
+        out: &mut Outbox,
+    ) -> Option<Look> {
+        let application = &*rendered.application;
+        let status = target.reported();
+        if application.order.is_nothing()
+            || self.is_applying(&rendered.tree)
+            || status.is_some_and(|status| passes(target, status, rendered))
+        {
+            return None;
+        }
+        let fleet = &target.sources.effective.get(&application.repository)?.fleet;
+        let mut dependencies = application.order.depends_on.iter();
+        let (hold, message) = outside_window(target, application)
+            .or_else(|| dependencies.find_map(|it| unready(target, it)))
+            .or_else(|| {
+                turn(
+                    target.now,
+                    fleet,
+                    &target.state.statuses,
+                    target.key,
+                    rendered,
+                )
+            })?;
+        if matches!(hold, Hold::Dependency | Hold::Turn) {
+            out.queue.add_at(target.key, target.now.plus(ASK_AGAIN));
+        }
+        self.unsent = rendered.objects.iter().map(Object::key).collect();
+        Some(Look::of(SyncState::OutOfSync, hold.as_str(), message))
+    }
+}
+
+/// Whether the target has begun with the inputs, goes back to them, or runs what regraft has just repaired.
+fn passes(target: Target<'_>, status: &TargetStatus, rendered: &Rendered) -> bool {
+    let mut known = status.applied.iter().chain(&status.verified);
+    let runs = status.applied.as_ref().map(|it| &it.tree);
+    let mut incidents = target.open_incidents();
+    let head = target.state.heads.get(&rendered.application.repository);
+    // A commit after the repair waits like any other.
+    let is_its_commit = |incident: &Incident| {
+        let committed = incident.committed.as_ref();
+        committed.is_some_and(|it| {
+            *it == rendered.revision || head.is_some_and(|head| head.revision == *it)
+        })
+    };
+    known.any(|it| it.tree == rendered.tree)
+        || incidents.any(|it| is_its_commit(it) && runs == Some(&it.suspect_tree))
+        || rollback_of(target.state, rendered).is_some_and(|(incident, restored)| {
+            is_its_commit(incident) && restored.keys().any(|it| status.troubles.contains_key(it))
+        })
+}
+
+fn outside_window(target: Target<'_>, application: &Application) -> Option<(Hold, String)> {
+    let closed = closed(&application.order.windows, &target.key.cluster, target.now)?;
+    let answered = target.reported().map(|it| it.answered_sync);
+    let request = target.state.syncs.get(&target.key.application);
+    let is_requested = request.is_some_and(|it| {
+        it.asked && Some(it.fence) > answered && target.now < it.at.plus(MANUAL_SYNC)
+    });
+    if closed.manual_sync && is_requested {
+        return None;
+    }
+    let until = closed
+        .until
+        .map_or("an unknown time".to_owned(), Timestamp::to_rfc3339);
+    let why = match closed.by {
+        WindowKind::Deny => "a sync window denies commits until",
+        WindowKind::Allow => "the next sync window opens at",
+    };
+    let way = match closed.manual_sync {
+        true => format!("run `regraft sync {}`", application.name),
+        false => format!("change `syncWindows` in {}", application.location),
+    };
+    Some((
+        Hold::Window,
+        format!("{why} {until}; to apply the commit now, {way}"),
+    ))
+}
+
+fn unready(target: Target<'_>, dependency: &Dependency) -> Option<(Hold, String)> {
+    let name = &dependency.name;
+    let cluster = dependency.cluster.as_ref().unwrap_or(&target.key.cluster);
+    let tree = target.sources.application(name).and_then(|it| {
+        target
+            .sources
+            .read_head(target.state, &it.repository)?
+            .tree(it)
+    });
+    let status = target.state.statuses.get(&TargetKey::new(name, cluster));
+    let state = match status.zip(tree).filter(|(status, tree)| runs(status, tree)) {
+        None => "is not synced".to_owned(),
+        Some((status, _)) if status.health > Health::Suspended => {
+            format!("is {}", status.health)
+        }
+        Some((status, _)) if !status.findings.is_empty() => "fails".to_owned(),
+        Some(_) => return None,
+    };
+    let message = format!("{name} {state} in {cluster}; see `regraft describe application {name}`");
+    Some((Hold::Dependency, message))
+}

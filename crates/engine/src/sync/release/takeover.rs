@@ -1,0 +1,176 @@
+//! Continues a release that Helm, Flux, Argo CD or an Application of another name installed.
+//!
+//! The evidence is a live object of Git, or a record under the release's name. If Git gives the objects that are live, regraft
+//! continues that release and runs no hook. Otherwise the first sync is an upgrade.
+
+use super::{full_name, helm_name};
+use crate::facts::Target;
+use crate::fleet::Rendered;
+use regraft_diff::leaf::differences;
+use regraft_diff::order::is_dangerous;
+use regraft_diff::waves::is_hook;
+use regraft_model::order::Occasion;
+use regraft_model::release::{
+    ChartContext, Inspection, Predecessor, PredecessorQuery, Release, ReleaseValues,
+};
+use regraft_model::{Object, Seconds, SourceTree, Timestamp};
+use serde_json::json;
+use std::sync::Arc;
+
+/// Holds what the templates saw. The inventory leaves with an Application that is renamed, and its objects stay.
+const TRACE_ANNOTATION: &str = "regraft.dev/helm-release";
+/// Most objects that show whether there was an install: each first sync reads them.
+const MAX_WITNESSES: usize = 20;
+/// How far the clock of an API server may be behind that of a member.
+const CLOCK_SKEW: Seconds = Seconds(5);
+/// Most other objects that are compared at a takeover.
+const MAX_COMPARED: usize = 200;
+
+pub(super) fn predecessor_query(target: Target<'_>, base: &Rendered) -> PredecessorQuery {
+    let placed = target.observed.map(|it| it.placed(&base.objects));
+    let objects = placed.as_deref().unwrap_or(&base.objects);
+    let has_workload = objects.iter().any(is_lasting_workload);
+    // A generated password differs from the live one, and a Job may be gone.
+    let compared = objects.iter();
+    let compared = compared.filter(|it| !is_hook(it) && !matches!(it.kind(), "Secret" | "Job"));
+    let (witnesses, others): (Vec<&Object>, Vec<&Object>) =
+        compared.partition(|it| is_witness(it, has_workload));
+    let entry = |object: &&Object| (object.key(), object.api_version().to_owned());
+    let others = witnesses.iter().skip(MAX_WITNESSES).chain(&others);
+    let (name, namespace) = (helm_name(&base.application), &base.application.namespace);
+    // A record under a name that two Applications share may be the other one's.
+    let mut neighbours = target.sources.neighbours_of(target.key);
+    let is_shared =
+        neighbours.any(|other| helm_name(other) == name && other.namespace == *namespace);
+    PredecessorQuery {
+        name: if is_shared { "" } else { name }.to_owned(),
+        namespace: namespace.clone(),
+        witnesses: witnesses.iter().take(MAX_WITNESSES).map(entry).collect(),
+        others: others.take(MAX_COMPARED).map(entry).collect(),
+    }
+}
+
+/// Whether the objects that look like a predecessor's come from the [`first_write`] of this application.
+pub(super) fn made_it_all(target: Target<'_>, inspection: &Inspection) -> bool {
+    let inventory = target.inventory();
+    let first = inventory.and_then(|it| it.notes.release.as_deref());
+    let first = first.filter(|it| it.number == 0);
+    let (Some(first), Some(predecessor)) = (first, &inspection.predecessor) else {
+        return false;
+    };
+    let live = || predecessor.objects.values().flatten();
+    let has_workload = live().any(is_lasting_workload);
+    let is_later = |object: &Object| {
+        let created = Timestamp::parse_rfc3339(object.text("/metadata/creationTimestamp"));
+        created.is_some_and(|it| it.plus(CLOCK_SKEW) >= first.seen_at)
+    };
+    let mut witnesses = live().filter(|it| is_witness(it, has_workload));
+    predecessor.helm_revision.is_none() && witnesses.all(is_later)
+}
+
+/// The record of a first sync whose files have mistakes. It is no release: the file with the mistake may hold install hooks.
+pub(super) fn first_write(now: Timestamp) -> Box<Release> {
+    Box::new(Release {
+        seen_at: now,
+        ..Release::default()
+    })
+}
+
+/// Whether an object exists only while its application is installed. People create namespaces and accounts before an install,
+/// and volumes outlast an uninstall.
+fn is_witness(object: &Object, has_workload: bool) -> bool {
+    if has_workload {
+        return is_lasting_workload(object);
+    }
+    !is_hook(object)
+        && !is_dangerous(&object.key())
+        && !object.is_kept()
+        && object.kind() != "ServiceAccount"
+}
+
+fn is_lasting_workload(object: &Object) -> bool {
+    (object.group() == "apps" || object.kind() == "CronJob") && !is_hook(object)
+}
+
+/// The release that an inspection found, without its objects.
+pub(super) fn predecessor_release(
+    base: &Rendered,
+    inspection: &Inspection,
+    seen_at: Timestamp,
+) -> Option<Release> {
+    let values = values_of(inspection.predecessor.as_ref()?);
+    let cluster = base.files.reads.cluster.then_some(&inspection.capabilities);
+    Some(Release {
+        name: full_name(&base.application),
+        number: values.revision,
+        id: format!("{}-{}", values.revision, seen_at.0),
+        seen_at,
+        is_finished: true,
+        context: ChartContext {
+            release: values,
+            cluster: cluster.cloned(),
+        },
+        ..Release::default()
+    })
+}
+
+/// What the templates of a predecessor saw. Helm's time is not known.
+fn values_of(predecessor: &Predecessor) -> ReleaseValues {
+    let of_helm = predecessor.helm_revision.map(|revision| ReleaseValues {
+        occasion: match revision {
+            1 => Occasion::Install,
+            _ => Occasion::Upgrade,
+        },
+        revision,
+        ..ReleaseValues::default()
+    });
+    let live = predecessor.objects.values().flatten();
+    let traces = live.filter_map(|it| it.annotation(TRACE_ANNOTATION));
+    let traces = traces.filter_map(|text| serde_json::from_str::<ReleaseValues>(text).ok());
+    let newest = traces
+        .chain(of_helm)
+        .max_by_key(|it| (it.revision, it.time));
+    newest.unwrap_or_default()
+}
+
+/// Whether the predecessor left the objects of a build. Tools add their own metadata, and autoscalers change replicas.
+pub(super) fn is_live(built: &Rendered, inspection: &Inspection) -> bool {
+    let Some(predecessor) = &inspection.predecessor else {
+        return false;
+    };
+    built
+        .objects
+        .iter()
+        .all(|object| match predecessor.objects.get(&object.key()) {
+            None => true,
+            Some(None) => false,
+            Some(Some(live)) => {
+                let mut desired = object.0.clone();
+                desired["metadata"] = json!({});
+                let paths = differences(&desired, &live.0);
+                paths.iter().all(|path| path == ".spec.replicas")
+            }
+        })
+}
+
+/// Marks the objects by which a successor will find this release. No pod template changes.
+pub(super) fn leave_trace(files: &mut SourceTree, values: ReleaseValues) {
+    let built = files.built.as_mut();
+    let Some(built) = built.filter(|_| values != ReleaseValues::default()) else {
+        return;
+    };
+    let objects = &mut Arc::make_mut(built).objects;
+    let has_workload = objects.iter().any(|(it, _)| is_lasting_workload(it));
+    for (object, _) in objects {
+        // Operators copy the annotations of their objects to pods.
+        let is_quiet = has_workload || matches!(object.kind(), "ConfigMap" | "Service");
+        if !is_quiet || !is_witness(object, has_workload) {
+            continue;
+        }
+        let metadata = object.0.get_mut("metadata").filter(|it| it.is_object());
+        let annotations = metadata.map(|metadata| &mut metadata["annotations"]);
+        if let Some(annotations) = annotations.filter(|it| it.is_object() || it.is_null()) {
+            annotations[TRACE_ANNOTATION] = json!(values).to_string().into();
+        }
+    }
+}

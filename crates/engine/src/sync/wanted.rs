@@ -1,0 +1,185 @@
+//! What a sync would do, for who asks before it is done.
+
+use super::Syncer;
+use crate::cache::Cache;
+use crate::fleet::{Others, Sources};
+use crate::member::MemberState;
+use regraft_diff::waves::{is_ordered, is_passing};
+use regraft_diff::{
+    Claim, ClusterState, Complete, Desired, Neighbours, asked, compare, runs_once, scale_targets,
+};
+use regraft_model::config::Application;
+use regraft_model::field::FieldPath;
+use regraft_model::id::{ClusterName, TargetKey};
+use regraft_model::object::{Object, ObjectKey};
+use regraft_model::source::Revision;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a sync would ask a cluster for.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Wanted {
+    /// The objects, with what is left to others as it is.
+    pub objects: Vec<Object>,
+    /// The fields that are left to others.
+    pub left: BTreeMap<ObjectKey, Vec<FieldPath>>,
+    /// What left Git and would be deleted, also where that waits for a person.
+    pub deletions: Vec<ObjectKey>,
+}
+
+/// See [`crate::Engine::wanted`].
+pub(crate) fn wanted(
+    state: &MemberState,
+    sources: &Sources,
+    cache: &Cache,
+    application: &Application,
+    cluster: &ClusterName,
+    objects: &[Object],
+    sync: Option<&Syncer>,
+) -> Wanted {
+    let observed = cache.observed.get(cluster);
+    let adapted = adapted(
+        sources,
+        &TargetKey::new(&application.name, cluster),
+        objects,
+    );
+    let objects = adapted.as_deref().unwrap_or(objects);
+    let placed = observed.map(|it| it.placed(objects));
+    let objects = placed.as_deref().unwrap_or(objects);
+    let mut scaled = scale_targets(objects);
+    scaled.extend(
+        observed
+            .into_iter()
+            .flat_map(|it| it.scaled.iter().cloned()),
+    );
+    let inventory = observed.and_then(|it| it.inventory(&application.name));
+    let is_done = |object: &Object| {
+        let ran = inventory.and_then(|it| it.notes.ran.get(&object.key()));
+        let is_there = observed.is_some_and(|it| it.live.contains_key(&object.key()));
+        !is_there && ran.is_some() && ran == runs_once(object).as_ref()
+    };
+    let order = application.hands_off.waves_and_hooks;
+    let is_hook =
+        |object: &Object| is_passing(object) && is_ordered(std::slice::from_ref(object), order);
+    let objects_to_be = objects.iter().filter(|it| !is_done(it) && !is_hook(it));
+    let none = BTreeMap::new();
+    let ceded = sync.map_or(&none, |sync| sync.rivals.ceded());
+    let mut left = BTreeMap::new();
+    let as_asked = objects_to_be.map(|object| {
+        let live = observed.and_then(|it| it.live.get(&object.key()));
+        let (asked, leave) = asked(application, object, live, &scaled, ceded);
+        left.insert(object.key(), leave);
+        asked.into_owned()
+    });
+    Wanted {
+        objects: as_asked.collect(),
+        left,
+        deletions: deletions(state, sources, cache, application, cluster, objects),
+    }
+}
+
+/// Carries what the build for a target changes over to objects of a build without a cluster. None if the target has no
+/// build of its own.
+fn adapted(sources: &Sources, target: &TargetKey, objects: &[Object]) -> Option<Vec<Object>> {
+    let own = by_key(&sources.rendered.build_of(target)?.rendered.objects);
+    let base = by_key(&sources.rendered.get(&target.application)?.objects);
+    let adapted = objects.iter().filter_map(|object| {
+        let key = object.key();
+        match (base.get(&key), own.get(&key)) {
+            (Some(base), Some(own)) => Some(Object(merged(&base.0, &own.0, &object.0))),
+            (Some(_), None) => None,
+            (None, _) => Some(object.clone()),
+        }
+    });
+    let given = by_key(objects);
+    let added = own.iter();
+    let added = added.filter(|(key, _)| !base.contains_key(*key) && !given.contains_key(*key));
+    Some(adapted.chain(added.map(|(_, it)| (*it).clone())).collect())
+}
+
+fn deletions(
+    state: &MemberState,
+    sources: &Sources,
+    cache: &Cache,
+    application: &Application,
+    cluster: &ClusterName,
+    objects: &[Object],
+) -> Vec<ObjectKey> {
+    let Some(observed) = cache.observed.get(cluster) else {
+        return Vec::new();
+    };
+    let Some(inventory) = observed.inventory(&application.name) else {
+        return Vec::new();
+    };
+    let target = TargetKey::new(&application.name, cluster);
+    let desired = Desired {
+        target: &target,
+        revision: &Revision::default(),
+        application,
+        installation: state.installation.as_deref().unwrap_or_default(),
+        objects,
+        complete: Complete::Yes,
+        sources: &BTreeSet::new(),
+        doubts: &[],
+        neighbours: &AsKnown(sources.others(state, &target)),
+    };
+    let compared = ClusterState {
+        live: &observed.live,
+        unseen: &|key| observed.is_unseen(key),
+        scaled: &observed.scaled,
+        known_equal: &BTreeMap::new(),
+        ceded: &BTreeMap::new(),
+    };
+    let comparison = compare(&desired, &compared, inventory, None);
+    let pruned = comparison.request.into_iter().flat_map(|it| it.prune);
+    let waiting = comparison
+        .blocked
+        .into_iter()
+        .filter(|it| it.token.is_some());
+    let mut deletions: Vec<ObjectKey> = pruned.map(|(key, _)| key).collect();
+    deletions.extend(waiting.flat_map(|it| it.objects));
+    deletions
+}
+
+fn by_key(objects: &[Object]) -> BTreeMap<ObjectKey, &Object> {
+    objects.iter().map(|it| (it.key(), it)).collect()
+}
+
+/// Merges two changes of `base`. Where both changed a value, `given` wins.
+fn merged(base: &Value, own: &Value, given: &Value) -> Value {
+    match (base, own, given) {
+        _ if given == base => own.clone(),
+        (Value::Object(_), Value::Object(ours), Value::Object(theirs)) => {
+            let names = ours.keys().chain(theirs.keys()).collect::<BTreeSet<_>>();
+            let fields = names
+                .into_iter()
+                .map(|name| (name.clone(), merged(&base[name], &own[name], &given[name])));
+            Value::Object(fields.filter(|(_, value)| !value.is_null()).collect())
+        }
+        (Value::Array(base), Value::Array(own), Value::Array(given))
+            if base.len() == own.len() && base.len() == given.len() =>
+        {
+            let items = base.iter().zip(own).zip(given);
+            items
+                .map(|((base, own), given)| merged(base, own, given))
+                .collect()
+        }
+        _ => given.clone(),
+    }
+}
+
+/// The other applications as far as they are known: who asks what would be deleted does not wait for the rest.
+struct AsKnown<'a>(Others<'a>);
+
+impl Neighbours for AsKnown<'_> {
+    fn claim(&self, key: &ObjectKey) -> Claim {
+        match self.0.claim(key) {
+            Claim::NotRead => Claim::Nobody,
+            claim => claim,
+        }
+    }
+
+    fn asks(&self, application: &str, key: &ObjectKey) -> Claim {
+        self.0.asks(application, key)
+    }
+}

@@ -1,0 +1,40 @@
+//! The status of a target between its first wave and its last.
+
+use crate::cache::ObservedCluster;
+use crate::deployed::{HOOK_FAILED, Look, sync_status};
+use crate::facts::Target;
+use regraft_diff::waves::Unfinished;
+use regraft_model::Object;
+use regraft_model::finding::SyncState;
+use regraft_model::order::Occasion;
+use regraft_state::command::TROUBLE_FORMAT;
+
+/// Reports that later waves wait. The earlier ones count as applied: regraft blames and heals their failures.
+pub(super) fn between_waves(
+    target: Target<'_>,
+    occasion: Option<Occasion>,
+    unfinished: &Unfinished,
+    look: &mut Look,
+) {
+    look.unfinished = occasion;
+    if target.state.format < TROUBLE_FORMAT {
+        look.in_sync_with = None;
+    }
+    if look.sync.state == SyncState::Synced {
+        look.sync = match unfinished.is_stuck {
+            true => sync_status(SyncState::Blocked, HOOK_FAILED, &unfinished.message),
+            false => sync_status(SyncState::OutOfSync, "WaitingForWave", &unfinished.message),
+        };
+    }
+}
+
+/// Whether a container of a hook runs, also an init container.
+pub(super) fn is_at_work(observed: &ObservedCluster, hook: &Object) -> bool {
+    let mut pods = observed.view_of(hook).pods;
+    pods.push(hook);
+    let lists = ["/status/initContainerStatuses", "/status/containerStatuses"];
+    let mut containers = pods
+        .iter()
+        .flat_map(|pod| lists.iter().flat_map(|list| pod.list(list)));
+    containers.any(|it| it["state"]["running"].is_object())
+}
