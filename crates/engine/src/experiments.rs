@@ -2,11 +2,12 @@
 //!
 //! regraft heals during an experiment as at any other time, because the experiment is there to test that.
 
+use crate::compat::Feature;
 use crate::facts::Target;
 use crate::member::MemberState;
 use regraft_model::drill::DrillGround;
 use regraft_model::{Incident, Phase, Seconds, TargetKey, Timestamp};
-use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
+use regraft_state::command::{Note, Transition};
 use std::collections::BTreeSet;
 
 /// An experiment that shows later than this after an incident opened did not cause it.
@@ -22,7 +23,7 @@ pub(crate) fn drill_ground(target: Target<'_>) -> Option<DrillGround> {
 pub(crate) fn experiments(target: Target<'_>) -> Vec<String> {
     let observed = target
         .observed
-        .filter(|_| target.state.format >= TROUBLE_FORMAT);
+        .filter(|_| target.state.supports(Feature::Notes));
     let both = observed.zip(namespaces_of(target));
     both.map(|(it, namespaces)| it.experiments(target.now, &namespaces))
         .unwrap_or_default()

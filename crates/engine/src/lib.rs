@@ -13,6 +13,7 @@ pub mod alerts;
 mod assess;
 pub mod baselines;
 mod cache;
+mod compat;
 mod deployed;
 pub mod effect;
 pub mod event;

@@ -5,6 +5,7 @@ use super::objects::{ObjectHealth, judged};
 use super::regression::{Answer, answers};
 use super::trouble::{Ran, Seen};
 use crate::cache::{ObservedCluster, clue_scene};
+use crate::compat::Feature;
 use crate::deployed::Rollout;
 use crate::facts::Target;
 use crate::fleet::Rendered;
@@ -22,7 +23,6 @@ use regraft_model::health::Health;
 use regraft_model::object::{Object, ObjectKey};
 use regraft_model::source::TreeId;
 use regraft_model::time::{Seconds, Timestamp};
-use regraft_state::command::{STATUS_FORMAT, TROUBLE_FORMAT};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long after a change what it replaced may still be named as the likely way back. A leak takes hours to show.
@@ -124,7 +124,7 @@ impl Assessor {
             observed,
             application,
             is_settled: applied.is_some_and(|it| it.tree == rendered.tree),
-            tells_troubles: target.state.format >= TROUBLE_FORMAT,
+            tells_troubles: target.state.supports(Feature::Troubles),
             blames_newest: target.state.is_planted(Bug::NewestBlamed),
             made,
             rollout,
@@ -161,7 +161,7 @@ impl Assessor {
         status.health_since = since;
         let is_rest_well = status.unfinished.is_none() && !self.bystanders.are_worse();
         let is_well = is_rest_well && unhealthy.is_empty();
-        if target.state.format >= STATUS_FORMAT {
+        if target.state.supports(Feature::Unsettled) {
             self.unhealthy
                 .update(target.now, rendered, &unhealthy, status);
         }

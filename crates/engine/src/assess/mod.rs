@@ -16,6 +16,7 @@ pub(crate) use health::has_likely_cause;
 pub(crate) use objects::objects;
 pub(crate) use unsettled::{recovered_since, well_since_for};
 
+use crate::compat::Feature;
 use crate::deployed::{HOOK_FAILED, Look, Rollout};
 use crate::effect::Level;
 use crate::experiments::experiments;
@@ -33,7 +34,7 @@ use regraft_model::{
     ApplicationName, Fence, Health, InvariantId, Mode, ObjectKey, Policy, Seconds, SignalClass,
     Timestamp,
 };
-use regraft_state::command::{Command, TROUBLE_FORMAT};
+use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The current release and two before it.
@@ -347,7 +348,7 @@ fn says_the_same(before: &TargetStatus, now: &TargetStatus) -> bool {
 fn note_release(target: Target<'_>, status: &mut TargetStatus) {
     let rendered = target.rendered();
     if let Some(release) = rendered.and_then(|it| it.release.as_ref())
-        && target.state.format >= TROUBLE_FORMAT
+        && target.state.supports(Feature::Waves)
     {
         status.releases.retain(|it| it != release);
         status.releases.push(release.clone());

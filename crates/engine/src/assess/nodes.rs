@@ -1,6 +1,7 @@
 //! The notices of the application that looks after a cluster's nodes, and the claims of other controllers on any target.
 
 use super::notices::known_since;
+use crate::compat::Feature;
 use crate::facts::Target;
 use regraft_detect::claims::{self, CLAIMANTS};
 use regraft_detect::nodes::{Autoscaler, Pools, Survey, shortages, troubles};
@@ -11,7 +12,6 @@ use regraft_model::node::{Fact, NODE_POOL, OUTAGE};
 use regraft_model::{
     Cause, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
 };
-use regraft_state::command::TROUBLE_FORMAT;
 use std::collections::BTreeSet;
 
 /// How long a node is not ready before it counts: Kubernetes waits as long before it moves the pods.
@@ -101,7 +101,7 @@ pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
     let objects: BTreeSet<&ObjectKey> = signals.map(|it| &it.workload).chain(failing).collect();
     let observed = target
         .observed
-        .filter(|_| target.state.format >= TROUBLE_FORMAT);
+        .filter(|_| target.state.supports(Feature::Signals));
     let (Some(observed), Some(first)) = (observed, objects.first()) else {
         return;
     };

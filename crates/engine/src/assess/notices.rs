@@ -6,6 +6,7 @@
 use super::Assessor;
 use super::diagnosis::page_only;
 use super::nodes::{metrics_follow, node_notices};
+use crate::compat::Feature;
 use crate::facts::Target;
 use crate::metrics::thrashing;
 use crate::operate::operation_over;
@@ -13,7 +14,6 @@ use crate::outbox::Outbox;
 use crate::security::security_notices;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::{ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp};
-use regraft_state::command::TROUBLE_FORMAT;
 use std::collections::BTreeMap;
 
 /// Most notices of one class in a status, which is replicated.
@@ -43,7 +43,7 @@ impl Assessor {
         let is_seen = status.is_judged() && status.sync.state != SyncState::Suspended;
         let application = target.application();
         let (true, Some(application)) = (
-            is_seen && target.state.format >= TROUBLE_FORMAT,
+            is_seen && target.state.supports(Feature::Signals),
             application,
         ) else {
             return;

@@ -2,6 +2,7 @@
 
 use super::health::Court;
 use super::trouble::{Seen, Workloads};
+use crate::compat::Feature;
 use crate::facts::Target;
 use crate::fleet::Rendered;
 use crate::metrics::{workloads, worse};
@@ -12,7 +13,6 @@ use regraft_model::measure::SCRAPES;
 use regraft_model::object::ObjectKey;
 use regraft_model::{Evidence, Seconds};
 use regraft_signals::monitor::{Monitor, Worse};
-use regraft_state::command::TROUBLE_FORMAT;
 use std::collections::BTreeMap;
 
 /// How a workload answers since its newest version came, where that is worse than before.
@@ -29,7 +29,7 @@ pub(super) fn answers<'a>(
     target: Target<'a>,
     rendered: &'a Rendered,
 ) -> BTreeMap<&'a ObjectKey, Answer<'a>> {
-    let keys = workloads(rendered).filter(|_| target.state.format >= TROUBLE_FORMAT);
+    let keys = workloads(rendered).filter(|_| target.state.supports(Feature::Signals));
     let answer = |key: &'a ObjectKey| {
         let (worse, is_fresh) = worse(target, key)?;
         let answer = Answer {

@@ -2,10 +2,10 @@
 
 use super::regression::measured_for;
 use super::unsettled::left_unverified;
+use crate::compat::Feature;
 use crate::facts::Target;
 use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStatus};
 use regraft_model::time::Timestamp;
-use regraft_state::command::TROUBLE_FORMAT;
 use std::collections::BTreeMap;
 
 /// Takes the applied inputs as verified when they were well for the policy's window without a break.
@@ -48,7 +48,7 @@ pub(super) fn verify_revision(target: Target<'_>, status: &mut TargetStatus) -> 
         .map(|(key, digest)| (key.to_string(), digest.clone()))
         .filter(|(key, _)| !unverified.contains(key))
         .collect();
-    if target.state.format >= TROUBLE_FORMAT {
+    if target.state.supports(Feature::Troubles) {
         keep_earlier(status, &inputs, &applied);
     }
     status.verified_inputs = inputs;

@@ -7,18 +7,12 @@ use crate::effect::{Effect, Level};
 use crate::intent::Intent;
 use crate::member::MemberState;
 use crate::outbox::Outbox;
-use crate::{READ_AGAIN_MS, TrackedRepository};
-use regraft_model::boundary::Review;
-use regraft_model::build::Options;
-use regraft_model::config::{DeletionPolicy, Detector, Fleet, HandsOff, MetricsSpec, Scaling};
+use crate::{READ_AGAIN_MS, TrackedRepository, compat};
 use regraft_model::git::Relation;
 use regraft_model::id::RepositoryName;
-use regraft_model::order::Order;
-use regraft_model::playbook::Playbook;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
-use regraft_state::command::{Command, HeadRelation, NewHead, TROUBLE_FORMAT};
-use std::borrow::Cow;
+use regraft_state::command::{Command, HeadRelation, NewHead};
 use std::collections::BTreeSet;
 
 /// A member that did not answer the leader for this long is taken for dead, and its work is given to others.
@@ -232,7 +226,7 @@ fn record_configurations(state: &MemberState, sources: &Sources, now: Timestamp,
             continue;
         };
         let recorded = state.configurations.get(repository);
-        let fleet = as_all_read_it(state, &tracked.parsed);
+        let fleet = compat::downgrade_fleet(state, &tracked.parsed);
         let known = recorded.is_some_and(|known| known.fleet == *fleet);
         if tracked.is_valid() && !known {
             let command = Command::RecordConfiguration {
@@ -247,40 +241,6 @@ fn record_configurations(state: &MemberState, sources: &Sources, now: Timestamp,
     for (intent, command) in news {
         out.propose(now, intent, command);
     }
-}
-
-/// A configuration without what members of before format 3 would lose: all have to record the same.
-fn as_all_read_it<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<'a, Fleet> {
-    if state.format >= TROUBLE_FORMAT {
-        return Cow::Borrowed(fleet);
-    }
-    let mut fleet = fleet.clone();
-    fleet.health_checks.clear();
-    // A member that falls back on this record heals nothing with it, so it needs no limits for healing.
-    fleet.boundaries.clear();
-    fleet.operations.clear();
-    fleet.operation_files.clear();
-    for cluster in fleet.clusters.values_mut() {
-        cluster.metrics = MetricsSpec::default();
-    }
-    for application in fleet.applications.values_mut() {
-        application.policy.scaling = Scaling::default();
-        application.policy.detector = Detector::default();
-        application.policy.playbook = Playbook::default();
-        application.policy.review = Review::default();
-        application.policy.duties.clear();
-        // A member that falls back on this record must not apply out of order, or build without the options.
-        application.suspend |= !application.order.is_nothing() || !application.build.is_nothing();
-        application.order = Order::default();
-        application.hands_off = HandsOff::default();
-        if !std::mem::take(&mut application.access).is_unlimited() {
-            // A member that falls back on this record must not apply or delete without the limits.
-            application.suspend = true;
-            application.deletion = DeletionPolicy::Orphan;
-        }
-        application.build = Options::default();
-    }
-    Cow::Owned(fleet)
 }
 
 /// Lets go of what was recorded of repositories that are not configured any more: it would answer for ever.

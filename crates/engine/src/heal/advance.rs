@@ -2,6 +2,7 @@
 
 use super::review::{APPROVAL_BLOCKED, proceeds};
 use super::{can_page, intent, is_blocked, ladder, operation, propose};
+use crate::compat;
 use crate::effect::Level;
 use crate::facts::Facts;
 use crate::fleet::Sources;
@@ -10,7 +11,7 @@ use regraft_model::config::Mode;
 use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::signal::SignalClass;
 use regraft_remedy::STORM_HOLD;
-use regraft_state::command::{Command, STATUS_FORMAT, Transition};
+use regraft_state::command::{Command, Transition};
 
 /// Proposes a transition, and tells people when it is the end or when it waits for their word.
 pub(crate) fn advance(
@@ -64,13 +65,7 @@ pub(crate) fn advance(
         out.log(level, incident.id.as_str(), told);
     }
     page_if_blocked(facts.sources, incident, &transition, out);
-    // Older members cannot read this outcome. Its message and its hindsight still say what regraft saw.
-    if let Transition::End { outcome, .. } = &mut transition
-        && *outcome == OutcomeKind::Unverified
-        && facts.state.format < STATUS_FORMAT
-    {
-        *outcome = OutcomeKind::Verified;
-    }
+    compat::downgrade_outcome(facts.state, &mut transition);
     let command = Command::Advance {
         incident: incident.id.clone(),
         fence: incident.executor_fence,

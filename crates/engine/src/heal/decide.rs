@@ -7,24 +7,25 @@ use super::{
     DECIDE_AGAIN_MS, PUSH_DEADLINE, Remediation, Step, count_guards, end, verify_deadline, wait,
 };
 use crate::assess::{has_likely_cause, recovered_since};
+use crate::compat::Feature;
 use crate::deployed::Deployed;
 use crate::effect::Effect;
 use crate::fleet::Sources;
 use crate::member::MemberState;
-use crate::planted;
 use crate::planted::Bug;
+use crate::{compat, planted};
 use regraft_model::config::Application;
 use regraft_model::finding::{AppliedInputs, Change, TargetStatus};
 use regraft_model::git::History;
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::incident::{Incident, OutcomeKind};
-use regraft_model::plan::{Action, Delivery, Plan};
+use regraft_model::plan::{Delivery, Plan};
 use regraft_model::source::Revision;
 use regraft_model::text::counted;
 use regraft_model::time::Timestamp;
 use regraft_model::{Diagnosis, InvariantId};
 use regraft_remedy::{Basis, Case, Decision, decide, diagnose};
-use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
+use regraft_state::command::{Note, Transition};
 use std::ops::ControlFlow;
 
 impl Remediation {
@@ -160,7 +161,7 @@ impl Remediation {
             .class
             .signal()
             .is_some_and(|it| it.is_ahead() || it.is_over());
-        if has_noted || is_routine || step.state.format < TROUBLE_FORMAT {
+        if has_noted || is_routine || !step.state.supports(Feature::Notes) {
             return None;
         }
         let diagnosis = self.with_case(step, history, diagnose);
@@ -181,16 +182,7 @@ impl Remediation {
     }
 
     pub(super) fn decide_case(&self, step: &Step<'_>, history: &History) -> Decision {
-        match self.with_case(step, history, decide) {
-            Decision::Act(mut plan) if step.state.format < TROUBLE_FORMAT => {
-                // Some member would drop what it does not know.
-                if let Action::Rollback(rollback) = &mut plan.action {
-                    rollback.restored_inputs.clear();
-                }
-                Decision::Act(plan)
-            }
-            decision => decision,
-        }
+        compat::downgrade_decision(step.state, self.with_case(step, history, decide))
     }
 
     /// Puts together everything that a decision depends on.
@@ -227,7 +219,7 @@ impl Remediation {
             fleet: &fleet,
             history: &history,
             basis: basis(step.state, incident, application).0,
-            knows_troubles: step.state.format >= TROUBLE_FORMAT,
+            knows_troubles: step.state.supports(Feature::Troubles),
             statuses: &statuses,
             incidents: &incidents,
             vetoes: &vetoes,

@@ -12,6 +12,7 @@ use super::merge::{Standing, is_made, last_change, standing};
 use super::operation::operation_of;
 use super::{DECIDE_AGAIN_MS, Remediation, Step, end, wait};
 use crate::DRILL_TRAILER;
+use crate::compat::Feature;
 use crate::planted::Bug;
 use regraft_model::git::PROPOSAL_BRANCHES;
 use regraft_model::id::BranchName;
@@ -21,7 +22,7 @@ use regraft_model::source::Revision;
 use regraft_model::text::counted;
 use regraft_model::time::Timestamp;
 use regraft_remedy::Decision;
-use regraft_state::command::{TROUBLE_FORMAT, Transition};
+use regraft_state::command::Transition;
 
 /// What the state calls the step that made a proposal.
 const PROPOSED: &str = "Proposed";
@@ -31,7 +32,7 @@ impl Remediation {
         let incident = step.incident;
         let plan = incident.plan.as_ref()?;
         let knows_reviews =
-            step.state.format >= TROUBLE_FORMAT && !step.state.is_planted(Bug::MergeUnseen);
+            step.state.supports(Feature::Reviews) && !step.state.is_planted(Bug::MergeUnseen);
         match self.standing(step, plan)? {
             Standing::Waits => {}
             Standing::Merged(revision) if knows_reviews && !self.is_of_drill(&revision) => {

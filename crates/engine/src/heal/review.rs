@@ -8,13 +8,14 @@
 use super::commit::{noted, refusal_of, replan};
 use super::propose::proposal_branch;
 use super::{PUSH_DEADLINE, Step, count_guards, end};
+use crate::compat::Feature;
 use crate::fleet::Sources;
 use crate::member::MemberState;
 use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::Answer;
 use regraft_model::{Guard, GuardResult, Plan, Policy, Remedy, Seconds, Timestamp};
-use regraft_state::command::{Note, STATUS_FORMAT, TROUBLE_FORMAT, Transition};
+use regraft_state::command::{Note, Transition};
 
 /// How long after its deadline a proposal waits for the forge. A closing may take five minutes to become a veto.
 const FORGE_WAIT: Seconds = Seconds(600);
@@ -57,7 +58,7 @@ impl Step<'_> {
     pub(super) fn unconfirmed_pull_request(&self) -> Option<String> {
         let (incident, plan) = (self.incident, self.incident.plan.as_ref()?);
         // Before this format, the leader may be a member that confirms nothing.
-        let is_due = self.state.format >= STATUS_FORMAT
+        let is_due = self.state.supports(Feature::ForgeConfirmation)
             && incident.phase == Phase::Proposed
             && self.now > incident.deadline
             && !incident.is_approved()
@@ -88,7 +89,7 @@ pub(super) fn proceeds(
 ) -> bool {
     let application = sources.application(&incident.application);
     application.is_some_and(|it| it.policy.review.on_timeout == OnTimeout::Proceed)
-        && state.format >= TROUBLE_FORMAT
+        && state.supports(Feature::Reviews)
         && needs_person(incident, plan).is_none()
 }
 

@@ -5,12 +5,13 @@
 
 use super::signals::still_says;
 use super::{Remediation, Step};
+use crate::compat::Feature;
 use crate::effect::Effect;
 use regraft_model::git::History;
 use regraft_model::incident::{Grade, Hindsight, OutcomeKind, Phase};
 use regraft_model::plan::Plan;
 use regraft_remedy::{Decided, Record, done_by_hand};
-use regraft_state::command::{Note, TROUBLE_FORMAT, Transition};
+use regraft_state::command::{Note, Transition};
 
 impl Remediation {
     /// The transition, or the note that has to come before it.
@@ -52,7 +53,7 @@ impl Remediation {
         let Transition::End { outcome, .. } = transition else {
             return None;
         };
-        if step.state.format < TROUBLE_FORMAT {
+        if !step.state.supports(Feature::Notes) {
             return None;
         }
         if incident.committed.is_some() {

@@ -7,6 +7,7 @@ use super::operation::operation_of;
 use super::signals::is_taken_back;
 use super::{Remediation, Step, end};
 use crate::assess::well_since_for;
+use crate::compat;
 use crate::deployed::{DeployPhase, Deployed, is_adjusted, runs_on};
 use crate::facts::Facts;
 use crate::fleet::{Rendered, Sources};
@@ -25,7 +26,7 @@ use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::text::counted;
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_remedy::{identity, inputs_are_back, undone};
-use regraft_state::command::{Command, TROUBLE_FORMAT, Transition};
+use regraft_state::command::{Command, Transition};
 use std::collections::BTreeMap;
 
 /// How far ahead of this member's clock a leader's stamp may be and still be taken for a difference of good clocks.
@@ -146,7 +147,7 @@ impl Step<'_> {
                     ));
                 }
                 let message = why_not_helped(self.sources, committed, cluster, incident, finding);
-                let closed = closed_by(self.state, incident, tree);
+                let closed = compat::closed_trees(self.state, incident, tree);
                 return Some(end(OutcomeKind::Escalated, message, closed));
             }
             // What left Git before the repair and waits for a person holds up nothing of it.
@@ -255,16 +256,6 @@ fn why_not_helped(
             "{committed} is applied in {cluster}, and {workload} fails with {class}; the commit stays"
         ),
     }
-}
-
-/// The files of an incident whose repair did not help. What the repair restored is not among them: it is good, and
-/// heals like any other when it fails later. Members of before format 3 cannot tell that from the failure that goes on.
-fn closed_by(state: &MemberState, incident: &Incident, restored: TreeId) -> Vec<TreeId> {
-    let mut closed = incident.blamed();
-    if state.format < TROUBLE_FORMAT {
-        closed.push(restored);
-    }
-    closed
 }
 
 /// Whether files, or what the repaired workloads run on, are again what the plan replaced.

@@ -7,12 +7,12 @@
 use super::pods::workloads;
 use super::strain::{asked_of, told_before};
 use super::{Measured, memory};
+use crate::compat::Feature;
 use crate::effect::Effect;
 use crate::facts::{Facts, Target};
 use crate::outbox::Outbox;
 use regraft_model::measure::Sample;
 use regraft_model::{ClusterName, ObjectKey, SignalClass, Timestamp};
-use regraft_state::command::TROUBLE_FORMAT;
 use std::collections::BTreeSet;
 
 /// Close looks in one interval.
@@ -50,7 +50,7 @@ impl Measured {
 /// The workloads of a cluster that need a close look most.
 pub(crate) fn top_suspects(facts: Facts<'_>, cluster: &ClusterName) -> BTreeSet<ObjectKey> {
     let keys = facts.state.my_targets_in(cluster);
-    let keys = keys.filter(|_| facts.state.format >= TROUBLE_FORMAT);
+    let keys = keys.filter(|_| facts.state.supports(Feature::Signals));
     let mut ranked = Vec::from_iter(keys.flat_map(|key| suspects(facts.target(key))));
     ranked.sort();
     let top = ranked.into_iter().take(MAX_SUSPECTS);

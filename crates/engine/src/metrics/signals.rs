@@ -6,6 +6,7 @@ use super::ahead::{Clocks, clocks};
 use super::pods::workloads;
 use super::strain::{eased, shows_strain, strain_signals};
 use super::survey::{is_surveyed, shows_surveyed, survey_signals};
+use crate::compat::Feature;
 use crate::facts::Target;
 use crate::planted;
 use crate::planted::Bug;
@@ -16,13 +17,12 @@ use regraft_model::{
     Cause, Clue, Issue, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
 };
 use regraft_remedy::is_due;
-use regraft_state::command::TROUBLE_FORMAT;
 
 /// What the metrics of a target say, once it lasted; none where nobody can tell.
 pub(crate) fn signals(target: Target<'_>) -> Option<Vec<Signal>> {
     let measured = target.measured?;
     let rendered = target.base()?;
-    if target.state.format < TROUBLE_FORMAT {
+    if !target.state.supports(Feature::Signals) {
         return None;
     }
     let counts_for_ever = target.state.is_planted(Bug::OldMetricsCount);

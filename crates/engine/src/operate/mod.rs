@@ -24,6 +24,7 @@ mod surge;
 pub(crate) use over::{is_only_tidying, operation_over};
 pub(crate) use sending::Operating;
 
+use crate::compat::Feature;
 use crate::facts::Target;
 use crate::fleet::{InGit, Tracked};
 use crate::outbox::Outbox;
@@ -31,7 +32,6 @@ use crate::preconditions::operable;
 use regraft_model::finding::TargetStatus;
 use regraft_model::operation::{Operation, Progress, Stage};
 use regraft_model::{Application, Seconds, Timestamp};
-use regraft_state::command::TROUBLE_FORMAT;
 use scene::Site;
 use sending::request_for;
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,7 +116,10 @@ fn operator(target: Target<'_>) -> Option<(&Application, &Tracked)> {
     let tracked = target
         .sources
         .read_head(target.state, &application.repository)?;
-    (target.state.format >= TROUBLE_FORMAT).then_some((application, tracked))
+    target
+        .state
+        .supports(Feature::Operations)
+        .then_some((application, tracked))
 }
 
 fn is_for(target: Target<'_>, operation: &Operation) -> bool {

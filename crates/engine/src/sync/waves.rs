@@ -1,13 +1,13 @@
 //! The status of a target between its first wave and its last.
 
 use crate::cache::ObservedCluster;
+use crate::compat::Feature;
 use crate::deployed::{HOOK_FAILED, Look, sync_status};
 use crate::facts::Target;
 use regraft_diff::waves::Unfinished;
 use regraft_model::Object;
 use regraft_model::finding::SyncState;
 use regraft_model::order::Occasion;
-use regraft_state::command::TROUBLE_FORMAT;
 
 /// Reports that later waves wait. The earlier ones count as applied: regraft blames and heals their failures.
 pub(super) fn between_waves(
@@ -17,7 +17,7 @@ pub(super) fn between_waves(
     look: &mut Look,
 ) {
     look.unfinished = occasion;
-    if target.state.format < TROUBLE_FORMAT {
+    if !target.state.supports(Feature::Waves) {
         look.in_sync_with = None;
     }
     if look.sync.state == SyncState::Synced {

@@ -1,0 +1,118 @@
+//! Members of an older version. During an upgrade, the state keeps the newest format that all members read, and nobody may
+//! propose what one of them would drop or refuse. No other module of the engine compares formats.
+
+use crate::member::MemberState;
+use regraft_model::boundary::Review;
+use regraft_model::build::Options;
+use regraft_model::config::{DeletionPolicy, Detector, Fleet, HandsOff, MetricsSpec, Scaling};
+use regraft_model::incident::OutcomeKind;
+use regraft_model::order::Order;
+use regraft_model::plan::Action;
+use regraft_model::playbook::Playbook;
+use regraft_model::{Incident, TreeId};
+use regraft_remedy::Decision;
+use regraft_state::command::{STATUS_FORMAT, TROUBLE_FORMAT, Transition};
+use std::borrow::Cow;
+
+/// Something that came with a format of the state.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Feature {
+    /// Statuses, findings and plans say on which inputs a workload ran.
+    Troubles,
+    /// Signals, notices and claims.
+    Signals,
+    /// Diagnoses, grades and experiments.
+    Notes,
+    /// A proposal can be merged, planned again, or time out.
+    Reviews,
+    /// Playbooks, boundaries, order and build options in the recorded configuration.
+    Policies,
+    Operations,
+    Waves,
+    /// Statuses list unsettled workloads.
+    Unsettled,
+    /// The outcome `Unverified`.
+    Unverified,
+    /// The leader records that a pull request is still open.
+    ForgeConfirmation,
+}
+
+impl MemberState {
+    /// Whether every member knows a feature.
+    pub(crate) fn supports(&self, feature: Feature) -> bool {
+        use Feature::*;
+        let since = match feature {
+            Troubles | Signals | Notes | Reviews | Policies | Operations | Waves => TROUBLE_FORMAT,
+            Unsettled | Unverified | ForgeConfirmation => STATUS_FORMAT,
+        };
+        self.format >= since
+    }
+}
+
+/// A configuration without what members of before format 3 would lose: all have to record the same.
+pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<'a, Fleet> {
+    if state.supports(Feature::Policies) {
+        return Cow::Borrowed(fleet);
+    }
+    let mut fleet = fleet.clone();
+    fleet.health_checks.clear();
+    // A member that falls back on this record heals nothing with it, so it needs no limits for healing.
+    fleet.boundaries.clear();
+    fleet.operations.clear();
+    fleet.operation_files.clear();
+    for cluster in fleet.clusters.values_mut() {
+        cluster.metrics = MetricsSpec::default();
+    }
+    for application in fleet.applications.values_mut() {
+        application.policy.scaling = Scaling::default();
+        application.policy.detector = Detector::default();
+        application.policy.playbook = Playbook::default();
+        application.policy.review = Review::default();
+        application.policy.duties.clear();
+        // A member that falls back on this record must not apply out of order, or build without the options.
+        application.suspend |= !application.order.is_nothing() || !application.build.is_nothing();
+        application.order = Order::default();
+        application.hands_off = HandsOff::default();
+        if !std::mem::take(&mut application.access).is_unlimited() {
+            // A member that falls back on this record must not apply or delete without the limits.
+            application.suspend = true;
+            application.deletion = DeletionPolicy::Orphan;
+        }
+        application.build = Options::default();
+    }
+    Cow::Owned(fleet)
+}
+
+pub(crate) fn downgrade_decision(state: &MemberState, mut decision: Decision) -> Decision {
+    if !state.supports(Feature::Troubles)
+        && let Decision::Act(plan) = &mut decision
+        && let Action::Rollback(rollback) = &mut plan.action
+    {
+        rollback.restored_inputs.clear();
+    }
+    decision
+}
+
+/// The message and the hindsight of the incident still say what regraft saw.
+pub(crate) fn downgrade_outcome(state: &MemberState, transition: &mut Transition) {
+    if !state.supports(Feature::Unverified)
+        && let Transition::End { outcome, .. } = transition
+        && *outcome == OutcomeKind::Unverified
+    {
+        *outcome = OutcomeKind::Verified;
+    }
+}
+
+/// The files of an incident whose repair did not help. What the repair restored is not among them: it is good, and
+/// heals like any other when it fails later. Members of before format 3 cannot tell that from the failure that goes on.
+pub(crate) fn closed_trees(
+    state: &MemberState,
+    incident: &Incident,
+    restored: TreeId,
+) -> Vec<TreeId> {
+    let mut closed = incident.blamed();
+    if !state.supports(Feature::Troubles) {
+        closed.push(restored);
+    }
+    closed
+}
