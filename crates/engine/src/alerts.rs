@@ -8,12 +8,9 @@ pub use regraft_detect::alerts::{
 pub use crate::heal::silence::{deadline, is_silenced};
 
 use regraft_detect::alerts::{Subject, Tie};
-use regraft_model::finding::Finding;
-use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
-use regraft_model::incident::Incident;
-use regraft_model::object::ObjectKey;
-use regraft_model::plan::Plan;
-use regraft_model::time::Timestamp;
+use regraft_model::{
+    ApplicationName, ClusterName, Finding, Incident, ObjectKey, Plan, TargetKey, Timestamp,
+};
 use regraft_state::view::View;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};

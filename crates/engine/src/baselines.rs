@@ -14,8 +14,7 @@
 //! Errors: the state refuses a share as `OutOfBounds` whose newest sample is further ahead of the leader's time than
 //! `state::baseline::AHEAD_MAX`; the next one after the clock was set right is taken.
 
-use regraft_model::id::ClusterName;
-use regraft_model::time::Timestamp;
+use regraft_model::{ClusterName, Timestamp};
 use regraft_signals::metrics::{
     CARRIED_ENTRY, ENTRY_BYTES_MAX, METRICS_MAX, NAME_BYTES_MAX, SERVICE_ENTRY, Summary, Watch,
 };

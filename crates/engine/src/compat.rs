@@ -1,15 +1,15 @@
 //! Members of an older version. During an upgrade, the state keeps the newest format that all members read, and nobody may
 //! propose what one of them would drop or refuse. No other module of the engine compares formats.
 
-use crate::member::MemberState;
+use crate::MemberState;
 use regraft_model::boundary::Review;
 use regraft_model::build::Options;
-use regraft_model::config::{DeletionPolicy, Detector, Fleet, HandsOff, MetricsSpec, Scaling};
+use regraft_model::config::{DeletionPolicy, Detector, HandsOff, MetricsSpec, Scaling};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::order::Order;
 use regraft_model::plan::Action;
 use regraft_model::playbook::Playbook;
-use regraft_model::{Incident, TreeId};
+use regraft_model::{Fleet, Incident, TreeId};
 use regraft_remedy::Decision;
 use regraft_state::command::{STATUS_FORMAT, TROUBLE_FORMAT, Transition};
 use std::borrow::Cow;

@@ -4,8 +4,7 @@
 //! Healing may run on another member, and reads them back from there as [`Deployed`].
 
 use crate::cache::KIND_UNSEEN;
-use crate::fleet::Rendered;
-use crate::member::MemberState;
+use crate::{MemberState, Rendered};
 use regraft_diff::prune::NEEDS_CONFIRMATION;
 use regraft_model::finding::{AppliedInputs, PendingDeletion, SyncState, SyncStatus, TargetStatus};
 use regraft_model::order::Occasion;

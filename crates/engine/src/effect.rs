@@ -3,15 +3,13 @@
 use crate::event::ProposalId;
 use regraft_model::admission::AdmissionRequest;
 use regraft_model::apply::{ActRequest, ApplyRequest, KindVersion};
-use regraft_model::config::{Application, MetricsSpec};
+use regraft_model::config::MetricsSpec;
 use regraft_model::git::{CommitRequest, Removal};
-use regraft_model::id::{
-    ApplicationName, ClusterName, Fence, IncidentId, MemberId, RepositoryName, TargetKey,
-};
-use regraft_model::object::ObjectKey;
 use regraft_model::release::InspectRequest;
-use regraft_model::source::Revision;
-use regraft_model::{InvariantId, Seconds};
+use regraft_model::{
+    Application, ApplicationName, ClusterName, Fence, IncidentId, InvariantId, MemberId, ObjectKey,
+    RepositoryName, Revision, Seconds, TargetKey,
+};
 use regraft_remedy::TrialRequest;
 use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,14 +7,12 @@ use regraft_model::config::MetricsSpec;
 use regraft_model::git::{
     CommitOutcome, History, HistoryError, Relation, Removal, RemovalOutcome, Snapshot,
 };
-use regraft_model::id::{
-    ApplicationName, BranchName, ClusterName, IncidentId, MemberId, RepositoryName, TargetKey,
-};
 use regraft_model::measure::{Sample, Series};
-use regraft_model::object::ObjectKey;
 use regraft_model::release::Inspection;
-use regraft_model::source::{Revision, SourceTree, TreeId};
-use regraft_model::time::Timestamp;
+use regraft_model::{
+    ApplicationName, BranchName, ClusterName, IncidentId, MemberId, ObjectKey, RepositoryName,
+    Revision, SourceTree, TargetKey, Timestamp, TreeId,
+};
 use regraft_remedy::{Trial, TrialRequest};
 use regraft_signals::monitor::Moment;
 use regraft_state::command::Response;

@@ -2,9 +2,7 @@
 //!
 //! regraft heals during an experiment as at any other time, because the experiment is there to test that.
 
-use crate::compat::Feature;
-use crate::facts::Target;
-use crate::member::MemberState;
+use crate::{Feature, MemberState, Target};
 use regraft_model::drill::DrillGround;
 use regraft_model::{Incident, Phase, Seconds, TargetKey, Timestamp};
 use regraft_state::command::{Note, Transition};

@@ -1,11 +1,12 @@
 //! What the deciding parts are handed to read. Nothing here is mutable, and nothing here belongs to such a part.
 
-use crate::cache::{Cache, ObservedCluster, kinds_of};
-use crate::fleet::{Rendered, Sources};
-use crate::member::MemberState;
+use crate::cache::kinds_of;
+use crate::fleet::Tracked;
 use crate::metrics::{Measured, Metrics};
+use crate::{Cache, MemberState, ObservedCluster, Rendered, Sources};
 use regraft_model::apply::{Inventory, KindVersion};
 use regraft_model::finding::TargetStatus;
+use regraft_model::id::RepositoryName;
 use regraft_model::{Application, Incident, Seconds, TargetKey, Timestamp};
 
 /// The replicated state, Git and the clusters at one moment.
@@ -64,6 +65,17 @@ impl<'a> Target<'a> {
 
     pub(crate) fn open_incidents(&self) -> impl Iterator<Item = &'a Incident> + use<'a> {
         self.state.open_incidents(&self.key.application)
+    }
+
+    /// The incidents of its application, open or ended.
+    pub(crate) fn incidents(&self) -> impl Iterator<Item = &'a Incident> + use<'a> {
+        let (all, name) = (self.state.incidents.values(), &self.key.application);
+        all.filter(move |incident| incident.application == *name)
+    }
+
+    /// A repository, once its recorded head is read.
+    pub(crate) fn read_head(&self, repository: &RepositoryName) -> Option<&'a Tracked> {
+        self.sources.read_head(self.state, repository)
     }
 
     /// How often its metrics are read.

@@ -1,6 +1,6 @@
 //! What a proposal is for: at most one proposal is under way for each intent.
 
-use regraft_model::id::{ApplicationName, ClusterName, IncidentId, RepositoryName, TargetKey};
+use regraft_model::{ApplicationName, ClusterName, IncidentId, RepositoryName, TargetKey};
 use std::fmt;
 
 /// What a proposal is for. Shown to people where it comes to nothing.

@@ -52,17 +52,20 @@ pub use regraft_signals::monitor::Moment;
 pub use sync::Wanted;
 
 use alerts::Alertmanager;
-use cache::Cache;
-use facts::Facts;
-use fleet::{Leader, Sources};
+use cache::{Cache, ObservedCluster};
+use compat::Feature;
+use facts::{Facts, Target};
+use fleet::{Leader, Rendered, Sources};
 use heal::Healer;
 use intent::Intent;
 use member::MemberState;
 use metrics::Metrics;
 use outbox::Outbox;
+use planted::Bug;
 use reconcile::TargetParts;
-use regraft_model::id::{BranchName, ClusterName, MemberId, RepositoryName, TargetKey};
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::{
+    BranchName, ClusterName, MemberId, RepositoryName, Seconds, TargetKey, Timestamp,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Trailer of the commits that begin and end a drill.

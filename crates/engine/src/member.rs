@@ -112,6 +112,11 @@ impl MemberState {
         self.assignments.values().filter_map(|it| self.if_mine(it))
     }
 
+    pub(crate) fn owns(&self, target: &TargetKey) -> bool {
+        let assignment = self.assignments.get(target);
+        assignment.is_some_and(|assignment| assignment.member == self.member)
+    }
+
     /// Its targets of one application.
     pub(crate) fn my_targets_of(&self, name: &ApplicationName) -> impl Iterator<Item = &TargetKey> {
         self.assignments_of(name).filter_map(|it| self.if_mine(it))

@@ -1,10 +1,8 @@
 //! All that a part can ask for: effects, proposals, and another reconcile. Effects keep the order of the calls.
 
-use crate::ASK_AGAIN_MS;
-use crate::effect::{Effect, Level};
-use crate::intent::Intent;
 use crate::proposal::Proposals;
 use crate::queue::WorkQueue;
+use crate::{ASK_AGAIN_MS, Effect, Intent, Level};
 use regraft_model::{InvariantId, Timestamp};
 use regraft_state::command::Command;
 use std::collections::BTreeMap;

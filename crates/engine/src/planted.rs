@@ -1,14 +1,12 @@
 //! Known bugs that the simulation puts back, to prove that its checkers see them. Without the feature `planted` every
 //! question about them is answered no at compile time.
 
-use crate::Engine;
-use crate::member::MemberState;
+use crate::{Engine, MemberState};
 use regraft_model::apply::{ClusterEvent, KindScope};
 use regraft_model::finding::{Change, SyncState, TargetStatus};
 use regraft_model::git::History;
-use regraft_model::id::IncidentId;
 use regraft_model::plan::{Action, TakeBack};
-use regraft_model::{Health, Incident, Plan, Policy, Signal, TargetKey, Timestamp};
+use regraft_model::{Health, Incident, IncidentId, Plan, Policy, Signal, TargetKey, Timestamp};
 use regraft_remedy::{INCIDENT_TRAILER, PLAN_TRAILER};
 use std::borrow::Cow;
 use std::collections::BTreeMap;

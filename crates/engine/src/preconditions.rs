@@ -1,11 +1,9 @@
 //! Why regraft must leave a target alone: it is misconfigured or suspended, or Git or the cluster is not seen whole.
 
-use crate::cache::{ObservedCluster, Sight};
+use crate::cache::Sight;
 use crate::deployed::sync_status;
-use crate::facts::Target;
 use crate::fleet::Tracked;
-use crate::intent::Intent;
-use crate::outbox::Outbox;
+use crate::{Intent, ObservedCluster, Outbox, Target};
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::sources::FETCHING;
 use regraft_model::{Application, ClusterName, Revision};

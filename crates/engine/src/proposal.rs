@@ -1,9 +1,8 @@
 //! Proposals under way: one for each intent, until the state shows what came of it.
 
-use crate::effect::Effect;
 use crate::event::{ProposalId, ProposeOutcome};
-use crate::intent::Intent;
-use regraft_model::time::Timestamp;
+use crate::{Effect, Intent};
+use regraft_model::Timestamp;
 use regraft_state::command::{Command, Rejection, RejectionReason, Response};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,6 @@
 //! What the engine knows of the pull requests of proposals. The leader asks the forge, and writes a memo for each.
 
-use regraft_model::id::PlanId;
-use regraft_model::time::Timestamp;
+use regraft_model::{PlanId, Timestamp};
 use regraft_state::memo::Memo;
 use regraft_state::table::prefix;
 use serde::Deserialize;

@@ -6,11 +6,10 @@ use crate::cache::Sight;
 use crate::experiments::drill_ground;
 use crate::metrics::{Scope, ServiceMetrics, services};
 use crate::sync::{Wanted, wanted};
-use regraft_model::config::Application;
 use regraft_model::drill::DrillGround;
-use regraft_model::id::{ClusterName, RepositoryName};
-use regraft_model::problem::Problem;
-use regraft_model::{Object, TargetKey, Timestamp};
+use regraft_model::{
+    Application, ClusterName, Object, Problem, RepositoryName, TargetKey, Timestamp,
+};
 use regraft_state::view::View;
 use serde::Serialize;
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
 //! The work queue: what to reconcile, and when.
 
-use crate::member::MemberState;
+use crate::MemberState;
 use regraft_model::{ApplicationName, ClusterName, TargetKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -73,19 +73,16 @@ impl WorkQueue {
     }
 
     pub(crate) fn add_application(&mut self, state: &MemberState, name: &ApplicationName) {
-        let touched: Vec<TargetKey> = state.my_targets_of(name).cloned().collect();
-        self.targets.extend(touched);
+        self.targets.extend(state.my_targets_of(name).cloned());
     }
 
     pub(crate) fn add_cluster(&mut self, state: &MemberState, cluster: &ClusterName) {
-        let touched: Vec<TargetKey> = state.my_targets_in(cluster).cloned().collect();
-        self.targets.extend(touched);
+        self.targets.extend(state.my_targets_in(cluster).cloned());
     }
 
     pub(crate) fn add_all(&mut self, state: &MemberState) {
         self.everything = true;
-        let touched: Vec<TargetKey> = state.my_targets().cloned().collect();
-        self.targets.extend(touched);
+        self.targets.extend(state.my_targets().cloned());
     }
 }
 

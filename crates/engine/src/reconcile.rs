@@ -1,17 +1,12 @@
 //! One reconcile of one target: sync, assess, operate, report, open incidents.
 
-use crate::Engine;
 use crate::assess::Assessor;
 use crate::deployed::Look;
-use crate::effect::Effect;
-use crate::facts::Target;
 use crate::operate::Operating;
-use crate::outbox::Outbox;
 use crate::sync::Syncer;
-use regraft_model::InvariantId;
+use crate::{Effect, Engine, Outbox, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::id::TargetKey;
-use regraft_model::time::Timestamp;
+use regraft_model::{InvariantId, TargetKey, Timestamp};
 
 /// The parts that keep state for one target. They meet only here.
 #[derive(Debug, Default)]
@@ -44,10 +39,8 @@ impl TargetParts {
         look: Look,
         out: &mut Outbox,
     ) -> Option<TargetStatus> {
-        let (before, rollout) = (
-            target.reported().cloned().unwrap_or_default(),
-            self.sync.rollout(),
-        );
+        let before = target.reported().cloned().unwrap_or_default();
+        let rollout = self.sync.rollout();
         let mut status = self.assess.assess(target, &before, look, rollout, out)?;
         self.operate.operate(target, &before, &mut status, out);
         self.assess.update_status(target, &before, &mut status, out);
@@ -88,9 +81,8 @@ impl Engine {
             }
         }
         let (facts, healer, out) = self.lend(now);
-        if let Some(status) =
-            look.and_then(|look| parts.update_status(facts.target(key), look, out))
-        {
+        let status = look.and_then(|look| parts.update_status(facts.target(key), look, out));
+        if let Some(status) = status {
             healer.open_incident(facts, &status, out);
             healer.open_for_signals(facts, &status, out);
         }
@@ -133,11 +125,8 @@ impl Engine {
     pub(crate) fn forget_target(&mut self, target: &TargetKey) {
         self.sources.rendered.forget_build(target);
         self.out.queue.forget(target);
-        if self
-            .targets
-            .remove(target)
-            .is_some_and(|parts| parts.is_writing())
-        {
+        let parts = self.targets.remove(target);
+        if parts.is_some_and(|parts| parts.is_writing()) {
             self.out.queue.lost.insert(target.clone());
         }
     }

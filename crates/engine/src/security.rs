@@ -7,8 +7,7 @@
 
 pub use regraft_detect::security::{Added, Journal, Priority, SecurityEvent, falco};
 
-use crate::cache::ObservedCluster;
-use crate::facts::Target;
+use crate::{ObservedCluster, Target};
 use regraft_detect::security::{Neighbourhood, notice, ran_in};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{Stage, Task};

@@ -2,15 +2,13 @@
 
 use super::health::{change_of, is_service};
 use super::notices::known_since;
-use crate::cache::{ObservedCluster, clue_scene};
-use crate::facts::Target;
-use crate::fleet::Rendered;
+use crate::cache::clue_scene;
+use crate::{ObservedCluster, Rendered, Target};
 use regraft_detect::clues::Suspect;
 use regraft_detect::{WorkloadView, notices, selector};
 use regraft_diff::scale_target;
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::health::Health;
-use regraft_model::{Object, ObjectKey, Signal, SignalClass, Timestamp};
+use regraft_model::{Health, Object, ObjectKey, Signal, SignalClass, Timestamp};
 
 /// One look at a target.
 struct Look<'a> {

@@ -4,25 +4,19 @@ use super::Assessor;
 use super::objects::{ObjectHealth, judged};
 use super::regression::{Answer, answers};
 use super::trouble::{Ran, Seen};
-use crate::cache::{ObservedCluster, clue_scene};
-use crate::compat::Feature;
+use crate::cache::clue_scene;
 use crate::deployed::Rollout;
-use crate::facts::Target;
-use crate::fleet::Rendered;
-use crate::planted::Bug;
 use crate::preconditions::{CLUSTER_CHANGED, is_seen};
+use crate::{Bug, Feature, ObservedCluster, Rendered, Target};
 use regraft_detect::clues::{Suspect, clues, decisive};
 use regraft_detect::{Confirmation, Held, selects_nothing};
 use regraft_diff::health::{Profile, Rules};
-use regraft_model::config::Application;
 use regraft_model::diagnosis::Layer;
-use regraft_model::finding::{
-    AppliedInputs, Change, FailureClass, Finding, Symptom, SyncState, TargetStatus, Trouble,
+use regraft_model::finding::{AppliedInputs, Change, SyncState, TargetStatus};
+use regraft_model::{
+    Application, FailureClass, Finding, Health, Object, ObjectKey, Seconds, Symptom, Timestamp,
+    TreeId, Trouble,
 };
-use regraft_model::health::Health;
-use regraft_model::object::{Object, ObjectKey};
-use regraft_model::source::TreeId;
-use regraft_model::time::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long after a change what it replaced may still be named as the likely way back. A leak takes hours to show.

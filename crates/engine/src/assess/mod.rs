@@ -16,23 +16,16 @@ pub(crate) use health::has_likely_cause;
 pub(crate) use objects::objects;
 pub(crate) use unsettled::{recovered_since, well_since_for};
 
-use crate::compat::Feature;
 use crate::deployed::{HOOK_FAILED, Look, Rollout};
-use crate::effect::Level;
 use crate::experiments::experiments;
-use crate::facts::Target;
-use crate::intent::Intent;
 use crate::metrics::told_signals;
-use crate::outbox::Outbox;
+use crate::{Feature, Intent, Level, Outbox, Target};
 use nodes::claim;
 use regraft_detect::Dwell;
-use regraft_model::diagnosis::Clue;
-use regraft_model::finding::{
-    AppliedInputs, SyncState, SyncStatus, TargetStatus, Trouble, Unsettled,
-};
+use regraft_model::finding::{AppliedInputs, SyncState, SyncStatus, TargetStatus, Unsettled};
 use regraft_model::{
-    ApplicationName, Fence, Health, InvariantId, Mode, ObjectKey, Policy, Seconds, SignalClass,
-    Timestamp,
+    ApplicationName, Clue, Fence, Health, InvariantId, Mode, ObjectKey, Policy, Seconds,
+    SignalClass, Timestamp, Trouble,
 };
 use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,7 @@
 //! The notices of the application that looks after a cluster's nodes, and the claims of other controllers on any target.
 
 use super::notices::known_since;
-use crate::compat::Feature;
-use crate::facts::Target;
+use crate::{Feature, Target};
 use regraft_detect::claims::{self, CLAIMANTS};
 use regraft_detect::nodes::{Autoscaler, Pools, Survey, shortages, troubles};
 use regraft_model::boundary::Claim;

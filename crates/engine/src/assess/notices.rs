@@ -6,12 +6,10 @@
 use super::Assessor;
 use super::diagnosis::page_only;
 use super::nodes::{metrics_follow, node_notices};
-use crate::compat::Feature;
-use crate::facts::Target;
 use crate::metrics::thrashing;
 use crate::operate::operation_over;
-use crate::outbox::Outbox;
 use crate::security::security_notices;
+use crate::{Feature, Outbox, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::{ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp};
 use std::collections::BTreeMap;
@@ -41,11 +39,8 @@ impl Assessor {
         }
         let known = std::mem::take(&mut self.noticed.0);
         let is_seen = status.is_judged() && status.sync.state != SyncState::Suspended;
-        let application = target.application();
-        let (true, Some(application)) = (
-            is_seen && target.state.supports(Feature::Signals),
-            application,
-        ) else {
+        let is_seen = is_seen && target.state.supports(Feature::Signals);
+        let Some(application) = target.application().filter(|_| is_seen) else {
             return;
         };
         for mut signal in detected(target, status) {
@@ -103,11 +98,7 @@ pub(super) fn known_since(
     notice: &Signal,
     began: Timestamp,
 ) -> Option<Timestamp> {
-    let own = target
-        .state
-        .incidents
-        .values()
-        .filter(|it| it.application == target.key.application);
+    let own = target.incidents();
     let told = own
         .filter_map(|it| it.signals.get(&target.key.cluster))
         .flatten();

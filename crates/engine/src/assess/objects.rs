@@ -1,11 +1,9 @@
 //! How each object of a target is, for who asks.
 
-use crate::cache::{ObservedCluster, Sight};
-use crate::facts::Target;
+use crate::cache::Sight;
+use crate::{ObservedCluster, Target};
 use regraft_diff::health::{Profile, Rules, WAITS_FOR_CONSUMER};
-use regraft_model::health::Health;
-use regraft_model::object::{Object, ObjectKey};
-use regraft_model::time::Timestamp;
+use regraft_model::{Health, Object, ObjectKey, Timestamp};
 use std::collections::BTreeMap;
 
 /// Reason of an object that Git says and the cluster has not.

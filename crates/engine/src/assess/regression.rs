@@ -2,16 +2,12 @@
 
 use super::health::Court;
 use super::trouble::{Seen, Workloads};
-use crate::compat::Feature;
-use crate::facts::Target;
-use crate::fleet::Rendered;
 use crate::metrics::{workloads, worse};
+use crate::{Feature, Rendered, Target};
 use regraft_detect::{Confirmation, Held};
-use regraft_model::config::Policy;
-use regraft_model::finding::{FailureClass, Symptom, TargetStatus, Template, Trouble};
+use regraft_model::finding::{TargetStatus, Template};
 use regraft_model::measure::SCRAPES;
-use regraft_model::object::ObjectKey;
-use regraft_model::{Evidence, Seconds};
+use regraft_model::{Evidence, FailureClass, ObjectKey, Policy, Seconds, Symptom, Trouble};
 use regraft_signals::monitor::{Monitor, Worse};
 use std::collections::BTreeMap;
 

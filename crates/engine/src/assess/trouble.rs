@@ -7,13 +7,12 @@
 //! taken for old ones: that delays a finding, and never makes one.
 
 use super::Assessor;
+use crate::Target;
 use crate::deployed::rollback_of;
-use crate::facts::Target;
 use regraft_detect::{Runs, WorkloadView};
 use regraft_model::apply::PodToReplace;
-use regraft_model::finding::{AppliedInputs, Trouble};
-use regraft_model::object::{Object, ObjectKey};
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::finding::AppliedInputs;
+use regraft_model::{Object, ObjectKey, Seconds, Timestamp, Trouble};
 use std::collections::BTreeMap;
 
 /// What did not start anew within this time after a change never will by itself: kubelet's longest back-off, and a bit.

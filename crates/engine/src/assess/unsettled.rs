@@ -5,7 +5,7 @@
 //! back for a workload.
 
 use super::health::{change_of, is_service};
-use crate::fleet::Rendered;
+use crate::Rendered;
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::{Finding, ObjectKey, Plan, Timestamp, TreeId};
 use regraft_state::view::View;

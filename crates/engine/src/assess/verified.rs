@@ -2,10 +2,9 @@
 
 use super::regression::measured_for;
 use super::unsettled::left_unverified;
-use crate::compat::Feature;
-use crate::facts::Target;
+use crate::{Feature, Target};
+use regraft_model::Timestamp;
 use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStatus};
-use regraft_model::time::Timestamp;
 use std::collections::BTreeMap;
 
 /// Takes the applied inputs as verified when they were well for the policy's window without a break.

@@ -4,10 +4,7 @@ mod observed;
 
 pub(crate) use observed::{Autoscaler, Hidden, KIND_UNSEEN, ObservedCluster, Sight, Touched};
 
-use crate::effect::Effect;
-use crate::fleet::Sources;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
+use crate::{Effect, MemberState, Outbox, Sources};
 use regraft_detect::WorkloadView;
 use regraft_detect::clues::{Scene, Suspect};
 use regraft_model::apply::{ApplyRequest, Inventory, KindVersion};

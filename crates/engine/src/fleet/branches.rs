@@ -9,13 +9,9 @@
 
 use super::Sources;
 use super::lead::Leader;
-use crate::effect::{Effect, Level};
-use crate::member::MemberState;
-use crate::outbox::Outbox;
+use crate::{Effect, Level, MemberState, Outbox};
 use regraft_model::git::{PROPOSAL_BRANCHES, Removal, RemovalOutcome};
-use regraft_model::id::{BranchName, IncidentId, RepositoryName};
-use regraft_model::source::Revision;
-use regraft_model::time::Timestamp;
+use regraft_model::{BranchName, IncidentId, RepositoryName, Revision, Timestamp};
 use regraft_state::record::Subject;
 use std::collections::BTreeMap;
 

@@ -3,15 +3,9 @@
 use super::Sources;
 use super::branches::Branches;
 use super::spread::spread_targets;
-use crate::effect::{Effect, Level};
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
-use crate::{READ_AGAIN_MS, TrackedRepository, compat};
+use crate::{Effect, Intent, Level, MemberState, Outbox, READ_AGAIN_MS, TrackedRepository, compat};
 use regraft_model::git::Relation;
-use regraft_model::id::RepositoryName;
-use regraft_model::source::Revision;
-use regraft_model::time::Timestamp;
+use regraft_model::{RepositoryName, Revision, Timestamp};
 use regraft_state::command::{Command, HeadRelation, NewHead};
 use std::collections::BTreeSet;
 
@@ -197,7 +191,6 @@ fn repaired_by_others(state: &MemberState, repository: &RepositoryName) -> Optio
 
 /// Says which requests for a sync came before the remote told what is the recorded head.
 fn answer_requests(state: &MemberState, sources: &Sources, now: Timestamp, out: &mut Outbox) {
-    let mut asked = Vec::new();
     for request in state.syncs.values().filter(|request| !request.asked) {
         let Some(application) = sources.application(&request.application) else {
             continue;
@@ -209,18 +202,14 @@ fn answer_requests(state: &MemberState, sources: &Sources, now: Timestamp, out: 
             && head == *tip
             && *index >= request.fence.0
         {
-            asked.push((request.application.clone(), request.fence));
+            let (application, fence) = (request.application.clone(), request.fence);
+            let intent = Intent::RemoteAsked(application.clone());
+            out.propose(now, intent, Command::RemoteAsked { application, fence });
         }
-    }
-    for (application, fence) in asked {
-        let intent = Intent::RemoteAsked(application.clone());
-        let command = Command::RemoteAsked { application, fence };
-        out.propose(now, intent, command);
     }
 }
 
 fn record_configurations(state: &MemberState, sources: &Sources, now: Timestamp, out: &mut Outbox) {
-    let mut news = Vec::new();
     for (repository, head) in &state.heads {
         let Some(tracked) = sources.read_head(state, repository) else {
             continue;
@@ -235,11 +224,8 @@ fn record_configurations(state: &MemberState, sources: &Sources, now: Timestamp,
                 revision: head.revision.clone(),
                 fleet: fleet.into_owned(),
             };
-            news.push((Intent::Configuration(repository.clone()), command));
+            out.propose(now, Intent::Configuration(repository.clone()), command);
         }
-    }
-    for (intent, command) in news {
-        out.propose(now, intent, command);
     }
 }
 
@@ -267,7 +253,7 @@ fn forget_repositories(state: &MemberState, sources: &Sources, now: Timestamp, o
 
 fn replace_executors(state: &MemberState, now: Timestamp, out: &mut Outbox) {
     let alive = state.alive(now);
-    let mut commands = Vec::new();
+
     for incident in state
         .incidents
         .values()
@@ -281,16 +267,9 @@ fn replace_executors(state: &MemberState, now: Timestamp, out: &mut Outbox) {
         });
         let heir = holders.map(|known| known.member).next();
         if let Some(member) = heir.or_else(|| alive.first().copied()) {
-            let id = incident.id.clone();
-            commands.push(Command::AssignExecutor {
-                incident: id,
-                member,
-            });
-        }
-    }
-    for command in commands {
-        if let Command::AssignExecutor { incident, .. } = &command {
-            out.propose(now, Intent::Executor(incident.clone()), command);
+            let incident = incident.id.clone();
+            let intent = Intent::Executor(incident.clone());
+            out.propose(now, intent, Command::AssignExecutor { incident, member });
         }
     }
 }

@@ -15,13 +15,14 @@ pub(crate) use neighbours::Others;
 pub(crate) use renderings::TargetBuild;
 pub(crate) use source::{InGit, Rendered, Tracked, is_workload};
 
-use crate::TrackedRepository;
-use crate::member::MemberState;
+use crate::{MemberState, TrackedRepository};
 use regraft_diff::health::Rules;
 use regraft_model::boundary::Duty;
 use regraft_model::config::MetricsSpec;
-use regraft_model::id::{BranchName, RepositoryName};
-use regraft_model::{Application, ApplicationName, ClusterName, Fleet, Revision, Seconds, TreeId};
+use regraft_model::{
+    Application, ApplicationName, BranchName, ClusterName, Fleet, RepositoryName, Revision,
+    Seconds, TreeId,
+};
 use renderings::Renderings;
 use source::Effective;
 use std::collections::BTreeMap;

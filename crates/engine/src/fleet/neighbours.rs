@@ -2,12 +2,9 @@
 //! them, the answer is the same.
 
 use super::Sources;
-use crate::member::MemberState;
-use crate::planted::Bug;
+use crate::{Bug, MemberState};
 use regraft_diff::{Claim, Neighbours};
-use regraft_model::config::Application;
-use regraft_model::id::{ApplicationName, TargetKey};
-use regraft_model::object::ObjectKey;
+use regraft_model::{Application, ApplicationName, ObjectKey, TargetKey};
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 

@@ -3,16 +3,12 @@
 use super::Sources;
 use super::renderings::Asked;
 use super::source::{Rendered, Tracked};
-use crate::effect::Effect;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
-use crate::planted::Bug;
-use crate::{READ_AGAIN_MS, TrackedRepository};
-use regraft_model::config::Application;
+use crate::{Bug, Effect, MemberState, Outbox, READ_AGAIN_MS, TrackedRepository};
 use regraft_model::git::Snapshot;
-use regraft_model::id::{ApplicationName, RepositoryName, TargetKey};
-use regraft_model::source::{Revision, SourceTree, TreeId};
-use regraft_model::time::Timestamp;
+use regraft_model::{
+    Application, ApplicationName, RepositoryName, Revision, SourceTree, TargetKey, Timestamp,
+    TreeId,
+};
 use std::collections::BTreeSet;
 
 /// Pause before the files of another member's application are read again that could not be read.

@@ -1,11 +1,10 @@
 //! What the files of all applications ask for, found by application and by object.
 
 use super::source::Rendered;
-use regraft_model::config::Application;
-use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
-use regraft_model::object::ObjectKey;
 use regraft_model::release::ChartContext;
-use regraft_model::source::{Revision, SourceTree, TreeId};
+use regraft_model::{
+    Application, ApplicationName, ClusterName, ObjectKey, Revision, SourceTree, TargetKey, TreeId,
+};
 use regraft_render::manifests;
 use std::collections::{BTreeMap, BTreeSet};
 

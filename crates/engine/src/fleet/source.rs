@@ -5,16 +5,14 @@ use regraft_diff::health::Rules;
 use regraft_diff::{Notice, stamp, waves};
 use regraft_model::apply::KindVersion;
 use regraft_model::build::UNSET_VARIABLE;
-use regraft_model::config::{Application, Fleet};
 use regraft_model::git::Snapshot;
-use regraft_model::id::{ApplicationName, ClusterName, RepositoryName};
 use regraft_model::inventory::Doubt;
-use regraft_model::object::{Object, ObjectKey};
 use regraft_model::operation::Operation;
 use regraft_model::packed::Packed;
-use regraft_model::problem::{Location, Problem, Severity};
-use regraft_model::source::{Revision, SourceTree, TreeId};
-use regraft_model::time::Timestamp;
+use regraft_model::{
+    Application, ApplicationName, ClusterName, Fleet, Location, Object, ObjectKey, Problem,
+    RepositoryName, Revision, Severity, SourceTree, Timestamp, TreeId,
+};
 use regraft_render::{HEALING_STOPPED, configuration, inputs_of, manifests};
 use regraft_state::record::Configuration;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,9 +1,7 @@
 //! The leader gives every target to a living member, and evens the load out.
 
 use super::Sources;
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
+use crate::{Intent, MemberState, Outbox};
 use regraft_model::{ClusterName, MemberId, TargetKey, Timestamp};
 use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet};

@@ -4,8 +4,7 @@
 //! plan is to be pushed, or is new to its incident.
 
 use super::{DECIDE_AGAIN_MS, Remediation, Step};
-use crate::effect::Effect;
-use crate::outbox::Outbox;
+use crate::{Effect, Outbox};
 use regraft_model::admission::{AdmissionRequest, Ground, Objection};
 use regraft_model::git::History;
 use regraft_model::plan::Delivery;

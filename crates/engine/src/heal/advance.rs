@@ -2,14 +2,9 @@
 
 use super::review::{APPROVAL_BLOCKED, proceeds};
 use super::{can_page, intent, is_blocked, ladder, operation, propose};
-use crate::compat;
-use crate::effect::Level;
-use crate::facts::Facts;
-use crate::fleet::Sources;
-use crate::outbox::Outbox;
-use regraft_model::config::Mode;
-use regraft_model::incident::{Incident, OutcomeKind};
-use regraft_model::signal::SignalClass;
+use crate::{Facts, Level, Outbox, Sources, compat};
+use regraft_model::incident::OutcomeKind;
+use regraft_model::{Incident, Mode, SignalClass};
 use regraft_remedy::STORM_HOLD;
 use regraft_state::command::{Command, Transition};
 

@@ -6,16 +6,10 @@
 use super::Healer;
 use crate::alerts::{Alert, Alertmanager};
 use crate::deployed::Deployed;
-use crate::facts::Facts;
-use crate::intent::Intent;
-use crate::outbox::Outbox;
+use crate::{Facts, Intent, Outbox};
 use regraft_detect::alerts::{Subject, Tie};
-use regraft_model::finding::Evidence;
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::incident::Incident;
-use regraft_model::object::ObjectKey;
 use regraft_model::text::truncate;
-use regraft_model::time::Timestamp;
+use regraft_model::{ClusterName, Evidence, Incident, ObjectKey, TargetKey, Timestamp};
 use regraft_state::command::{Command, Fault};
 use std::collections::BTreeSet;
 
@@ -45,7 +39,7 @@ impl Healer {
             let clusters = incident.targets.keys();
             clusters.filter_map(|cluster| fault_of(facts, incident, cluster))
         });
-        for mut fault in faults.collect::<Vec<_>>() {
+        for mut fault in faults {
             if self.add_alerts(facts.now, &mut fault) > 0 {
                 let target = TargetKey::new(&fault.application, &fault.cluster);
                 let command = Command::OpenIncident(fault);

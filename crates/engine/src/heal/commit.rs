@@ -11,24 +11,18 @@ use super::review::review_deadline;
 use super::signals::still_says;
 use super::{
     COMMIT_FORGOTTEN_MS, Remediation, Step, TRY_AGAIN_MS, end, intent, verify_deadline, wait,
+    waiting_step,
 };
 use crate::deployed::Deployed;
-use crate::effect::{Effect, Level};
-use crate::facts::Facts;
 use crate::fleet::SILENT_MS;
-use crate::intent::Intent;
-use crate::outbox::Outbox;
-use crate::planted::Bug;
-use crate::{CONFIRMED_MS, planted};
-use regraft_model::InvariantId;
+use crate::{Bug, CONFIRMED_MS, Effect, Facts, Intent, Level, Outbox, planted};
 use regraft_model::git::{CommitOutcome, CommitRequest};
-use regraft_model::id::{
-    BranchName, ClusterName, Fence, IncidentId, LockScope, RepositoryName, TargetKey,
+use regraft_model::incident::{self, OutcomeKind};
+use regraft_model::plan::{Action, Delivery};
+use regraft_model::{
+    BranchName, ClusterName, Fence, Incident, IncidentId, InvariantId, LockScope, Phase, Plan,
+    RepositoryName, Revision, Timestamp,
 };
-use regraft_model::incident::{self, Incident, OutcomeKind, Phase};
-use regraft_model::plan::{Action, Delivery, Plan};
-use regraft_model::source::Revision;
-use regraft_model::time::Timestamp;
 use regraft_remedy::owed;
 use regraft_state::command::{Command, LockRequest, Transition};
 use regraft_state::record::Lock;
@@ -390,9 +384,8 @@ impl Step<'_> {
     /// A cluster of an incident that was lost since its evidence was taken.
     fn lost_cluster(&self) -> Option<ClusterName> {
         let is_lost = |cluster: &&ClusterName| {
-            let key = TargetKey::new(&self.incident.application, cluster);
-            let status = self.state.statuses.get(&key);
-            status.is_some_and(|status| Deployed::of(status).is_lost)
+            self.status_in(cluster)
+                .is_some_and(|status| Deployed::of(status).is_lost)
         };
         let is_planted = self.state.is_planted(Bug::ActOnUnknown);
         self.incident
@@ -428,13 +421,7 @@ pub(super) fn replan(message: impl Into<String>) -> Transition {
 
 /// A step that tells what was learnt, without a decision.
 pub(super) fn noted(reason: &str, message: String) -> Transition {
-    Transition::Wait {
-        reason: reason.to_owned(),
-        message,
-        plan: None,
-        guards: vec![],
-        rejected: vec![],
-    }
+    waiting_step(reason, message, vec![])
 }
 
 /// The step that says that the server takes no push to the tracked branch. A person's approval since then asks for

@@ -3,27 +3,19 @@
 use super::propose::{as_allowed, proposal_branch};
 use super::review::{is_approval_pending, keep_approval};
 use super::storm::is_storm_wait;
-use super::{
-    DECIDE_AGAIN_MS, PUSH_DEADLINE, Remediation, Step, count_guards, end, verify_deadline, wait,
-};
+use super::{DECIDE_AGAIN_MS, PUSH_DEADLINE, Remediation, Step, count_guards, end, wait};
 use crate::assess::{has_likely_cause, recovered_since};
-use crate::compat::Feature;
 use crate::deployed::Deployed;
-use crate::effect::Effect;
-use crate::fleet::Sources;
-use crate::member::MemberState;
-use crate::planted::Bug;
-use crate::{compat, planted};
-use regraft_model::config::Application;
+use crate::{Bug, Effect, Feature, MemberState, Sources, compat, planted};
 use regraft_model::finding::{AppliedInputs, Change, TargetStatus};
 use regraft_model::git::History;
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::incident::{Incident, OutcomeKind};
-use regraft_model::plan::{Delivery, Plan};
-use regraft_model::source::Revision;
+use regraft_model::incident::OutcomeKind;
+use regraft_model::plan::Delivery;
 use regraft_model::text::counted;
-use regraft_model::time::Timestamp;
-use regraft_model::{Diagnosis, InvariantId};
+use regraft_model::{
+    Application, ClusterName, Diagnosis, Incident, InvariantId, Plan, Revision, TargetKey,
+    Timestamp,
+};
 use regraft_remedy::{Basis, Case, Decision, decide, diagnose};
 use regraft_state::command::{Note, Transition};
 use std::ops::ControlFlow;
@@ -80,8 +72,7 @@ impl Remediation {
             } => wait(step, message, guards),
             Decision::AlreadyCommitted { revision } => {
                 step.out.prevented(InvariantId::I11);
-                let deadline = verify_deadline(step.sources, step.now, &incident.application);
-                Some(Transition::Adopt { revision, deadline })
+                Some(step.adopt(revision))
             }
             Decision::Superseded { by, message } => {
                 if let Some(merged) = self.merged_meanwhile(step) {
@@ -192,12 +183,7 @@ impl Remediation {
         history: &History,
         work: impl FnOnce(&Case<'_>) -> T,
     ) -> T {
-        let Step {
-            now,
-            incident,
-            application,
-            ..
-        } = *step;
+        let (now, incident, application) = (step.now, step.incident, step.application);
         let frozen = frozen(step.state, step.sources, application);
         let suspended = step.state.why_suspended(&application.name);
         let incidents = planted::hide_suspects(step.state);
@@ -278,19 +264,13 @@ impl Remediation {
 impl Step<'_> {
     /// Whether what failed works again without us, by itself or with other inputs.
     pub(super) fn recovered(&self) -> Option<Transition> {
-        let Step {
-            now,
-            incident,
-            application,
-            ..
-        } = *self;
+        let (now, incident, application) = (self.now, self.incident, self.application);
         if incident.targets.is_empty() {
             return None;
         }
         let mut same_inputs = true;
         for (cluster, findings) in &incident.targets {
-            let key = TargetKey::new(&application.name, cluster);
-            let status = self.state.statuses.get(&key)?;
+            let status = self.status_in(cluster)?;
             let deployed = Deployed::of(status);
             let well_since = recovered_since(findings, status).filter(|_| deployed.is_complete());
             if now < well_since?.plus(application.policy.confirm_for)

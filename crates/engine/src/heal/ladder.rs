@@ -9,10 +9,9 @@ use crate::assess::well_since_for;
 use crate::deployed::Deployed;
 use regraft_detect::Swings;
 use regraft_model::finding::TargetStatus;
-use regraft_model::id::TargetKey;
-use regraft_model::incident::{Grade, Hindsight, Incident, OutcomeKind, Phase};
-use regraft_model::plan::{Action, Plan};
-use regraft_model::{Remedy, Signal, SignalClass, Timestamp};
+use regraft_model::incident::{Grade, Hindsight, OutcomeKind};
+use regraft_model::plan::Action;
+use regraft_model::{Incident, Phase, Plan, Remedy, Signal, SignalClass, Timestamp};
 use regraft_remedy::{is_due, left_standing};
 use regraft_state::command::Transition;
 
@@ -111,8 +110,7 @@ impl Step<'_> {
         };
         let mut is_known = true;
         for cluster in incident.signals.keys() {
-            let key = TargetKey::new(&incident.application, cluster);
-            let status = self.state.statuses.get(&key);
+            let status = self.status_in(cluster);
             // A leak that has become a kill is the same trouble.
             let classes = SignalClass::ALL.iter();
             for &class in classes.filter(|class| class.issue() == Some(issue)) {
@@ -134,7 +132,7 @@ impl Step<'_> {
 
     /// Whether each cluster of an incident runs the head, and is well.
     fn runs_well(&self) -> bool {
-        let head = self.sources.head_tree(self.state, self.application);
+        let head = self.head_tree();
         let plan = self.incident.plan.as_ref();
         let is_well = |status: &TargetStatus| {
             let deployed = Deployed::of(status);
@@ -142,10 +140,10 @@ impl Step<'_> {
                 && plan.is_some_and(|plan| well_since_for(plan, status).is_some())
                 && deployed.inputs.map(|applied| &applied.tree) == head.as_ref()
         };
-        self.incident.signals.keys().all(|cluster| {
-            let key = TargetKey::new(&self.incident.application, cluster);
-            self.state.statuses.get(&key).is_some_and(is_well)
-        })
+        self.incident
+            .signals
+            .keys()
+            .all(|cluster| self.status_in(cluster).is_some_and(is_well))
     }
 }
 

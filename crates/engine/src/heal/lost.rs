@@ -5,13 +5,10 @@
 
 use super::operation::{Unrelated, is_at_head, operation_of, record_veto, removals};
 use super::signals::UNWANTED_WITHIN;
-use super::{Remediation, Step, verify_deadline};
-use crate::fleet::Sources;
-use crate::member::MemberState;
+use super::{Remediation, Step};
+use crate::{MemberState, Sources};
 use regraft_model::git::History;
-use regraft_model::incident::{Incident, Phase};
-use regraft_model::plan::Plan;
-use regraft_model::source::{Commit, Revision};
+use regraft_model::{Commit, Incident, Phase, Plan, Revision};
 use regraft_remedy::{PLAN_TRAILER, identity, undone};
 use regraft_state::command::Transition;
 
@@ -64,10 +61,7 @@ impl Remediation {
         };
         let mut commits = history?.commits.into_iter();
         let pushed = commits.find(|it| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str()));
-        Some(pushed.map_or(over, |it| Transition::Adopt {
-            revision: it.revision,
-            deadline: verify_deadline(step.sources, step.now, &incident.application),
-        }))
+        Some(pushed.map_or(over, |it| step.adopt(it.revision)))
     }
 
     /// A plan of the same application that had its lock and has no recorded commit, with the head that may have undone it.

@@ -3,12 +3,11 @@
 //! Guarantees: a merge is known by what it made of the files, so that it counts however it was done and whatever its
 //! message says. What cannot be told is over: it is judged by itself.
 
+use crate::Rendered;
 use crate::deployed::{runs_on, value_of};
-use crate::fleet::Rendered;
-use regraft_model::config::Application;
 use regraft_model::git::History;
-use regraft_model::plan::{Edit, Plan, assemble};
-use regraft_model::source::{BlobId, Revision, SourceTree};
+use regraft_model::plan::assemble;
+use regraft_model::{Application, BlobId, Edit, Plan, Revision, SourceTree};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Range;

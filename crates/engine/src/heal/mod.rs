@@ -28,23 +28,18 @@ mod trial;
 mod verify;
 
 use crate::alerts::Alertmanager;
-use crate::cache::Cache;
 use crate::experiments::experiment_of;
-use crate::facts::Facts;
-use crate::fleet::Sources;
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
+use crate::{Cache, Facts, Intent, MemberState, Outbox, Sources};
 use advance::advance;
 use operation::look_for_undone_operations;
-use regraft_model::InvariantId;
-use regraft_model::config::{Application, Policy};
+use regraft_model::finding::TargetStatus;
 use regraft_model::git::{History, HistoryError};
-use regraft_model::id::{ApplicationName, IncidentId};
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
-use regraft_model::plan::{Answer, Delivery, Guard, GuardResult};
-use regraft_model::source::{Revision, TreeId};
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::incident::OutcomeKind;
+use regraft_model::plan::{Answer, Delivery};
+use regraft_model::{
+    Application, ApplicationName, ClusterName, Fleet, Guard, GuardResult, Incident, IncidentId,
+    InvariantId, Phase, Policy, Revision, Seconds, TargetKey, Timestamp, TreeId,
+};
 use regraft_state::command::{Rejection, RejectionReason, Transition};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -351,13 +346,18 @@ fn wait(step: &mut Step<'_>, message: String, guards: Vec<GuardResult>) -> Optio
         return None;
     }
     count_guards(&guards, step.out);
-    Some(Transition::Wait {
-        reason: "Waiting".to_owned(),
+    Some(waiting_step("Waiting", message, guards))
+}
+
+/// A step of the timeline that moves the incident to no other phase.
+fn waiting_step(reason: &str, message: String, guards: Vec<GuardResult>) -> Transition {
+    Transition::Wait {
+        reason: reason.to_owned(),
         message,
         plan: None,
         guards,
         rejected: vec![],
-    })
+    }
 }
 
 /// Counts the invariants whose guards hold a repair back.
@@ -395,6 +395,23 @@ fn intent(incident: &Incident) -> Intent {
 }
 
 impl Step<'_> {
+    /// The configuration of the application's repository.
+    fn fleet(&self) -> Option<&Fleet> {
+        let effective = self.sources.effective.get(&self.application.repository)?;
+        Some(&effective.fleet)
+    }
+
+    fn head_tree(&self) -> Option<TreeId> {
+        self.sources.head_tree(self.state, self.application)
+    }
+
+    /// The status of the application in a cluster.
+    fn status_in(&self, cluster: &ClusterName) -> Option<&TargetStatus> {
+        let key = TargetKey::new(&self.incident.application, cluster);
+        self.state.statuses.get(&key)
+    }
+
+    /// Takes a commit that nobody recorded as the incident's own.
     fn adopt(&self, revision: Revision) -> Transition {
         let deadline = verify_deadline(self.sources, self.now, &self.incident.application);
         Transition::Adopt { revision, deadline }

@@ -12,11 +12,7 @@ impl Step<'_> {
         let standing = Standing {
             incident: self.incident,
             incidents: &incidents,
-            fleet: &self
-                .sources
-                .effective
-                .get(&self.application.repository)?
-                .fleet,
+            fleet: self.fleet()?,
             statuses: &self.state.statuses,
         };
         let objection = standing

@@ -4,14 +4,10 @@
 
 use super::{Healer, patience};
 use crate::deployed::Deployed;
-use crate::facts::Facts;
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
-use regraft_model::finding::{Change, Finding, TargetStatus};
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
-use regraft_model::source::TreeId;
-use regraft_model::time::Timestamp;
+use crate::{Facts, Intent, MemberState, Outbox};
+use regraft_model::finding::{Change, TargetStatus};
+use regraft_model::incident::OutcomeKind;
+use regraft_model::{Finding, Incident, Phase, Timestamp, TreeId};
 use regraft_state::command::{Command, Fault};
 
 impl Healer {

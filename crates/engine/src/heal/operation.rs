@@ -9,16 +9,18 @@ pub(crate) use veto::{look_for_undone_operations, record_veto, removals};
 
 use super::commit::noted;
 use super::ladder::{climb, is_step_back};
-use super::{Remediation, Step, end, verify_deadline};
-use crate::fleet::{InGit, Sources};
-use crate::member::MemberState;
+use super::{Remediation, Step, end};
+use crate::fleet::InGit;
 use crate::operate::is_only_tidying;
+use crate::{MemberState, Sources};
 use regraft_model::build::Options;
 use regraft_model::git::History;
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
+use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{OPERATIONS_FOLDER, Operation, Progress, Stage};
-use regraft_model::plan::{Action, Delivery, Plan};
-use regraft_model::{Application, ClusterName, Revision, Seconds, SignalClass, TargetKey};
+use regraft_model::plan::{Action, Delivery};
+use regraft_model::{
+    Application, ClusterName, Incident, Phase, Plan, Revision, Seconds, SignalClass,
+};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
@@ -78,8 +80,7 @@ impl Remediation {
             Err(Unrelated) => None,
         };
         let revision = history.and_then(|it| made_by(plan, &it)).unwrap_or(head);
-        let deadline = verify_deadline(step.sources, step.now, &incident.application);
-        ControlFlow::Break(Some(Transition::Adopt { revision, deadline }))
+        ControlFlow::Break(Some(step.adopt(revision)))
     }
 
     /// The commits that changed the folder of operations since a revision; none while they are being read.
@@ -208,16 +209,10 @@ impl Step<'_> {
         &'a self,
         name: &'a str,
     ) -> impl Iterator<Item = (&'a ClusterName, Option<&'a Progress>)> {
-        let application = self.application;
-        let effective = self.sources.effective.get(&application.repository);
-        let clusters = effective
-            .into_iter()
-            .flat_map(move |it| it.fleet.active_clusters(application));
+        let fleet = self.fleet().into_iter();
+        let clusters = fleet.flat_map(|it| it.active_clusters(self.application));
         clusters.map(move |cluster| {
-            let status = self
-                .state
-                .statuses
-                .get(&TargetKey::new(&application.name, cluster));
+            let status = self.status_in(cluster);
             (cluster, status.and_then(|it| it.operations.get(name)))
         })
     }

@@ -11,16 +11,12 @@ use super::commit::refusal_of;
 use super::merge::{Standing, is_made, last_change, standing};
 use super::operation::operation_of;
 use super::{DECIDE_AGAIN_MS, Remediation, Step, end, wait};
-use crate::DRILL_TRAILER;
-use crate::compat::Feature;
-use crate::planted::Bug;
+use crate::{Bug, DRILL_TRAILER, Feature};
 use regraft_model::git::PROPOSAL_BRANCHES;
-use regraft_model::id::BranchName;
-use regraft_model::incident::{Incident, OutcomeKind};
-use regraft_model::plan::{Delivery, Plan, Rejected};
-use regraft_model::source::Revision;
+use regraft_model::incident::OutcomeKind;
+use regraft_model::plan::{Delivery, Rejected};
 use regraft_model::text::counted;
-use regraft_model::time::Timestamp;
+use regraft_model::{BranchName, Incident, Plan, Revision, Timestamp};
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
 
@@ -120,7 +116,7 @@ impl Remediation {
     fn standing(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Standing> {
         let incident = step.incident;
         let head = step.head()?;
-        let tree = step.sources.head_tree(step.state, step.application);
+        let tree = step.head_tree();
         // A step back leads to the first tree again.
         let is_first = |tree| tree == incident.suspect_tree && incident.attempts.is_empty();
         // No other commit conflicts with the file of an operation, and `found_operation` sees its merge.

@@ -7,14 +7,14 @@
 
 use super::commit::{noted, refusal_of, replan};
 use super::propose::proposal_branch;
-use super::{PUSH_DEADLINE, Step, count_guards, end};
-use crate::compat::Feature;
-use crate::fleet::Sources;
-use crate::member::MemberState;
+use super::{PUSH_DEADLINE, Step, count_guards, end, waiting_step};
+use crate::{Feature, MemberState, Sources};
 use regraft_model::boundary::OnTimeout;
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
+use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
-use regraft_model::{Guard, GuardResult, Plan, Policy, Remedy, Seconds, Timestamp};
+use regraft_model::{
+    Guard, GuardResult, Incident, Phase, Plan, Policy, Remedy, Seconds, Timestamp,
+};
 use regraft_state::command::{Note, Transition};
 
 /// How long after its deadline a proposal waits for the forge. A closing may take five minutes to become a veto.
@@ -134,13 +134,7 @@ pub(super) fn keep_approval(
         return None;
     }
     count_guards(&guards, step.out);
-    Some(Transition::Wait {
-        reason: APPROVAL_BLOCKED.to_owned(),
-        message,
-        plan: None,
-        guards,
-        rejected: vec![],
-    })
+    Some(waiting_step(APPROVAL_BLOCKED, message, guards))
 }
 
 /// The step for an approval that has waited as long as a push may take. The approver believes that the repair is under way, and

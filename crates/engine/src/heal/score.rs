@@ -5,11 +5,10 @@
 
 use super::signals::still_says;
 use super::{Remediation, Step};
-use crate::compat::Feature;
-use crate::effect::Effect;
+use crate::{Effect, Feature};
 use regraft_model::git::History;
-use regraft_model::incident::{Grade, Hindsight, OutcomeKind, Phase};
-use regraft_model::plan::Plan;
+use regraft_model::incident::{Grade, Hindsight, OutcomeKind};
+use regraft_model::{Phase, Plan};
 use regraft_remedy::{Decided, Record, done_by_hand};
 use regraft_state::command::{Note, Transition};
 
@@ -96,11 +95,7 @@ impl Step<'_> {
         let incident = self.incident;
         incident.class.signal().is_none_or(|class| {
             still_says(self.state, self.now, incident, class) == Some(false)
-                && self
-                    .sources
-                    .head_tree(self.state, self.application)
-                    .as_ref()
-                    == Some(&incident.suspect_tree)
+                && self.head_tree().as_ref() == Some(&incident.suspect_tree)
         })
     }
 }

@@ -2,18 +2,13 @@
 
 use super::{Healer, Remediation, Step, end};
 use crate::deployed::{DeployPhase, Deployed, value_of};
-use crate::facts::Facts;
-use crate::fleet::Rendered;
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
+use crate::{Facts, Intent, MemberState, Outbox, Rendered};
 use regraft_model::finding::TargetStatus;
-use regraft_model::id::TargetKey;
-use regraft_model::incident::{Class, Incident, OutcomeKind};
-use regraft_model::plan::{Adjustment, Plan};
-use regraft_model::source::Revision;
-use regraft_model::time::{Seconds, Timestamp};
-use regraft_model::{Signal, SignalClass};
+use regraft_model::incident::OutcomeKind;
+use regraft_model::plan::Adjustment;
+use regraft_model::{
+    Class, Incident, Plan, Revision, Seconds, Signal, SignalClass, TargetKey, Timestamp,
+};
 use regraft_remedy::{before_leak, is_due};
 use regraft_state::command::{Command, Fault, Transition};
 
@@ -90,12 +85,9 @@ impl Remediation {
         if !is_leak || self.is_far {
             return None;
         }
-        let fleet = &step.sources.effective.get(&application.repository)?.fleet;
+        let fleet = step.fleet()?;
         let clusters = fleet.active_clusters(application);
-        let statuses = clusters.map(|cluster| {
-            let key = TargetKey::new(&application.name, cluster);
-            step.state.statuses.get(&key)
-        });
+        let statuses = clusters.map(|cluster| step.status_in(cluster));
         let before = before_leak(step.now, statuses)?;
         Some(before.verified.revision)
     }

@@ -5,12 +5,12 @@
 //! people have silenced every failing cluster, and for [`SILENCED_MAX`] at most (I8). Any other hold keeps a repair back, but
 //! delays no page.
 
-use super::{Step, patience, wait};
+use super::{Step, patience, wait, waiting_step};
 use crate::alerts::{Alertmanager, Hold, HoldKind, repair_hold};
-use regraft_model::config::Policy;
-use regraft_model::incident::{self, Incident, Phase};
-use regraft_model::plan::{Answer, Guard, GuardResult, Plan};
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::plan::Answer;
+use regraft_model::{
+    Guard, GuardResult, Incident, Phase, Plan, Policy, Seconds, Timestamp, incident,
+};
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
@@ -80,7 +80,7 @@ impl Step<'_> {
             Some(hold) if hold.kind == HoldKind::Silenced => {
                 let message = waits_for(&hold);
                 let is_news = !was_silenced || incident.waits_for != message;
-                is_news.then(|| told(SILENCED, message, guard(hold, deadline)))
+                is_news.then(|| waiting_step(SILENCED, message, vec![guard(hold, deadline)]))
             }
             Some(hold) if hold.kind == HoldKind::Starting && was_silenced => None,
             _ if self.may_be_silenced() => None,
@@ -91,7 +91,7 @@ impl Step<'_> {
                     message: "the silence no longer covers the failure".to_owned(),
                 };
                 let message = format!("a new decision: {}", guard.message);
-                Some(told(UNSILENCED, message, guard))
+                Some(waiting_step(UNSILENCED, message, vec![guard]))
             }
             Some(hold) if plan.is_some() => {
                 wait(self, waits_for(&hold), vec![guard(hold, deadline)])
@@ -139,15 +139,5 @@ fn guard(hold: Hold, deadline: Timestamp) -> GuardResult {
         guard: Guard::Suspended,
         answer: Answer::Wait(hold.until.unwrap_or(deadline)),
         message: hold.message,
-    }
-}
-
-fn told(reason: &str, message: String, guard: GuardResult) -> Transition {
-    Transition::Wait {
-        reason: reason.to_owned(),
-        message,
-        plan: None,
-        guards: vec![guard],
-        rejected: vec![],
     }
 }

@@ -5,13 +5,11 @@
 //! an incident open for [`HELD_MAX`] at most (I8).
 
 use super::commit::noted;
-use super::{DECIDE_AGAIN_MS, Step, count_guards, end, patience};
-use crate::planted;
-use crate::planted::Bug;
-use regraft_model::config::Policy;
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
-use regraft_model::plan::{Answer, Guard, GuardResult};
-use regraft_model::time::{Seconds, Timestamp};
+use super::{DECIDE_AGAIN_MS, Step, count_guards, end, patience, waiting_step};
+use crate::{Bug, planted};
+use regraft_model::incident::OutcomeKind;
+use regraft_model::plan::Answer;
+use regraft_model::{Guard, GuardResult, Incident, Phase, Policy, Seconds, Timestamp};
 use regraft_remedy::{STORM_HOLD, STORM_OVER, Storm, storm_against, storm_may_last, storm_step};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
@@ -60,13 +58,7 @@ impl Step<'_> {
         } else if is_too_soon || incident.waits_for == message {
             return None;
         }
-        Some(Transition::Wait {
-            reason: STORM_HOLD.to_owned(),
-            message,
-            plan: None,
-            guards,
-            rejected: vec![],
-        })
+        Some(waiting_step(STORM_HOLD, message, guards))
     }
 }
 

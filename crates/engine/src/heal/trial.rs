@@ -1,8 +1,7 @@
 //! Asks the edge for the trial builds that a decision needs, and keeps them while the head stays.
 
 use super::{DECIDE_AGAIN_MS, Remediation, Step, wait};
-use crate::effect::Effect;
-use crate::outbox::Outbox;
+use crate::{Effect, Outbox};
 use regraft_model::git::History;
 use regraft_model::{Edit, Revision, Timestamp};
 use regraft_remedy::{Trial, TrialRequest, Trials, diff_hash};

@@ -7,24 +7,15 @@ use super::operation::operation_of;
 use super::signals::is_taken_back;
 use super::{Remediation, Step, end};
 use crate::assess::well_since_for;
-use crate::compat;
 use crate::deployed::{DeployPhase, Deployed, is_adjusted, runs_on};
-use crate::facts::Facts;
-use crate::fleet::{Rendered, Sources};
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
-use crate::planted::Bug;
-use regraft_model::InvariantId;
-use regraft_model::config::Application;
-use regraft_model::finding::Finding;
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::incident::{Incident, OutcomeKind};
+use crate::{Bug, Facts, Intent, MemberState, Outbox, Rendered, Sources, compat};
+use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::SCRAPES;
-use regraft_model::plan::Plan;
-use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::text::counted;
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::{
+    Application, ClusterName, Finding, Incident, InvariantId, Plan, Revision, Seconds, SourceTree,
+    TargetKey, Timestamp, TreeId,
+};
 use regraft_remedy::{identity, inputs_are_back, undone};
 use regraft_state::command::{Command, Transition};
 use std::collections::BTreeMap;
@@ -46,20 +37,16 @@ impl Remediation {
         if step.head()? == plan.parent {
             return None;
         }
-        let tree = step.sources.head_tree(step.state, application)?;
-        let is_back = step
-            .sources
-            .rendered
-            .get(&application.name)
-            .is_some_and(|it| {
-                it.tree == tree && is_put_back(step.state, now, plan, incident.phase_since, it)
-            });
+        let tree = step.head_tree()?;
+        let rendered = step.sources.rendered.get(&application.name);
+        let is_back = rendered.is_some_and(|it| {
+            it.tree == tree && is_put_back(step.state, now, plan, incident.phase_since, it)
+        });
         if (tree == incident.suspect_tree && incident.attempts.is_empty()) || is_back {
             // A person put it back: `look_for_vetoes` says so, this is no failure of ours.
             return None;
         }
         // Other commits to the application's folder do not matter while the repaired workloads run on what was restored.
-        let rendered = step.sources.rendered.get(&application.name);
         let as_restored = rendered
             .filter(|rendered| rendered.tree == tree)
             .is_some_and(|rendered| {
@@ -107,14 +94,10 @@ impl Remediation {
 impl Step<'_> {
     /// Whether what the repair made of the application helped, as every cluster of it shows; none while one does not.
     fn repaired(&self, plan: &Plan, committed: &Revision, tree: TreeId) -> Option<Transition> {
-        let Step {
-            now,
-            incident,
-            application,
-            ..
-        } = *self;
-        let fleet = self.sources.effective.get(&application.repository);
-        let clusters = fleet.map(|it| it.fleet.active_clusters(application).cloned());
+        let (now, incident, application) = (self.now, self.incident, self.application);
+        let clusters = self
+            .fleet()
+            .map(|it| it.active_clusters(application).cloned());
         let mut clusters: Vec<ClusterName> = clusters.into_iter().flatten().collect();
         if !application.order.is_nothing() {
             // The others may get the repair days later, in their turn.
@@ -131,8 +114,7 @@ impl Step<'_> {
             Timestamp::default()
         };
         for cluster in &clusters {
-            let key = TargetKey::new(&application.name, cluster);
-            let status = self.state.statuses.get(&key)?;
+            let status = self.status_in(cluster)?;
             let deployed = Deployed::of(status);
             let applied = deployed.inputs.filter(|applied| applied.tree == tree)?;
             if is_step_back(incident, plan) {
@@ -284,7 +266,7 @@ pub(super) fn look_for_vetoes(facts: Facts<'_>, out: &mut Outbox) {
     if facts.state.is_planted(Bug::VetoForgotten) {
         return;
     }
-    let mut found = Vec::new();
+
     let incidents = facts.state.incidents.values();
     for (incident, repair) in incidents.flat_map(|it| it.repairs().map(move |repair| (it, repair)))
     {
@@ -312,18 +294,14 @@ pub(super) fn look_for_vetoes(facts: Facts<'_>, out: &mut Outbox) {
         }
         let print = identity(plan);
         if let (Some(head), false) = (head, facts.state.vetoes.contains_key(&print)) {
-            found.push((incident.id.clone(), print, head.revision.clone()));
+            out.prevented(InvariantId::I9);
+            let command = Command::RecordVeto {
+                incident: incident.id.clone(),
+                fingerprint: print,
+                revision: head.revision.clone(),
+            };
+            out.propose(facts.now, Intent::Veto(incident.id.clone()), command);
         }
-    }
-    for (incident, fingerprint, revision) in found {
-        out.prevented(InvariantId::I9);
-        let intent = Intent::Veto(incident.clone());
-        let command = Command::RecordVeto {
-            incident,
-            fingerprint,
-            revision,
-        };
-        out.propose(facts.now, intent, command);
     }
 }
 

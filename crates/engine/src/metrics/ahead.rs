@@ -5,15 +5,11 @@
 //! monitor says when load that was expected is over.
 
 use super::pods::{Git, Least, has_room, is_left_to_people, least, workloads};
-use crate::cache::ObservedCluster;
-use crate::facts::Target;
-use crate::fleet::Rendered;
+use crate::{ObservedCluster, Rendered, Target};
 use regraft_model::config::ScaleSchedule;
-use regraft_model::object::ObjectKey;
 use regraft_model::plan::Purpose;
 use regraft_model::text::counted;
-use regraft_model::time::{Seconds, Timestamp};
-use regraft_model::{Signal, SignalClass};
+use regraft_model::{ObjectKey, Seconds, Signal, SignalClass, Timestamp};
 use regraft_render::{Hours, hours};
 use std::collections::BTreeSet;
 

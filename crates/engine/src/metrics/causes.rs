@@ -1,11 +1,8 @@
 //! What metrics say of a failure, for people who are woken by it.
 
 use super::Metrics;
-use crate::fleet::Sources;
-use regraft_model::id::ClusterName;
-use regraft_model::incident::Incident;
-use regraft_model::object::ObjectKey;
-use regraft_model::time::Timestamp;
+use crate::Sources;
+use regraft_model::{ClusterName, Incident, ObjectKey, Timestamp};
 use regraft_signals::metrics::figure;
 use regraft_signals::monitor::OwnReading;
 use std::collections::BTreeSet;

@@ -13,14 +13,8 @@
 use super::Metrics;
 use super::pods::workloads;
 use crate::baselines::{own, peers, share_summary};
-use crate::effect::{Effect, Level};
-use crate::fleet::Sources;
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::object::ObjectKey;
-use regraft_model::time::Timestamp;
+use crate::{Effect, Intent, Level, MemberState, Outbox, Sources};
+use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
 use regraft_signals::monitor::Monitor;
 use regraft_state::view::Baselines;
 use std::collections::{BTreeMap, BTreeSet};

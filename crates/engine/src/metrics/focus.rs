@@ -7,10 +7,7 @@
 use super::pods::workloads;
 use super::strain::{asked_of, told_before};
 use super::{Measured, memory};
-use crate::compat::Feature;
-use crate::effect::Effect;
-use crate::facts::{Facts, Target};
-use crate::outbox::Outbox;
+use crate::{Effect, Facts, Feature, Outbox, Target};
 use regraft_model::measure::Sample;
 use regraft_model::{ClusterName, ObjectKey, SignalClass, Timestamp};
 use std::collections::BTreeSet;

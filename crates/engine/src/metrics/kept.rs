@@ -5,11 +5,9 @@
 //! gives back what it was given.
 
 use super::{Measured, Metrics};
-use crate::effect::Level;
-use crate::outbox::Outbox;
+use crate::{Level, Outbox};
 use regraft_model::config::MetricsSpec;
-use regraft_model::id::ClusterName;
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::{ClusterName, Seconds, Timestamp};
 use regraft_signals::Error;
 use regraft_signals::monitor::Monitor;
 

@@ -32,16 +32,10 @@ pub(crate) use services::services;
 pub(crate) use signals::{signals, told_signals};
 pub(crate) use thrash::thrashing;
 
-use crate::cache::{Cache, Sight};
-use crate::effect::{Effect, Level};
-use crate::facts::Target;
-use crate::fleet::Sources;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
+use crate::cache::Sight;
+use crate::{Cache, Effect, Level, MemberState, Outbox, Sources, Target};
 use regraft_model::config::MetricsSpec;
-use regraft_model::id::{ApplicationName, ClusterName};
-use regraft_model::object::ObjectKey;
-use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::{ApplicationName, ClusterName, ObjectKey, Seconds, Timestamp};
 use regraft_signals::monitor::{Monitor, Workload, Worse};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,16 +1,12 @@
 //! Who decides how many pods a workload has, and how many: what Git says, what a cluster shows, and what regraft has changed.
 
 use super::strain::thresholds;
-use crate::cache::{Autoscaler, ObservedCluster};
+use crate::cache::Autoscaler;
 use crate::experiments::experiments;
-use crate::facts::Target;
-use crate::fleet::Rendered;
+use crate::{ObservedCluster, Rendered, Target};
 use regraft_diff::scale_targets;
-use regraft_model::config::Application;
-use regraft_model::object::{Object, ObjectKey};
 use regraft_model::plan::{Bound, Purpose, Scale, replicas_of};
-use regraft_model::time::{Seconds, Timestamp};
-use regraft_model::{Incident, SignalClass};
+use regraft_model::{Application, Incident, Object, ObjectKey, Seconds, SignalClass, Timestamp};
 use regraft_remedy::{Raised, is_unwanted, most, raised, unwanted_since};
 use regraft_signals::metrics::Learning;
 use regraft_signals::monitor::{Floor, Scaler, TOLD_APART, Workload};

@@ -1,7 +1,7 @@
 //! Requests and a memory limit for a container that has none, from its usage.
 
 use super::strain::Scene;
-use crate::fleet::Rendered;
+use crate::Rendered;
 use regraft_model::boundary::Duty;
 use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, quantity};
 use regraft_signals::monitor::Usage;

@@ -6,10 +6,7 @@ use super::ahead::{Clocks, clocks};
 use super::pods::workloads;
 use super::strain::{eased, shows_strain, strain_signals};
 use super::survey::{is_surveyed, shows_surveyed, survey_signals};
-use crate::compat::Feature;
-use crate::facts::Target;
-use crate::planted;
-use crate::planted::Bug;
+use crate::{Bug, Feature, Target, planted};
 use regraft_detect::{Killed, killed_for_memory};
 use regraft_model::finding::SyncState;
 use regraft_model::text::counted;
@@ -110,8 +107,7 @@ fn sees_ended_trouble(target: Target<'_>) -> bool {
         }),
         _ => is_surveyed(target, signal) == Some(true),
     };
-    let incidents = target.state.incidents.values();
-    let own = incidents.filter(|incident| incident.application == target.key.application);
+    let own = target.incidents();
     let reported = own.filter_map(|incident| incident.signals.get(&target.key.cluster));
     reported.flatten().any(is_seen) && target.open_incidents().next().is_none()
 }

@@ -5,9 +5,7 @@
 
 use super::pods::{Git, least};
 use super::{Measured, memory, resources, slow};
-use crate::cache::ObservedCluster;
-use crate::facts::Target;
-use crate::fleet::Rendered;
+use crate::{ObservedCluster, Rendered, Target};
 use regraft_detect::WorkloadView;
 use regraft_model::plan::{Bound, Purpose, replicas_of};
 use regraft_model::text::counted;
@@ -147,11 +145,7 @@ pub(super) fn shows_strain(
 
 /// Autoscalers whose minimum regraft raised for strain that has been over for `scaleBackAfter`.
 pub(super) fn eased(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
-    let own = target
-        .state
-        .incidents
-        .values()
-        .filter(|it| it.application == target.key.application);
+    let own = target.incidents();
     let scales = own.filter_map(|it| it.plan.as_ref()?.action.scale());
     let raises = scales.filter(|it| (it.bound, it.purpose) == (Bound::Least, Purpose::Load));
     let mut workloads: Vec<&ObjectKey> = raises.map(|it| &it.workload).collect();

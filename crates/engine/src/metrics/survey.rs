@@ -4,9 +4,7 @@
 
 use super::Measured;
 use super::strain::{asking, told_before};
-use crate::cache::ObservedCluster;
-use crate::facts::Target;
-use crate::fleet::Rendered;
+use crate::{ObservedCluster, Rendered, Target};
 use regraft_model::boundary::Duty;
 use regraft_model::measure::{Gauge, Sample};
 use regraft_model::operation::Incarnation;

@@ -1,7 +1,7 @@
 //! The notice of an autoscaler that goes up and down. It needs no metrics: the watch shows what the autoscaler wants.
 
 use super::pods::workloads;
-use crate::facts::Target;
+use crate::Target;
 use regraft_model::{Cause, Clue, ObjectKey, Signal, SignalClass};
 
 pub(crate) fn thrashing(target: Target<'_>) -> Vec<Signal> {

@@ -24,11 +24,9 @@ mod surge;
 pub(crate) use over::{is_only_tidying, operation_over};
 pub(crate) use sending::Operating;
 
-use crate::compat::Feature;
-use crate::facts::Target;
 use crate::fleet::{InGit, Tracked};
-use crate::outbox::Outbox;
 use crate::preconditions::operable;
+use crate::{Feature, Outbox, Target};
 use regraft_model::finding::TargetStatus;
 use regraft_model::operation::{Operation, Progress, Stage};
 use regraft_model::{Application, Seconds, Timestamp};
@@ -113,9 +111,7 @@ fn operator(target: Target<'_>) -> Option<(&Application, &Tracked)> {
     let name = &target.key.application;
     let retiring = || target.state.retiring.get(name).map(|it| &it.application);
     let application = target.sources.application(name).or_else(retiring)?;
-    let tracked = target
-        .sources
-        .read_head(target.state, &application.repository)?;
+    let tracked = target.read_head(&application.repository)?;
     target
         .state
         .supports(Feature::Operations)

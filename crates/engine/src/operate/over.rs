@@ -5,11 +5,13 @@
 
 use super::course::is_in_effect;
 use super::scene::{Scene, Site, has_condition};
-use crate::facts::Target;
+use crate::Target;
 use regraft_model::finding::TargetStatus;
-use regraft_model::incident::{Class, Incident, OutcomeKind};
+use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{Operation, Progress, Stage, Task, cordoned_for};
-use regraft_model::{Application, Mode, Object, ObjectKey, Signal, SignalClass, TargetKey};
+use regraft_model::{
+    Application, Class, Incident, Mode, Object, ObjectKey, Signal, SignalClass, TargetKey,
+};
 use regraft_remedy::operation::{OPERATION_FACT, REVERTED_WITHIN, removal_identity};
 use regraft_remedy::storm;
 

@@ -1,14 +1,14 @@
 //! The facts that decide the next step of an operation.
 
 use super::sending::Operating;
-use crate::cache::{Hidden, ObservedCluster};
-use crate::facts::Target;
+use crate::cache::Hidden;
+use crate::{ObservedCluster, Target};
 use regraft_model::apply::{Act, ApplyFailure, KindVersion};
 use regraft_model::finding::TargetStatus;
-use regraft_model::incident::{Incident, Repair};
+use regraft_model::incident::Repair;
 use regraft_model::operation::{Incarnation, Operation, Progress, marked_for};
 use regraft_model::plan::Delivery;
-use regraft_model::{Application, Object, Timestamp};
+use regraft_model::{Application, Incident, Object, Timestamp};
 use std::collections::BTreeSet;
 
 /// One target at one moment.

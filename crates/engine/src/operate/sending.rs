@@ -1,10 +1,8 @@
 //! Sends acts, one request of a target at a time, and backs off for each act on its own.
 
-use crate::effect::{Effect, Level};
-use crate::facts::Target;
 use crate::fleet::Tracked;
-use crate::outbox::Outbox;
 use crate::queue::grown;
+use crate::{Effect, Level, Outbox, Target};
 use regraft_model::apply::{Act, ActOutcome, ActRequest, ApplyFailure};
 use regraft_model::finding::TargetStatus;
 use regraft_model::operation::Stage;

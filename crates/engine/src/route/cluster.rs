@@ -4,9 +4,7 @@ use crate::cache::Touched;
 use crate::fleet::is_workload;
 use crate::{Engine, planted};
 use regraft_model::apply::{ApplyOutcome, ClusterEvent, Written};
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::object::ObjectKey;
-use regraft_model::time::Timestamp;
+use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
 use std::collections::BTreeSet;
 
 /// The changes of pods within this time share one look at the nodes.

@@ -1,10 +1,7 @@
 //! Routes metrics to their monitors, and queues the targets whose signals have changed.
 
-use crate::Engine;
-use crate::cache::ObservedCluster;
-use crate::facts::Target;
-use crate::fleet::Rendered;
 use crate::metrics::{signals, top_suspects, workloads_of};
+use crate::{Engine, ObservedCluster, Rendered, Target};
 use regraft_model::config::MetricsSpec;
 use regraft_model::measure::{Sample, Series};
 use regraft_model::{ClusterName, ObjectKey, Timestamp};

@@ -1,14 +1,9 @@
 //! What the replicated state changes, and what has to be looked at again because of it.
 
-use crate::Engine;
-use crate::effect::{Effect, Level};
 use crate::event::{ProposalId, ProposeOutcome};
-use crate::intent::Intent;
-use crate::outbox::Outbox;
 use crate::proposal::Refused;
-use regraft_model::InvariantId;
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::time::Timestamp;
+use crate::{Effect, Engine, Intent, Level, Outbox};
+use regraft_model::{InvariantId, TargetKey, Timestamp};
 use regraft_state::command::{Rejection, RejectionReason};
 use regraft_state::store::Write;
 use regraft_state::table::{self, prefix, target_of};
@@ -23,11 +18,8 @@ impl Engine {
                 let changed =
                     |key: &&TargetKey| before.get(*key) != self.state.assignments.get(*key);
                 let changed: Vec<TargetKey> = before.keys().filter(changed).cloned().collect();
-                let gained = self
-                    .state
-                    .assignments
-                    .keys()
-                    .filter(|key| !before.contains_key(*key));
+                let assigned = self.state.assignments.keys();
+                let gained = assigned.filter(|key| !before.contains_key(*key));
                 let afresh: Vec<TargetKey> = gained.chain(&changed).cloned().collect();
                 self.reconnect(now, &afresh);
                 for target in changed {
@@ -85,17 +77,8 @@ impl Engine {
     /// Connects clusters anew where a target came to this member: inventories are told once for each connection, and
     /// whoever held the target before may have written to it since. Missing is never empty (I5).
     fn reconnect(&mut self, now: Timestamp, others: &[TargetKey]) {
-        let me = self.state.member;
-        let mine = |target: &&TargetKey| {
-            let held = self.state.assignments.get(*target);
-            held.is_some_and(|held| held.member == me)
-        };
-        let clusters: BTreeSet<ClusterName> = others
-            .iter()
-            .filter(mine)
-            .map(|target| target.cluster.clone())
-            .collect();
-        for cluster in clusters {
+        let mine = others.iter().filter(|target| self.state.owns(target));
+        for cluster in BTreeSet::from_iter(mine.map(|target| target.cluster.clone())) {
             if self.cache.observed.remove(&cluster).is_some() {
                 self.out.queue.closed.insert(cluster.clone());
                 self.out.push(Effect::Unwatch {
@@ -117,12 +100,7 @@ impl Engine {
             prefix::CLUSTERS => self.out.queue.add_cluster(&self.state, &rest.into()),
             prefix::ASSIGNMENTS | prefix::CONFIRMATIONS => {
                 let target = target_of(rest);
-                let mine = self
-                    .state
-                    .assignments
-                    .get(&target)
-                    .is_some_and(|held| held.member == self.state.member);
-                if mine {
+                if self.state.owns(&target) {
                     self.out.queue.targets.insert(target);
                 } else {
                     self.forget_target(&target);
@@ -163,11 +141,8 @@ impl Engine {
         {
             remediation.note_refusal(now, rejection);
         }
-        self.out.log(
-            level,
-            &intent.to_string(),
-            format!("{}: {}", rejection.reason, rejection.message),
-        );
+        let message = format!("{}: {}", rejection.reason, rejection.message);
+        self.out.log(level, &intent.to_string(), message);
     }
 
     pub(super) fn proposed(&mut self, now: Timestamp, id: ProposalId, outcome: ProposeOutcome) {
@@ -176,11 +151,8 @@ impl Engine {
             self.out.proposals.intent(id),
             Some(Intent::Share(_) | Intent::Report(_))
         );
-        match self
-            .out
-            .proposals
-            .answered(now, self.state.applied, id, outcome)
-        {
+        let applied = self.state.applied;
+        match self.out.proposals.answered(now, applied, id, outcome) {
             Some((intent, Refused::Rejected(rejection))) => {
                 self.refused(now, &intent, &rejection);
             }
@@ -201,13 +173,8 @@ impl Engine {
             let rendered = self.sources.rendered.get(&target.application);
             rendered.is_some_and(|it| it.inputs.keys().any(|key| key.namespace == namespace))
         };
-        let concerned = Vec::from_iter(
-            self.state
-                .my_targets_in(&cluster)
-                .filter(is_concerned)
-                .cloned(),
-        );
-        self.out.queue.targets.extend(concerned);
+        let concerned = self.state.my_targets_in(&cluster).filter(is_concerned);
+        self.out.queue.targets.extend(concerned.cloned());
     }
 }
 

@@ -4,20 +4,14 @@ use super::rivals::left_to_others;
 use super::{
     APPLY_FORGOTTEN_MS, FIGHT_WINDOW_MS, FIRST_CALM_MS, InFlight, Inputs, MOST_CALM_MS, Syncer,
 };
-use crate::cache::ObservedCluster;
 use crate::deployed::sync_status;
-use crate::effect::{Effect, Level};
-use crate::facts::Target;
-use crate::fleet::Sources;
-use crate::outbox::Outbox;
 use crate::queue::grown;
+use crate::{Effect, Level, ObservedCluster, Outbox, Sources, Target};
 use regraft_diff::KnownEqual;
 use regraft_model::apply::{ApplyFailure, ApplyOutcome, ApplyRequest, Retry, Written};
 use regraft_model::finding::{SyncState, SyncStatus};
-use regraft_model::object::{Object, ObjectKey};
 use regraft_model::text::truncate;
-use regraft_model::time::Timestamp;
-use regraft_model::{InvariantId, Location};
+use regraft_model::{InvariantId, Location, Object, ObjectKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Reason of a target that is being written to.

@@ -4,12 +4,11 @@
 //! where such news comes again and again, after pauses that grow. Assumptions: the edge tries what failed before alone,
 //! and first, so that a try that still fails costs the API server little.
 
-use crate::cache::ObservedCluster;
+use crate::ObservedCluster;
 use crate::queue::grown;
 use regraft_diff::KnownEqual;
 use regraft_model::apply::{ApplyFailure, Retry};
-use regraft_model::object::ObjectKey;
-use regraft_model::time::Timestamp;
+use regraft_model::{ObjectKey, Timestamp};
 use std::collections::BTreeMap;
 
 /// First pause after a failure, doubled with each further one.

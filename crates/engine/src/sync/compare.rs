@@ -6,27 +6,19 @@ use super::release::{being_prepared, record};
 use super::rivals::is_drift;
 use super::waves::{between_waves, is_at_work};
 use crate::deployed::Look;
-use crate::effect::{Effect, Level};
-use crate::facts::Target;
-use crate::fleet::Rendered;
-use crate::outbox::Outbox;
-use crate::planted::Bug;
 use crate::preconditions::not_to_be_touched;
+use crate::{Bug, Effect, Level, Outbox, Rendered, Target};
 use regraft_diff::health::Profile;
 use regraft_diff::waves::{Progress, Unfinished, compare_in_waves};
 use regraft_diff::{
     Claim, ClusterState, Comparison, Complete, Desired, Neighbours as _, Notice, STILL_IN_USE,
     compare,
 };
-use regraft_model::InvariantId;
 use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::config::Drift;
 use regraft_model::finding::{CORRECTING_DRIFT, PendingDeletion, SyncState};
-use regraft_model::id::TargetKey;
-use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, Object, ObjectKey};
-use regraft_model::problem::Severity;
-use regraft_model::source::TreeId;
-use regraft_model::time::Seconds;
+use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION};
+use regraft_model::{InvariantId, Object, ObjectKey, Seconds, Severity, TargetKey, TreeId};
 use std::collections::BTreeSet;
 
 /// Characters of a tree's id that a confirmation of deletions carries.

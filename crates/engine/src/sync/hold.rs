@@ -6,9 +6,7 @@
 use super::Syncer;
 use super::rollout::{runs, turn};
 use crate::deployed::{Look, rollback_of};
-use crate::facts::Target;
-use crate::fleet::Rendered;
-use crate::outbox::Outbox;
+use crate::{Outbox, Rendered, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Dependency, Hold, WindowKind};
 use regraft_model::{Application, Health, Incident, Object, Seconds, TargetKey, Timestamp};
@@ -106,12 +104,10 @@ fn outside_window(target: Target<'_>, application: &Application) -> Option<(Hold
 fn unready(target: Target<'_>, dependency: &Dependency) -> Option<(Hold, String)> {
     let name = &dependency.name;
     let cluster = dependency.cluster.as_ref().unwrap_or(&target.key.cluster);
-    let tree = target.sources.application(name).and_then(|it| {
-        target
-            .sources
-            .read_head(target.state, &it.repository)?
-            .tree(it)
-    });
+    let tree = target
+        .sources
+        .application(name)
+        .and_then(|it| target.read_head(&it.repository)?.tree(it));
     let status = target.state.statuses.get(&TargetKey::new(name, cluster));
     let state = match status.zip(tree).filter(|(status, tree)| runs(status, tree)) {
         None => "is not synced".to_owned(),

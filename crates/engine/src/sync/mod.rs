@@ -21,8 +21,8 @@ pub use wanted::Wanted;
 
 pub(crate) use wanted::wanted;
 
+use crate::Rendered;
 use crate::deployed::Rollout;
-use crate::fleet::Rendered;
 use backoff::Pause;
 use regraft_diff::KnownEqual;
 use regraft_model::apply::Inventory;

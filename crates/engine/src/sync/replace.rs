@@ -8,8 +8,7 @@
 use super::Syncer;
 use super::apply::Work;
 use crate::deployed::Look;
-use crate::facts::Target;
-use crate::outbox::Outbox;
+use crate::{Outbox, Target};
 use regraft_model::apply::{ApplyRequest, PodToReplace};
 use regraft_model::finding::SyncState;
 

@@ -3,17 +3,14 @@
 use super::Syncer;
 use super::apply::Work;
 use super::compare::{confirmed_token, judge_comparison};
-use crate::cache::{ObservedCluster, Sight};
+use crate::cache::Sight;
 use crate::deployed::Look;
-use crate::facts::Target;
-use crate::intent::Intent;
-use crate::outbox::Outbox;
+use crate::{Intent, ObservedCluster, Outbox, Target};
 use regraft_diff::{ClusterState, Retired, retire};
 use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::config::DeletionPolicy;
 use regraft_model::finding::SyncState;
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::source::Revision;
+use regraft_model::{ClusterName, Revision, TargetKey};
 use regraft_state::command::Command;
 
 impl Syncer {
@@ -21,9 +18,7 @@ impl Syncer {
     pub(crate) fn retire(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<Look> {
         let retiring = target.state.retiring.get(&target.key.application)?;
         // The newest commit may have brought it back.
-        let read = target
-            .sources
-            .read_head(target.state, &retiring.application.repository)?;
+        let read = target.read_head(&retiring.application.repository)?;
         let revision = read.revision()?.clone();
         let suspended = target.state.why_suspended(&target.key.application);
         let observed = cluster_to_leave(target);
@@ -175,16 +170,10 @@ fn gone_for_good(cluster: &ClusterName) -> String {
 
 fn nothing_left(target: &TargetKey, revision: Revision, inventory: &Inventory) -> ApplyRequest {
     ApplyRequest {
-        number: 0,
         target: target.clone(),
         revision,
-        stages: Vec::new(),
-        prune: Vec::new(),
-        orphan: Vec::new(),
-        replace: Vec::new(),
-        access: Default::default(),
-        seeded_chart: None,
         inventory: inventory.clone(),
         inventory_before: inventory.clone(),
+        ..ApplyRequest::default()
     }
 }

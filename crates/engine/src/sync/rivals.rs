@@ -4,10 +4,9 @@
 //! next apply notes that in the object (`model::ownership`), where it holds until Git changes the field. Assumptions: the counts
 //! here can be lost; that costs a few more writes.
 
-use regraft_model::field::{FieldPath, Step};
-use regraft_model::object::ObjectKey;
+use regraft_model::field::Step;
 use regraft_model::ownership::LEFT_FIELDS_ANNOTATION;
-use regraft_model::time::Timestamp;
+use regraft_model::{FieldPath, ObjectKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How often a field is put back before it is left to whoever writes it. With the pauses between, some ten seconds: a

@@ -4,7 +4,7 @@
 //! holds without a lock, also between members. The messages name partitions, not their progress: each new message is a
 //! replicated report of every cluster that waits.
 
-use crate::fleet::Rendered;
+use crate::Rendered;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Hold, Partition};
 use regraft_model::text::counted;

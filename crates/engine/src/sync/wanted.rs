@@ -1,18 +1,13 @@
 //! What a sync would do, for who asks before it is done.
 
 use super::Syncer;
-use crate::cache::Cache;
-use crate::fleet::{Others, Sources};
-use crate::member::MemberState;
+use crate::fleet::Others;
+use crate::{Cache, MemberState, Sources};
 use regraft_diff::waves::{is_ordered, is_passing};
 use regraft_diff::{
     Claim, ClusterState, Complete, Desired, Neighbours, asked, compare, runs_once, scale_targets,
 };
-use regraft_model::config::Application;
-use regraft_model::field::FieldPath;
-use regraft_model::id::{ClusterName, TargetKey};
-use regraft_model::object::{Object, ObjectKey};
-use regraft_model::source::Revision;
+use regraft_model::{Application, ClusterName, FieldPath, Object, ObjectKey, Revision, TargetKey};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,9 +1,7 @@
 //! The status of a target between its first wave and its last.
 
-use crate::cache::ObservedCluster;
-use crate::compat::Feature;
 use crate::deployed::{HOOK_FAILED, Look, sync_status};
-use crate::facts::Target;
+use crate::{Feature, ObservedCluster, Target};
 use regraft_diff::waves::Unfinished;
 use regraft_model::Object;
 use regraft_model::finding::SyncState;

@@ -2,8 +2,8 @@
 
 use super::ObservedCluster;
 use regraft_diff::scale_target;
-use regraft_model::object::{Object, ObjectKey};
 use regraft_model::plan::replicas_of;
+use regraft_model::{Object, ObjectKey};
 use std::collections::BTreeMap;
 
 /// What scales a workload.

@@ -1,6 +1,6 @@
 //! Warnings that a cluster told of objects, bounded for what crashes all day.
 
-use regraft_model::object::Object;
+use regraft_model::Object;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Events kept per object: enough to say why.

@@ -4,7 +4,7 @@
 
 use super::{ObservedCluster, Touched};
 use regraft_model::apply::{ClusterEvent, KindVersion};
-use regraft_model::object::{Object, ObjectKey};
+use regraft_model::{Object, ObjectKey};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// From so many objects in one cluster on, further reports are dropped: a scanner may write one for every pod. All other kinds

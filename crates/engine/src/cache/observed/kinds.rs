@@ -1,7 +1,7 @@
 //! What a cluster said of whole kinds: whether all their objects were told, and where they live.
 
+use regraft_model::ObjectKey;
 use regraft_model::apply::{KindScope, KindVersion};
-use regraft_model::object::ObjectKey;
 use regraft_render::KindScopes;
 use std::collections::{BTreeMap, BTreeSet};
 

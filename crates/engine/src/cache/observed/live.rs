@@ -2,8 +2,8 @@
 
 use super::ObservedCluster;
 use regraft_diff::LiveObjects;
-use regraft_model::object::{Object, ObjectKey};
 use regraft_model::packed::Packed;
+use regraft_model::{Object, ObjectKey};
 use std::cell::Cell;
 use std::collections::BTreeMap;
 

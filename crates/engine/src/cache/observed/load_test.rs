@@ -1,8 +1,8 @@
 //! Load tests that people announce at a workload: until such a test is over, its metrics say nothing.
 
 use super::ObservedCluster;
-use regraft_model::object::{LOAD_TEST_ANNOTATION, ObjectKey};
-use regraft_model::time::Timestamp;
+use regraft_model::object::LOAD_TEST_ANNOTATION;
+use regraft_model::{ObjectKey, Timestamp};
 
 impl ObservedCluster {
     /// When the load test of a workload is over that runs now.

@@ -18,9 +18,9 @@ use kinds::{Kinds, Presence};
 use live::Live;
 use regraft_detect::{Census, WorkloadView};
 use regraft_diff::{scale_target, scale_targets};
-use regraft_model::ApplicationName;
 use regraft_model::apply::{ClusterEvent, Inventory, KindScope, KindVersion};
-use regraft_model::object::{APPLICATION_LABEL, Object, ObjectKey};
+use regraft_model::object::APPLICATION_LABEL;
+use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 

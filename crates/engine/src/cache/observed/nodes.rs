@@ -3,9 +3,8 @@
 use super::{ObservedCluster, Touched};
 use regraft_detect::claims::kured_lock;
 use regraft_detect::nodes::{Depth, News};
-use regraft_model::ApplicationName;
 use regraft_model::apply::KindVersion;
-use regraft_model::object::{Object, ObjectKey};
+use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::collections::BTreeSet;
 
 impl ObservedCluster {

@@ -6,8 +6,8 @@ use super::ObservedCluster;
 use regraft_detect::experiment::{CHAOS_MESH, Experiment, LITMUS};
 use regraft_detect::security::{Report, SecurityEvent, Violation};
 use regraft_model::drill::{ALLOWED, ChaosTool, DRILLS_LABEL, DrillGround};
-use regraft_model::object::{APPLICATION_LABEL, Object, ObjectKey};
-use regraft_model::time::Timestamp;
+use regraft_model::object::APPLICATION_LABEL;
+use regraft_model::{Object, ObjectKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The groups and kinds of policy reports.

@@ -4,16 +4,12 @@
 //! the file at a head. A configuration with errors is no veto.
 
 use super::{is_at_head, operation_of};
-use crate::facts::Facts;
-use crate::fleet::Sources;
 use crate::heal::lost::had_lock;
 use crate::heal::{Remediation, Step};
-use crate::intent::Intent;
-use crate::member::MemberState;
-use crate::outbox::Outbox;
-use regraft_model::incident::{Incident, Repair};
-use regraft_model::plan::{Delivery, Plan};
-use regraft_model::{InvariantId, Revision, Seconds, Timestamp};
+use crate::{Facts, Intent, MemberState, Outbox, Sources};
+use regraft_model::incident::Repair;
+use regraft_model::plan::Delivery;
+use regraft_model::{Incident, InvariantId, Plan, Revision, Seconds, Timestamp};
 use regraft_remedy::identity;
 use regraft_remedy::operation::REVERTED_WITHIN;
 use regraft_state::command::Command;
@@ -45,7 +41,7 @@ pub(crate) fn look_for_undone_operations(facts: Facts<'_>, out: &mut Outbox) {
     let incidents = facts.state.incidents.values();
     let removed: BTreeSet<&str> = incidents.clone().flat_map(removals).collect();
     let repairs = incidents.flat_map(|it| it.repairs().map(move |repair| (it, repair)));
-    let mut found = Vec::new();
+
     for (incident, repair) in repairs {
         let plan = repair.plan;
         let is_ours = plan
@@ -56,11 +52,8 @@ pub(crate) fn look_for_undone_operations(facts: Facts<'_>, out: &mut Outbox) {
             && let Some(revision) = undone_at(facts.state, facts.sources, facts.now, &repair)
             && !facts.state.vetoes.contains_key(&identity(plan))
         {
-            found.push((incident.clone(), plan.clone(), revision));
+            record_veto(facts.now, incident, plan, revision, out);
         }
-    }
-    for (incident, plan, revision) in found {
-        record_veto(facts.now, &incident, &plan, revision, out);
     }
 }
 

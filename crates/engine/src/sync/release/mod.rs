@@ -11,12 +11,10 @@ mod succession;
 mod takeover;
 
 use super::Inputs;
-use crate::READ_AGAIN_MS;
 use crate::deployed::Look;
-use crate::effect::{BuildRequest, Effect};
-use crate::facts::Target;
-use crate::fleet::{Rendered, Sources, TargetBuild};
-use crate::outbox::Outbox;
+use crate::effect::BuildRequest;
+use crate::fleet::TargetBuild;
+use crate::{Effect, Outbox, READ_AGAIN_MS, Rendered, Sources, Target};
 use regraft_diff::Comparison;
 use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::finding::SyncState;
@@ -370,8 +368,7 @@ fn build_request(target: Target<'_>, number: u64, context: ChartContext) -> Opti
     let mut application = target.application()?.clone();
     application.build.helm.context = Some(Box::new(context));
     let revision = target
-        .sources
-        .read_head(target.state, &application.repository)?
+        .read_head(&application.repository)?
         .revision()?
         .clone();
     Some(Effect::Build(Box::new(BuildRequest {

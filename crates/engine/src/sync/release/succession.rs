@@ -2,8 +2,7 @@
 
 use super::full_name;
 use crate::deployed::{is_adjusted, runs_on};
-use crate::facts::Target;
-use crate::fleet::Rendered;
+use crate::{Rendered, Target};
 use regraft_model::order::Occasion;
 use regraft_model::plan::Action;
 use regraft_model::release::{EarlierRelease, Release, ReleaseValues};

@@ -4,8 +4,7 @@
 //! continues that release and runs no hook. Otherwise the first sync is an upgrade.
 
 use super::{full_name, helm_name};
-use crate::facts::Target;
-use crate::fleet::Rendered;
+use crate::{Rendered, Target};
 use regraft_diff::leaf::differences;
 use regraft_diff::order::is_dangerous;
 use regraft_diff::waves::is_hook;
