@@ -106,9 +106,9 @@ pub fn own(
     own: &ClusterName,
 ) -> (Summary, Vec<Unusable>) {
     let mut unusable = Vec::new();
-    let told = known.get(own);
-    let told = told.map(|baselines| read(own, baselines, &mut unusable));
-    (told.unwrap_or_default(), unusable)
+    let shared = known.get(own);
+    let shared = shared.map(|baselines| read(own, baselines, &mut unusable));
+    (shared.unwrap_or_default(), unusable)
 }
 
 fn read(

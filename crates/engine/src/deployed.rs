@@ -1,6 +1,6 @@
 //! The seam between deploying and everything that follows it.
 //!
-//! A deployer hands a [`Look`] and a [`Rollout`] to the assessment, which puts them into the target's replicated status.
+//! A deployer hands a [`SyncResult`] and a [`Rollout`] to the assessment, which puts them into the target's replicated status.
 //! Healing may run on another member, and reads them back from there as [`Deployed`].
 
 use crate::cache::KIND_UNSEEN;
@@ -16,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Reason of a target whose hook needs a person.
 pub(crate) const HOOK_FAILED: &str = "HookFailed";
 
-/// What one look at a target found.
-pub(crate) struct Look {
+/// The result of one sync.
+pub(crate) struct SyncResult {
     pub(crate) sync: SyncStatus,
     pub(crate) pending_deletion: Option<PendingDeletion>,
     /// The tree that is applied right now: in full, unless `unfinished` is set.
@@ -82,13 +82,13 @@ impl<'a> Deployed<'a> {
     }
 }
 
-impl Look {
+impl SyncResult {
     pub(crate) fn of(state: SyncState, reason: &str, message: impl Into<String>) -> Self {
         sync_status(state, reason, message).into()
     }
 }
 
-impl From<SyncStatus> for Look {
+impl From<SyncStatus> for SyncResult {
     fn from(sync: SyncStatus) -> Self {
         Self {
             sync,

@@ -1,7 +1,7 @@
 //! What the deciding parts are handed to read. Nothing here is mutable, and nothing here belongs to such a part.
 
 use crate::cache::kinds_of;
-use crate::fleet::Tracked;
+use crate::fleet::TrackedBranch;
 use crate::metrics::{Measured, Metrics};
 use crate::{Cache, MemberState, ObservedCluster, Rendered, Sources};
 use regraft_model::apply::{Inventory, KindVersion};
@@ -74,7 +74,7 @@ impl<'a> Target<'a> {
     }
 
     /// A repository, once its recorded head is read.
-    pub(crate) fn read_head(&self, repository: &RepositoryName) -> Option<&'a Tracked> {
+    pub(crate) fn read_head(&self, repository: &RepositoryName) -> Option<&'a TrackedBranch> {
         self.sources.read_head(self.state, repository)
     }
 

@@ -6,8 +6,11 @@
 //! state ─ incident ─> remedy ─> Plan, Acquire ─> Commit ─> Git head ...
 //! ```
 //!
-//! The engine reads no clock, file or network. It is level-triggered: every decision is taken again from the
-//! replicated state and what the clusters last told, so a lost, late or doubled event costs time, never truth.
+//! [`Engine`] routes events to its parts. `member`, `fleet`, `cache` and `metrics` hold what is known. `sync`, `assess`, `operate`
+//! and `heal` decide: each reads those, and changes only its own state and the `outbox`.
+//!
+//! The engine reads no clock, file or network. It is level-triggered: it takes every decision again from the
+//! replicated state and the cache, so a lost, late or repeated event costs only time.
 
 pub mod alerts;
 mod assess;
@@ -79,7 +82,7 @@ const ASK_AGAIN_MS: i64 = 15_000;
 /// Pause before something unreadable is read again.
 const READ_AGAIN_MS: i64 = 2000;
 
-/// What an engine is told once.
+/// The configuration of an engine.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// This member.
@@ -112,7 +115,7 @@ pub struct Engine {
     healer: Healer,
     out: Outbox,
     /// When the last full resync ran.
-    looked_at: Timestamp,
+    resynced_at: Timestamp,
 }
 
 impl Engine {
@@ -127,7 +130,7 @@ impl Engine {
             targets: BTreeMap::new(),
             healer: Healer::default(),
             out: Outbox::default(),
-            looked_at: Timestamp::default(),
+            resynced_at: Timestamp::default(),
         }
     }
 
@@ -162,18 +165,18 @@ impl Engine {
                 _ => {}
             }
         }
-        let everything = std::mem::take(&mut queue.everything);
-        let time = std::mem::take(&mut queue.time) || everything;
-        if everything || !queue.lost.is_empty() || !self.state.is_confirmed(now) {
+        let resync = std::mem::take(&mut queue.resync);
+        let tick = std::mem::take(&mut queue.tick) || resync;
+        if resync || !queue.lost.is_empty() || !self.state.is_confirmed(now) {
             self.stop_applies(now);
         }
-        if everything {
+        if resync {
             self.resync(now);
-        } else if time && self.state.is_leader() {
-            self.sources.ask_remotes(&self.state, now, &mut self.out);
+        } else if tick && self.state.is_leader() {
+            self.sources.poll_remotes(&self.state, now, &mut self.out);
         }
         let queue = &mut self.out.queue;
-        let targets: BTreeSet<TargetKey> = if time {
+        let targets: BTreeSet<TargetKey> = if tick {
             let due = self.state.my_targets().filter(|key| queue.is_due(now, key));
             due.cloned().collect()
         } else {
@@ -188,7 +191,7 @@ impl Engine {
         if std::mem::take(&mut out.queue.alerts) {
             healer.add_late_alerts(facts, out);
         }
-        if std::mem::take(&mut out.queue.incidents) || time {
+        if std::mem::take(&mut out.queue.incidents) || tick {
             healer.heal(facts, out);
         }
         self.metrics
@@ -206,7 +209,7 @@ impl Engine {
         for observed in self.cache.observed.values_mut() {
             observed.live.sweep();
         }
-        self.looked_at = now;
+        self.resynced_at = now;
     }
 
     /// Bounds the parsed objects. A pass over many targets calls it after each one.

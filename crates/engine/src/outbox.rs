@@ -44,7 +44,7 @@ impl Outbox {
     }
 
     /// Whether a request may be sent now; notes that it is.
-    pub(crate) fn may_ask(&mut self, now: Timestamp, question: String) -> bool {
+    pub(crate) fn may_request(&mut self, now: Timestamp, question: String) -> bool {
         if self.asked.get(&question).is_some_and(|until| *until > now) {
             return false;
         }

@@ -80,7 +80,7 @@ impl MemberState {
     }
 }
 
-/// The history as the stages are told: a bug may hide our own commits in it.
+/// The history as `remedy` gets it: a bug may hide our own commits in it.
 pub(crate) fn hide_own_commits<'h>(
     state: &MemberState,
     incident: &Incident,
@@ -100,7 +100,7 @@ pub(crate) fn hide_own_commits<'h>(
     Cow::Owned(hidden)
 }
 
-/// What a cluster tells, as it is taken in: a bug may miss that something is out of sight.
+/// A cluster event as the cache gets it: a bug may miss that something is out of sight.
 pub(crate) fn hide_lost_sight(state: &MemberState, event: ClusterEvent) -> Option<ClusterEvent> {
     match event {
         ClusterEvent::Lost { .. } if state.is_planted(Bug::LostIsReady) => None,
@@ -139,13 +139,13 @@ pub(crate) fn storm_inputs<'a>(
     (statuses, policy)
 }
 
-/// An incident as the stages are told: a bug may pass its last rung off as taken back.
+/// An incident as `remedy` gets it: a bug may pass its last rung off as taken back.
 pub(crate) fn hide_last_rung<'i>(state: &MemberState, incident: &'i Incident) -> Cow<'i, Incident> {
     if !state.is_planted(Bug::RungLeft) {
         return Cow::Borrowed(incident);
     }
-    let mut told = incident.clone();
-    if let Some(plan) = told.attempts.last_mut().map(|it| &mut it.plan)
+    let mut changed = incident.clone();
+    if let Some(plan) = changed.attempts.last_mut().map(|it| &mut it.plan)
         && let Some((remedy, subject)) = plan.action.remedy().zip(plan.action.subject())
     {
         plan.action = Action::TakeBack(TakeBack {
@@ -155,10 +155,10 @@ pub(crate) fn hide_last_rung<'i>(state: &MemberState, incident: &'i Incident) ->
             values: Vec::new(),
         });
     }
-    Cow::Owned(told)
+    Cow::Owned(changed)
 }
 
-/// The incidents as the stages are told: a bug may hide what earlier ones were about.
+/// The incidents as `remedy` gets them: a bug may hide what earlier ones were about.
 pub(crate) fn hide_suspects(state: &MemberState) -> Cow<'_, BTreeMap<IncidentId, Incident>> {
     if !state.is_planted(Bug::VetoForgotten) {
         return Cow::Borrowed(&state.incidents);

@@ -1,8 +1,8 @@
 //! Why regraft must leave a target alone: it is misconfigured or suspended, or Git or the cluster is not seen whole.
 
-use crate::cache::Sight;
+use crate::cache::Connection;
 use crate::deployed::sync_status;
-use crate::fleet::Tracked;
+use crate::fleet::TrackedBranch;
 use crate::{Intent, ObservedCluster, Outbox, Target};
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::sources::FETCHING;
@@ -14,17 +14,17 @@ use regraft_state::record::ClusterIdentity;
 pub(crate) const CLUSTER_CHANGED: &str = "ClusterChanged";
 
 /// Why a target must be left alone now.
-pub(crate) fn not_to_be_touched(target: Target<'_>, out: &mut Outbox) -> Option<SyncStatus> {
+pub(crate) fn check_preconditions(target: Target<'_>, out: &mut Outbox) -> Option<SyncStatus> {
     let application = target.application()?;
     let misplaced = misplaced(target, application);
     if let Some(status) = misplaced.or_else(|| suspended(target, application)) {
         return Some(status);
     }
-    let stranger = not_recognised(target, out);
+    let stranger = check_cluster_identity(target, out);
     let application = target.application()?;
     match stranger {
         Some(status) => Some(with_missing_folder(target, status, application)),
-        None => not_seen_whole(target, application),
+        None => incomplete_view(target, application),
     }
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn operable(target: Target<'_>) -> Option<&ObservedCluster> {
             .is_some();
     let observed = target.observed?;
     let known = target.state.clusters.get(&target.key.cluster)?;
-    let is_known = matches!(&observed.sight, Sight::Clear { uid } if *uid == known.uid)
+    let is_known = matches!(&observed.connection, Connection::Up { uid } if *uid == known.uid)
         && same_cluster(target, known).is_none();
     let inventory = observed
         .inventories
@@ -75,7 +75,7 @@ fn with_missing_folder(
 
 /// That an application has no folder at the head, and what to do about it: somebody may have moved it as well as
 /// removed it.
-fn path_missing(target: Target<'_>, tracked: &Tracked, application: &Application) -> String {
+fn path_missing(target: Target<'_>, tracked: &TrackedBranch, application: &Application) -> String {
     let path = &application.path;
     let revision = tracked.revision();
     let missing = || {
@@ -83,10 +83,11 @@ fn path_missing(target: Target<'_>, tracked: &Tracked, application: &Application
         format!("there is no folder `{path}` at {revision}")
     };
     // Something else may stand there. The reader's own advice is its last sentence.
-    let told = target.sources.unreadable_files.get(&application.name);
-    let told = told.filter(|(at, _)| Some(at) == revision);
-    let told = told.map(|(_, told)| told.rsplit_once(". ").map_or(&**told, |(what, _)| what));
-    let what = told.map_or_else(missing, str::to_owned);
+    let reason = target.sources.unreadable_files.get(&application.name);
+    let reason = reason.filter(|(at, _)| Some(at) == revision);
+    let reason =
+        reason.map(|(_, reason)| reason.rsplit_once(". ").map_or(&**reason, |(what, _)| what));
+    let what = reason.map_or_else(missing, str::to_owned);
     let mut folders = tracked.snapshot.iter().flat_map(|it| it.trees.keys());
     let like = folders.find(|it| it.eq_ignore_ascii_case(path));
     let hint = like.map_or_else(String::new, |like| format!(" (there is `{like}`)"));
@@ -147,18 +148,18 @@ fn suspended(target: Target<'_>, application: &Application) -> Option<SyncStatus
 
 /// Why it is not sure that the cluster registered under this name answers. One seen for the first time is
 /// registered.
-fn not_recognised(target: Target<'_>, out: &mut Outbox) -> Option<SyncStatus> {
+fn check_cluster_identity(target: Target<'_>, out: &mut Outbox) -> Option<SyncStatus> {
     let unknown =
         |reason: &str, message: String| Some(sync_status(SyncState::Unknown, reason, message));
-    let sight = target.observed.map(|observed| observed.sight.clone());
+    let sight = target.observed.map(|observed| observed.connection.clone());
     let uid = match sight.unwrap_or_default() {
-        Sight::Unknown => {
+        Connection::Unknown => {
             return unknown("Connecting", format!("connecting {}", target.key.cluster));
         }
-        Sight::Lost { reason } => {
+        Connection::Lost { reason } => {
             return Some(sync_status(SyncState::Unreachable, "Unreachable", reason));
         }
-        Sight::Clear { uid } => uid,
+        Connection::Up { uid } => uid,
     };
     match target.state.clusters.get(&target.key.cluster) {
         None => {
@@ -207,17 +208,17 @@ pub(crate) fn is_seen(target: Target<'_>) -> bool {
         return false;
     };
     let known = target.state.clusters.get(&target.key.cluster);
-    let sight = target.observed.map(|observed| &observed.sight);
+    let sight = target.observed.map(|observed| &observed.connection);
     match (sight, known) {
-        (Some(Sight::Clear { uid }), Some(known)) if *uid == known.uid => {
-            not_seen_whole(target, application).is_none()
+        (Some(Connection::Up { uid }), Some(known)) if *uid == known.uid => {
+            incomplete_view(target, application).is_none()
         }
         _ => false,
     }
 }
 
 /// Why what is known of Git or the cluster is not complete. Missing is never empty.
-pub(crate) fn not_seen_whole(target: Target<'_>, application: &Application) -> Option<SyncStatus> {
+pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> Option<SyncStatus> {
     let unknown =
         |reason: &str, message: String| Some(sync_status(SyncState::Unknown, reason, message));
     let head = target.state.heads.get(&application.repository);

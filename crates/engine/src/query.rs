@@ -2,7 +2,7 @@
 
 use crate::Engine;
 use crate::assess::{ObjectHealth, objects};
-use crate::cache::Sight;
+use crate::cache::Connection;
 use crate::experiments::drill_ground;
 use crate::metrics::{Scope, ServiceMetrics, services};
 use crate::sync::{Wanted, wanted};
@@ -113,10 +113,10 @@ impl Engine {
             }
         }
         for (cluster, observed) in &self.cache.observed {
-            let state = match &observed.sight {
-                Sight::Clear { .. } => None,
-                Sight::Unknown => Some("connecting".to_owned()),
-                Sight::Lost { reason } => Some(reason.clone()),
+            let state = match &observed.connection {
+                Connection::Up { .. } => None,
+                Connection::Unknown => Some("connecting".to_owned()),
+                Connection::Lost { reason } => Some(reason.clone()),
             };
             report.clusters.insert(cluster.clone(), state);
         }

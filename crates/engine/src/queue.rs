@@ -4,11 +4,11 @@ use crate::MemberState;
 use regraft_model::{ApplicationName, ClusterName, TargetKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A target is looked at again after this even if nobody told anything; one in which all is well, more rarely.
-const LOOK_AGAIN_MS: i64 = 10_000;
-const LOOK_AGAIN_CALM_MS: i64 = 60_000;
+/// A target is reconciled after this even without an event; a healthy one more rarely.
+const REQUEUE_MS: i64 = 10_000;
+const REQUEUE_HEALTHY_MS: i64 = 60_000;
 
-/// What has to be decided again.
+/// What has to be reconciled.
 #[derive(Debug, Default)]
 pub(crate) struct WorkQueue {
     pub(crate) targets: BTreeSet<TargetKey>,
@@ -20,10 +20,10 @@ pub(crate) struct WorkQueue {
     /// An Alertmanager was polled.
     pub(crate) alerts: bool,
     /// What is due by now.
-    pub(crate) time: bool,
-    pub(crate) everything: bool,
-    /// Everything, at the next tick: a thousand answers in a row share one look.
-    pub(crate) soon: bool,
+    pub(crate) tick: bool,
+    pub(crate) resync: bool,
+    /// A full resync at the next tick: a thousand answers in a row share one.
+    pub(crate) resync_soon: bool,
     /// Applications of other members that are being read, and the targets that wait for them.
     pub(crate) neighbours: BTreeSet<ApplicationName>,
     pub(crate) waiting: BTreeSet<TargetKey>,
@@ -38,13 +38,13 @@ impl WorkQueue {
 
     /// Takes a target out of the queue until its periodic resync.
     pub(crate) fn begin(&mut self, target: &TargetKey, now: Timestamp) {
-        self.reschedule(target, Timestamp(now.0 + LOOK_AGAIN_MS));
+        self.reschedule(target, Timestamp(now.0 + REQUEUE_MS));
     }
 
     /// Delays the resync of a healthy target, unless a part has asked for an earlier one.
     pub(crate) fn relax(&mut self, target: &TargetKey, now: Timestamp) {
-        if self.due.get(target) == Some(&Timestamp(now.0 + LOOK_AGAIN_MS)) {
-            self.reschedule(target, Timestamp(now.0 + LOOK_AGAIN_CALM_MS));
+        if self.due.get(target) == Some(&Timestamp(now.0 + REQUEUE_MS)) {
+            self.reschedule(target, Timestamp(now.0 + REQUEUE_HEALTHY_MS));
         }
     }
 
@@ -63,7 +63,7 @@ impl WorkQueue {
         self.due.remove(target);
     }
 
-    /// Looks again at who waited for the files of others, once all of them have answered.
+    /// Queues the targets that waited for the files of others, once all of them have answered.
     pub(crate) fn neighbour_read(&mut self, name: &ApplicationName) {
         let was_last = self.neighbours.remove(name) && self.neighbours.is_empty();
         if was_last {
@@ -81,13 +81,13 @@ impl WorkQueue {
     }
 
     pub(crate) fn add_all(&mut self, state: &MemberState) {
-        self.everything = true;
+        self.resync = true;
         self.targets.extend(state.my_targets().cloned());
     }
 }
 
 /// A pause that doubles from try to try.
-pub(crate) fn grown(tries: u32, first_ms: i64, most_ms: i64) -> i64 {
+pub(crate) fn backoff_ms(tries: u32, first_ms: i64, most_ms: i64) -> i64 {
     first_ms
         .saturating_mul(1 << tries.saturating_sub(1).min(20))
         .min(most_ms)

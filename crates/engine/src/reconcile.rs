@@ -1,8 +1,8 @@
 //! One reconcile of one target: sync, assess, operate, report, open incidents.
 
 use crate::assess::Assessor;
-use crate::deployed::Look;
-use crate::operate::Operating;
+use crate::deployed::SyncResult;
+use crate::operate::OperationRunner;
 use crate::sync::Syncer;
 use crate::{Effect, Engine, Outbox, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
@@ -13,35 +13,35 @@ use regraft_model::{InvariantId, TargetKey, Timestamp};
 pub(crate) struct TargetParts {
     pub(crate) sync: Syncer,
     pub(crate) assess: Assessor,
-    pub(crate) operate: Operating,
+    pub(crate) operate: OperationRunner,
     /// It was in sync at the last reconcile, and waited for nothing: commits to other applications do not concern it.
     pub(crate) is_at_rest: bool,
 }
 
 impl TargetParts {
-    fn deploy(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<Look> {
+    fn deploy(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<SyncResult> {
         if target.is_retiring() {
             self.is_at_rest = false;
             return self.sync.retire(target, out);
         }
-        let mut look = self.sync.sync(target, out);
-        if look.in_sync_with.is_some() {
+        let mut result = self.sync.sync(target, out);
+        if result.in_sync_with.is_some() {
             let pods = self.assess.left_behind(target);
-            look = self.sync.replace_left_behind(target, pods, look, out);
+            result = self.sync.replace_left_behind(target, pods, result, out);
         }
-        self.is_at_rest = look.sync.reason == SyncState::Synced.as_str();
-        Some(look)
+        self.is_at_rest = result.sync.reason == SyncState::Synced.as_str();
+        Some(result)
     }
 
     fn update_status(
         &mut self,
         target: Target<'_>,
-        look: Look,
+        result: SyncResult,
         out: &mut Outbox,
     ) -> Option<TargetStatus> {
         let before = target.reported().cloned().unwrap_or_default();
         let rollout = self.sync.rollout();
-        let mut status = self.assess.assess(target, &before, look, rollout, out)?;
+        let mut status = self.assess.assess(target, &before, result, rollout, out)?;
         self.operate.operate(target, &before, &mut status, out);
         self.assess.update_status(target, &before, &mut status, out);
         Some(status)
@@ -72,7 +72,7 @@ impl Engine {
         self.out.queue.begin(key, now);
         let sent = self.out.effects.len();
         let (facts, _, out) = self.lend(now);
-        let look = parts.deploy(facts.target(key), out);
+        let result = parts.deploy(facts.target(key), out);
         for effect in &self.out.effects[sent..] {
             if let Effect::Apply(request) = effect
                 && !request.only_replaces()
@@ -81,7 +81,7 @@ impl Engine {
             }
         }
         let (facts, healer, out) = self.lend(now);
-        let status = look.and_then(|look| parts.update_status(facts.target(key), look, out));
+        let status = result.and_then(|result| parts.update_status(facts.target(key), result, out));
         if let Some(status) = status {
             healer.open_incident(facts, &status, out);
             healer.open_for_signals(facts, &status, out);

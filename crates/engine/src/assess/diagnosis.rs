@@ -10,8 +10,8 @@ use regraft_diff::scale_target;
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::{Health, Object, ObjectKey, Signal, SignalClass, Timestamp};
 
-/// One look at a target.
-struct Look<'a> {
+/// What the detectors of notices read.
+struct NoticeContext<'a> {
     now: Timestamp,
     status: &'a TargetStatus,
     rendered: &'a Rendered,
@@ -24,7 +24,7 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
     let Some((rendered, observed)) = rendered.zip(target.observed) else {
         return Vec::new();
     };
-    let look = Look {
+    let context = NoticeContext {
         now: target.now,
         status,
         rendered,
@@ -38,14 +38,14 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
             ("apps", "Deployment" | "StatefulSet" | "DaemonSet")
                 if status.health == Health::Healthy && observed.census.has_only_ready_pods(key) => {
             }
-            ("apps", _) => all.extend(live().into_iter().flat_map(|it| look.of_workload(it))),
-            ("", "Service") => all.extend(live().and_then(|it| look.of_service(it))),
+            ("apps", _) => all.extend(live().into_iter().flat_map(|it| context.of_workload(it))),
+            ("", "Service") => all.extend(live().and_then(|it| context.of_service(it))),
             ("", "Secret") | ("cert-manager.io", "Certificate") => {
                 all.extend(live().and_then(|it| notices::certificate_expiry(it, target.now)));
             }
-            ("autoscaling", "HorizontalPodAutoscaler") => all.extend(look.of_autoscaler(key)),
+            ("autoscaling", "HorizontalPodAutoscaler") => all.extend(context.of_autoscaler(key)),
             ("keda.sh", "ScaledObject") => {
-                all.extend(live().and_then(|it| look.of_scaled_object(it)))
+                all.extend(live().and_then(|it| context.of_scaled_object(it)))
             }
             _ => {}
         }
@@ -57,7 +57,7 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
         .iter_mut()
         .filter(|it| it.class != SignalClass::CertificateExpiry)
     {
-        // The clocks of nodes differ from this one, so `confirmFor` counts from the first look.
+        // The clocks of nodes differ from this one, so `confirmFor` counts from the first observation.
         notice.since = known_since(target, notice, notice.since).unwrap_or(target.now);
     }
     all
@@ -65,9 +65,9 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
 
 /// Whether a finding speaks for a workload. A notice that came first stays, so that the finding does not page again.
 fn is_covered(target: Target<'_>, status: &TargetStatus, workload: &ObjectKey) -> bool {
-    let mut told = target.reported().into_iter().flat_map(|it| &it.notices);
+    let mut reported = target.reported().into_iter().flat_map(|it| &it.notices);
     let came_first =
-        told.any(|it| it.class == SignalClass::Unavailable && it.workload == *workload);
+        reported.any(|it| it.class == SignalClass::Unavailable && it.workload == *workload);
     let open = target.open_incidents();
     let in_hand = open
         .filter_map(|it| it.targets.get(&status.key.cluster))
@@ -78,7 +78,7 @@ fn is_covered(target: Target<'_>, status: &TargetStatus, workload: &ObjectKey) -
             .any(|it| it.symptom.workload == *workload)
 }
 
-impl Look<'_> {
+impl NoticeContext<'_> {
     fn of_workload(&self, workload: &Object) -> impl Iterator<Item = Signal> + use<> {
         let (view, census) = (self.observed.view_of(workload), &self.observed.census);
         let rollout_wait = self.rendered.application.policy.rollout_wait;

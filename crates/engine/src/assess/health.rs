@@ -2,8 +2,8 @@
 
 use super::Assessor;
 use super::objects::{ObjectHealth, judged};
-use super::regression::{Answer, answers};
-use super::trouble::{Ran, Seen};
+use super::regression::{Regression, regressions};
+use super::trouble::{Observation, Ran};
 use crate::cache::clue_scene;
 use crate::deployed::Rollout;
 use crate::preconditions::{CLUSTER_CHANGED, is_seen};
@@ -22,17 +22,17 @@ use std::collections::{BTreeMap, BTreeSet};
 /// How long after a change what it replaced may still be named as the likely way back. A leak takes hours to show.
 pub(crate) const LIKELY_CAUSE: Seconds = Seconds(24 * 3600);
 
-/// How the objects are that healing does not look after, and how they were before the newest files were applied.
+/// The health of the objects that are no workloads, now and before the newest files were applied.
 #[derive(Debug, Default)]
-pub(crate) struct Bystanders {
+pub(crate) struct NonWorkloadHealth {
     tree: TreeId,
     /// Both are sorted. A map would take five times the memory for a small application.
     before: Vec<(ObjectKey, Health)>,
     now: Vec<(ObjectKey, Health)>,
 }
 
-impl Bystanders {
-    fn look(&mut self, tree: &TreeId, now: BTreeMap<ObjectKey, Health>) {
+impl NonWorkloadHealth {
+    fn observe(&mut self, tree: &TreeId, now: BTreeMap<ObjectKey, Health>) {
         let last = std::mem::replace(&mut self.now, now.into_iter().collect());
         self.now.shrink_to_fit();
         if self.tree != *tree {
@@ -57,8 +57,8 @@ impl Bystanders {
 /// Objects that remove themselves once they are done, with the digests they were made with.
 type Made = BTreeMap<ObjectKey, String>;
 
-/// What the workloads of a target are judged by.
-pub(super) struct Court<'a> {
+/// The inputs of one health check.
+pub(super) struct HealthContext<'a> {
     pub(super) now: Timestamp,
     rendered: &'a Rendered,
     observed: &'a ObservedCluster,
@@ -75,14 +75,14 @@ pub(super) struct Court<'a> {
     /// How the repository wants objects to be judged.
     rules: &'a Rules,
     /// How workloads answer since their newest versions came, where that is worse.
-    pub(super) worse: BTreeMap<&'a ObjectKey, Answer<'a>>,
+    pub(super) worse: BTreeMap<&'a ObjectKey, Regression<'a>>,
     /// How often its metrics are read.
     pub(super) interval: Seconds,
 }
 
 impl Assessor {
     /// Health and findings from what is live; Unknown when it cannot be seen.
-    pub(super) fn judge_health(
+    pub(super) fn check_health(
         &mut self,
         target: Target<'_>,
         rollout: Rollout<'_>,
@@ -112,7 +112,7 @@ impl Assessor {
         let workloads = rendered.inputs.keys().filter(|key| !is_service(key));
         status.workloads = u32::try_from(workloads.count()).unwrap_or(u32::MAX);
         let applied = status.applied.as_ref();
-        let court = Court {
+        let context = HealthContext {
             now: target.now,
             rendered,
             observed,
@@ -123,11 +123,11 @@ impl Assessor {
             made,
             rollout,
             rules: &rules,
-            worse: answers(target, rendered),
+            worse: regressions(target, rendered),
             interval: target.interval(),
         };
-        let (mut health, mut message) = court.worst(self, status);
-        let unhealthy = court.judge_workloads(self, status);
+        let (mut health, mut message) = context.worst(self, status);
+        let unhealthy = context.check_workloads(self, status);
         if status.unfinished.is_some() && health < Health::Progressing {
             (health, message) = (Health::Progressing, status.sync.message.clone());
         }
@@ -153,7 +153,7 @@ impl Assessor {
         };
         self.health = Some((health, since));
         status.health_since = since;
-        let is_rest_well = status.unfinished.is_none() && !self.bystanders.are_worse();
+        let is_rest_well = status.unfinished.is_none() && !self.non_workloads.are_worse();
         let is_well = is_rest_well && unhealthy.is_empty();
         if target.state.supports(Feature::Unsettled) {
             self.unhealthy
@@ -164,45 +164,47 @@ impl Assessor {
             status.unsettled.others_well_since = None;
         }
         self.well_since = is_well.then(|| self.well_since.unwrap_or(target.now));
-        status.well_since = self.well_since.filter(|_| court.tells_troubles);
-        if !court.tells_troubles {
+        status.well_since = self.well_since.filter(|_| context.tells_troubles);
+        if !context.tells_troubles {
             status.troubles.clear();
         }
     }
 }
 
-impl Court<'_> {
-    /// Takes down what fails, and returns the workloads that do not do their work.
-    fn judge_workloads(
+impl HealthContext<'_> {
+    /// Records the findings, and returns the unhealthy workloads.
+    fn check_workloads(
         &self,
-        memory: &mut Assessor,
+        assessor: &mut Assessor,
         status: &mut TargetStatus,
     ) -> BTreeSet<ObjectKey> {
         let is_wanted = |key: &ObjectKey| self.rendered.inputs.contains_key(key);
-        memory.dwell.keep_only(is_wanted);
-        memory.workloads.keep_only(is_wanted);
+        assessor.dwell.keep_only(is_wanted);
+        assessor.workloads.keep_only(is_wanted);
         // At first those that another member reported, or this one before it was started anew.
         let reported = std::mem::take(&mut status.troubles);
-        let mut troubles = memory.troubles.take().unwrap_or(reported);
+        let mut troubles = assessor.troubles.take().unwrap_or(reported);
         let mut unhealthy = BTreeSet::new();
         for key in self.rendered.inputs.keys() {
             let trouble = troubles.remove(&key.to_string());
             let Some(workload) = self.observed.live.get(key) else {
-                memory.dwell.forget(key);
+                assessor.dwell.forget(key);
                 if !self.made.is_some_and(|made| made.contains_key(key)) {
                     unhealthy.insert(key.clone());
                 }
                 continue;
             };
             if is_service(key) {
-                if let Some(trouble) = self.judge_service(memory, status, (key, workload), trouble)
+                if let Some(trouble) =
+                    self.check_service(assessor, status, (key, workload), trouble)
                 {
                     unhealthy.insert(key.clone());
                     status.troubles.insert(key.to_string(), trouble);
                 }
                 continue;
             }
-            let (trouble, is_well) = self.judge_one(memory, status, (key, workload), trouble);
+            let (trouble, is_well) =
+                self.check_workload(assessor, status, (key, workload), trouble);
             if !is_well {
                 unhealthy.insert(key.clone());
             }
@@ -210,27 +212,27 @@ impl Court<'_> {
                 status.troubles.insert(key.to_string(), trouble);
             }
         }
-        memory.troubles = Some(status.troubles.clone());
+        assessor.troubles = Some(status.troubles.clone());
         let confirm_for = self.application.policy.confirm_for;
-        memory
+        assessor
             .excuses
             .prolong(&mut status.findings, self.now, confirm_for);
         status.findings.retain(|it| !is_unready_with_node(it));
         unhealthy
     }
 
-    fn judge_one(
+    fn check_workload(
         &self,
-        memory: &mut Assessor,
+        assessor: &mut Assessor,
         status: &mut TargetStatus,
         (key, workload): (&ObjectKey, &Object),
         trouble: Option<Trouble>,
     ) -> (Option<Trouble>, bool) {
         let view = self.observed.view_of(workload);
         let confirm_for = self.application.policy.confirm_for;
-        let held = memory.dwell.observe_view(&view, self.now, confirm_for);
-        let is_well = held.is_empty() && self.does_its_work(workload);
-        let seen = Seen {
+        let held = assessor.dwell.observe_view(&view, self.now, confirm_for);
+        let is_well = held.is_empty() && self.is_healthy(workload);
+        let seen = Observation {
             now: self.now,
             key,
             view: &view,
@@ -244,12 +246,12 @@ impl Court<'_> {
             is_well: is_well && !self.worse.contains_key(key),
             quiet: confirm_for,
         };
-        let trouble = memory
+        let trouble = assessor
             .workloads
-            .look(&seen, trouble.filter(|_| !self.blames_newest));
+            .observe(&seen, trouble.filter(|_| !self.blames_newest));
         let speaks = self.is_settled
             && !self.rollout.unsent.contains(key)
-            && memory
+            && assessor
                 .workloads
                 .speaks_against_inputs(&seen, trouble.as_ref());
         let confirmed = held
@@ -259,7 +261,7 @@ impl Court<'_> {
             let finding = self.finding(status, held, &seen, trouble.as_ref());
             status.findings.extend(finding);
         }
-        let trouble = self.judge_answers(&memory.workloads, status, &seen, trouble);
+        let trouble = self.check_regression(&assessor.workloads, status, &seen, trouble);
         (trouble, is_well)
     }
 
@@ -285,9 +287,9 @@ impl Court<'_> {
     }
 
     /// A Service that selected pods when it was verified, and selects none since a commit: its trouble lasts as long as that.
-    fn judge_service(
+    fn check_service(
         &self,
-        memory: &mut Assessor,
+        assessor: &mut Assessor,
         status: &mut TargetStatus,
         (key, service): (&ObjectKey, &Object),
         trouble: Option<Trouble>,
@@ -309,7 +311,7 @@ impl Court<'_> {
         let symptom = symptom.filter(|_| self.rollout.unsent.is_empty());
         let confirm_for = self.application.policy.confirm_for;
         let symptoms = symptom.into_iter().collect();
-        let held = memory.dwell.observe(key, symptoms, self.now, confirm_for);
+        let held = assessor.dwell.observe(key, symptoms, self.now, confirm_for);
         let held = held.into_iter().next()?;
         let inputs = &self.rendered.inputs[key];
         let is_known = status.verified_inputs.contains_key(&key.to_string());
@@ -336,10 +338,10 @@ impl Court<'_> {
     }
 
     /// The worst health among the application's objects, and who has it.
-    fn worst(&self, memory: &mut Assessor, status: &TargetStatus) -> (Health, String) {
+    fn worst(&self, assessor: &mut Assessor, status: &TargetStatus) -> (Health, String) {
         let has_run = status.applied.is_some();
         let mut worst = (Health::Healthy, String::new());
-        let mut bystanders = BTreeMap::new();
+        let mut non_workloads = BTreeMap::new();
         let placed = self.observed.placed(&self.rendered.objects);
         for object in judged(self.now, self.rules, &placed, self.observed, self.made) {
             if object.health == Health::Missing
@@ -350,7 +352,7 @@ impl Court<'_> {
                 continue;
             }
             if object.health > worst.0 {
-                worst = (object.health, object.told());
+                worst = (object.health, object.describe());
             }
             let ObjectHealth { key, health, .. } = object;
             // An autoscaler that finds no metrics says so only after a while, whatever was committed meanwhile.
@@ -359,15 +361,17 @@ impl Court<'_> {
                 "HorizontalPodAutoscaler" | "ScaledObject"
             );
             if !self.rendered.inputs.contains_key(&key) && !is_scaler {
-                bystanders.insert(key, health);
+                non_workloads.insert(key, health);
             }
         }
-        memory.bystanders.look(&self.rendered.tree, bystanders);
+        assessor
+            .non_workloads
+            .observe(&self.rendered.tree, non_workloads);
         worst
     }
 
     /// Whether a workload does what it is for; one that a person paused, and a Job on its way, do as well.
-    fn does_its_work(&self, workload: &Object) -> bool {
+    fn is_healthy(&self, workload: &Object) -> bool {
         let health = self
             .rules
             .judge(workload, Profile::Regraft, self.now)
@@ -391,7 +395,7 @@ impl Court<'_> {
         &self,
         status: &TargetStatus,
         held: Held,
-        seen: &Seen<'_>,
+        seen: &Observation<'_>,
         trouble: Option<&Trouble>,
     ) -> Option<Finding> {
         let inputs = trouble.map_or(&seen.wanted.inputs, |trouble| &trouble.inputs);

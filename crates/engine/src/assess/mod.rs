@@ -16,9 +16,9 @@ pub(crate) use health::has_likely_cause;
 pub(crate) use objects::objects;
 pub(crate) use unsettled::{recovered_since, well_since_for};
 
-use crate::deployed::{HOOK_FAILED, Look, Rollout};
+use crate::deployed::{HOOK_FAILED, Rollout, SyncResult};
 use crate::experiments::experiments;
-use crate::metrics::told_signals;
+use crate::metrics::reportable_signals;
 use crate::{Feature, Intent, Level, Outbox, Target};
 use nodes::claim;
 use regraft_detect::Dwell;
@@ -37,7 +37,7 @@ const MAX_RELEASES: usize = 3;
 const NEEDS_MORE: f64 = 1.25;
 
 /// Words alone are reported again after this: counts of pods change all the time, and reports are replicated.
-const RETELL_MS: i64 = 5_000;
+const MESSAGE_REFRESH_MS: i64 = 5_000;
 
 /// Assesses one target. All of its state can be lost.
 #[derive(Debug, Default)]
@@ -51,14 +51,14 @@ pub(crate) struct Assessor {
     unhealthy: unsettled::UnhealthyWorkloads,
     /// The troubles that were reported last, by the workload's key.
     troubles: Option<BTreeMap<String, Trouble>>,
-    bystanders: health::Bystanders,
+    non_workloads: health::NonWorkloadHealth,
     /// Workloads whose leak people were warned of.
     leaks: BTreeSet<ObjectKey>,
     noticed: notices::Noticed,
     /// People were paged for a failure that opens no incident.
     is_paged: bool,
     /// When it was last reported.
-    told_at: Timestamp,
+    reported_at: Timestamp,
 }
 
 impl Assessor {
@@ -67,7 +67,7 @@ impl Assessor {
         &mut self,
         target: Target<'_>,
         before: &TargetStatus,
-        look: Look,
+        result: SyncResult,
         rollout: Rollout<'_>,
         out: &mut Outbox,
     ) -> Option<TargetStatus> {
@@ -76,8 +76,8 @@ impl Assessor {
             key: target.key.clone(),
             member: assignment.member,
             fence: assignment.fence,
-            sync: look.sync,
-            pending_deletion: look.pending_deletion,
+            sync: result.sync,
+            pending_deletion: result.pending_deletion,
             applied: before.applied.clone(),
             unfinished: before.unfinished,
             releases: before.releases.clone(),
@@ -92,16 +92,16 @@ impl Assessor {
             workloads: before.workloads,
             ..TargetStatus::default()
         };
-        if look.in_sync_with.is_some() && look.unfinished.is_none() {
+        if result.in_sync_with.is_some() && result.unfinished.is_none() {
             note_release(target, &mut status);
         }
-        if let Some((revision, tree)) = look.in_sync_with
+        if let Some((revision, tree)) = result.in_sync_with
             && (
                 before.applied.as_ref().map(|it| &it.tree),
                 before.unfinished,
-            ) != (Some(&tree), look.unfinished)
+            ) != (Some(&tree), result.unfinished)
         {
-            status.unfinished = look.unfinished;
+            status.unfinished = result.unfinished;
             status.applied = Some(AppliedInputs {
                 revision,
                 tree,
@@ -117,11 +117,11 @@ impl Assessor {
         if status.pending_deletion.is_some() && asks(before) != asks(&status) {
             out.prevented(InvariantId::I5);
         }
-        match unjudged(target, status.sync.state) {
-            Some(why) => self.cannot_judge(target.now, why, &mut status),
-            None => self.judge_health(target, rollout, &mut status),
+        match why_health_unknown(target, status.sync.state) {
+            Some(why) => self.mark_unknown(target.now, why, &mut status),
+            None => self.check_health(target, rollout, &mut status),
         }
-        status.signals = told_signals(target, status.sync.state);
+        status.signals = reportable_signals(target, status.sync.state);
         self.verify_and_schedule(target, &mut status, out);
         Some(status)
     }
@@ -137,11 +137,11 @@ impl Assessor {
         self.notice(target, before, status, out);
         status.experiments = experiments(target);
         claim(target, status);
-        let is_news = !says_the_same(before, status);
+        let has_changed = !is_equivalent(before, status);
         self.warn_of_leaks(status, out);
         self.page(target, status, out);
-        if is_news || self.is_worth_telling(target, before, status, out) {
-            self.told_at = target.now;
+        if has_changed || self.is_message_stale(target, before, status, out) {
+            self.reported_at = target.now;
             let status = Box::new(status.clone());
             out.propose(
                 target.now,
@@ -152,7 +152,7 @@ impl Assessor {
     }
 
     /// Whether people would read something old, although nothing that is decided by has changed.
-    fn is_worth_telling(
+    fn is_message_stale(
         &self,
         target: Target<'_>,
         before: &TargetStatus,
@@ -162,14 +162,14 @@ impl Assessor {
         if before.health_message == status.health_message {
             return false;
         }
-        let due = Timestamp(self.told_at.0 + RETELL_MS);
+        let due = Timestamp(self.reported_at.0 + MESSAGE_REFRESH_MS);
         if target.now < due {
             out.queue.add_at(target.key, due);
         }
         target.now >= due
     }
 
-    /// Verifies the applied revision when that is due, and sets the time of the next look.
+    /// Verifies the applied revision when that is due, and sets the time of the next reconcile.
     fn verify_and_schedule(
         &mut self,
         target: Target<'_>,
@@ -194,7 +194,7 @@ impl Assessor {
         }
     }
 
-    /// Tells people once of a failure that opens no incident: of a hook, or of a workload while a commit is held.
+    /// Pages once for a failure that opens no incident: of a hook, or of a workload while a commit is held.
     fn page(&mut self, target: Target<'_>, status: &TargetStatus, out: &mut Outbox) {
         let SyncStatus {
             state,
@@ -231,7 +231,7 @@ fn confirm_for(target: Target<'_>, application: &ApplicationName) -> Seconds {
 
 /// Why nobody can say how a target's workloads are, though the cluster and what Git says are seen. What Git says is
 /// applied all the same.
-fn unjudged(target: Target<'_>, state: SyncState) -> Option<String> {
+fn why_health_unknown(target: Target<'_>, state: SyncState) -> Option<String> {
     let rendered = target.rendered()?;
     let is_unseen = matches!(state, SyncState::Unknown | SyncState::Unreachable);
     if rendered.inputs.is_empty() || is_unseen {
@@ -267,7 +267,7 @@ impl Assessor {
 
     /// The clock was set.
     pub(crate) fn reset(&mut self, now: Timestamp) {
-        self.told_at = self.told_at.min(now);
+        self.reported_at = self.reported_at.min(now);
     }
 
     /// Pods cannot be seen: what was known of them is no evidence (I7).
@@ -278,14 +278,14 @@ impl Assessor {
         (self.health, self.well_since) = (None, None);
     }
 
-    fn cannot_judge(&mut self, now: Timestamp, why: String, status: &mut TargetStatus) {
+    fn mark_unknown(&mut self, now: Timestamp, why: String, status: &mut TargetStatus) {
         self.forget_pods();
         status.health = Health::Unknown;
         status.health_since = now;
         status.health_message = why;
     }
 
-    /// Tells people once of memory that is full some time soon.
+    /// Warns once of memory that is full some time soon.
     fn warn_of_leaks(&mut self, status: &TargetStatus, out: &mut Outbox) {
         let Some(signals) = &status.signals else {
             return;
@@ -295,15 +295,15 @@ impl Assessor {
             .clone()
             .filter(|it| !self.leaks.contains(&it.workload))
         {
-            let told = format!("{}: {}", leak.workload, leak.evidence);
-            out.log(Level::Warning, &status.key.to_string(), told);
+            let reported = format!("{}: {}", leak.workload, leak.evidence);
+            out.log(Level::Warning, &status.key.to_string(), reported);
         }
         self.leaks = leaks.map(|it| it.workload.clone()).collect();
     }
 }
 
-/// Whether a report would tell nothing new. Evidence changes with every restart of a pod: it is told once.
-fn says_the_same(before: &TargetStatus, now: &TargetStatus) -> bool {
+/// Whether two statuses differ in nothing that matters. Evidence changes with every restart of a pod: it is told once.
+fn is_equivalent(before: &TargetStatus, now: &TargetStatus) -> bool {
     let bare = |status: &TargetStatus| {
         let mut bare = status.clone();
         let weights = |clues: &mut Vec<Clue>| clues.iter_mut().for_each(|it| it.text.clear());
@@ -334,7 +334,9 @@ fn says_the_same(before: &TargetStatus, now: &TargetStatus) -> bool {
     let signals = |status: &TargetStatus| status.signals.clone().unwrap_or_default();
     let mut needs = signals(before).into_iter().zip(signals(now));
     bare(before) == bare(now)
-        && needs.all(|(told, now)| f64::from(now.replicas) <= f64::from(told.replicas) * NEEDS_MORE)
+        && needs.all(|(reported, now)| {
+            f64::from(now.replicas) <= f64::from(reported.replicas) * NEEDS_MORE
+        })
 }
 
 /// Records that a target has completed the release in Git.

@@ -45,16 +45,16 @@ impl Assessor {
         };
         for mut signal in detected(target, status) {
             let key = (signal.class, signal.workload.clone(), pods_wait(&signal));
-            let mut told = before.notices.iter();
-            let told = told.find(|it| (it.class, &it.workload) == (key.0, &key.1));
+            let mut reported = before.notices.iter();
+            let reported = reported.find(|it| (it.class, &it.workload) == (key.0, &key.1));
             // Waiting pods are news after the warning that their pool is nearly full.
-            let warning = told.filter(|it| pods_wait(&signal) && !pods_wait(it));
-            let told = told.filter(|_| warning.is_none());
+            let warning = reported.filter(|it| pods_wait(&signal) && !pods_wait(it));
+            let reported = reported.filter(|_| warning.is_none());
             // The warning keeps its beginning meanwhile, and is no news when the pods have room again.
             let calm = (key.0, key.1.clone(), false);
             let warned_at = known.get(&calm).filter(|_| pods_wait(&signal));
             self.noticed.0.extend(warned_at.map(|at| (calm, *at)));
-            let first = known.get(&key).copied().or(told.map(|it| it.since));
+            let first = known.get(&key).copied().or(reported.map(|it| it.since));
             // A certificate has its own dates: its expiry is news after the warning.
             let first = first.filter(|_| signal.class != SignalClass::CertificateExpiry);
             // So is each new security event.
@@ -99,10 +99,10 @@ pub(super) fn known_since(
     began: Timestamp,
 ) -> Option<Timestamp> {
     let own = target.incidents();
-    let told = own
+    let reported = own
         .filter_map(|it| it.signals.get(&target.key.cluster))
         .flatten();
-    let same = told.filter(|it| {
+    let same = reported.filter(|it| {
         (it.class, &it.workload, &it.node) == (notice.class, &notice.workload, &notice.node)
     });
     same.map(|it| it.since)

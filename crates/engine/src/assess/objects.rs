@@ -1,6 +1,6 @@
 //! How each object of a target is, for who asks.
 
-use crate::cache::Sight;
+use crate::cache::Connection;
 use crate::{ObservedCluster, Target};
 use regraft_diff::health::{Profile, Rules, WAITS_FOR_CONSUMER};
 use regraft_model::{Health, Object, ObjectKey, Timestamp};
@@ -24,7 +24,7 @@ pub struct ObjectHealth {
 
 impl ObjectHealth {
     /// In a sentence.
-    pub(crate) fn told(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         match self.reason.as_str() {
             NOT_THERE => format!("{} {}", self.key, self.message),
             reason => format!("{}: {reason}: {}", self.key, self.message),
@@ -37,10 +37,10 @@ pub(crate) fn objects(target: Target<'_>) -> Result<Vec<ObjectHealth>, String> {
     let observed = target
         .observed
         .ok_or("this member does not watch the cluster")?;
-    match &observed.sight {
-        Sight::Clear { .. } => {}
-        Sight::Unknown => return Err("the cluster is being connected".to_owned()),
-        Sight::Lost { reason } => return Err(reason.clone()),
+    match &observed.connection {
+        Connection::Up { .. } => {}
+        Connection::Unknown => return Err("the cluster is being connected".to_owned()),
+        Connection::Lost { reason } => return Err(reason.clone()),
     }
     let rendered = target.rendered();
     let rendered = rendered.ok_or("its files are not read yet")?;

@@ -1,7 +1,7 @@
 //! New versions that answer slower, or with more errors, than the ones before: failures that only metrics show.
 
-use super::health::Court;
-use super::trouble::{Seen, Workloads};
+use super::health::HealthContext;
+use super::trouble::{Observation, Workloads};
 use crate::metrics::{workloads, worse};
 use crate::{Feature, Rendered, Target};
 use regraft_detect::{Confirmation, Held};
@@ -12,7 +12,7 @@ use regraft_signals::monitor::{Monitor, Worse};
 use std::collections::BTreeMap;
 
 /// How a workload answers since its newest version came, where that is worse than before.
-pub(super) struct Answer<'a> {
+pub(super) struct Regression<'a> {
     worse: &'a Worse,
     /// Whether that is still seen.
     is_fresh: bool,
@@ -21,21 +21,21 @@ pub(super) struct Answer<'a> {
 }
 
 /// The workloads of a target that answer worse since their newest versions came.
-pub(super) fn answers<'a>(
+pub(super) fn regressions<'a>(
     target: Target<'a>,
     rendered: &'a Rendered,
-) -> BTreeMap<&'a ObjectKey, Answer<'a>> {
+) -> BTreeMap<&'a ObjectKey, Regression<'a>> {
     let keys = workloads(rendered).filter(|_| target.state.supports(Feature::Signals));
-    let answer = |key: &'a ObjectKey| {
+    let regression = |key: &'a ObjectKey| {
         let (worse, is_fresh) = worse(target, key)?;
-        let answer = Answer {
+        let regression = Regression {
             worse,
             is_fresh,
             monitor: &target.measured?.monitor,
         };
-        Some((key, answer))
+        Some((key, regression))
     };
-    keys.filter_map(answer).collect()
+    keys.filter_map(regression).collect()
 }
 
 /// How long a new version has to run until metrics would have shown that it answers worse; no time where none are read, or
@@ -59,23 +59,23 @@ pub(super) fn measured_for(
     }
 }
 
-impl Court<'_> {
+impl HealthContext<'_> {
     /// Takes down how a workload answers since its newest version came, if that is worse than before. Returns its trouble, which
     /// lasts while nobody can tell.
-    pub(super) fn judge_answers(
+    pub(super) fn check_regression(
         &self,
         workloads: &Workloads,
         status: &mut TargetStatus,
-        seen: &Seen<'_>,
+        seen: &Observation<'_>,
         trouble: Option<Trouble>,
     ) -> Option<Trouble> {
-        let Some(answer) = self.worse.get(seen.key) else {
+        let Some(regression) = self.worse.get(seen.key) else {
             return trouble;
         };
-        let worse = answer.worse;
+        let worse = regression.worse;
         let trouble = trouble.unwrap_or_else(|| workloads.began_at(seen, worse.since));
         // What is measured right after a change may still be what was before it.
-        let speaks = self.is_settled && answer.is_fresh && trouble.inputs == seen.wanted.inputs;
+        let speaks = self.is_settled && regression.is_fresh && trouble.inputs == seen.wanted.inputs;
         let confirm_for = self.application.policy.confirm_for;
         let lasts = match worse.class {
             // Rates still tell of the first slow seconds of a pod when those are long over.
@@ -87,7 +87,7 @@ impl Court<'_> {
         };
         if speaks && worse.at >= worse.since.plus(lasts) {
             let held = Held {
-                symptom: symptom(seen.key, answer, self.interval),
+                symptom: symptom(seen.key, regression, self.interval),
                 since: worse.since,
                 confirmation: Confirmation::Confirmed,
             };
@@ -98,8 +98,8 @@ impl Court<'_> {
     }
 }
 
-fn symptom(workload: &ObjectKey, answer: &Answer<'_>, interval: Seconds) -> Symptom {
-    let worse = answer.worse;
+fn symptom(workload: &ObjectKey, regression: &Regression<'_>, interval: Seconds) -> Symptom {
+    let worse = regression.worse;
     let evidence = |field: &str, text: String| Evidence {
         object: workload.clone(),
         at: worse.at,
@@ -108,7 +108,7 @@ fn symptom(workload: &ObjectKey, answer: &Answer<'_>, interval: Seconds) -> Symp
     };
     // What begins with a version is its fault, whatever else moved.
     let is_late = worse.well_for > Seconds(SCRAPES * interval.0);
-    let others = is_late.then(|| answer.monitor.cause(worse.since, &[workload].into()));
+    let others = is_late.then(|| regression.monitor.cause(worse.since, &[workload].into()));
     let others = others.flatten();
     let others = others.map(|text| evidence(Evidence::ELSEWHERE, text));
     let own = evidence("metrics", worse.evidence.clone());

@@ -1,6 +1,6 @@
 //! Since when a workload is not well, and on what it ran when that began.
 //!
-//! Expected flow: [`Workloads::look`] at every sight of a workload; it keeps the trouble that the status carries.
+//! Expected flow: [`Workloads::observe`] at every sight of a workload; it keeps the trouble that the status carries.
 //! Guarantees: whatever is applied while a trouble lasts did not cause it; a failure counts against inputs only when a pod
 //! or a container shows it that was started with them.
 //! Assumptions: a member that starts anew is told the troubles that were reported. Runs that it did not see begin are
@@ -52,8 +52,8 @@ pub(super) struct Ran {
     pub(super) applied: Option<AppliedInputs>,
 }
 
-/// What a look at a workload is taken from.
-pub(super) struct Seen<'a> {
+/// One observation of a workload.
+pub(super) struct Observation<'a> {
     pub(super) now: Timestamp,
     pub(super) key: &'a ObjectKey,
     pub(super) view: &'a WorkloadView<'a>,
@@ -75,7 +75,11 @@ pub(super) struct Seen<'a> {
 
 impl Workloads {
     /// Takes a sight of a workload in; returns its trouble, if it is in any.
-    pub(super) fn look(&mut self, seen: &Seen<'_>, trouble: Option<Trouble>) -> Option<Trouble> {
+    pub(super) fn observe(
+        &mut self,
+        seen: &Observation<'_>,
+        trouble: Option<Trouble>,
+    ) -> Option<Trouble> {
         let known = self.follow(seen);
         known.well_since = match seen.is_well {
             true => known.well_since.or(Some(seen.now)),
@@ -107,7 +111,11 @@ impl Workloads {
     }
 
     /// Whether what fails in a workload speaks against the inputs that it runs on now.
-    pub(super) fn speaks_against_inputs(&self, seen: &Seen<'_>, trouble: Option<&Trouble>) -> bool {
+    pub(super) fn speaks_against_inputs(
+        &self,
+        seen: &Observation<'_>,
+        trouble: Option<&Trouble>,
+    ) -> bool {
         let Some(known) = self.known.get(seen.key) else {
             return false;
         };
@@ -117,7 +125,7 @@ impl Workloads {
     }
 
     /// The trouble that metrics show since a moment. They can arrive late, so it may be older than the inputs.
-    pub(super) fn began_at(&self, seen: &Seen<'_>, since: Timestamp) -> Trouble {
+    pub(super) fn began_at(&self, seen: &Observation<'_>, since: Timestamp) -> Trouble {
         let known = self.known.get(seen.key).filter(|it| since < it.changed_at);
         let before = known.and_then(|it| it.before.as_ref());
         before.unwrap_or(&seen.wanted).clone().failing_since(since)
@@ -147,7 +155,7 @@ impl Workloads {
         self.known.clear();
     }
 
-    fn follow(&mut self, seen: &Seen<'_>) -> &mut Known {
+    fn follow(&mut self, seen: &Observation<'_>) -> &mut Known {
         let fresh = || {
             Box::new(Known {
                 inputs: seen.wanted.inputs.clone(),
@@ -186,7 +194,7 @@ impl Ran {
 
 impl Known {
     /// Whether the lost readiness of old runs was only their end, and the runs with the new inputs fail. A mounted file does that.
-    fn ends_of_new_inputs(&self, seen: &Seen<'_>, trouble: &Trouble) -> bool {
+    fn ends_of_new_inputs(&self, seen: &Observation<'_>, trouble: &Trouble) -> bool {
         self.began_unready
             && trouble.inputs != self.inputs
             && seen.now < trouble.since.plus(CRASHES_AGAIN)
@@ -194,7 +202,7 @@ impl Known {
     }
 
     /// What a workload ran on that begins to fail now.
-    fn ran_when_it_failed(&self, seen: &Seen<'_>) -> Ran {
+    fn ran_when_it_failed(&self, seen: &Observation<'_>) -> Ran {
         match &self.before {
             Some(before) if !self.runs.show_failure_since(seen.view, seen.now) => before.clone(),
             _ => seen.wanted.clone(),

@@ -8,7 +8,7 @@ use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStat
 use std::collections::BTreeMap;
 
 /// Takes the applied inputs as verified when they were well for the policy's window without a break.
-/// Returns when to look again, while the window still runs.
+/// Returns when to requeue, while the window still runs.
 pub(super) fn verify_revision(target: Target<'_>, status: &mut TargetStatus) -> Option<Timestamp> {
     let unsettled = &status.unsettled;
     let failing = status.findings.iter();

@@ -2,7 +2,7 @@
 
 mod observed;
 
-pub(crate) use observed::{Autoscaler, Hidden, KIND_UNSEEN, ObservedCluster, Sight, Touched};
+pub(crate) use observed::{Affected, Autoscaler, Connection, Hidden, KIND_UNSEEN, ObservedCluster};
 
 use crate::{Effect, MemberState, Outbox, Sources};
 use regraft_detect::WorkloadView;

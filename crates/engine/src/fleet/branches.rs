@@ -22,14 +22,14 @@ const AGAIN_MS: i64 = 30_000;
 
 /// A branch for a proposal that a remote has.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct ProposalBranch {
     tip: Revision,
     tries: u32,
     again: Timestamp,
 }
 
 /// By repository and name.
-pub(super) type Branches = BTreeMap<(RepositoryName, BranchName), Seen>;
+pub(super) type Branches = BTreeMap<(RepositoryName, BranchName), ProposalBranch>;
 
 impl Leader {
     /// A remote told all branches for proposals that it has.
@@ -45,7 +45,10 @@ impl Leader {
         });
         let new = tips.into_iter().map(|(name, tip)| {
             let (tries, again) = (0, Timestamp::default());
-            ((repository.clone(), name), Seen { tip, tries, again })
+            (
+                (repository.clone(), name),
+                ProposalBranch { tip, tries, again },
+            )
         });
         self.branches.extend(new);
     }
@@ -82,7 +85,7 @@ impl Leader {
                 key: plan_of(branch).to_owned(),
                 installation: installation.clone(),
             };
-            if out.may_ask(now, format!("remove/{repository}")) {
+            if out.may_request(now, format!("remove/{repository}")) {
                 out.push(Effect::Remove {
                     repository,
                     removal,
@@ -112,23 +115,23 @@ impl Leader {
         match outcome {
             RemovalOutcome::Removed => {
                 self.branches.remove(&key);
-                let told = format!("{branch} is removed: its incident has ended");
-                out.log(Level::Info, repository.as_str(), told);
+                let message = format!("{branch} is removed: its incident has ended");
+                out.log(Level::Info, repository.as_str(), message);
             }
             RemovalOutcome::Kept { reason } => {
                 seen.tries = MAX_TRIES;
-                let told = format!("{branch} stays: {reason}");
-                out.log(Level::Info, repository.as_str(), told);
+                let message = format!("{branch} stays: {reason}");
+                out.log(Level::Info, repository.as_str(), message);
             }
             RemovalOutcome::Failed { .. } => seen.again = Timestamp(now.0 + AGAIN_MS),
             RemovalOutcome::Refused { reason } => {
                 seen.tries += 1;
                 seen.again = Timestamp(now.0 + AGAIN_MS);
                 if seen.tries == MAX_TRIES {
-                    let told = format!(
+                    let message = format!(
                         "{branch} cannot be removed, though its incident has ended: delete it by hand: {reason}"
                     );
-                    out.log(Level::Warning, repository.as_str(), told);
+                    out.log(Level::Warning, repository.as_str(), message);
                 }
             }
         }

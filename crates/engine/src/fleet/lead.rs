@@ -48,7 +48,7 @@ impl Leader {
             out.propose(now, Intent::Initialise, command);
             return;
         }
-        sources.ask_remotes(state, now, out);
+        sources.poll_remotes(state, now, out);
         answer_requests(state, sources, now, out);
         record_configurations(state, sources, now, out);
         forget_repositories(state, sources, now, out);
@@ -61,7 +61,7 @@ impl Leader {
 impl Sources {
     pub(crate) fn pushed(&mut self, repository: &RepositoryName, out: &mut Outbox) {
         if let Some(tracked) = self.tracked.get_mut(repository) {
-            out.queue.time |= !std::mem::replace(&mut tracked.is_pushed, true);
+            out.queue.tick |= !std::mem::replace(&mut tracked.is_pushed, true);
         }
     }
 
@@ -88,8 +88,8 @@ impl Sources {
             }
         };
         tracked.unreadable = None;
-        tracked.told = Some((tracked.asked_with, revision.clone()));
-        out.queue.everything |= state.syncs.values().any(|request| !request.asked);
+        tracked.remote_tip = Some((tracked.asked_with, revision.clone()));
+        out.queue.resync |= state.syncs.values().any(|request| !request.asked);
         let previous = self.tracked_head(state, repository);
         let Some(tracked) = self.tracked.get(repository) else {
             return;
@@ -126,7 +126,7 @@ impl Sources {
         (head.branch == self.branch_of(repository)).then(|| head.revision.clone())
     }
 
-    pub(crate) fn ask_remotes(&mut self, state: &MemberState, now: Timestamp, out: &mut Outbox) {
+    pub(crate) fn poll_remotes(&mut self, state: &MemberState, now: Timestamp, out: &mut Outbox) {
         let applied = state.applied;
         for TrackedRepository {
             name: repository,
@@ -154,7 +154,7 @@ impl Sources {
             let due = tracked
                 .asked_at
                 .is_none_or(|asked| now.millis_since(asked) >= poll);
-            if !due || !out.may_ask(now, format!("fetch/{repository}")) {
+            if !due || !out.may_request(now, format!("fetch/{repository}")) {
                 continue;
             }
             let known = self.tracked_head(state, &repository);
@@ -197,8 +197,8 @@ fn answer_requests(state: &MemberState, sources: &Sources, now: Timestamp, out: 
         };
         let head = sources.tracked_head(state, &application.repository);
         let tracked = sources.tracked.get(&application.repository);
-        let told = tracked.and_then(|tracked| tracked.told.as_ref());
-        if let (Some(head), Some((index, tip))) = (head, told)
+        let remote_tip = tracked.and_then(|tracked| tracked.remote_tip.as_ref());
+        if let (Some(head), Some((index, tip))) = (head, remote_tip)
             && head == *tip
             && *index >= request.fence.0
         {

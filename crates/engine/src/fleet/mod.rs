@@ -13,7 +13,7 @@ pub use lead::SILENT_MS;
 pub(crate) use lead::Leader;
 pub(crate) use neighbours::Others;
 pub(crate) use renderings::TargetBuild;
-pub(crate) use source::{InGit, Rendered, Tracked, is_workload};
+pub(crate) use source::{InGit, Rendered, TrackedBranch, is_workload};
 
 use crate::{MemberState, TrackedRepository};
 use regraft_diff::health::Rules;
@@ -36,7 +36,7 @@ const ASKING: Seconds = Seconds(10);
 #[derive(Debug, Default)]
 pub(crate) struct Sources {
     repositories: Vec<TrackedRepository>,
-    pub(crate) tracked: BTreeMap<RepositoryName, Tracked>,
+    pub(crate) tracked: BTreeMap<RepositoryName, TrackedBranch>,
     pub(crate) effective: BTreeMap<RepositoryName, Effective>,
     pub(crate) rendered: Renderings,
     /// Why an application's files cannot be read, and of which revision. A branch that cannot be read says so itself.
@@ -49,7 +49,7 @@ impl Sources {
             .iter()
             .map(|repository| repository.name.clone());
         Self {
-            tracked: names.map(|name| (name, Tracked::default())).collect(),
+            tracked: names.map(|name| (name, TrackedBranch::default())).collect(),
             repositories,
             ..Self::default()
         }
@@ -64,7 +64,7 @@ impl Sources {
 
     /// Whether the last attempt to read failed for no repository and no application.
     pub(crate) fn are_readable(&self) -> bool {
-        let is_read = |tracked: &Tracked| tracked.unreadable.is_none();
+        let is_read = |tracked: &TrackedBranch| tracked.unreadable.is_none();
         self.unreadable_files.is_empty() && self.tracked.values().all(is_read)
     }
 
@@ -155,19 +155,22 @@ impl Sources {
     /// Why nobody knows which cluster a name is for.
     pub(crate) fn ambiguous_cluster(&self, cluster: &ClusterName) -> Option<String> {
         let named = self.credentials_of(cluster);
-        let told =
+        let described =
             |(credentials, repository)| format!("`{credentials}` in the repository {repository}");
-        let told: Vec<_> = named.into_iter().map(told).collect();
-        (told.len() > 1).then(|| {
+        let described: Vec<_> = named.into_iter().map(described).collect();
+        (described.len() > 1).then(|| {
             format!(
                 "{cluster} has the credentials {}: give one of them another name, or both the same credentials",
-                told.join(" and ")
+                described.join(" and ")
             )
         })
     }
 
     pub(crate) fn is_configuration_broken(&self, repository: &RepositoryName) -> bool {
-        !self.tracked.get(repository).is_some_and(Tracked::is_valid)
+        !self
+            .tracked
+            .get(repository)
+            .is_some_and(TrackedBranch::is_valid)
     }
 
     /// The application that looks after the nodes of each cluster. If two have the duty, neither does.

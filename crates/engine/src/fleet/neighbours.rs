@@ -18,7 +18,7 @@ impl Sources {
         all.filter(|it| it.name != target.application && it.clusters.contains(&target.cluster))
     }
 
-    /// What they ask for, for one look at the target.
+    /// What they ask for, for one reconcile of the target.
     pub(crate) fn others<'a>(
         &'a self,
         state: &'a MemberState,
@@ -33,25 +33,27 @@ impl Sources {
     }
 
     /// What is known of an application's files at the head.
-    fn asked(&self, state: &MemberState, application: &Application) -> Asked<'_> {
+    fn asked(&self, state: &MemberState, application: &Application) -> NeighbourFiles<'_> {
         let Some(tracked) = self.read_head(state, &application.repository) else {
-            return Asked::NotRead;
+            return NeighbourFiles::NotRead;
         };
         let Some(tree) = tracked.tree(application) else {
-            return Asked::Nothing;
+            return NeighbourFiles::Nothing;
         };
         if let Some(unclear) = self.rendered.known(application, tree) {
-            return Asked::Known(unclear);
+            return NeighbourFiles::Known(unclear);
         }
         match self.rendered.failed.get(&application.name) {
-            Some((at, reason)) if tracked.revision() == Some(at) => Asked::Unreadable(reason),
-            _ => Asked::NotRead,
+            Some((at, reason)) if tracked.revision() == Some(at) => {
+                NeighbourFiles::Unreadable(reason)
+            }
+            _ => NeighbourFiles::NotRead,
         }
     }
 }
 
 /// What is known of an application's files.
-enum Asked<'a> {
+enum NeighbourFiles<'a> {
     /// All of them, and words of those with errors.
     Known(&'a BTreeSet<String>),
     /// It has no folder.
@@ -60,28 +62,37 @@ enum Asked<'a> {
     NotRead,
 }
 
-/// The other applications for one look at a target.
+/// The other applications for one reconcile of a target.
 pub(crate) struct Others<'a> {
     state: &'a MemberState,
     sources: &'a Sources,
     target: &'a TargetKey,
-    known: OnceCell<Vec<(&'a ApplicationName, Asked<'a>)>>,
+    known: OnceCell<Vec<(&'a ApplicationName, NeighbourFiles<'a>)>>,
 }
 
 impl Others<'_> {
-    fn claim_of(&self, name: &ApplicationName, asked: &Asked<'_>, key: &ObjectKey) -> Claim {
+    fn claim_of(
+        &self,
+        name: &ApplicationName,
+        asked: &NeighbourFiles<'_>,
+        key: &ObjectKey,
+    ) -> Claim {
         let maybe = |why: String| Claim::Maybe {
             by: name.to_string(),
             why,
         };
         match asked {
-            Asked::Known(_) if self.sources.rendered.asks(name, key) => Claim::By(name.to_string()),
-            Asked::Known(unclear) if unclear.contains(&key.name) => {
+            NeighbourFiles::Known(_) if self.sources.rendered.asks(name, key) => {
+                Claim::By(name.to_string())
+            }
+            NeighbourFiles::Known(unclear) if unclear.contains(&key.name) => {
                 maybe("a file with errors names it".to_owned())
             }
-            Asked::Known(_) | Asked::Nothing => Claim::Nobody,
-            Asked::Unreadable(reason) => maybe(format!("its files cannot be read: {reason}")),
-            Asked::NotRead => Claim::NotRead,
+            NeighbourFiles::Known(_) | NeighbourFiles::Nothing => Claim::Nobody,
+            NeighbourFiles::Unreadable(reason) => {
+                maybe(format!("its files cannot be read: {reason}"))
+            }
+            NeighbourFiles::NotRead => Claim::NotRead,
         }
     }
 }

@@ -1,8 +1,8 @@
 //! What is read from Git: asked for as heads move on, and taken in.
 
 use super::Sources;
-use super::renderings::Asked;
-use super::source::{Rendered, Tracked};
+use super::renderings::Claimed;
+use super::source::{Rendered, TrackedBranch};
 use crate::{Bug, Effect, MemberState, Outbox, READ_AGAIN_MS, TrackedRepository};
 use regraft_model::git::Snapshot;
 use regraft_model::{
@@ -28,8 +28,11 @@ impl Sources {
                 continue;
             };
             let revision = head.revision.clone();
-            let read = self.tracked.get(&repository).and_then(Tracked::revision);
-            if read != Some(&revision) && out.may_ask(now, format!("load/{repository}")) {
+            let read = self
+                .tracked
+                .get(&repository)
+                .and_then(TrackedBranch::revision);
+            if read != Some(&revision) && out.may_request(now, format!("load/{repository}")) {
                 let recorded = state.configurations.get(&repository);
                 let recorded = recorded.map(|it| it.fleet.applications.values().cloned());
                 out.push(Effect::Load {
@@ -84,7 +87,7 @@ impl Sources {
         &self,
         state: &MemberState,
         repository: &RepositoryName,
-    ) -> Option<&Tracked> {
+    ) -> Option<&TrackedBranch> {
         let head = state.heads.get(repository)?;
         let tracked = self.tracked.get(repository)?;
         (tracked.revision() == Some(&head.revision)).then_some(tracked)
@@ -131,7 +134,7 @@ impl Sources {
             return;
         };
         let application = Box::new(application.clone());
-        if out.may_ask(now, format!("read/{name}")) {
+        if out.may_request(now, format!("read/{name}")) {
             out.push(Effect::Read {
                 application,
                 revision,
@@ -243,7 +246,7 @@ impl Sources {
                     }
                     self.rendered.insert(name.clone(), rendered);
                 } else {
-                    let asked = Asked::new(&application, tree, &files);
+                    let asked = Claimed::new(&application, tree, &files);
                     self.rendered.note(name.clone(), asked);
                 }
             }
@@ -262,6 +265,6 @@ impl Sources {
         out.queue.neighbour_read(name);
         out.queue.add_application(state, name);
         out.queue.incidents = true;
-        out.queue.soon = true;
+        out.queue.resync_soon = true;
     }
 }

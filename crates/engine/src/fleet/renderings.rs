@@ -18,7 +18,7 @@ pub(crate) struct Renderings {
     /// The builds of charts that read their release or their cluster. They leave with the application's own entry.
     by_target: BTreeMap<ApplicationName, BTreeMap<ClusterName, TargetBuild>>,
     /// Of applications that only other members work on.
-    elsewhere: BTreeMap<ApplicationName, Asked>,
+    elsewhere: BTreeMap<ApplicationName, Claimed>,
     /// Who asks for an object: whatever labels the live one has, it concerns them.
     wanted_by: BTreeMap<ObjectKey, BTreeSet<ApplicationName>>,
     /// Applications of other members that cannot be read: at which revision, and why.
@@ -36,14 +36,14 @@ pub(crate) struct TargetBuild {
 
 /// What an application asks for, without what that is.
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub(crate) struct Claimed {
     tree: TreeId,
     application: Application,
     keys: BTreeSet<ObjectKey>,
     unclear: BTreeSet<String>,
 }
 
-impl Asked {
+impl Claimed {
     pub(crate) fn new(application: &Application, tree: TreeId, files: &SourceTree) -> Self {
         let rendered = manifests(application, files);
         let objects = rendered.objects.iter();
@@ -152,7 +152,7 @@ impl Renderings {
     }
 
     /// Takes in what an application of another member asks for.
-    pub(crate) fn note(&mut self, name: ApplicationName, asked: Asked) {
+    pub(crate) fn note(&mut self, name: ApplicationName, asked: Claimed) {
         self.remove(&name);
         self.index(&name, asked.keys.iter().cloned());
         self.elsewhere.insert(name, asked);

@@ -23,7 +23,7 @@ const MAX_UNSET_NAMED: usize = 10;
 
 /// One tracked branch.
 #[derive(Debug, Default)]
-pub(crate) struct Tracked {
+pub(crate) struct TrackedBranch {
     /// The snapshot of the newest revision that could be read.
     pub(crate) snapshot: Option<Snapshot>,
     /// What its configuration says, valid or not.
@@ -44,10 +44,10 @@ pub(crate) struct Tracked {
     /// The log index that was applied when it was last asked.
     pub(crate) asked_with: u64,
     /// The tip it told last, and the log index that was applied when it was asked for that.
-    pub(crate) told: Option<(u64, Revision)>,
+    pub(crate) remote_tip: Option<(u64, Revision)>,
 }
 
-impl Tracked {
+impl TrackedBranch {
     pub(crate) fn take(&mut self, repository: &RepositoryName, snapshot: Snapshot) {
         let (known, new) = (
             self.snapshot.as_ref().map(|it| &it.config),
@@ -346,7 +346,7 @@ pub(crate) enum InGit<'a> {
     Unclear,
 }
 
-impl Tracked {
+impl TrackedBranch {
     /// An operation as the revision that was read has it.
     pub(crate) fn operation(&self, name: &str) -> InGit<'_> {
         match self.parsed.operations.get(name) {

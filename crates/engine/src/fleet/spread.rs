@@ -86,7 +86,7 @@ fn grants(
     grants.collect()
 }
 
-/// Half of what the busiest has more than the idlest: the next look evens out the rest.
+/// Half of what the busiest has more than the idlest: the next resync evens out the rest.
 fn even_out(
     state: &MemberState,
     mut housed: Vec<(&TargetKey, MemberId)>,

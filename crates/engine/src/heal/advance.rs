@@ -1,4 +1,4 @@
-//! Proposes the next step of an incident, and tells people about it.
+//! Proposes the next step of an incident, and notifies people about it.
 
 use super::review::{APPROVAL_BLOCKED, proceeds};
 use super::{can_page, intent, is_blocked, ladder, operation, propose};
@@ -8,7 +8,7 @@ use regraft_model::{Incident, Mode, SignalClass};
 use regraft_remedy::STORM_HOLD;
 use regraft_state::command::{Command, Transition};
 
-/// Proposes a transition, and tells people when it is the end or when it waits for their word.
+/// Proposes a transition, and notifies people when it is the end or when it waits for their word.
 pub(crate) fn advance(
     facts: Facts<'_>,
     incident: &Incident,
@@ -23,9 +23,9 @@ pub(crate) fn advance(
     } = &mut transition
     {
         let standing = ladder::not_taken_back(incident).into_iter();
-        for told in standing.chain(facts.metrics.explain(facts.sources, facts.now, incident)) {
+        for text in standing.chain(facts.metrics.explain(facts.sources, facts.now, incident)) {
             message.push_str("; ");
-            message.push_str(&told);
+            message.push_str(&text);
         }
     }
     let is_quiet = incident.class.signal().is_some_and(SignalClass::is_quiet);
@@ -42,8 +42,8 @@ pub(crate) fn advance(
             (OutcomeKind::Unverified, _) => Level::Warning,
             _ => Level::Info,
         };
-        let told = format!("{outcome}: {message}");
-        out.log(level, incident.id.as_str(), told);
+        let text = format!("{outcome}: {message}");
+        out.log(level, incident.id.as_str(), text);
     }
     if let Transition::Propose {
         plan,
@@ -52,12 +52,12 @@ pub(crate) fn advance(
         ..
     } = &transition
     {
-        let mut told = propose::told(incident, plan, pushed_to, *deadline);
+        let mut text = propose::announcement(incident, plan, pushed_to, *deadline);
         if proceeds(facts.state, facts.sources, incident, plan) {
-            told.push_str("; without an answer, regraft then commits it");
+            text.push_str("; without an answer, regraft then commits it");
         }
         let level = if is_quiet { Level::Info } else { Level::Page };
-        out.log(level, incident.id.as_str(), told);
+        out.log(level, incident.id.as_str(), text);
     }
     page_if_blocked(facts.sources, incident, &transition, out);
     compat::downgrade_outcome(facts.state, &mut transition);

@@ -105,7 +105,7 @@ fn fault_of(facts: Facts<'_>, incident: &Incident, cluster: &ClusterName) -> Opt
         member: assignment.member,
         fence: assignment.fence,
         // Only a new incident takes it. The old deadline may be over, and would page at once.
-        deadline: facts.now.plus(super::patience(policy)),
+        deadline: facts.now.plus(super::open_timeout(policy)),
     })
 }
 

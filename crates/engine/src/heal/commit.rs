@@ -8,7 +8,7 @@ use super::advance::advance;
 use super::decide::frozen;
 use super::propose::proposal_branch;
 use super::review::review_deadline;
-use super::signals::still_says;
+use super::signals::is_still_firing;
 use super::{
     COMMIT_FORGOTTEN_MS, Remediation, Step, TRY_AGAIN_MS, end, intent, verify_deadline, wait,
     waiting_step,
@@ -33,8 +33,8 @@ const MAX_DECLINED: u32 = 3;
 const DECLINED_AGAIN_MS: i64 = 5000;
 /// How often the pause after a push that failed doubles: a remote that is down for long is asked every 16 s.
 const MAX_DOUBLINGS: u32 = 4;
-/// Pushes that fail in a row before people are told in the incident what stands in the way.
-const TOLD_AFTER: u32 = 3;
+/// Pushes that fail in a row before people are notified in the incident what stands in the way.
+const REPORT_AFTER: u32 = 3;
 /// A new leader gives the targets of a dead member to others within this time.
 const REPORTS_FOLLOW_MS: u64 = SILENT_MS + 2000;
 /// Reason of the step that says that the server takes no push of an incident to the tracked branch.
@@ -60,7 +60,7 @@ impl Remediation {
             let message = format!("the lock is not free: {}", refusal.message);
             return Some(replan(message));
         }
-        if let Some(reason) = step.hands_off() {
+        if let Some(reason) = step.abort_reason() {
             return Some(replan(reason));
         }
         if step.awaits_reports() {
@@ -93,15 +93,15 @@ impl Remediation {
             );
             return Some(replan(message));
         }
-        let keeping = self.keep_lock(step, &lock);
+        let lease_state = self.renew_lease(step, &lock);
         if let Some(refusal) = self.take_refusal() {
             let message = format!("the lock was lost: {}", refusal.message);
             return Some(replan(message));
         }
-        match keeping {
-            Keeping::Held => {}
-            Keeping::Renewing => return None,
-            Keeping::ClocksDiffer => {
+        match lease_state {
+            LeaseState::Held => {}
+            LeaseState::Renewing => return None,
+            LeaseState::ClocksDiffer => {
                 let message = format!(
                     "by the clock of member {} the lock is over though it was renewed just now: its clock and the leader's \
                      are too far apart; set both by NTP",
@@ -112,7 +112,7 @@ impl Remediation {
         }
         // What is on its way to the remote cannot be called back; what is not yet must not leave.
         if !self.is_committing(step.now)
-            && let Some(reason) = step.hands_off()
+            && let Some(reason) = step.abort_reason()
         {
             return Some(replan(reason));
         }
@@ -183,7 +183,7 @@ impl Remediation {
         if matches!(outcome, CommitOutcome::AlreadyThere(_)) {
             out.prevented(InvariantId::I11);
         }
-        out.queue.everything = true;
+        out.queue.resync = true;
         let transition = self.after_commit(facts, incident, plan, outcome, out)?;
         let is_committed = matches!(transition, Transition::Commit { .. });
         advance(facts, incident, transition, out);
@@ -259,25 +259,25 @@ impl Remediation {
                 let pause = TRY_AGAIN_MS << pushes.failed.min(MAX_DOUBLINGS);
                 self.commit_again = Timestamp(now.0 + pause);
                 pushes.failed += 1;
-                let is_told = pushes.failed == TOLD_AFTER;
-                let told = format!("commit: {reason}");
-                out.log(Level::Warning, incident.id.as_str(), told);
+                let is_reported = pushes.failed == REPORT_AFTER;
+                let warning = format!("commit: {reason}");
+                out.log(Level::Warning, incident.id.as_str(), warning);
                 let message = format!("the push to {branch} to go through: {reason}");
-                return is_told.then(|| noted("Waiting", message));
+                return is_reported.then(|| noted("Waiting", message));
             }
             _ => return None,
         };
         // The reason may be regraft's own, such as a missing signing key.
-        let told = format!("regraft cannot push to {branch}: {reason}");
-        out.log(Level::Warning, incident.id.as_str(), told.clone());
+        let warning = format!("regraft cannot push to {branch}: {reason}");
+        out.log(Level::Warning, incident.id.as_str(), warning.clone());
         let is_tracked = branch == incident.branch;
         match incident.phase {
             _ if !is_final => None,
             // Recorded before the lock is given back: whoever goes on with the incident does not begin anew.
-            Phase::Locked if is_tracked => Some(noted(PUSH_REFUSED, told)),
+            Phase::Locked if is_tracked => Some(noted(PUSH_REFUSED, warning)),
             Phase::Open if !is_tracked => {
                 let message = format!(
-                    "{told}; allow regraft's user to push, or commit the repair that `regraft describe incident {}` shows",
+                    "{warning}; allow regraft's user to push, or commit the repair that `regraft describe incident {}` shows",
                     incident.id
                 );
                 Some(end(OutcomeKind::Escalated, message, incident.blamed()))
@@ -294,22 +294,22 @@ impl Remediation {
     }
 
     /// Renews the lock in good time.
-    pub(super) fn keep_lock(&mut self, step: &mut Step<'_>, lock: &Lock) -> Keeping {
+    pub(super) fn renew_lease(&mut self, step: &mut Step<'_>, lock: &Lock) -> LeaseState {
         let (now, incident) = (step.now, step.incident);
         let lease = step.application.policy.lock_lease;
         let left = lock.expires_at.0.saturating_sub(now.0);
         if left > lease.as_millis() / 2 {
-            return Keeping::Held;
+            return LeaseState::Held;
         }
         let holds = left > CONFIRMED_MS;
         // The lease goes by the leader's clock: where this one is ahead, what was just renewed looks half over.
         let just_asked = |at: Timestamp| now.millis_since(at) < lease.as_millis() / 3;
         match self.renewed {
-            Some((at, _)) if just_asked(at) && holds => return Keeping::Held,
+            Some((at, _)) if just_asked(at) && holds => return LeaseState::Held,
             Some((at, until)) if just_asked(at) && until < lock.expires_at => {
-                return Keeping::ClocksDiffer;
+                return LeaseState::ClocksDiffer;
             }
-            Some((at, _)) if just_asked(at) => return Keeping::Renewing,
+            Some((at, _)) if just_asked(at) => return LeaseState::Renewing,
             _ => self.renewed = Some((now, lock.expires_at)),
         }
         let command = Command::Renew {
@@ -320,8 +320,8 @@ impl Remediation {
         let intent = Intent::Renew(incident.id.clone());
         step.out.propose(now, intent, command);
         match holds {
-            true => Keeping::Held,
-            false => Keeping::Renewing,
+            true => LeaseState::Held,
+            false => LeaseState::Renewing,
         }
     }
 }
@@ -337,7 +337,7 @@ impl Step<'_> {
 
     /// Why a plan that passed every guard must not be carried out any more: guards are about a moment, and a storm or a
     /// person may come between the plan and its commit (I10).
-    fn hands_off(&mut self) -> Option<String> {
+    fn abort_reason(&mut self) -> Option<String> {
         let application = self.application;
         if application.suspend {
             return Some("suspended in its configuration".to_owned());
@@ -368,7 +368,7 @@ impl Step<'_> {
             .signal()
             .filter(|_| owed(self.incident).is_none());
         if signal.is_some_and(|class| {
-            still_says(self.state, self.now, self.incident, class) != Some(true)
+            is_still_firing(self.state, self.now, self.incident, class) != Some(true)
         }) {
             self.out.prevented(InvariantId::I7);
             return Some("its metrics do not show it any more".to_owned());
@@ -405,9 +405,9 @@ fn searched_from(incident: &Incident, plan: &Plan) -> Revision {
     }
 }
 
-/// Whether a lock can be relied on right now.
+/// Whether the lease of a lock holds right now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Keeping {
+pub(super) enum LeaseState {
     Held,
     Renewing,
     /// It was renewed just now, and by this member's clock it is over all the same.

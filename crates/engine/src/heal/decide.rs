@@ -28,7 +28,7 @@ impl Remediation {
         let looks_back = self.before_leak(step).is_some();
         if looks_back && self.no_history.take().is_some() {
             // A restart needs no history.
-            self.is_far = true;
+            self.history_too_long = true;
         }
         if let Some(message) = self.no_history.take() {
             if is_approval_pending(incident) {
@@ -274,7 +274,7 @@ impl Step<'_> {
             let deployed = Deployed::of(status);
             let well_since = recovered_since(findings, status).filter(|_| deployed.is_complete());
             if now < well_since?.plus(application.policy.confirm_for)
-                || !answers_well(incident, cluster, status)
+                || !is_regression_over(incident, cluster, status)
             {
                 return None;
             }
@@ -352,7 +352,7 @@ pub(super) fn frozen(
 }
 
 /// Whether metrics say that what they showed is over; true of what they did not show. Nobody can tell without them.
-pub(super) fn answers_well(
+pub(super) fn is_regression_over(
     incident: &Incident,
     cluster: &ClusterName,
     status: &TargetStatus,

@@ -4,7 +4,7 @@
 //! attempt, so another member goes on at the same rung. A value goes back only on fresh evidence. A commit that takes a rung back
 //! needs no verification: once it is applied, the next rung follows.
 
-use super::{Step, end, patience};
+use super::{Step, end, open_timeout};
 use crate::assess::well_since_for;
 use crate::deployed::Deployed;
 use regraft_detect::Swings;
@@ -223,6 +223,6 @@ pub(super) fn climb(step: &Step<'_>, why: &str) -> Transition {
     Transition::Climb {
         revision,
         result,
-        deadline: step.now.plus(patience(&step.application.policy)),
+        deadline: step.now.plus(open_timeout(&step.application.policy)),
     }
 }

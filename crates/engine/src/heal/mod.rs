@@ -31,7 +31,7 @@ use crate::alerts::Alertmanager;
 use crate::experiments::experiment_of;
 use crate::{Cache, Facts, Intent, MemberState, Outbox, Sources};
 use advance::advance;
-use operation::look_for_undone_operations;
+use operation::detect_undone_operations;
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::{History, HistoryError};
 use regraft_model::incident::OutcomeKind;
@@ -43,7 +43,7 @@ use regraft_model::{
 use regraft_state::command::{Rejection, RejectionReason, Transition};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use verify::look_for_vetoes;
+use verify::detect_vetoes;
 
 /// Pause before something is tried again that was refused, or of whose outcome nothing certain is known.
 const TRY_AGAIN_MS: i64 = 1000;
@@ -81,7 +81,7 @@ pub(crate) struct Remediation {
     /// Why the history can never be read: a person has to look.
     no_history: Option<String>,
     /// What brought a leak is too far away in the history.
-    is_far: bool,
+    history_too_long: bool,
     /// The tree that our commit made of the application.
     repaired: Option<TreeId>,
     tried: trial::Tried,
@@ -122,8 +122,8 @@ impl Healer {
         for incident in mine {
             self.step_incident(facts, incident, out);
         }
-        look_for_vetoes(facts, out);
-        look_for_undone_operations(facts, out);
+        detect_vetoes(facts, out);
+        detect_undone_operations(facts, out);
     }
 
     pub(crate) fn remediation(&mut self, id: &IncidentId) -> Option<&mut Remediation> {
@@ -160,7 +160,7 @@ impl Healer {
             out,
         };
         if let Some(transition) = remediation.step(step) {
-            let transition = remediation.keep_score(step, transition);
+            let transition = remediation.record_outcome(step, transition);
             advance(facts, incident, transition, out);
         }
     }
@@ -196,7 +196,7 @@ impl Remediation {
                 self.no_history = Some(message);
             }
         }
-        out.queue.everything = true;
+        out.queue.resync = true;
     }
 
     /// Remembers a refusal that a step has to react to.
@@ -221,7 +221,7 @@ impl Remediation {
         if now > silence::deadline(incident, &application.policy) && !step.awaits_forge() {
             let next = step.rung_timed_out();
             let next = next.or_else(|| step.review_timed_out());
-            return Some(next.unwrap_or_else(|| give_up(incident)));
+            return Some(next.unwrap_or_else(|| time_out(incident)));
         }
         if self.settles_lost_push(step) {
             return None;
@@ -238,7 +238,7 @@ impl Remediation {
             Phase::Proposed => incident.class.signal().is_some(),
             Phase::Locked | Phase::Committed | Phase::Ended => false,
         };
-        if can_pass && let Some(over) = self.without_us(step) {
+        if can_pass && let Some(over) = self.resolved_without_repair(step) {
             return self.unless_pushed(step, over);
         }
         if let ControlFlow::Break(noted) = step.release_after_storm() {
@@ -257,8 +257,8 @@ impl Remediation {
         }
     }
 
-    /// Whether what an incident is about is over without us.
-    fn without_us(&mut self, step: &Step<'_>) -> Option<Transition> {
+    /// The end of an incident that has resolved without a repair.
+    fn resolved_without_repair(&mut self, step: &Step<'_>) -> Option<Transition> {
         match step.incident.class.signal() {
             // A rung that did not help goes back, even if the signal has ended since.
             Some(_) if regraft_remedy::owed(step.incident).is_some() => None,
@@ -308,12 +308,12 @@ fn can_page(incident: &Incident) -> bool {
 }
 
 /// How long an incident may be open without a plan.
-fn patience(policy: &Policy) -> Seconds {
+fn open_timeout(policy: &Policy) -> Seconds {
     Seconds(policy.rollout_wait.0.saturating_mul(OPEN_DEADLINE_FACTOR))
 }
 
 /// The end of an incident whose deadline passed.
-fn give_up(incident: &Incident) -> Transition {
+fn time_out(incident: &Incident) -> Transition {
     let message = match incident.waits_for.as_str() {
         "" => format!("its deadline in phase {} passed", incident.phase),
         waits_for => format!("its deadline passed; it waited: {waits_for}"),

@@ -2,7 +2,7 @@
 //!
 //! Guarantees: one fault is one incident. A fault that was left to people opens none until it has ended or changed.
 
-use super::{Healer, patience};
+use super::{Healer, open_timeout};
 use crate::deployed::Deployed;
 use crate::{Facts, Intent, MemberState, Outbox};
 use regraft_model::finding::{Change, TargetStatus};
@@ -42,7 +42,7 @@ impl Healer {
         let Some(head) = facts.state.heads.get(&application.repository) else {
             return;
         };
-        let patience = patience(&application.policy);
+        let patience = open_timeout(&application.policy);
         let mut fault = Fault {
             application: name.clone(),
             repository: application.repository.clone(),
@@ -63,7 +63,7 @@ impl Healer {
     }
 }
 
-/// Whether people were told of what fails, and it neither worked nor changed since: one fault is one incident.
+/// Whether people were notified of what fails, and it neither worked nor changed since: one fault is one incident.
 fn is_known_fault(state: &MemberState, status: &TargetStatus, tree: &TreeId) -> bool {
     let name = &status.key.application;
     let closed = state.closed.get(&(name.clone(), tree.clone()));
@@ -116,8 +116,8 @@ fn was_about(incident: &Incident, finding: &Finding) -> bool {
         .filter(|_| incident.committed.is_some());
     let restored =
         restored.and_then(|plan| plan.undoes().restored_inputs.get(&workload.to_string()));
-    let mut told = incident.targets.values().flatten();
+    let mut reported = incident.targets.values().flatten();
     !finding.inputs.is_empty()
         && (restored == Some(&finding.inputs)
-            || told.any(|it| it.symptom.workload == *workload && it.inputs == finding.inputs))
+            || reported.any(|it| it.symptom.workload == *workload && it.inputs == finding.inputs))
 }

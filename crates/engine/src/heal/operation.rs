@@ -5,7 +5,7 @@
 
 mod veto;
 
-pub(crate) use veto::{look_for_undone_operations, record_veto, removals};
+pub(crate) use veto::{detect_undone_operations, record_veto, removals};
 
 use super::commit::noted;
 use super::ladder::{climb, is_step_back};
@@ -25,7 +25,7 @@ use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
 /// Shortest pause between two steps that tell how far an operation has come: an incident keeps a hundred steps.
-const RETELL: Seconds = Seconds(30);
+const PROGRESS_INTERVAL: Seconds = Seconds(30);
 /// By default a kubelet reports pressure for five minutes after its end (`evictionPressureTransitionPeriod`). One more minute
 /// covers its measurements and its status updates.
 const PRESSURE_LINGERS: Seconds = Seconds(6 * 60);
@@ -139,7 +139,7 @@ impl Remediation {
 
 impl Step<'_> {
     fn carried_out(&self, plan: &Plan, operation: &Operation) -> Option<Transition> {
-        let (mut done_at, mut told) = (None, Vec::new());
+        let (mut done_at, mut results) = (None, Vec::new());
         let mut waits_for = None;
         for (cluster, progress) in self.progress_of(&operation.name) {
             let Some(progress) = progress else {
@@ -157,7 +157,7 @@ impl Step<'_> {
                 }
                 Stage::Done => {
                     done_at = done_at.max(Some(progress.since));
-                    told.push(message);
+                    results.push(message);
                 }
             }
         }
@@ -171,7 +171,11 @@ impl Step<'_> {
                 format!("`verifyFor` to pass after operation {}", operation.name),
             );
         }
-        let verified = format!("operation {} is done; {}", operation.name, told.join("; "));
+        let verified = format!(
+            "operation {} is done; {}",
+            operation.name,
+            results.join("; ")
+        );
         let next = self.after_repair(plan, verified)?;
         let may_linger = self.incident.class.signal() == Some(SignalClass::NodePressure)
             && self.now < done_at?.plus(PRESSURE_LINGERS);
@@ -244,7 +248,7 @@ fn made_by(plan: &Plan, history: &History) -> Option<Revision> {
 
 fn waiting(step: &Step<'_>, message: String) -> Option<Transition> {
     let incident = step.incident;
-    let told_at = incident.steps.last().map(|it| it.at).unwrap_or_default();
-    let is_due = incident.waits_for.is_empty() || step.now >= told_at.plus(RETELL);
+    let reported_at = incident.steps.last().map(|it| it.at).unwrap_or_default();
+    let is_due = incident.waits_for.is_empty() || step.now >= reported_at.plus(PROGRESS_INTERVAL);
     (is_due && incident.waits_for != message).then(|| noted("Waiting", message))
 }

@@ -43,7 +43,7 @@ impl Remediation {
                 return Some(end(OutcomeKind::Superseded, message, vec![]));
             }
         }
-        if let Some(over) = self.without_us(step) {
+        if let Some(over) = self.resolved_without_repair(step) {
             return Some(over);
         }
         if let Some(refusal) = refusal_of(incident) {
@@ -174,8 +174,8 @@ pub(super) fn proposal_branch(plan: &Plan) -> BranchName {
     BranchName(format!("{PROPOSAL_BRANCHES}{}", plan.id))
 }
 
-/// What a person is told of a proposal.
-pub(super) fn told(
+/// The message that announces a proposal.
+pub(super) fn announcement(
     incident: &Incident,
     plan: &Plan,
     pushed_to: &BranchName,

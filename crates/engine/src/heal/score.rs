@@ -3,7 +3,7 @@
 //! Guarantees: neither changes a decision. A committed repair of a signal gets a note, because versions before format 4 called
 //! it Verified without a check.
 
-use super::signals::still_says;
+use super::signals::is_still_firing;
 use super::{Remediation, Step};
 use crate::{Effect, Feature};
 use regraft_model::git::History;
@@ -14,7 +14,7 @@ use regraft_state::command::{Note, Transition};
 
 impl Remediation {
     /// The transition, or the note that has to come before it.
-    pub(super) fn keep_score(&self, step: &mut Step<'_>, transition: Transition) -> Transition {
+    pub(super) fn record_outcome(&self, step: &mut Step<'_>, transition: Transition) -> Transition {
         if let Some(record) = self.record(step, &transition) {
             step.out.push(Effect::Record(Box::new(record)));
         }
@@ -94,7 +94,7 @@ impl Step<'_> {
     fn is_untouched(&self) -> bool {
         let incident = self.incident;
         incident.class.signal().is_none_or(|class| {
-            still_says(self.state, self.now, incident, class) == Some(false)
+            is_still_firing(self.state, self.now, incident, class) == Some(false)
                 && self.head_tree().as_ref() == Some(&incident.suspect_tree)
         })
     }

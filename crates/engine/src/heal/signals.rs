@@ -36,9 +36,9 @@ impl Healer {
         };
         let branch = head.branch.clone();
         for &class in SignalClass::ALL {
-            let told = status.signals_of(class).into_iter().flatten();
-            let told = told.filter(|signal| is_due(facts.now, signal));
-            let signals: Vec<Signal> = told.cloned().collect();
+            let reported = status.signals_of(class).into_iter().flatten();
+            let reported = reported.filter(|signal| is_due(facts.now, signal));
+            let signals: Vec<Signal> = reported.cloned().collect();
             let scaling = &application.policy.scaling;
             let can_wait = match class {
                 SignalClass::Surge
@@ -54,7 +54,7 @@ impl Healer {
             if signals.is_empty() || can_wait || is_known(facts.state, status, class, &signals) {
                 continue;
             }
-            let patience = super::patience(&application.policy);
+            let patience = super::open_timeout(&application.policy);
             let mut fault = Fault {
                 application: name.clone(),
                 repository: application.repository.clone(),
@@ -82,7 +82,7 @@ impl Remediation {
         let (incident, application) = (step.incident, step.application);
 
         let is_leak = incident.class.signal() == Some(SignalClass::Leak);
-        if !is_leak || self.is_far {
+        if !is_leak || self.history_too_long {
             return None;
         }
         let fleet = step.fleet()?;
@@ -96,7 +96,7 @@ impl Remediation {
     pub(super) fn passed(&mut self, step: &Step<'_>, class: SignalClass) -> Option<Transition> {
         let Step { now, incident, .. } = *step;
         // Where nobody can tell, it may hold.
-        let holds = still_says(step.state, now, incident, class) != Some(false);
+        let holds = is_still_firing(step.state, now, incident, class) != Some(false);
         if holds {
             self.calm_since = None;
             return None;
@@ -142,16 +142,16 @@ fn is_over_everywhere(state: &MemberState, status: &TargetStatus, class: SignalC
         .map(|it| &it.target);
     let mut others = all.filter(|it| **it != status.key);
     others.all(|target| {
-        let told = state.statuses.get(target);
-        told.is_some_and(|told| {
-            let mut signals = told.signals.iter().flatten();
-            Deployed::of(told).phase != DeployPhase::Suspended
-                && (told.signals.is_none() || signals.any(|it| it.says(class)))
+        let reported = state.statuses.get(target);
+        reported.is_some_and(|reported| {
+            let mut signals = reported.signals.iter().flatten();
+            Deployed::of(reported).phase != DeployPhase::Suspended
+                && (reported.signals.is_none() || signals.any(|it| it.says(class)))
         })
     })
 }
 
-/// Whether an incident is open for it here, or people were told and it never stopped since.
+/// Whether an incident is open for it here, or people were notified and it never stopped since.
 fn is_known(
     state: &MemberState,
     status: &TargetStatus,
@@ -167,13 +167,14 @@ fn is_known(
         incident.signals.contains_key(&status.key.cluster) || incident.committed.is_some()
     };
     // The target itself knows which operations regraft has left to people.
-    let may_be_told = class != SignalClass::OperationOver;
-    let is_told = |signal: &Signal| may_be_told && ended.iter().any(|it| has_told(it, signal));
-    open.iter().any(is_in_hand) || signals.iter().all(is_told)
+    let may_be_reported = class != SignalClass::OperationOver;
+    let is_reported =
+        |signal: &Signal| may_be_reported && ended.iter().any(|it| was_escalated(it, signal));
+    open.iter().any(is_in_hand) || signals.iter().all(is_reported)
 }
 
 /// Whether metrics still say what opened an incident; none where nobody can tell.
-pub(super) fn still_says(
+pub(super) fn is_still_firing(
     state: &MemberState,
     now: Timestamp,
     incident: &Incident,
@@ -222,7 +223,7 @@ pub(super) fn is_taken_back(
 }
 
 /// Whether an incident that ended left a signal to people. One with a plan was about the workload of that plan.
-fn has_told(ended: &Incident, signal: &Signal) -> bool {
+fn was_escalated(ended: &Incident, signal: &Signal) -> bool {
     let outcome = ended.outcome.as_ref().map(|outcome| outcome.kind);
     // A person's commit that answers it takes a moment to show.
     let is_left = matches!(

@@ -5,7 +5,7 @@
 //! people have silenced every failing cluster, and for [`SILENCED_MAX`] at most (I8). Any other hold keeps a repair back, but
 //! delays no page.
 
-use super::{Step, patience, wait, waiting_step};
+use super::{Step, open_timeout, wait, waiting_step};
 use crate::alerts::{Alertmanager, Hold, HoldKind, repair_hold};
 use regraft_model::plan::Answer;
 use regraft_model::{
@@ -29,7 +29,7 @@ pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {
     let moved = newest_step(incident).and_then(|step| match incident.phase {
         Phase::Open if step.reason == SILENCED => Some(latest),
         Phase::Open | Phase::Planned | Phase::Locked if step.reason == UNSILENCED => {
-            Some(step.at.plus(patience(policy)).min(latest))
+            Some(step.at.plus(open_timeout(policy)).min(latest))
         }
         _ => None,
     });
@@ -79,8 +79,8 @@ impl Step<'_> {
         ControlFlow::Break(match self.alert_hold(plan) {
             Some(hold) if hold.kind == HoldKind::Silenced => {
                 let message = waits_for(&hold);
-                let is_news = !was_silenced || incident.waits_for != message;
-                is_news.then(|| waiting_step(SILENCED, message, vec![guard(hold, deadline)]))
+                let has_changed = !was_silenced || incident.waits_for != message;
+                has_changed.then(|| waiting_step(SILENCED, message, vec![guard(hold, deadline)]))
             }
             Some(hold) if hold.kind == HoldKind::Starting && was_silenced => None,
             _ if self.may_be_silenced() => None,

@@ -5,7 +5,7 @@
 //! an incident open for [`HELD_MAX`] at most (I8).
 
 use super::commit::noted;
-use super::{DECIDE_AGAIN_MS, Step, count_guards, end, patience, waiting_step};
+use super::{DECIDE_AGAIN_MS, Step, count_guards, end, open_timeout, waiting_step};
 use crate::{Bug, planted};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
@@ -17,7 +17,7 @@ use std::ops::ControlFlow;
 /// How long storms can keep an incident from its deadline.
 const HELD_MAX: Seconds = Seconds(7 * 24 * 3600);
 /// Longest pause before a held incident names the failing workloads anew. Each text is a step, and an incident keeps few.
-const RETELL_MAX_MS: i64 = 600_000;
+const REFRESH_MAX_MS: i64 = 600_000;
 
 impl Step<'_> {
     /// The storm that keeps an incident from its repair, if there is one.
@@ -50,7 +50,7 @@ impl Step<'_> {
         let last = incident.steps.last();
         let is_too_soon = last.is_some_and(|last| {
             let held_ms = last.at.millis_since(incident.phase_since);
-            let pause_ms = held_ms.clamp(DECIDE_AGAIN_MS, RETELL_MAX_MS);
+            let pause_ms = held_ms.clamp(DECIDE_AGAIN_MS, REFRESH_MAX_MS);
             last.reason == STORM_HOLD && self.now.millis_since(last.at) < pause_ms
         });
         if !is_held(incident) {
@@ -90,6 +90,6 @@ pub(super) fn deadline(incident: &Incident, policy: &Policy) -> Option<Timestamp
         Phase::Committed | Phase::Ended => None,
         // A proposal that came after the storm has its own time.
         Phase::Proposed if incident.approval.is_none() => None,
-        _ => Some(step.at.plus(patience(policy)).min(latest)),
+        _ => Some(step.at.plus(open_timeout(policy)).min(latest)),
     }
 }

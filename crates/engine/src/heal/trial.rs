@@ -99,6 +99,6 @@ impl Remediation {
             Err(reason) => (Timestamp(now.0 + DECIDE_AGAIN_MS), Some(reason)),
         };
         self.decide_at = now;
-        out.queue.everything = true;
+        out.queue.resync = true;
     }
 }

@@ -1,7 +1,7 @@
 //! From a commit to its end: what phase Committed does, and who undid it later (I9).
 
 use super::commit::noted;
-use super::decide::answers_well;
+use super::decide::is_regression_over;
 use super::ladder::{climb, has_next_rung, is_step_back};
 use super::operation::operation_of;
 use super::signals::is_taken_back;
@@ -29,7 +29,7 @@ impl Remediation {
         let (now, incident, application) = (step.now, step.incident, step.application);
         let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
         if let Some(lock) = step.state.locks.get(&incident.id).cloned() {
-            self.keep_lock(step, &lock);
+            self.renew_lease(step, &lock);
         }
         if operation_of(plan).is_some() {
             return self.step_operation(step, plan, committed);
@@ -43,7 +43,7 @@ impl Remediation {
             it.tree == tree && is_put_back(step.state, now, plan, incident.phase_since, it)
         });
         if (tree == incident.suspect_tree && incident.attempts.is_empty()) || is_back {
-            // A person put it back: `look_for_vetoes` says so, this is no failure of ours.
+            // A person put it back: `detect_vetoes` says so, this is no failure of ours.
             return None;
         }
         // Other commits to the application's folder do not matter while the repaired workloads run on what was restored.
@@ -150,7 +150,7 @@ impl Step<'_> {
             if !deployed.is_complete() && !is_asked {
                 return None;
             }
-            if !answers_well(incident, cluster, status) {
+            if !is_regression_over(incident, cluster, status) {
                 return None;
             }
             let well_since = well_since_for(plan, status)?;
@@ -262,7 +262,7 @@ fn is_being_read(sources: &Sources, application: &Application, tree: &TreeId) ->
 }
 
 /// Finds repairs of ours that somebody put back (I9).
-pub(super) fn look_for_vetoes(facts: Facts<'_>, out: &mut Outbox) {
+pub(super) fn detect_vetoes(facts: Facts<'_>, out: &mut Outbox) {
     if facts.state.is_planted(Bug::VetoForgotten) {
         return;
     }

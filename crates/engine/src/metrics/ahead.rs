@@ -4,7 +4,9 @@
 //! needs no metrics, and where there are some, no pods go whose load would be a surge for the others. Assumptions: the
 //! monitor says when load that was expected is over.
 
-use super::pods::{Git, Least, has_room, is_left_to_people, least, workloads};
+use super::pods::{
+    DesiredReplicas, MinReplicas, has_room, is_left_to_people, min_replicas, workloads,
+};
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_model::config::ScaleSchedule;
 use regraft_model::plan::Purpose;
@@ -18,7 +20,7 @@ const AWAITED_FOR: Seconds = Seconds(3600);
 
 /// What clocks say of a target's workloads.
 #[derive(Debug, Default)]
-pub(crate) struct Clocks {
+pub(crate) struct ScheduleSignals {
     pub(crate) signals: Vec<Signal>,
     /// The workloads whose pods go by the clock, not when their load is over.
     held: BTreeSet<ObjectKey>,
@@ -26,16 +28,16 @@ pub(crate) struct Clocks {
 
 /// What the schedules of one workload ask for together.
 #[derive(Debug, Default)]
-struct Asked {
+struct Demand {
     /// The most pods that one of them asks for, since when, and its hours for people.
     now: Option<(u32, Timestamp, String)>,
     /// When the last of the others ended.
     ended: Option<Timestamp>,
 }
 
-impl Clocks {
+impl ScheduleSignals {
     /// Whether a signal of the monitor counts.
-    pub(crate) fn let_on(&self, signal: &Signal) -> bool {
+    pub(crate) fn allows(&self, signal: &Signal) -> bool {
         // The maximum of an autoscaler is for surges only.
         let is_by_clock = match signal.class {
             SignalClass::SurgeOver => signal.autoscaler.is_none(),
@@ -45,20 +47,20 @@ impl Clocks {
     }
 }
 
-pub(crate) fn clocks(target: Target<'_>, rendered: &Rendered) -> Clocks {
-    let mut clocks = Clocks::default();
+pub(crate) fn clocks(target: Target<'_>, rendered: &Rendered) -> ScheduleSignals {
+    let mut clocks = ScheduleSignals::default();
     let schedules = &rendered.application.policy.scaling.schedules;
     let observed = target.observed;
     let (Some(observed), true) = (observed, !schedules.is_empty() || has_pods_ahead(target)) else {
         return clocks;
     };
-    let (git, autoscalers) = (Git::of(rendered), observed.autoscalers());
+    let (git, autoscalers) = (DesiredReplicas::of(rendered), observed.autoscalers());
     for key in workloads(rendered) {
-        let asked = Asked::of(schedules, key, target.now);
+        let asked = Demand::of(schedules, key, target.now);
         if asked.now.is_some() {
             clocks.held.insert(key.clone());
         }
-        let Some(least) = least(target, &git, observed, autoscalers.get(key), key) else {
+        let Some(least) = min_replicas(target, &git, observed, autoscalers.get(key), key) else {
             continue;
         };
         let is_held = least.raised.is_some_and(|it| match it.purpose {
@@ -81,7 +83,7 @@ pub(crate) fn clocks(target: Target<'_>, rendered: &Rendered) -> Clocks {
                 (!is_enough && !is_left()).then(|| {
                     let pods = counted(replicas as usize, "replica");
                     let evidence = format!("a schedule asks for {pods}: {hours}");
-                    said(
+                    load_signal(
                         SignalClass::Scheduled,
                         key,
                         &least,
@@ -122,7 +124,7 @@ fn has_pods_ahead(target: Target<'_>) -> bool {
 fn over(
     target: Target<'_>,
     key: &ObjectKey,
-    least: &Least,
+    least: &MinReplicas,
     replicas: u32,
     ended: Option<Timestamp>,
 ) -> Option<Signal> {
@@ -152,7 +154,7 @@ fn over(
     let evidence = format!("{who} asks for {pods} any more");
     let since = ended.unwrap_or_default().max(raised.at);
     let class = SignalClass::AheadOver;
-    Some(said(class, key, least, since, left, evidence))
+    Some(load_signal(class, key, least, since, left, evidence))
 }
 
 fn follows_load(target: Target<'_>) -> bool {
@@ -163,7 +165,7 @@ fn follows_load(target: Target<'_>) -> bool {
 /// Why a workload gets no pods ahead of its load, though somebody wants it to; none where it does.
 pub(crate) fn no_pods_ahead(
     target: Target<'_>,
-    git: &Git<'_>,
+    git: &DesiredReplicas<'_>,
     observed: &ObservedCluster,
     key: &ObjectKey,
 ) -> Option<String> {
@@ -177,7 +179,7 @@ pub(crate) fn no_pods_ahead(
         let why = "too many incidents ended within two days to remember what people asked for";
         return Some(why.to_owned());
     }
-    if least(target, git, observed, autoscalers.get(key), key).is_none() {
+    if min_replicas(target, git, observed, autoscalers.get(key), key).is_none() {
         return Some("Git does not say how many pods it has".to_owned());
     }
     let measured = target.measured?;
@@ -187,7 +189,7 @@ pub(crate) fn no_pods_ahead(
     why.map(str::to_owned)
 }
 
-impl Asked {
+impl Demand {
     fn of(schedules: &[ScaleSchedule], workload: &ObjectKey, now: Timestamp) -> Self {
         let mut asked = Self::default();
         for schedule in schedules.iter().filter(|it| it.workload == workload.name) {
@@ -205,10 +207,10 @@ impl Asked {
     }
 }
 
-fn said(
+fn load_signal(
     class: SignalClass,
     workload: &ObjectKey,
-    least: &Least,
+    least: &MinReplicas,
     since: Timestamp,
     replicas: u32,
     evidence: String,

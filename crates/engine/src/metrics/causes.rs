@@ -31,7 +31,7 @@ impl Metrics {
             let measured = self.measured.get(cluster);
             let own = measured.map(|it| it.monitor.own(workload, now, sources.patience(cluster)));
             let own = own.into_iter().flatten().filter(|it| it.hurts);
-            own.map(|it| told(cluster, workload, &it))
+            own.map(|it| describe(cluster, workload, &it))
                 .collect::<Vec<_>>()
         });
         let cause = self.cause(incident).into_iter();
@@ -48,7 +48,7 @@ impl Metrics {
     }
 }
 
-fn told(cluster: &ClusterName, workload: &ObjectKey, own: &OwnReading) -> String {
+fn describe(cluster: &ClusterName, workload: &ObjectKey, own: &OwnReading) -> String {
     let (name, value) = (&own.name, figure(own.value));
     let usual = own.usual.map_or_else(String::new, |band| {
         format!(", usually {} to {}", figure(band.low), figure(band.high))

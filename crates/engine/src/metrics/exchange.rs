@@ -1,7 +1,7 @@
-//! Tells other clusters what is usual for the workloads that this member looks after, and asks what is known of those that are
+//! Shares the baselines of the workloads that this member looks after, and asks what is known of those that are
 //! new here.
 //!
-//! Expected flow: at each look one workload is told (`ShareBaselines`), the one that has waited the longest, and a few new ones
+//! Expected flow: in each round one workload is shared (`ShareBaselines`), the one that has waited the longest, and a few new ones
 //! are asked for (`Recall` -> `Recalled`). What the own cluster told before goes before what others did: a member that takes a
 //! target over goes on from there.
 //!
@@ -19,14 +19,14 @@ use regraft_signals::monitor::Monitor;
 use regraft_state::view::Baselines;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most commands a minute that tell others what is usual.
+/// Most commands a minute that share baselines.
 pub const SHARES_A_MINUTE: i64 = 30;
-const LOOK_MS: i64 = 60_000 / SHARES_A_MINUTE;
-/// Time between telling of the same workload twice: what is usual changes by the day.
-const TELL_AGAIN_MS: i64 = 3_600_000;
-/// The same while there is nothing to tell yet.
+const EXCHANGE_MS: i64 = 60_000 / SHARES_A_MINUTE;
+/// Time between sharing the same workload twice: what is usual changes by the day.
+const SHARE_AGAIN_MS: i64 = 3_600_000;
+/// The same while there is nothing to share yet.
 const NOTHING_YET_MS: i64 = 60_000;
-/// Workloads that are asked for at one look.
+/// Workloads that are asked for in one round.
 const QUESTIONS: usize = 8;
 /// Time between asking for the same workload twice: somebody may have told something since.
 const ASK_AGAIN_MS: i64 = 300_000;
@@ -34,18 +34,18 @@ const ASK_AGAIN_MS: i64 = 300_000;
 /// When what is due.
 #[derive(Debug, Default)]
 pub(crate) struct Exchange {
-    look: Timestamp,
+    next_at: Timestamp,
     due: BTreeMap<ClusterName, BTreeMap<ObjectKey, Due>>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Due {
-    tell: Timestamp,
+    share: Timestamp,
     ask: Timestamp,
 }
 
 impl Metrics {
-    /// Tells and asks for what is due.
+    /// Shares and requests the baselines that are due.
     pub(crate) fn exchange(
         &mut self,
         state: &MemberState,
@@ -53,23 +53,23 @@ impl Metrics {
         now: Timestamp,
         out: &mut Outbox,
     ) {
-        if now < self.exchange.look || !state.is_confirmed(now) {
+        if now < self.exchange.next_at || !state.is_confirmed(now) {
             return;
         }
-        self.exchange.look = Timestamp(now.0 + LOOK_MS);
-        let mut telling: Option<(Timestamp, &TargetKey, &ObjectKey)> = None;
+        self.exchange.next_at = Timestamp(now.0 + EXCHANGE_MS);
+        let mut sharing: Option<(Timestamp, &TargetKey, &ObjectKey)> = None;
         let mut asking = Vec::new();
         for (target, workload, monitor) in self.known_workloads(state, sources) {
             let due = self.exchange.due(&target.cluster, workload);
-            let is_first = telling.is_none_or(|(first, ..)| due.tell < first);
-            if due.tell <= now && is_first {
-                telling = Some((due.tell, target, workload));
+            let is_first = sharing.is_none_or(|(first, ..)| due.share < first);
+            if due.share <= now && is_first {
+                sharing = Some((due.share, target, workload));
             }
             if due.ask <= now && asking.len() < QUESTIONS && monitor.wants_peers(workload) {
                 asking.push((target.clone(), workload.clone()));
             }
         }
-        let telling = telling.map(|(_, target, workload)| (target.clone(), workload.clone()));
+        let sharing = sharing.map(|(_, target, workload)| (target.clone(), workload.clone()));
         let measured = &self.measured;
         self.exchange.forget(|cluster, workload| {
             let measured = measured.get(cluster);
@@ -80,7 +80,7 @@ impl Metrics {
             due.ask = Timestamp(now.0 + ASK_AGAIN_MS);
             out.push(Effect::Recall { target, workload });
         }
-        if let Some((target, workload)) = telling {
+        if let Some((target, workload)) = sharing {
             self.share(state, now, target, &workload, out);
         }
     }
@@ -90,17 +90,17 @@ impl Metrics {
         &mut self,
         target: &TargetKey,
         workload: &ObjectKey,
-        told: &Baselines,
+        shared: &Baselines,
         out: &mut Outbox,
     ) {
         let Some(measured) = self.measured.get_mut(&target.cluster) else {
             return;
         };
-        let (own, mut unusable) = own(&told.known, &target.cluster);
-        let (peers, more) = peers(&told.known, &target.cluster);
+        let (own, mut unusable) = own(&shared.known, &target.cluster);
+        let (peers, more) = peers(&shared.known, &target.cluster);
         measured.monitor.start_from(workload, &own, &peers);
         unusable.extend(more);
-        let unreadable = told.unreadable.iter().map(ToString::to_string);
+        let unreadable = shared.unreadable.iter().map(ToString::to_string);
         let unusable = unusable.iter().map(|it| format!("{it}: {}", it.error));
         let mut problems = unreadable.chain(unusable);
         if let Some(problem) = problems.next() {
@@ -137,10 +137,10 @@ impl Metrics {
                 commands.next()
             });
         let again = match command {
-            Some(_) => TELL_AGAIN_MS,
+            Some(_) => SHARE_AGAIN_MS,
             None => NOTHING_YET_MS,
         };
-        self.exchange.due_mut(&target.cluster, workload).tell = Timestamp(now.0 + again);
+        self.exchange.due_mut(&target.cluster, workload).share = Timestamp(now.0 + again);
         if let Some(command) = command {
             out.propose(now, intent, command);
         }

@@ -5,7 +5,7 @@
 //! begins no signal, and teaches no baseline.
 
 use super::pods::workloads;
-use super::strain::{asked_of, told_before};
+use super::strain::{asked_of, reported_signals};
 use super::{Measured, memory};
 use crate::{Effect, Facts, Feature, Outbox, Target};
 use regraft_model::measure::Sample;
@@ -68,10 +68,10 @@ fn suspects<'a>(target: Target<'a>) -> Vec<(u8, &'a ObjectKey)> {
         let is_full = strain
             .fullness
             .is_some_and(|it| memory::is_suspect(it) || is_killed(target, key));
-        let mut told = told_before(target).iter();
-        let is_told =
-            told.any(|it| it.workload == *key && it.class != SignalClass::MissingResources);
-        (strain.slowness.is_some() || is_full).then_some((1 + u8::from(is_told), key))
+        let mut reported = reported_signals(target).iter();
+        let is_reported =
+            reported.any(|it| it.workload == *key && it.class != SignalClass::MissingResources);
+        (strain.slowness.is_some() || is_full).then_some((1 + u8::from(is_reported), key))
     };
     workloads(rendered).filter_map(rank).collect()
 }

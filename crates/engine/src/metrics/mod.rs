@@ -29,10 +29,10 @@ pub use survey::SURVEY_INTERVALS;
 pub(crate) use focus::top_suspects;
 pub(crate) use pods::{workloads, workloads_of};
 pub(crate) use services::services;
-pub(crate) use signals::{signals, told_signals};
+pub(crate) use signals::{reportable_signals, signals};
 pub(crate) use thrash::thrashing;
 
-use crate::cache::Sight;
+use crate::cache::Connection;
 use crate::{Cache, Effect, Level, MemberState, Outbox, Sources, Target};
 use regraft_model::config::MetricsSpec;
 use regraft_model::{ApplicationName, ClusterName, ObjectKey, Seconds, Timestamp};
@@ -79,14 +79,14 @@ impl Measured {
     }
 
     /// Logs once that the metrics of a workload are so rare that somebody should look.
-    pub(crate) fn tell_unusual(&mut self, cluster: &ClusterName, out: &mut Outbox) {
+    pub(crate) fn log_anomalies(&mut self, cluster: &ClusterName, out: &mut Outbox) {
         let mut unusual = BTreeSet::new();
         for (workload, anomaly) in self.monitor.alarms() {
             if !self.unusual.contains(workload) {
                 let evidence = anomaly.metrics.first().map(ToString::to_string);
                 let evidence = evidence.unwrap_or_default();
-                let told = format!("{workload}: unusual metrics: {}", evidence.trim());
-                out.log(Level::Info, cluster.as_str(), told);
+                let message = format!("{workload}: unusual metrics: {}", evidence.trim());
+                out.log(Level::Info, cluster.as_str(), message);
             }
             unusual.insert(workload.clone());
         }
@@ -146,7 +146,7 @@ impl Metrics {
         let mut wanted: BTreeMap<ClusterName, Namespaces> = BTreeMap::new();
         for target in state.my_targets() {
             let observed = cache.observed.get(&target.cluster);
-            let is_seen = observed.is_some_and(|it| matches!(it.sight, Sight::Clear { .. }));
+            let is_seen = observed.is_some_and(|it| matches!(it.connection, Connection::Up { .. }));
             if let (true, Some(rendered)) = (is_seen, sources.rendered.get(&target.application)) {
                 let namespaces = wanted.entry(target.cluster.clone()).or_default();
                 for key in workloads(rendered) {

@@ -19,9 +19,9 @@ const CROWDED: usize = 400;
 /// What a person asked for is known from the incident that raised it: that has to be kept until the wave is over.
 const REMEMBERED: Seconds = Seconds(2 * 24 * 3600);
 
-/// The number in Git that says how few pods a workload has: its own, or its autoscaler's minimum.
+/// The minimum of pods in Git: the workload's replicas, or its autoscaler's minimum.
 #[derive(Clone, Debug)]
-pub(crate) struct Least {
+pub(crate) struct MinReplicas {
     pub(crate) autoscaler: Option<ObjectKey>,
     pub(crate) replicas: u32,
     /// What regraft made of a person's number.
@@ -30,7 +30,7 @@ pub(crate) struct Least {
     pub(crate) most: u32,
 }
 
-impl Least {
+impl MinReplicas {
     /// The pods that stay where so many are still asked for.
     pub(crate) fn left(&self, replicas: u32, raised: Raised) -> u32 {
         raised.from.max(replicas.min(self.most))
@@ -50,7 +50,7 @@ pub(crate) fn workloads_of(
     let Some(rendered) = target.base() else {
         return Vec::new();
     };
-    let (git, observed) = (Git::of(rendered), target.observed);
+    let (git, observed) = (DesiredReplicas::of(rendered), target.observed);
     let has_experiment = !experiments(target).is_empty();
     let of = |key: &ObjectKey| {
         let autoscaler = autoscalers.get(key);
@@ -82,7 +82,7 @@ pub(crate) fn workloads_of(
 }
 
 /// A workload whose autoscaler decides how many pods it has.
-fn autoscaled(target: Target<'_>, git: &Git<'_>, autoscaler: &Autoscaler) -> Workload {
+fn autoscaled(target: Target<'_>, git: &DesiredReplicas<'_>, autoscaler: &Autoscaler) -> Workload {
     let Autoscaler {
         key,
         maximum,
@@ -98,7 +98,7 @@ fn autoscaled(target: Target<'_>, git: &Git<'_>, autoscaler: &Autoscaler) -> Wor
 
 fn workload(
     target: Target<'_>,
-    git: &Git<'_>,
+    git: &DesiredReplicas<'_>,
     observed: Option<&ObservedCluster>,
     key: &ObjectKey,
 ) -> Workload {
@@ -112,7 +112,7 @@ fn workload(
 fn scaled_by(
     target: Target<'_>,
     scaler: Scaler,
-    git: &Git<'_>,
+    git: &DesiredReplicas<'_>,
     object: &ObjectKey,
     replicas: u32,
 ) -> Workload {
@@ -148,7 +148,7 @@ fn scaled_by(
 /// The fewest pods of a workload, where its policy has them follow the load that is expected.
 fn floor(
     target: Target<'_>,
-    git: &Git<'_>,
+    git: &DesiredReplicas<'_>,
     observed: Option<&ObservedCluster>,
     autoscaler: Option<&Autoscaler>,
     key: &ObjectKey,
@@ -157,7 +157,7 @@ fn floor(
     let interval = target.interval();
     let [short, long] = STEPS;
     let step = if interval <= short { short } else { long };
-    let Some(least) = least(target, git, observed?, autoscaler, key) else {
+    let Some(least) = min_replicas(target, git, observed?, autoscaler, key) else {
         // Who decides does not show just now: requests are learned, and nothing is asked for.
         let replicas = git.replicas(key).unwrap_or(1);
         return Some(Floor {
@@ -180,13 +180,13 @@ fn floor(
 }
 
 /// The number that says how few pods a workload has; none where it is not in the application's files, or not for Git to say.
-pub(crate) fn least(
+pub(crate) fn min_replicas(
     target: Target<'_>,
-    git: &Git<'_>,
+    git: &DesiredReplicas<'_>,
     observed: &ObservedCluster,
     autoscaler: Option<&Autoscaler>,
     key: &ObjectKey,
-) -> Option<Least> {
+) -> Option<MinReplicas> {
     let autoscaler = autoscaler.map(|it| it.key.clone());
     let (object, bound) = match &autoscaler {
         Some(autoscaler) => (autoscaler, Bound::Least),
@@ -202,7 +202,7 @@ pub(crate) fn least(
         true => most(git.application, found, bound, asked),
         false => replicas,
     };
-    Some(Least {
+    Some(MinReplicas {
         autoscaler,
         replicas,
         raised,
@@ -216,7 +216,7 @@ pub(crate) fn is_left_to_people(
     target: Target<'_>,
     application: &Application,
     workload: &ObjectKey,
-    least: &Least,
+    least: &MinReplicas,
     began: Option<Timestamp>,
 ) -> bool {
     let purpose = match began {
@@ -271,14 +271,14 @@ pub(crate) fn workloads(rendered: &Rendered) -> impl Iterator<Item = &ObjectKey>
 }
 
 /// What Git says of an application's pods, looked up once for all of its workloads.
-pub(crate) struct Git<'a> {
+pub(crate) struct DesiredReplicas<'a> {
     pub(crate) application: &'a Application,
     objects: BTreeMap<ObjectKey, &'a Object>,
     /// The workloads that an autoscaler in Git scales.
     scaled: BTreeSet<ObjectKey>,
 }
 
-impl<'a> Git<'a> {
+impl<'a> DesiredReplicas<'a> {
     pub(crate) fn of(rendered: &'a Rendered) -> Self {
         let objects = rendered.objects.iter();
         Self {

@@ -1,7 +1,7 @@
 //! The metrics of a target's workloads, for people.
 
 use super::ahead::no_pods_ahead;
-use super::pods::{Git, workloads};
+use super::pods::{DesiredReplicas, workloads};
 use super::strain::strain_signals;
 use super::worse;
 use crate::{ObservedCluster, Target};
@@ -54,7 +54,7 @@ pub(crate) fn services(target: Target<'_>, scope: Scope) -> Result<Vec<ServiceMe
     let unseen = || "the cluster cannot be seen, so its metrics are not read".to_owned();
     let measured = target.measured.ok_or_else(unseen)?;
     let patience = target.patience();
-    let (git, observed) = (Git::of(rendered), target.observed);
+    let (git, observed) = (DesiredReplicas::of(rendered), target.observed);
     let autoscalers = observed.map(ObservedCluster::autoscalers);
     let autoscalers = autoscalers.unwrap_or_default();
     let of = |key: &ObjectKey| {
@@ -75,7 +75,7 @@ pub(crate) fn services(target: Target<'_>, scope: Scope) -> Result<Vec<ServiceMe
             restarts: observed
                 .and_then(|it| Some(it.view_of(it.live.get(key)?).restarts()))
                 .unwrap_or_default(),
-            load_test: observed.and_then(|it| it.told_of_load_test(target.now, key)),
+            load_test: observed.and_then(|it| it.describe_load_test(target.now, key)),
             no_pods_ahead: observed.and_then(|it| no_pods_ahead(target, &git, it, key)),
             misses_surges: observed
                 .filter(|it| git.decides(it, key) || autoscalers.contains_key(key))

@@ -2,7 +2,7 @@
 //!
 //! Guarantees: while an open incident asks about something that the metrics do not show, the signals are unknown, never empty.
 
-use super::ahead::{Clocks, clocks};
+use super::ahead::{ScheduleSignals, clocks};
 use super::pods::workloads;
 use super::strain::{eased, shows_strain, strain_signals};
 use super::survey::{is_surveyed, shows_surveyed, survey_signals};
@@ -80,7 +80,7 @@ pub(crate) fn signals(target: Target<'_>) -> Option<Vec<Signal>> {
             return without_metrics(target, clocks);
         }
         let signals = signals.into_iter().filter(lasted);
-        let signals = signals.filter(|it| clocks.let_on(it));
+        let signals = signals.filter(|it| clocks.allows(it));
         let signals = signals.map(|it| planted::hurry_leak(target.state, target.now, it));
         lasting.get_or_insert_with(Vec::new).extend(signals);
     }
@@ -157,7 +157,7 @@ fn is_off(target: Target<'_>, workload: &ObjectKey) -> bool {
 }
 
 /// What can be said while nobody can tell what metrics say: the time, unless an incident waits for them.
-fn without_metrics(target: Target<'_>, clocks: Clocks) -> Option<Vec<Signal>> {
+fn without_metrics(target: Target<'_>, clocks: ScheduleSignals) -> Option<Vec<Signal>> {
     let mut open = target.open_incidents();
     let waits = open.any(|it| !it.class.signal().is_some_and(SignalClass::is_ahead));
     (!clocks.signals.is_empty() && !waits).then_some(clocks.signals)
@@ -209,8 +209,8 @@ fn killed(target: Target<'_>, key: &ObjectKey) -> Option<Signal> {
     })
 }
 
-/// Whether a target's metrics may be told: a person has what is suspended in hand.
-pub(crate) fn told_signals(target: Target<'_>, state: SyncState) -> Option<Vec<Signal>> {
+/// The signals for a status. A suspended or unseen target reports none.
+pub(crate) fn reportable_signals(target: Target<'_>, state: SyncState) -> Option<Vec<Signal>> {
     match state {
         SyncState::Suspended | SyncState::Unknown | SyncState::Unreachable => None,
         SyncState::Synced | SyncState::OutOfSync | SyncState::Blocked => signals(target),

@@ -3,7 +3,7 @@
 //! Guarantees: a signal changes only if a rule of the playbook could tell the difference, because each change is replicated.
 //! It begins anew when it first reaches a higher threshold, so a page at a lower one does not hide that rule.
 
-use super::pods::{Git, least};
+use super::pods::{DesiredReplicas, min_replicas};
 use super::{Measured, memory, resources, slow};
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_detect::WorkloadView;
@@ -34,7 +34,7 @@ pub(super) struct Scene<'a> {
     pub(super) strain: Strain<'a>,
     pub(super) view: WorkloadView<'a>,
     /// The signals in the target's status.
-    told: &'a [Signal],
+    reported: &'a [Signal],
 }
 
 /// The lowest thresholds of a policy's playbook.
@@ -92,11 +92,11 @@ fn scene<'a>(target: Target<'a>, rendered: &'a Rendered, key: &'a ObjectKey) -> 
         interval: target.interval(),
         strain,
         view: observed.view_of(observed.live.get(key)?),
-        told: told_before(target),
+        reported: reported_signals(target),
     })
 }
 
-pub(super) fn told_before(target: Target<'_>) -> &[Signal] {
+pub(super) fn reported_signals(target: Target<'_>) -> &[Signal] {
     let status = target.reported();
     status
         .and_then(|it| it.signals.as_deref())
@@ -157,9 +157,9 @@ pub(super) fn eased(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
             .monitor
             .strain(key, target.now, target.patience())
             .eased_since?;
-        let least = least(
+        let least = min_replicas(
             target,
-            &Git::of(rendered),
+            &DesiredReplicas::of(rendered),
             observed,
             Some(&observed.autoscaler_of(key)?),
             key,
@@ -189,7 +189,7 @@ impl<'a> Scene<'a> {
 
     /// The workload's signal of one of these classes in the status.
     pub(super) fn known(&self, classes: &[SignalClass]) -> Option<&'a Signal> {
-        self.told
+        self.reported
             .iter()
             .find(|it| it.workload == *self.key && classes.contains(&it.class))
     }
@@ -209,7 +209,9 @@ impl<'a> Scene<'a> {
     /// Asks for so many times the pods, if Git or an autoscaler decides their number.
     pub(super) fn ask_for_pods(&self, signal: &mut Signal, times: f64) {
         let autoscaler = self.observed.autoscaler_of(self.key);
-        if autoscaler.is_none() && !Git::of(self.rendered).decides(self.observed, self.key) {
+        if autoscaler.is_none()
+            && !DesiredReplicas::of(self.rendered).decides(self.observed, self.key)
+        {
             return;
         }
         let pods = replicas_of(self.view.workload);

@@ -3,7 +3,7 @@
 //! Guarantees: an old survey says nothing (I7). The thresholds are those of the Kubernetes and node-exporter mixins.
 
 use super::Measured;
-use super::strain::{asking, told_before};
+use super::strain::{asking, reported_signals};
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_model::boundary::Duty;
 use regraft_model::measure::{Gauge, Sample};
@@ -25,7 +25,7 @@ const SKEW_SURVEYS: u64 = 2;
 /// A clock is wrong from so many seconds on.
 const SKEW_S: f64 = 0.05;
 /// Most full volumes, and most wrong clocks, that one target reports.
-const MAX_TOLD: usize = 16;
+const MAX_REPORTED: usize = 16;
 
 /// The newest survey of a cluster.
 #[derive(Debug, Default)]
@@ -66,7 +66,7 @@ impl Survey {
         let volumes = full.map(|(key, used)| (key.clone(), lasting(self.volumes.get(&key), used)));
         let skewed = of(Gauge::ClockOffset)
             .filter(|it| it.value > SKEW_S)
-            .take(MAX_TOLD);
+            .take(MAX_REPORTED);
         let clocks = skewed.filter_map(|it| {
             let node = node_named(observed, &it.name)?;
             Some((node.to_owned(), lasting(self.clocks.get(node), it.value)))
@@ -140,7 +140,7 @@ pub(super) fn survey_signals(target: Target<'_>, rendered: &Rendered) -> Vec<Sig
         ((has_lasted(it, count) && survey.at > it.since) || is_asked()) && is_own(rendered, key)
     });
     let volumes = volumes
-        .take(MAX_TOLD)
+        .take(MAX_REPORTED)
         .map(|(key, it)| volume_full(observed, key, *it));
     let clocks = survey.clocks.iter();
     let clocks = clocks
@@ -155,13 +155,13 @@ pub(super) fn survey_signals(target: Target<'_>, rendered: &Rendered) -> Vec<Sig
             it.severity >= Some(FULL.into()),
         )
     };
-    let told = |signal: Signal| {
-        let known = told_before(target)
+    let as_reported = |signal: Signal| {
+        let known = reported_signals(target)
             .iter()
             .find(|it| gist(it) == gist(&signal));
         known.cloned().unwrap_or(signal)
     };
-    volumes.chain(clocks).map(told).collect()
+    volumes.chain(clocks).map(as_reported).collect()
 }
 
 fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Lasting) -> Signal {

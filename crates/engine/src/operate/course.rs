@@ -194,13 +194,13 @@ fn work(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
                 .iter()
                 .filter_map(|act| Some((act, scene.failure(act)?)));
             let worst = failed.max_by_key(|(act, failure)| is_final(act, failure));
-            let told = with_failure(message, worst.map(|(_, failure)| failure));
+            let message = with_failure(message, worst.map(|(_, failure)| failure));
             match worst {
-                Some((act, failure)) if is_final(act, failure) => (Stage::Failed, told),
+                Some((act, failure)) if is_final(act, failure) => (Stage::Failed, message),
                 _ if site.now >= scene.progress.deadline() => {
-                    (Stage::Expired, format!("its time ran out: {told}"))
+                    (Stage::Expired, format!("its time ran out: {message}"))
                 }
-                _ => return (enter(scene, Stage::Begun, told), acts),
+                _ => return (enter(scene, Stage::Begun, message), acts),
             }
         }
     };

@@ -2,10 +2,10 @@
 //!
 //! ```text
 //! Git ─> Waiting ─> Begun ─> Done, Failed, Expired or Lifted ─ leaves Git ─> Undone
-//!                     └ acts ─> cluster ─ watch ─> next look
+//!                     └ acts ─> cluster ─ watch ─> next reconcile
 //! ```
 //!
-//! Expected flow: a look derives each stage from the replicated status, the head and the cluster, and reports it. A later look
+//! Expected flow: a reconcile derives each stage from the replicated status, the head and the cluster, and reports it. A later one
 //! finds that stage in the state and sends its acts.
 //! Guarantees: a member acts only on a stage that the state holds under the member's own fence (I2), at the recorded head (I1),
 //! and in a cluster that it sees (I7). An operation that has ended never evicts again. A configuration with errors removes no
@@ -22,9 +22,9 @@ mod sending;
 mod surge;
 
 pub(crate) use over::{is_only_tidying, operation_over};
-pub(crate) use sending::Operating;
+pub(crate) use sending::OperationRunner;
 
-use crate::fleet::{InGit, Tracked};
+use crate::fleet::{InGit, TrackedBranch};
 use crate::preconditions::operable;
 use crate::{Feature, Outbox, Target};
 use regraft_model::finding::TargetStatus;
@@ -34,16 +34,16 @@ use scene::Site;
 use sending::request_for;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Pause between two looks while an operation is under way. Pods of other applications wake no target.
-const LOOK_BUSY: Seconds = Seconds(1);
+/// Pause between two reconciles while an operation is under way. Pods of other applications wake no target.
+const REQUEUE_BUSY: Seconds = Seconds(1);
 /// The same while a cordon or an object stands.
-const LOOK_STANDING: Seconds = Seconds(5);
+const REQUEUE_STANDING: Seconds = Seconds(5);
 /// How long a status shows an undone operation at least.
 const SHOWN_UNDONE: Seconds = Seconds(3600);
 /// Most undone operations in a status, which is replicated. The oldest go first.
 const MAX_UNDONE: usize = 32;
 
-impl Operating {
+impl OperationRunner {
     /// Moves the operations of a target on, and puts them into its status.
     pub(crate) fn operate(
         &mut self,
@@ -98,7 +98,7 @@ impl Operating {
         let is_fenced = (before.member, before.fence) == (status.member, status.fence);
         let request = request_for(target, status, application, tracked);
         // The kinds to watch follow from the statuses.
-        out.queue.soon |= !before.operations.keys().eq(operations.keys());
+        out.queue.resync_soon |= !before.operations.keys().eq(operations.keys());
         status.operations = operations;
         if is_fenced {
             self.send_acts(target, request, due, out);
@@ -107,7 +107,7 @@ impl Operating {
 }
 
 /// The application of a target, also one that has left Git, and its repository at the recorded head.
-fn operator(target: Target<'_>) -> Option<(&Application, &Tracked)> {
+fn operator(target: Target<'_>) -> Option<(&Application, &TrackedBranch)> {
     let name = &target.key.application;
     let retiring = || target.state.retiring.get(name).map(|it| &it.application);
     let application = target.sources.application(name).or_else(retiring)?;
@@ -124,7 +124,7 @@ fn is_for(target: Target<'_>, operation: &Operation) -> bool {
         && !target.is_retiring()
 }
 
-fn in_git<'t>(target: Target<'_>, tracked: &'t Tracked, name: &str) -> InGit<'t> {
+fn in_git<'t>(target: Target<'_>, tracked: &'t TrackedBranch, name: &str) -> InGit<'t> {
     match tracked.operation(name) {
         InGit::Yes(it) if is_for(target, it) => InGit::Yes(it),
         // A misspelt application is a mistake in the file, and no removal.
@@ -140,13 +140,13 @@ fn in_git<'t>(target: Target<'_>, tracked: &'t Tracked, name: &str) -> InGit<'t>
     }
 }
 
-/// When an operation needs the next look at the latest.
+/// When an operation needs the next reconcile at the latest.
 fn pause_of(progress: &Progress, in_git: InGit<'_>, has_acts: bool) -> Option<Seconds> {
     match (progress.stage, in_git) {
-        _ if has_acts => Some(LOOK_BUSY),
+        _ if has_acts => Some(REQUEUE_BUSY),
         (Stage::Undone, _) | (_, InGit::Unclear) => None,
-        (Stage::Waiting | Stage::Begun, _) | (_, InGit::No) => Some(LOOK_BUSY),
-        _ => progress.operation.task.stands().then_some(LOOK_STANDING),
+        (Stage::Waiting | Stage::Begun, _) | (_, InGit::No) => Some(REQUEUE_BUSY),
+        _ => progress.operation.task.stands().then_some(REQUEUE_STANDING),
     }
 }
 

@@ -43,7 +43,9 @@ pub(super) fn is_calm(scene: &Scene<'_>) -> bool {
             );
             !scene.has_marked(node) || (shows && is_well(node))
         }
-        Task::BreakCircuit { workload, .. } if stage == Stage::Done => answers_well(site, workload),
+        Task::BreakCircuit { workload, .. } if stage == Stage::Done => {
+            has_normal_latency(site, workload)
+        }
         _ => stage != Stage::Done && !is_in_effect(scene),
     }
 }
@@ -59,7 +61,7 @@ fn is_well(node: &Object) -> bool {
 }
 
 /// Without fresh latencies of this very workload nobody can tell (I7).
-fn answers_well(site: &Site<'_>, workload: &ObjectKey) -> bool {
+fn has_normal_latency(site: &Site<'_>, workload: &ObjectKey) -> bool {
     let target = site.target;
     let strain = target
         .measured

@@ -1,6 +1,6 @@
 //! The facts that decide the next step of an operation.
 
-use super::sending::Operating;
+use super::sending::OperationRunner;
 use crate::cache::Hidden;
 use crate::{ObservedCluster, Target};
 use regraft_model::apply::{Act, ApplyFailure, KindVersion};
@@ -15,11 +15,11 @@ use std::collections::BTreeSet;
 pub(super) struct Site<'a> {
     pub(super) target: Target<'a>,
     pub(super) now: Timestamp,
-    /// The status that this look has derived so far.
+    /// The status that this reconcile has derived so far.
     pub(super) status: &'a TargetStatus,
     pub(super) application: &'a Application,
     pub(super) observed: &'a ObservedCluster,
-    pub(super) operating: &'a Operating,
+    pub(super) operating: &'a OperationRunner,
 }
 
 /// One operation there.

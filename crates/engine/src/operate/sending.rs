@@ -1,7 +1,7 @@
 //! Sends acts, one request of a target at a time, and backs off for each act on its own.
 
-use crate::fleet::Tracked;
-use crate::queue::grown;
+use crate::fleet::TrackedBranch;
+use crate::queue::backoff_ms;
 use crate::{Effect, Level, Outbox, Target};
 use regraft_model::apply::{Act, ActOutcome, ActRequest, ApplyFailure};
 use regraft_model::finding::TargetStatus;
@@ -20,7 +20,7 @@ const FORGOTTEN_MS: i64 = 90_000;
 
 /// What a member remembers of the operations of a target. All of it can be lost.
 #[derive(Debug, Default)]
-pub(crate) struct Operating {
+pub(crate) struct OperationRunner {
     sent: Option<Sent>,
     /// By operation.
     records: BTreeMap<String, Record>,
@@ -51,7 +51,7 @@ struct Try {
     failure: Option<ApplyFailure>,
 }
 
-impl Operating {
+impl OperationRunner {
     pub(crate) fn is_acting(&self) -> bool {
         self.sent.is_some()
     }
@@ -148,7 +148,8 @@ impl Operating {
             let tried = record.tries.entry(act).or_default();
             // After a success too: the watch needs a moment to show it.
             tried.count = tried.count.saturating_add(1);
-            tried.again_at = Timestamp(now.0 + grown(tried.count, FIRST_PAUSE_MS, MOST_PAUSE_MS));
+            tried.again_at =
+                Timestamp(now.0 + backoff_ms(tried.count, FIRST_PAUSE_MS, MOST_PAUSE_MS));
             tried.failure = failure.cloned();
         }
     }
@@ -159,7 +160,7 @@ pub(super) fn request_for(
     target: Target<'_>,
     status: &TargetStatus,
     application: &Application,
-    tracked: &Tracked,
+    tracked: &TrackedBranch,
 ) -> ActRequest {
     ActRequest {
         target: status.key.clone(),

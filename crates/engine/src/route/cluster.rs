@@ -1,13 +1,13 @@
-//! What the clusters tell, and which targets have to be looked at because of it.
+//! Routes the events of clusters, and queues the targets that they affect.
 
-use crate::cache::Touched;
+use crate::cache::Affected;
 use crate::fleet::is_workload;
 use crate::{Engine, planted};
 use regraft_model::apply::{ApplyOutcome, ClusterEvent, Written};
 use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
 use std::collections::BTreeSet;
 
-/// The changes of pods within this time share one look at the nodes.
+/// The changes of pods within this time share one reconcile at the nodes.
 const POD_NEWS_MS: i64 = 1000;
 
 impl Engine {
@@ -35,38 +35,38 @@ impl Engine {
         };
         let observed = self.cache.observed.entry(cluster.clone()).or_default();
         observed.census.set_time(now);
-        let touched = observed.tell(event);
+        let affected = observed.observe(event);
         self.wake_keeper(now, cluster);
         if lost {
             self.interrupt_targets(now, cluster);
         }
         // Other kinds may have to be watched.
-        let others = |touched: &Touched| matches!(touched, Touched::Applications(names) if !names.is_empty());
-        self.out.queue.everything |= lost || (inventories && others(&touched));
-        let touched = self.touched_targets(cluster, touched, key.as_ref());
+        let others = |affected: &Affected| matches!(affected, Affected::Applications(names) if !names.is_empty());
+        self.out.queue.resync |= lost || (inventories && others(&affected));
+        let affected = self.affected_targets(cluster, affected, key.as_ref());
         if let (Some(key), true) = (&key, gone) {
-            for target in &touched {
+            for target in &affected {
                 if let Some(parts) = self.targets.get_mut(target) {
                     parts.sync.lose(key);
                 }
             }
         }
-        self.out.queue.targets.extend(touched);
+        self.out.queue.targets.extend(affected);
     }
 
     /// The targets in a cluster that an event means something for; an object concerns also who asks for it.
-    fn touched_targets(
+    fn affected_targets(
         &self,
         cluster: &ClusterName,
-        touched: Touched,
+        affected: Affected,
         object: Option<&ObjectKey>,
     ) -> BTreeSet<TargetKey> {
-        let mut targets: BTreeSet<TargetKey> = match touched {
-            Touched::Applications(names) => {
+        let mut targets: BTreeSet<TargetKey> = match affected {
+            Affected::Applications(names) => {
                 let names = names.iter();
                 names.map(|name| TargetKey::new(name, cluster)).collect()
             }
-            Touched::All => self.state.my_targets_in(cluster).cloned().collect(),
+            Affected::All => self.state.my_targets_in(cluster).cloned().collect(),
         };
         let wanting = object
             .into_iter()
@@ -101,7 +101,7 @@ impl Engine {
         self.out.queue.targets.insert(key);
     }
 
-    /// Looks at the nodes of a cluster soon, if its pods have changed.
+    /// Queues the target that keeps the nodes of a cluster, if its pods have changed.
     pub(super) fn wake_keeper(&mut self, now: Timestamp, cluster: &ClusterName) {
         let keeper = self
             .cache

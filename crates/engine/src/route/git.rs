@@ -26,12 +26,11 @@ impl Engine {
     pub(super) fn resync_unless_watched(&mut self, name: &ApplicationName) {
         let Self { state, sources, .. } = self;
         if let Some(application) = sources.application(name) {
-            self.out.queue.everything |=
-                !self.cache.is_read_and_watched(state, sources, application);
+            self.out.queue.resync |= !self.cache.is_read_and_watched(state, sources, application);
         }
     }
 
-    /// Looks again at the targets that a new head may concern: their files changed, or they wait for something.
+    /// Queues the targets that a new head may concern: their files changed, or they wait for something.
     pub(super) fn enqueue_changed(&mut self) {
         let is_untouched = |target: &TargetKey| {
             let rendered = self.sources.rendered.get(&target.application)?;
@@ -41,12 +40,12 @@ impl Engine {
             let is_same = *tracked.tree(&rendered.application)? == rendered.tree;
             Some(is_same && self.targets.get(target)?.is_at_rest)
         };
-        let touched = self
+        let affected = self
             .state
             .my_targets()
             .filter(|it| is_untouched(it) != Some(true));
-        let touched: Vec<TargetKey> = touched.cloned().collect();
-        self.out.queue.targets.extend(touched);
-        self.out.queue.everything = true;
+        let affected: Vec<TargetKey> = affected.cloned().collect();
+        self.out.queue.targets.extend(affected);
+        self.out.queue.resync = true;
     }
 }

@@ -39,7 +39,7 @@ impl Engine {
             Ok((series, workloads)) => {
                 let patience = self.sources.patience(cluster);
                 measured.monitor.take(&series, moment, patience, &workloads);
-                measured.tell_unusual(cluster, &mut self.out);
+                measured.log_anomalies(cluster, &mut self.out);
                 measured.problem.clear();
             }
             Err(problem) => measured.problem = problem,
@@ -96,7 +96,7 @@ impl Engine {
         }
     }
 
-    /// Has those of some targets looked at whose signals differ from their status.
+    /// Queues those of some targets whose signals differ from their status.
     fn enqueue_changed_signals(
         &mut self,
         now: Timestamp,

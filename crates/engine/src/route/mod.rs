@@ -10,10 +10,9 @@ use crate::event::Event;
 use crate::fleet::SILENT_MS;
 use regraft_model::Timestamp;
 
-/// How often everything is looked at although nothing was told, and how often where nothing is waited for: that costs as much
-/// as there are applications.
-const LOOK_OVER_MS: i64 = 1000;
-const LOOK_OVER_CALM_MS: i64 = 10_000;
+/// Periods of the full resync while something is in progress, and otherwise. Its cost grows with the applications.
+const RESYNC_BUSY_MS: i64 = 1000;
+const RESYNC_IDLE_MS: i64 = 10_000;
 
 impl Engine {
     pub(crate) fn route(&mut self, now: Timestamp, event: Event) {
@@ -32,7 +31,7 @@ impl Engine {
             Event::ClockSet => self.clock_set(now),
             Event::Restored { index, pairs } => self.restored(now, index, &pairs),
             Event::Replicated { index, writes } => self.replicated(now, index, &writes),
-            Event::Role(role) => out.queue.everything |= state.set_role(now, role),
+            Event::Role(role) => out.queue.resync |= state.set_role(now, role),
             Event::Proposed { id, outcome } => self.proposed(now, id, outcome),
             Event::Pushed(repository) => sources.pushed(&repository, out),
             Event::Fetched {
@@ -174,20 +173,20 @@ impl Engine {
     fn tick(&mut self, now: Timestamp) {
         self.out.proposals.expire(now);
         let period_ms = if self.is_calm(now) {
-            LOOK_OVER_CALM_MS
+            RESYNC_IDLE_MS
         } else {
-            LOOK_OVER_MS
+            RESYNC_BUSY_MS
         };
         let queue = &mut self.out.queue;
-        queue.time = true;
-        queue.everything |= std::mem::take(&mut queue.soon);
-        queue.everything |= now.millis_since(self.looked_at) >= period_ms;
+        queue.tick = true;
+        queue.resync |= std::mem::take(&mut queue.resync_soon);
+        queue.resync |= now.millis_since(self.resynced_at) >= period_ms;
     }
 
     /// Whether time alone changes nothing soon: no request is open, no member is silent, and the leader is not new.
     fn is_calm(&self, now: Timestamp) -> bool {
         let speaks = |silent: &u64| *silent < SILENT_MS / 2;
-        let is_old = |since| now.millis_since(since) > LOOK_OVER_CALM_MS;
+        let is_old = |since| now.millis_since(since) > RESYNC_IDLE_MS;
         self.out.asked.is_empty()
             && self.sources.are_readable()
             && self.state.role.silent_ms.values().all(speaks)

@@ -1,4 +1,4 @@
-//! What the replicated state changes, and what has to be looked at again because of it.
+//! Follows the replicated state, and queues the work that its changes cause.
 
 use crate::event::{ProposalId, ProposeOutcome};
 use crate::proposal::Refused;
@@ -49,7 +49,7 @@ impl Engine {
             self.follow_journal(key, value);
             self.state.pull_requests.follow(key, value);
             let key = String::from_utf8_lossy(key);
-            self.out.queue.everything |= concerns_everything(&key);
+            self.out.queue.resync |= concerns_everything(&key);
             self.enqueue_written(&key);
         }
         self.out.queue.incidents = true;
@@ -161,7 +161,7 @@ impl Engine {
             }
             None => {}
         }
-        self.out.queue.everything |= !is_routine;
+        self.out.queue.resync |= !is_routine;
     }
 
     /// Follows a write of the state, if it changes a journal.
@@ -178,7 +178,7 @@ impl Engine {
     }
 }
 
-/// Whether a write calls for a look at everything. Statuses are by far the most frequent, and only incidents need them at
+/// Whether a write calls for a full resync. Statuses are by far the most frequent, and only incidents need them at
 /// once. The engine reads nothing outside of its view.
 fn concerns_everything(key: &str) -> bool {
     let mut tables = TABLES.iter().filter(|it| **it != prefix::STATUSES);

@@ -2,10 +2,10 @@
 
 use super::rivals::left_to_others;
 use super::{
-    APPLY_FORGOTTEN_MS, FIGHT_WINDOW_MS, FIRST_CALM_MS, InFlight, Inputs, MOST_CALM_MS, Syncer,
+    APPLY_FORGOTTEN_MS, FIGHT_WINDOW_MS, FIRST_BACKOFF_MS, InFlight, Inputs, MAX_BACKOFF_MS, Syncer,
 };
 use crate::deployed::sync_status;
-use crate::queue::grown;
+use crate::queue::backoff_ms;
 use crate::{Effect, Level, ObservedCluster, Outbox, Sources, Target};
 use regraft_diff::KnownEqual;
 use regraft_model::apply::{ApplyFailure, ApplyOutcome, ApplyRequest, Retry, Written};
@@ -17,11 +17,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Reason of a target that is being written to.
 pub(super) const APPLYING: &str = "Applying";
 /// Most failures or objects that one status names...
-const MAX_TOLD: usize = 20;
+const MAX_REPORTED: usize = 20;
 /// ... and most bytes of what it says of them: statuses are replicated.
-const MAX_TOLD_BYTES: usize = 16 * 1024;
+const MAX_REPORTED_BYTES: usize = 16 * 1024;
 /// Most objects that are named as waiting for one that failed.
-const MAX_WAITING_TOLD: usize = 3;
+const MAX_WAITING_NAMED: usize = 3;
 
 impl Syncer {
     /// Nobody committed, yet it differs again: drift. Put back at once, but do not fight for ever.
@@ -35,8 +35,8 @@ impl Syncer {
         };
         self.corrected_at = Some(now);
         if self.fights > 0 {
-            let calm = grown(self.fights, FIRST_CALM_MS, MOST_CALM_MS);
-            self.calm_until = Timestamp(now.0 + calm);
+            let calm = backoff_ms(self.fights, FIRST_BACKOFF_MS, MAX_BACKOFF_MS);
+            self.backoff_until = Timestamp(now.0 + calm);
         }
     }
 
@@ -89,9 +89,9 @@ impl Syncer {
             self.failed.clear();
             self.pods.clear();
         } else if asked <= self.tried_for
-            && let Some(told) = self.paused(target, &work, out)
+            && let Some(describe) = self.paused(target, &work, out)
         {
-            return told;
+            return describe;
         }
         // Pods that are replaced are no drift.
         if was_synced && !work.request.only_replaces() {
@@ -105,7 +105,7 @@ impl Syncer {
                     out.log(Level::Warning, &subject, left_to_others(object, path));
                 }
                 // The fight is over. The next apply notes the fields in their objects, and must not wait.
-                self.calm_until = target.now;
+                self.backoff_until = target.now;
                 out.queue.add_at(target.key, target.now);
                 return sync_status(SyncState::OutOfSync, APPLYING, work.differs);
             }
@@ -123,7 +123,7 @@ impl Syncer {
             true => &mut self.pods,
             false => &mut self.failed,
         };
-        let calm = (!replaces && self.calm_until > target.now).then_some(self.calm_until);
+        let calm = (!replaces && self.backoff_until > target.now).then_some(self.backoff_until);
         let until = failed_before.left(target.now, observed).max(calm)?;
         out.queue.add_at(target.key, until);
         Some(failed(&failed_before.failures, work))
@@ -207,7 +207,7 @@ impl Syncer {
         self.failed.note(now, outcome.failures, observed);
         if self.failed.tries() == 1 {
             for failure in &self.failed.failures {
-                out.log(Level::Warning, &target.to_string(), told(failure));
+                out.log(Level::Warning, &target.to_string(), describe(failure));
             }
         }
     }
@@ -236,7 +236,7 @@ fn failed(failures: &[ApplyFailure], work: &Work) -> SyncStatus {
         Retry::Stalled => SyncState::Blocked,
         Retry::Transient | Retry::Waiting => SyncState::OutOfSync,
     };
-    let mut message = first_of(failures.iter().map(told), "; ");
+    let mut message = first_of(failures.iter().map(describe), "; ");
     if let Some(waiting) = waiting(failures, work) {
         message = format!("{message}; {waiting}");
     }
@@ -249,7 +249,7 @@ fn waiting(failures: &[ApplyFailure], work: &Work) -> Option<String> {
     let objects = work.out_of_sync.iter().map(|(key, _)| key);
     let rest = objects.filter(|key| !failed.contains(key));
     let rest: Vec<String> = rest.map(ToString::to_string).collect();
-    let named = rest.len().min(MAX_WAITING_TOLD);
+    let named = rest.len().min(MAX_WAITING_NAMED);
     let names = rest[..named].join(", ");
     match (failed.is_empty() || rest.is_empty(), rest.len() - named) {
         (true, _) => None,
@@ -261,15 +261,15 @@ fn waiting(failures: &[ApplyFailure], work: &Work) -> Option<String> {
 
 /// The first texts of a list, and how many more there are: a status is replicated.
 fn first_of(texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
-    let more = texts.len().saturating_sub(MAX_TOLD);
-    let mut told: Vec<_> = texts.take(MAX_TOLD).collect();
+    let more = texts.len().saturating_sub(MAX_REPORTED);
+    let mut describe: Vec<_> = texts.take(MAX_REPORTED).collect();
     if more > 0 {
-        told.push(format!("and {more} more"));
+        describe.push(format!("and {more} more"));
     }
-    truncate(&told.join(separator), MAX_TOLD_BYTES)
+    truncate(&describe.join(separator), MAX_REPORTED_BYTES)
 }
 
-fn told(failure: &ApplyFailure) -> String {
+fn describe(failure: &ApplyFailure) -> String {
     let ApplyFailure {
         reason, message, ..
     } = failure;
@@ -309,7 +309,7 @@ impl Work {
         }
     }
 
-    /// What an application that asks to be told only is told.
+    /// The status of drift that the application only wants reported.
     pub(super) fn left_alone(&self) -> SyncStatus {
         let message = format!(
             "changed by nobody's commit, and left as it is (`drift: Warn`): {}; `regraft sync` puts it back",
@@ -363,7 +363,7 @@ mod tests {
             name: name.to_owned(),
             ..ObjectKey::default()
         };
-        let told = |failing: Option<ObjectKey>, names: &[&str]| {
+        let describe = |failing: Option<ObjectKey>, names: &[&str]| {
             let failure = ApplyFailure {
                 key: failing,
                 retry: Retry::Stalled,
@@ -375,16 +375,16 @@ mod tests {
             failed(&[failure], &work).message
         };
         let alone = "ConfigMap a: Immutable: delete it";
-        assert_eq!(told(Some(key("a")), &["a"]), alone);
+        assert_eq!(describe(Some(key("a")), &["a"]), alone);
         assert_eq!(
-            told(Some(key("a")), &["a", "b"]),
+            describe(Some(key("a")), &["a", "b"]),
             format!("{alone}; ConfigMap b waits for that")
         );
         assert_eq!(
-            told(Some(key("a")), &["a", "b", "c", "d", "e", "f"]),
+            describe(Some(key("a")), &["a", "b", "c", "d", "e", "f"]),
             format!("{alone}; ConfigMap b, ConfigMap c, ConfigMap d and 2 more wait for that")
         );
-        assert_eq!(told(None, &["a", "b"]), "Immutable: delete it");
+        assert_eq!(describe(None, &["a", "b"]), "Immutable: delete it");
     }
 
     #[test]
@@ -397,12 +397,15 @@ mod tests {
         };
         let work = Work::new(ApplyRequest::default(), vec![]);
         let few: Vec<_> = (0..20).map(|at| failure(at.to_string())).collect();
-        let told = failed(&few, &work).message;
-        assert!(told.ends_with("; Invalid: 19"), "{told}");
+        let describe = failed(&few, &work).message;
+        assert!(describe.ends_with("; Invalid: 19"), "{describe}");
         let many: Vec<_> = (0..3_000).map(|at| failure(at.to_string())).collect();
-        let told = failed(&many, &work).message;
-        assert!(told.ends_with("; Invalid: 19; and 2980 more"), "{told}");
+        let describe = failed(&many, &work).message;
+        assert!(
+            describe.ends_with("; Invalid: 19; and 2980 more"),
+            "{describe}"
+        );
         let long = vec![failure("x".repeat(2_000)); 20];
-        assert!(failed(&long, &work).message.len() <= MAX_TOLD_BYTES);
+        assert!(failed(&long, &work).message.len() <= MAX_REPORTED_BYTES);
     }
 }

@@ -5,7 +5,7 @@
 //! and first, so that a try that still fails costs the API server little.
 
 use crate::ObservedCluster;
-use crate::queue::grown;
+use crate::queue::backoff_ms;
 use regraft_diff::KnownEqual;
 use regraft_model::apply::{ApplyFailure, Retry};
 use regraft_model::{ObjectKey, Timestamp};
@@ -22,7 +22,7 @@ const MAX_WATCHED: usize = 20;
 
 /// What failed, and when it is tried again.
 #[derive(Debug, Default)]
-pub(super) struct Pause {
+pub(super) struct Backoff {
     /// What the last try failed of; empty where none did.
     pub(super) failures: Vec<ApplyFailure>,
     since: Timestamp,
@@ -35,7 +35,7 @@ pub(super) struct Pause {
     blocked_by: BTreeMap<ObjectKey, Option<String>>,
 }
 
-impl Pause {
+impl Backoff {
     /// Takes in how a try ended.
     pub(super) fn note(
         &mut self,
@@ -53,7 +53,7 @@ impl Pause {
             false => MOST_MS,
         };
         self.since = now;
-        self.until = Timestamp(now.0 + grown(self.tries, FIRST_MS, most));
+        self.until = Timestamp(now.0 + backoff_ms(self.tries, FIRST_MS, most));
         self.came_back = false;
         let failed = failures.iter().filter_map(|it| it.key.as_ref());
         self.blocked_by = failed
@@ -79,7 +79,7 @@ impl Pause {
     }
 
     /// The clock was set: nothing that it said before holds.
-    pub(super) fn begin_anew(&mut self) {
+    pub(super) fn reset(&mut self) {
         (self.since, self.until) = (Timestamp::default(), Timestamp::default());
     }
 
@@ -88,13 +88,15 @@ impl Pause {
         if self.until <= now {
             return None;
         }
-        let is_news = self.came_back || self.is_mended(observed);
-        if !is_news {
+        let has_changed = self.came_back || self.is_fixed(observed);
+        if !has_changed {
             return Some(self.until);
         }
         let until = match self.hastened {
             0 => now,
-            times => Timestamp(self.since.0 + grown(times, FIRST_MS, ACTED_ON_MS)).min(self.until),
+            times => {
+                Timestamp(self.since.0 + backoff_ms(times, FIRST_MS, ACTED_ON_MS)).min(self.until)
+            }
         };
         if until > now {
             return Some(until);
@@ -105,7 +107,7 @@ impl Pause {
     }
 
     /// Whether something that failed is not any more what it was then.
-    fn is_mended(&self, observed: &ObservedCluster) -> bool {
+    fn is_fixed(&self, observed: &ObservedCluster) -> bool {
         let mut blocked_by = self.blocked_by.iter();
         blocked_by.any(|(key, before)| content(observed, key) != *before)
     }
@@ -131,7 +133,7 @@ mod tests {
         )
     }
 
-    fn failed(pause: &mut Pause, now: i64, retry: Retry, observed: &ObservedCluster) -> i64 {
+    fn failed(pause: &mut Backoff, now: i64, retry: Retry, observed: &ObservedCluster) -> i64 {
         let failure = ApplyFailure {
             key: Some(job(&json!({}), &json!({})).key()),
             retry,
@@ -151,7 +153,7 @@ mod tests {
             (Retry::Waiting, ACTED_ON_MS),
             (Retry::Transient, MOST_MS),
         ] {
-            let mut pause = Pause::default();
+            let mut pause = Backoff::default();
             let spans: Vec<i64> = (1..=9)
                 .map(|at| failed(&mut pause, at * 100_000, retry, &observed))
                 .collect();
@@ -164,13 +166,13 @@ mod tests {
     fn a_pause_ends_when_what_failed_changes_or_goes_away_but_not_by_its_status() {
         let mut observed = ObservedCluster::default();
         observed.see(job(&json!({"a": 1}), &json!({})));
-        let mut pause = Pause::default();
+        let mut pause = Backoff::default();
         for at in 1..=4 {
             failed(&mut pause, at, Retry::Stalled, &observed);
         }
         observed.see(job(&json!({"a": 1}), &json!({"failed": 1})));
         assert!(pause.left(Timestamp(5), &observed).is_some());
-        observed.tell(ClusterEvent::Gone {
+        observed.observe(ClusterEvent::Gone {
             kind: KindVersion::new("batch/v1", "Job"),
             key: job(&json!({}), &json!({})).key(),
         });
@@ -185,7 +187,7 @@ mod tests {
     #[test]
     fn a_cluster_that_came_back_is_tried_at_once() {
         let observed = ObservedCluster::default();
-        let mut pause = Pause::default();
+        let mut pause = Backoff::default();
         for at in 1..=8 {
             failed(&mut pause, at, Retry::Transient, &observed);
         }

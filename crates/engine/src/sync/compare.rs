@@ -5,8 +5,8 @@ use super::apply::{APPLYING, Work};
 use super::release::{being_prepared, record};
 use super::rivals::is_drift;
 use super::waves::{between_waves, is_at_work};
-use crate::deployed::Look;
-use crate::preconditions::not_to_be_touched;
+use crate::deployed::SyncResult;
+use crate::preconditions::check_preconditions;
 use crate::{Bug, Effect, Level, Outbox, Rendered, Target};
 use regraft_diff::health::Profile;
 use regraft_diff::waves::{Progress, Unfinished, compare_in_waves};
@@ -48,18 +48,18 @@ impl Syncer {
         }
     }
 
-    pub(crate) fn sync(&mut self, target: Target<'_>, out: &mut Outbox) -> Look {
-        if let Some(status) = not_to_be_touched(target, out) {
+    pub(crate) fn sync(&mut self, target: Target<'_>, out: &mut Outbox) -> SyncResult {
+        if let Some(status) = check_preconditions(target, out) {
             return status.into();
         }
-        if let Some(look) = self.release.prepare_release(target, out) {
-            return look;
+        if let Some(result) = self.release.prepare_release(target, out) {
+            return result;
         }
         if let Some(rendered) = target.rendered() {
             self.read_anew(rendered);
         }
         let Some((rendered, inventory, mut comparison, unfinished)) = self.compared(target) else {
-            return Look::of(
+            return SyncResult::of(
                 SyncState::Unknown,
                 "NotReadYet",
                 "its files are not read yet",
@@ -93,21 +93,21 @@ impl Syncer {
             out.queue.add_at(target.key, target.now.plus(CHECK_READERS));
         }
         let waits = comparison.waits_for_neighbours || !is_known;
-        let mut look = judge(rendered, &comparison);
+        let mut result = judge(rendered, &comparison);
         if let Some(unfinished) = &unfinished {
-            between_waves(target, self.release.occasion(), unfinished, &mut look);
+            between_waves(target, self.release.occasion(), unfinished, &mut result);
         }
         self.unsent = unfinished.map(|it| it.later).unwrap_or_default();
         if rendered.has_errors() && (rendered.release.is_some() || self.release.is_known()) {
             // The file with the mistake may hold an earlier wave.
-            return look;
+            return result;
         }
         if waits {
             target
                 .sources
                 .read_neighbours(target.state, target.now, target.key, out);
         }
-        self.write(target, comparison, look, out)
+        self.write(target, comparison, result, out)
     }
 
     /// Sends the request of a comparison, if it has one.
@@ -115,15 +115,15 @@ impl Syncer {
         &mut self,
         target: Target<'_>,
         comparison: Comparison,
-        mut look: Look,
+        mut result: SyncResult,
         out: &mut Outbox,
-    ) -> Look {
+    ) -> SyncResult {
         let Some(request) = comparison.request else {
-            if look.in_sync_with.is_some() {
+            if result.in_sync_with.is_some() {
                 self.failed.clear();
                 self.rivals.forget_ceded();
             }
-            return look;
+            return result;
         };
         let rendered = target.rendered();
         let was_synced = rendered.is_some_and(|it| {
@@ -139,13 +139,13 @@ impl Syncer {
                 .any(|(_, paths)| is_drift(paths));
         let work = Work::new(request, comparison.out_of_sync);
         if is_drift && self.leaves_drift(target) {
-            look.sync = work.left_alone();
-            return look;
+            result.sync = work.left_alone();
+            return result;
         }
         let before = out.effects.len();
-        let mut told = self.apply(target, is_drift, work, out);
-        if is_drift && told.reason == APPLYING {
-            told.reason = CORRECTING_DRIFT.to_owned();
+        let mut status = self.apply(target, is_drift, work, out);
+        if is_drift && status.reason == APPLYING {
+            status.reason = CORRECTING_DRIFT.to_owned();
         }
         let is_sent = |effect: &Effect| matches!(effect, Effect::Apply(_));
         if out.effects[before..].iter().any(is_sent) {
@@ -157,9 +157,9 @@ impl Syncer {
             }
         }
         if !has_errors {
-            look.sync = told;
+            result.sync = status;
         }
-        look
+        result
     }
 
     /// Whether changes that nobody committed stay until a person asks for a sync.
@@ -245,7 +245,7 @@ fn repeats_waves(target: Target<'_>, request: &ApplyRequest, tree: &TreeId) -> b
 }
 
 /// Objects of this target that another application waits for, and whether all that ask are known. What is live stays
-/// with who has it until a person says whose it is; both are told.
+/// with who has it until a person says whose it is; both report it.
 fn shared(target: Target<'_>, rendered: &Rendered) -> (Vec<Notice>, bool) {
     let is_rival = |it: &&TargetKey| it.cluster == target.key.cluster && *it != target.key;
     let mut rivals = target.state.contesting.iter().filter(is_rival).peekable();
@@ -279,7 +279,7 @@ fn shared(target: Target<'_>, rendered: &Rendered) -> (Vec<Notice>, bool) {
     (notices, is_known)
 }
 
-/// Whether a tree was in sync when the target was last told of.
+/// Whether a tree was in sync when the target was last reported.
 pub(super) fn has_applied(target: Target<'_>, tree: &TreeId) -> bool {
     let status = target.reported();
     let status = status.filter(|status| status.unfinished.is_none());
@@ -299,22 +299,23 @@ fn completeness(target: Target<'_>, rendered: &Rendered) -> Complete {
 }
 
 /// How a target stands, by what is wrong with its files and by what differs.
-fn judge(rendered: &Rendered, comparison: &Comparison) -> Look {
-    let mut look = judge_comparison(comparison, &occasion_of(rendered));
+fn judge(rendered: &Rendered, comparison: &Comparison) -> SyncResult {
+    let mut result = judge_comparison(comparison, &occasion_of(rendered));
     if let Some(unrendered) = unrendered(rendered) {
-        look.sync = unrendered.sync;
-    } else if comparison.request.is_none() && is_applied(&look, comparison) {
-        look.in_sync_with = Some((rendered.revision.clone(), rendered.tree.clone()));
+        result.sync = unrendered.sync;
+    } else if comparison.request.is_none() && is_applied(&result, comparison) {
+        result.in_sync_with = Some((rendered.revision.clone(), rendered.tree.clone()));
     }
-    look
+    result
 }
 
 /// The mistakes in the files of a target, if there are any.
-fn unrendered(rendered: &Rendered) -> Option<Look> {
+fn unrendered(rendered: &Rendered) -> Option<SyncResult> {
     let errors = rendered.problems.iter();
     let errors = errors.filter(|problem| problem.severity == Severity::Error);
     let errors: Vec<_> = errors.map(ToString::to_string).collect();
-    (!errors.is_empty()).then(|| Look::of(SyncState::Blocked, "RenderProblems", errors.join("; ")))
+    (!errors.is_empty())
+        .then(|| SyncResult::of(SyncState::Blocked, "RenderProblems", errors.join("; ")))
 }
 
 /// Whether a commit changes objects of the cluster, now or after a question.
@@ -327,10 +328,10 @@ fn changes_something(comparison: &Comparison) -> bool {
 
 /// Whether all that Git says is in the cluster. What left Git and waits for a person may stay for days: what is applied
 /// beside it is judged and healed like any other.
-fn is_applied(look: &Look, comparison: &Comparison) -> bool {
+fn is_applied(result: &SyncResult, comparison: &Comparison) -> bool {
     let mut blocked = comparison.blocked.iter();
     let only_leaving = !comparison.waits_for_neighbours && blocked.all(|it| it.token.is_some());
-    look.sync.state == SyncState::Synced || only_leaving
+    result.sync.state == SyncState::Synced || only_leaving
 }
 
 /// What a confirmation of deletions is given for besides their list: the same list at other files is another question.
@@ -340,31 +341,31 @@ fn occasion_of(rendered: &Rendered) -> String {
 
 /// How a target stands by what differs. What waits for a person is told with the `occasion` that the answer is good
 /// for.
-pub(super) fn judge_comparison(comparison: &Comparison, occasion: &str) -> Look {
+pub(super) fn judge_comparison(comparison: &Comparison, occasion: &str) -> SyncResult {
     let Some(blocked) = comparison.blocked.first() else {
         if comparison.waits_for_neighbours {
             let message = "what other applications ask for in the cluster is being read";
-            return Look::of(SyncState::OutOfSync, "ReadingOthers", message);
+            return SyncResult::of(SyncState::OutOfSync, "ReadingOthers", message);
         }
         let notices = comparison.notices.iter();
         let reason = notices.clone().next().map_or("Synced", |it| it.reason);
-        let told: Vec<_> = notices.map(|notice| notice.message.as_str()).collect();
-        return Look::of(SyncState::Synced, reason, told.join("; "));
+        let status: Vec<_> = notices.map(|notice| notice.message.as_str()).collect();
+        return SyncResult::of(SyncState::Synced, reason, status.join("; "));
     };
     let messages: Vec<_> = comparison
         .blocked
         .iter()
         .map(|it| it.message.as_str())
         .collect();
-    let mut look = Look::of(SyncState::Blocked, &blocked.reason, messages.join("; "));
-    look.pending_deletion = comparison.blocked.iter().find_map(|it| {
+    let mut result = SyncResult::of(SyncState::Blocked, &blocked.reason, messages.join("; "));
+    result.pending_deletion = comparison.blocked.iter().find_map(|it| {
         let token = it.token.as_ref()?;
         Some(PendingDeletion {
             token: format!("{token}-{occasion}"),
             objects: it.objects.clone(),
         })
     });
-    look
+    result
 }
 
 /// The list of deletions that a person confirmed for what Git says now.

@@ -5,14 +5,14 @@
 
 use super::Syncer;
 use super::rollout::{runs, turn};
-use crate::deployed::{Look, rollback_of};
+use crate::deployed::{SyncResult, rollback_of};
 use crate::{Outbox, Rendered, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Dependency, Hold, WindowKind};
 use regraft_model::{Application, Health, Incident, Object, Seconds, TargetKey, Timestamp};
 use regraft_render::closed;
 
-/// Pause before a target looks again at the targets that it waits for.
+/// Pause before a target checks the targets that it waits for again.
 const ASK_AGAIN: Seconds = Seconds(2);
 /// How long `regraft sync` overrides a window: a forgotten request must not open it hours later.
 const MANUAL_SYNC: Seconds = Seconds(300);
@@ -24,7 +24,7 @@ impl Syncer {
         target: Target<'_>,
         rendered: &Rendered,
         out: &mut Outbox,
-    ) -> Option<Look> {
+    ) -> Option<SyncResult> {
         let application = &*rendered.application;
         let status = target.reported();
         if application.order.is_nothing()
@@ -50,7 +50,7 @@ impl Syncer {
             out.queue.add_at(target.key, target.now.plus(ASK_AGAIN));
         }
         self.unsent = rendered.objects.iter().map(Object::key).collect();
-        Some(Look::of(SyncState::OutOfSync, hold.as_str(), message))
+        Some(SyncResult::of(SyncState::OutOfSync, hold.as_str(), message))
     }
 }
 

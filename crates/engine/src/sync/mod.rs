@@ -23,19 +23,19 @@ pub(crate) use wanted::wanted;
 
 use crate::Rendered;
 use crate::deployed::Rollout;
-use backoff::Pause;
+use backoff::Backoff;
 use regraft_diff::KnownEqual;
 use regraft_model::apply::Inventory;
 use regraft_model::{Application, ObjectKey, Timestamp, TreeId};
-use release::ReleaseMemory;
+use release::ReleaseState;
 use rivals::Rivals;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// First pause before drift that comes again and again is put back, and the longest one; as Argo CD does (5 s x 2, at
 /// most 3 min), with a shorter first step.
-const FIRST_CALM_MS: i64 = 1000;
-const MOST_CALM_MS: i64 = 180_000;
+const FIRST_BACKOFF_MS: i64 = 1000;
+const MAX_BACKOFF_MS: i64 = 180_000;
 /// Corrections of drift within this time of each other count as a fight with somebody else.
 const FIGHT_WINDOW_MS: i64 = 600_000;
 /// An apply without an answer is forgotten after this; the edge gives one up after 300 s.
@@ -46,23 +46,23 @@ const APPLY_FORGOTTEN_MS: i64 = 330_000;
 pub(crate) struct Syncer {
     in_flight: Option<InFlight>,
     known_equal: BTreeMap<ObjectKey, KnownEqual>,
-    pub(crate) release: ReleaseMemory,
+    pub(crate) release: ReleaseState,
     /// The edge has confirmed that the inventory is empty.
     released: bool,
     /// Writes that failed.
-    failed: Pause,
+    failed: Backoff,
     /// For what the newest apply was: other files, or another configuration, are tried at once.
     tried: Option<Inputs>,
     /// Fence of the newest requested sync for which a failed apply was tried again.
     tried_for: u64,
     /// Pods that could not be replaced.
-    pods: Pause,
+    pods: Backoff,
     /// Who writes the same fields again and again.
     rivals: Rivals,
     corrected_at: Option<Timestamp>,
     fights: u32,
     /// Until when drift stays as it is, in a fight.
-    calm_until: Timestamp,
+    backoff_until: Timestamp,
     /// Something is to be written, and there is no proof yet that this member may.
     unproven: bool,
     /// The tree for which deletions are held back because not all of it could be read.
@@ -109,16 +109,16 @@ impl Syncer {
     pub(crate) fn interrupt(&mut self) {
         self.in_flight = None;
         self.known_equal.clear();
-        self.release = ReleaseMemory::default();
+        self.release = ReleaseState::default();
         self.failed.interrupt();
         self.pods.interrupt();
     }
 
     /// The clock was set: pauses that began before mean nothing.
     pub(crate) fn reset(&mut self, now: Timestamp) {
-        self.failed.begin_anew();
-        self.pods.begin_anew();
-        self.calm_until = self.calm_until.min(now);
+        self.failed.reset();
+        self.pods.reset();
+        self.backoff_until = self.backoff_until.min(now);
     }
 
     /// An object of the target went away.
@@ -140,7 +140,7 @@ impl Syncer {
         let is_other =
             |it: &Inputs| it.tree != rendered.tree || it.application != rendered.application;
         if self.tried.as_ref().is_some_and(is_other) {
-            self.rivals.begin_anew();
+            self.rivals.reset();
         }
     }
 }

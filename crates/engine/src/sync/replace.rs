@@ -7,7 +7,7 @@
 
 use super::Syncer;
 use super::apply::Work;
-use crate::deployed::Look;
+use crate::deployed::SyncResult;
 use crate::{Outbox, Target};
 use regraft_model::apply::{ApplyRequest, PodToReplace};
 use regraft_model::finding::SyncState;
@@ -18,15 +18,15 @@ impl Syncer {
         &mut self,
         target: Target<'_>,
         replace: Vec<PodToReplace>,
-        mut look: Look,
+        mut result: SyncResult,
         out: &mut Outbox,
-    ) -> Look {
-        let Some((revision, _)) = &look.in_sync_with else {
-            return look;
+    ) -> SyncResult {
+        let Some((revision, _)) = &result.in_sync_with else {
+            return result;
         };
 
-        if replace.is_empty() || look.sync.state != SyncState::Synced {
-            return look;
+        if replace.is_empty() || result.sync.state != SyncState::Synced {
+            return result;
         }
         let inventory = target.inventory_or_empty();
         let request = ApplyRequest {
@@ -37,7 +37,7 @@ impl Syncer {
             inventory,
             ..ApplyRequest::default()
         };
-        look.sync = self.apply(target, false, Work::new(request, vec![]), out);
-        look
+        result.sync = self.apply(target, false, Work::new(request, vec![]), out);
+        result
     }
 }

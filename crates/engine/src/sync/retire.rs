@@ -3,8 +3,8 @@
 use super::Syncer;
 use super::apply::Work;
 use super::compare::{confirmed_token, judge_comparison};
-use crate::cache::Sight;
-use crate::deployed::Look;
+use crate::cache::Connection;
+use crate::deployed::SyncResult;
 use crate::{Intent, ObservedCluster, Outbox, Target};
 use regraft_diff::{ClusterState, Retired, retire};
 use regraft_model::apply::{ApplyRequest, Inventory};
@@ -15,7 +15,7 @@ use regraft_state::command::Command;
 
 impl Syncer {
     /// Releases the objects of a target that left Git. Returns none if there is no status to report.
-    pub(crate) fn retire(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<Look> {
+    pub(crate) fn retire(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<SyncResult> {
         let retiring = target.state.retiring.get(&target.key.application)?;
         // The newest commit may have brought it back.
         let read = target.read_head(&retiring.application.repository)?;
@@ -37,7 +37,7 @@ impl Syncer {
         let (Some(observed), None) = (observed, &waits) else {
             let waits = waits.unwrap_or_else(|| not_seen_to_leave(target));
             let message = format!("its objects are released when that is over: {waits}");
-            return Some(Look::of(SyncState::Unknown, "Retiring", message));
+            return Some(SyncResult::of(SyncState::Unknown, "Retiring", message));
         };
         let inventory = target.inventory_or_empty();
         if target.state.installation.as_deref() != Some(inventory.installation.as_str()) {
@@ -47,7 +47,7 @@ impl Syncer {
         }
         if target.state.has_operations(target.key) {
             let message = "regraft first undoes its operations; see `regraft get operations`";
-            return Some(Look::of(SyncState::Unknown, "Retiring", message));
+            return Some(SyncResult::of(SyncState::Unknown, "Retiring", message));
         }
         let compared = ClusterState {
             live: &observed.live,
@@ -74,7 +74,7 @@ impl Syncer {
             neighbours: &target.sources.others(target.state, target.key),
         };
         let comparison = retire(&retired, &compared, &inventory, token);
-        let mut look = judge_comparison(&comparison, &occasion);
+        let mut result = judge_comparison(&comparison, &occasion);
         if comparison.waits_for_neighbours {
             target
                 .sources
@@ -91,22 +91,22 @@ impl Syncer {
             None => Some(nothing_left(target.key, revision, &inventory)),
         };
         if let Some(request) = request {
-            let told = self.apply(target, false, Work::new(request, vec![]), out);
+            let status = self.apply(target, false, Work::new(request, vec![]), out);
             if comparison.blocked.is_empty() {
-                look.sync = told;
+                result.sync = status;
             }
-        } else if look.sync.state == SyncState::Synced {
+        } else if result.sync.state == SyncState::Synced {
             // It is not what Git says before nothing is left.
-            look.sync.state = SyncState::OutOfSync;
+            result.sync.state = SyncState::OutOfSync;
         }
-        Some(look)
+        Some(result)
     }
 }
 
 /// The cluster of a target when it is the one that is registered, if any is, and all that is ours in it is seen.
 fn cluster_to_leave(target: Target<'_>) -> Option<&ObservedCluster> {
     let observed = target.observed?;
-    let Sight::Clear { uid } = &observed.sight else {
+    let Connection::Up { uid } = &observed.connection else {
         return None;
     };
     let registered = target.state.clusters.get(&target.key.cluster);
@@ -118,7 +118,7 @@ fn cluster_to_leave(target: Target<'_>) -> Option<&ObservedCluster> {
 fn not_seen_to_leave(target: Target<'_>) -> String {
     let connected = target
         .observed
-        .filter(|it| matches!(it.sight, Sight::Clear { .. }));
+        .filter(|it| matches!(it.connection, Connection::Up { .. }));
     let kinds = || target.inventory_kinds().collect();
     let hidden = connected.and_then(|it| it.hidden(&kinds()));
     hidden.map_or_else(|| gone_for_good(&target.key.cluster), |it| it.message)
@@ -145,7 +145,7 @@ fn other_name<'a>(
     target: Target<'a>,
     observed: Option<&ObservedCluster>,
 ) -> Option<&'a ClusterName> {
-    let Sight::Clear { uid } = &observed?.sight else {
+    let Connection::Up { uid } = &observed?.connection else {
         return None;
     };
     let application = target.application()?;

@@ -84,7 +84,7 @@ impl Rivals {
     }
 
     /// Git, or its configuration, says something else: nobody has written against that yet.
-    pub(super) fn begin_anew(&mut self) {
+    pub(super) fn reset(&mut self) {
         *self = Self::default();
     }
 }
@@ -131,7 +131,7 @@ mod tests {
             [(object.clone(), FieldPath::parse(".spec.a").unwrap())]
         );
         assert_eq!(rivals.ceded()[&object].len(), 1);
-        rivals.begin_anew();
+        rivals.reset();
         assert!(rivals.ceded().is_empty());
     }
 

@@ -1,6 +1,6 @@
 //! The status of a target between its first wave and its last.
 
-use crate::deployed::{HOOK_FAILED, Look, sync_status};
+use crate::deployed::{HOOK_FAILED, SyncResult, sync_status};
 use crate::{Feature, ObservedCluster, Target};
 use regraft_diff::waves::Unfinished;
 use regraft_model::Object;
@@ -12,14 +12,14 @@ pub(super) fn between_waves(
     target: Target<'_>,
     occasion: Option<Occasion>,
     unfinished: &Unfinished,
-    look: &mut Look,
+    result: &mut SyncResult,
 ) {
-    look.unfinished = occasion;
+    result.unfinished = occasion;
     if !target.state.supports(Feature::Waves) {
-        look.in_sync_with = None;
+        result.in_sync_with = None;
     }
-    if look.sync.state == SyncState::Synced {
-        look.sync = match unfinished.is_stuck {
+    if result.sync.state == SyncState::Synced {
+        result.sync = match unfinished.is_stuck {
             true => sync_status(SyncState::Blocked, HOOK_FAILED, &unfinished.message),
             false => sync_status(SyncState::OutOfSync, "WaitingForWave", &unfinished.message),
         };

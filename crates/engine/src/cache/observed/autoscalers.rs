@@ -88,7 +88,7 @@ mod tests {
     fn only_an_autoscaler_that_wants_more_than_its_maximum_is_at_it() {
         let autoscaler = |current: u32, limited: &str, reason: &str, owner: &str| {
             let mut observed = ObservedCluster::default();
-            observed.tell(ClusterEvent::Seen(Object(json!({
+            observed.observe(ClusterEvent::Seen(Object(json!({
                 "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
                 "metadata": {"name": "h", "namespace": "shop",
                     "ownerReferences": [{"kind": owner, "name": "s", "uid": "u", "controller": true}]},

@@ -2,7 +2,7 @@
 //!
 //! Guarantees: the objects of a kind that regraft cannot watch are no evidence for an action (I7). They still hold actions back.
 
-use super::{ObservedCluster, Touched};
+use super::{Affected, ObservedCluster};
 use regraft_model::apply::{ClusterEvent, KindVersion};
 use regraft_model::{Object, ObjectKey};
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,7 +83,7 @@ impl Foreign {
 
 impl ObservedCluster {
     /// Takes in an event about a foreign kind.
-    pub(super) fn tell_foreign(&mut self, event: ClusterEvent) -> Touched {
+    pub(super) fn observe_foreign(&mut self, event: ClusterEvent) -> Affected {
         let Foreign {
             objects,
             unseen,
@@ -108,17 +108,17 @@ impl ObservedCluster {
             ClusterEvent::Listed { kind, .. } => {
                 listed.insert(name(&kind));
                 unseen.remove(&name(&kind));
-                return Touched::All;
+                return Affected::All;
             }
             ClusterEvent::Unseen { kind, .. } => {
                 unseen.insert(name(&kind));
-                return Touched::All;
+                return Affected::All;
             }
             ClusterEvent::NoSuchKind { kind, .. } => {
                 objects.retain(|key, _| key.kind != kind.kind || key.group != kind.group());
                 listed.remove(&name(&kind));
                 unseen.remove(&name(&kind));
-                return Touched::All;
+                return Affected::All;
             }
             _ => vec![],
         };
@@ -126,11 +126,11 @@ impl ObservedCluster {
             self.sightings.see_foreign(&key, objects.get(&key));
         }
         let concerned = changed.iter().map(|it| self.named_by(it));
-        concerned.fold(Touched::nothing(), Touched::and)
+        concerned.fold(Affected::nothing(), Affected::and)
     }
 
     /// The application of the object that a foreign one names; else all applications with workloads in its namespace.
-    fn named_by(&self, object: &Object) -> Touched {
+    fn named_by(&self, object: &Object) -> Affected {
         let owner = |key: &ObjectKey| self.live.get(key).map(|it| self.owner_of(it));
         let namespace = object.namespace();
         if matches!(
@@ -150,14 +150,14 @@ impl ObservedCluster {
                 name: named["name"].as_str().unwrap_or_default().to_owned(),
                 ..first(group, kind, namespace)
             };
-            return owner(&key).unwrap_or_else(Touched::nothing);
+            return owner(&key).unwrap_or_else(Affected::nothing);
         }
         let workloads = ["Deployment", "StatefulSet", "DaemonSet"].into_iter();
         let workloads =
             workloads.flat_map(|kind| self.live.keys_like(first("apps", kind, namespace)));
         workloads
             .filter_map(owner)
-            .fold(Touched::nothing(), Touched::and)
+            .fold(Affected::nothing(), Affected::and)
     }
 }
 

@@ -11,7 +11,7 @@ pub(crate) const KIND_UNSEEN: &str = "KindUnseen";
 /// The kinds of a cluster.
 #[derive(Debug, Default)]
 pub(super) struct Kinds {
-    told: BTreeMap<KindVersion, Presence>,
+    presence: BTreeMap<KindVersion, Presence>,
     scopes: KindScopes,
 }
 
@@ -50,12 +50,12 @@ impl Hidden {
 }
 
 impl Kinds {
-    pub(super) fn tell(&mut self, kind: KindVersion, presence: Presence) {
-        self.told.insert(kind, presence);
+    pub(super) fn observe(&mut self, kind: KindVersion, presence: Presence) {
+        self.presence.insert(kind, presence);
     }
 
     /// A kind is listed, and this is where its objects live.
-    pub(super) fn tell_scope(&mut self, kind: &KindVersion, scope: KindScope) {
+    pub(super) fn set_scope(&mut self, kind: &KindVersion, scope: KindScope) {
         self.scopes.tell(kind.group(), &kind.kind, scope);
     }
 
@@ -64,12 +64,12 @@ impl Kinds {
     }
 
     pub(super) fn forget(&mut self, kinds: &BTreeSet<KindVersion>) {
-        self.told.retain(|kind, _| !kinds.contains(kind));
+        self.presence.retain(|kind, _| !kinds.contains(kind));
     }
 
     /// Whether anything was said of a kind, also that it cannot be seen.
-    pub(super) fn has_told(&self, kind: &KindVersion) -> bool {
-        self.told.contains_key(kind)
+    pub(super) fn is_known(&self, kind: &KindVersion) -> bool {
+        self.presence.contains_key(kind)
     }
 
     /// Why not all that is there of these kinds is known as it is now.
@@ -82,12 +82,12 @@ impl Kinds {
             }
             return Some(first);
         }
-        let is_missing = kinds.iter().any(|kind| !self.has_told(kind));
+        let is_missing = kinds.iter().any(|kind| !self.is_known(kind));
         is_missing.then(Hidden::listing)
     }
 
     pub(super) fn why_unseen(&self, kind: &KindVersion) -> Option<Hidden> {
-        let Some(Presence::Unseen { reason }) = self.told.get(kind) else {
+        let Some(Presence::Unseen { reason }) = self.presence.get(kind) else {
             return None;
         };
         Some(Hidden {
@@ -102,7 +102,7 @@ impl Kinds {
     /// Whether objects of this one's kind may be there that were not told.
     pub(super) fn is_unseen(&self, key: &ObjectKey) -> bool {
         let mut otherwise = false;
-        for (kind, presence) in &self.told {
+        for (kind, presence) in &self.presence {
             if kind.kind == key.kind && kind.group() == key.group {
                 match presence {
                     Presence::Listed => return false,

@@ -12,7 +12,11 @@ impl ObservedCluster {
     }
 
     /// What to tell people of a load test that was announced.
-    pub(crate) fn told_of_load_test(&self, now: Timestamp, workload: &ObjectKey) -> Option<String> {
+    pub(crate) fn describe_load_test(
+        &self,
+        now: Timestamp,
+        workload: &ObjectKey,
+    ) -> Option<String> {
         let announced = self.announced(workload)?;
         if Timestamp::parse_rfc3339(announced).is_none() {
             return Some(format!(

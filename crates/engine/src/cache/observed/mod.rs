@@ -1,4 +1,4 @@
-//! One cluster as it was last told: objects, who owns whom, and whether that can be trusted now.
+//! One cluster as its watches last showed it: objects, who owns whom, and whether that can be trusted now.
 
 mod autoscalers;
 mod claims;
@@ -33,10 +33,10 @@ const SCALERS: [(&str, &str); 2] = [
 /// One cluster.
 #[derive(Debug, Default)]
 pub(crate) struct ObservedCluster {
-    /// What the edge was last told to watch; absent when it was told nothing.
+    /// What the edge was last asked to watch.
     pub(crate) watched: Option<(String, BTreeSet<KindVersion>)>,
     /// Whether it can be seen.
-    pub(crate) sight: Sight,
+    pub(crate) connection: Connection,
     /// Inventories by application, absent until told: missing is never empty.
     pub(crate) inventories: Option<BTreeMap<String, Inventory>>,
     /// Live objects.
@@ -64,12 +64,12 @@ pub(crate) struct ObservedCluster {
 
 /// Whether a cluster can be seen.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Sight {
+pub(crate) enum Connection {
     /// Nothing was told yet.
     #[default]
     Unknown,
     /// Connected, with the UID of its `kube-system`.
-    Clear {
+    Up {
         /// UID.
         uid: String,
     },
@@ -82,47 +82,47 @@ pub(crate) enum Sight {
 
 /// The targets that an event means something for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Touched {
+pub(crate) enum Affected {
     /// Only these applications.
     Applications(BTreeSet<ApplicationName>),
     /// Every target of the cluster.
     All,
 }
 
-impl Touched {
+impl Affected {
     fn nothing() -> Self {
-        Touched::Applications(BTreeSet::new())
+        Affected::Applications(BTreeSet::new())
     }
 
-    fn and(self, other: Touched) -> Touched {
+    fn and(self, other: Affected) -> Affected {
         match (self, other) {
-            (Touched::Applications(mut one), Touched::Applications(mut other)) => {
+            (Affected::Applications(mut one), Affected::Applications(mut other)) => {
                 one.append(&mut other);
-                Touched::Applications(one)
+                Affected::Applications(one)
             }
-            _ => Touched::All,
+            _ => Affected::All,
         }
     }
 }
 
 impl ObservedCluster {
-    pub(crate) fn tell(&mut self, event: ClusterEvent) -> Touched {
+    pub(crate) fn observe(&mut self, event: ClusterEvent) -> Affected {
         match event {
             ClusterEvent::Ready { uid, .. } => {
                 self.forget_all();
-                self.sight = Sight::Clear { uid };
-                Touched::All
+                self.connection = Connection::Up { uid };
+                Affected::All
             }
             ClusterEvent::Lost { reason } => {
-                self.sight = Sight::Lost { reason };
-                Touched::All
+                self.connection = Connection::Lost { reason };
+                Affected::All
             }
             ClusterEvent::Inventories(now) => match self.inventories.replace(now) {
                 Some(before) => self.differing_inventories(&before),
-                None => Touched::All,
+                None => Affected::All,
             },
             ClusterEvent::Listed { kind, scope } => {
-                self.kinds.tell_scope(&kind, scope);
+                self.kinds.set_scope(&kind, scope);
                 self.note(kind, Presence::Listed)
             }
             ClusterEvent::NoSuchKind {
@@ -137,19 +137,19 @@ impl ObservedCluster {
             }
             ClusterEvent::Unseen { kind, reason } => self.note(kind, Presence::Unseen { reason }),
             ClusterEvent::Seen(object) => self.see(object),
-            ClusterEvent::Foreign(event) => self.tell_foreign(*event),
+            ClusterEvent::Foreign(event) => self.observe_foreign(*event),
             ClusterEvent::Gone { key, .. } => self.lose(&key),
         }
     }
 
     /// Something was said of a whole kind.
-    fn note(&mut self, kind: KindVersion, presence: Presence) -> Touched {
+    fn note(&mut self, kind: KindVersion, presence: Presence) -> Affected {
         let scales = SCALERS.contains(&(kind.api_version.as_str(), kind.kind.as_str()));
-        self.kinds.tell(kind, presence);
+        self.kinds.observe(kind, presence);
         if scales {
             self.find_scaled();
         }
-        Touched::All
+        Affected::All
     }
 
     /// Forgets the kinds that are not watched any more: nobody tells when their objects go, so they would be stale when
@@ -175,8 +175,8 @@ impl ObservedCluster {
 
     /// Why not all that is there of these kinds, and all that scales, is known as it is now.
     pub(crate) fn hidden(&self, kinds: &BTreeSet<KindVersion>) -> Option<Hidden> {
-        let has_told = |(version, kind)| self.kinds.has_told(&KindVersion::new(version, kind));
-        if self.inventories.is_none() || !SCALERS.into_iter().all(has_told) {
+        let is_known = |(version, kind)| self.kinds.is_known(&KindVersion::new(version, kind));
+        if self.inventories.is_none() || !SCALERS.into_iter().all(is_known) {
             return Some(Hidden::listing());
         }
         self.kinds.hidden(kinds)
@@ -200,17 +200,17 @@ impl ObservedCluster {
     }
 
     /// Puts in what the server answered to a write, unless the watch was faster.
-    pub(crate) fn see(&mut self, object: Object) -> Touched {
+    pub(crate) fn see(&mut self, object: Object) -> Affected {
         if object.kind() == "Event" {
-            let touched = self.concerned_by(&object);
+            let affected = self.concerned_by(&object);
             self.events.see(object, self.live.uids());
-            return touched;
+            return affected;
         }
         let key = object.key();
         if let Some(known) = self.live.get(&key)
             && is_older(&object, known)
         {
-            return Touched::nothing();
+            return Affected::nothing();
         }
         self.forget_links(&key);
         if let Some((_, _, uid)) = object.controller() {
@@ -228,21 +228,21 @@ impl ObservedCluster {
                 self.scaled.insert(key.clone());
             }
         }
-        let touched = self.owner_of(&object);
-        let touched = match self.live.get(&key) {
+        let affected = self.owner_of(&object);
+        let affected = match self.live.get(&key) {
             // Who held it before learns that somebody took the label off.
-            Some(before) => touched.and(self.owner_of(before)),
-            None => touched,
+            Some(before) => affected.and(self.owner_of(before)),
+            None => affected,
         };
-        let touched = touched.and(self.tell_census(&key, Some(&object)));
+        let affected = affected.and(self.update_census(&key, Some(&object)));
         self.sightings.see_own(&key, Some(&object));
         self.live.insert(key, object);
         self.live.tidy();
         if scales {
             self.find_scaled();
-            return Touched::All;
+            return Affected::All;
         }
-        touched
+        affected
     }
 
     /// Objects of Git as this cluster knows them: where the server says that a kind lives in no namespace, the one that
@@ -286,12 +286,12 @@ impl ObservedCluster {
         }
     }
 
-    /// Only an event shows that a pod cannot mount a volume, or that a claim gets none. Other events wait for the next look.
-    fn concerned_by(&self, event: &Object) -> Touched {
+    /// Only an event shows that a pod cannot mount a volume, or that a claim gets none. Other events wait for the next reconcile.
+    fn concerned_by(&self, event: &Object) -> Affected {
         let kind = match event.text("/reason") {
             "FailedMount" => "Pod",
             claims::PROVISIONING_FAILED => "PersistentVolumeClaim",
-            _ => return Touched::nothing(),
+            _ => return Affected::nothing(),
         };
         let object = self.live.get(&ObjectKey {
             group: String::new(),
@@ -299,17 +299,17 @@ impl ObservedCluster {
             namespace: event.text("/involvedObject/namespace").to_owned(),
             name: event.text("/involvedObject/name").to_owned(),
         });
-        object.map_or_else(Touched::nothing, |object| self.owner_of(object))
+        object.map_or_else(Affected::nothing, |object| self.owner_of(object))
     }
 
-    fn differing_inventories(&self, before: &BTreeMap<String, Inventory>) -> Touched {
+    fn differing_inventories(&self, before: &BTreeMap<String, Inventory>) -> Affected {
         let now = self.inventories.as_ref();
         let names = now
             .into_iter()
             .flat_map(BTreeMap::keys)
             .chain(before.keys());
         let differs = |name: &&String| now.and_then(|now| now.get(*name)) != before.get(*name);
-        Touched::Applications(names.filter(differs).map(|it| it.as_str().into()).collect())
+        Affected::Applications(names.filter(differs).map(|it| it.as_str().into()).collect())
     }
 
     fn children_of(&self, owner: &Object) -> Vec<&Object> {
@@ -320,13 +320,13 @@ impl ObservedCluster {
             .collect()
     }
 
-    pub(crate) fn lose(&mut self, key: &ObjectKey) -> Touched {
+    pub(crate) fn lose(&mut self, key: &ObjectKey) -> Affected {
         let Some(object) = self.live.get(key).cloned() else {
-            return Touched::nothing();
+            return Affected::nothing();
         };
-        let touched = self.owner_of(&object);
+        let affected = self.owner_of(&object);
         self.forget_links(key);
-        let touched = touched.and(self.tell_census(key, None));
+        let affected = affected.and(self.update_census(key, None));
         self.sightings.see_own(key, None);
         self.live.remove(key);
         self.live.tidy();
@@ -334,21 +334,21 @@ impl ObservedCluster {
         self.follow_swings(&object, None);
         if is_scaler(&object) {
             self.find_scaled();
-            return Touched::All;
+            return Affected::All;
         }
-        touched
+        affected
     }
 
     /// The application an object belongs to: by its label, or by that of the workload that owns it.
-    fn owner_of(&self, object: &Object) -> Touched {
+    fn owner_of(&self, object: &Object) -> Affected {
         let mut current = object;
         // Pod -> ReplicaSet -> Deployment is the longest chain there is.
         for _ in 0..3 {
             if let Some(name) = current.label(APPLICATION_LABEL) {
-                return Touched::Applications(BTreeSet::from([name.into()]));
+                return Affected::Applications(BTreeSet::from([name.into()]));
             }
             let Some((kind, name, _)) = current.controller() else {
-                return Touched::nothing();
+                return Affected::nothing();
             };
             let group = if matches!(kind, "Job" | "CronJob") {
                 "batch"
@@ -363,10 +363,10 @@ impl ObservedCluster {
             };
             match self.live.get(&key) {
                 Some(owner) => current = owner,
-                None => return Touched::nothing(),
+                None => return Affected::nothing(),
             }
         }
-        Touched::nothing()
+        Affected::nothing()
     }
 
     /// Autoscalers that cannot be seen are known by what they did: what they scaled before is left to them.
@@ -460,13 +460,13 @@ mod tests {
             ("ClusterIssuer", KindScope::Cluster),
         ] {
             let kind = KindVersion::new("cert-manager.io/v1", kind);
-            observed.tell(ClusterEvent::Listed { kind, scope });
+            observed.observe(ClusterEvent::Listed { kind, scope });
         }
         assert_eq!(namespaces(&observed), ["shop", ""]);
         // The definition was made anew, and now says otherwise.
         let kind = KindVersion::new("cert-manager.io/v1", "ClusterIssuer");
         let scope = KindScope::Namespaced;
-        observed.tell(ClusterEvent::Listed { kind, scope });
+        observed.observe(ClusterEvent::Listed { kind, scope });
         assert_eq!(namespaces(&observed), ["shop", "shop"]);
     }
 
@@ -490,21 +490,21 @@ mod tests {
         let maps = BTreeSet::from([KindVersion::new("v1", "ConfigMap")]);
         let hidden = |observed: &ObservedCluster| observed.hidden(&maps).map(|it| it.message);
         let listing = Some("its objects are still being listed".to_owned());
-        observed.tell(ClusterEvent::Inventories(BTreeMap::new()));
-        observed.tell(listed("v1", "ConfigMap"));
+        observed.observe(ClusterEvent::Inventories(BTreeMap::new()));
+        observed.observe(listed("v1", "ConfigMap"));
         assert_eq!(hidden(&observed), listing, "nobody knows what is scaled");
         for (version, kind) in SCALERS {
-            observed.tell(unseen(version, kind));
+            observed.observe(unseen(version, kind));
         }
         assert_eq!(
             hidden(&observed),
             None,
             "a member may go on without autoscalers"
         );
-        observed.tell(unseen("v1", "ConfigMap"));
-        let told = hidden(&observed).unwrap();
-        assert_eq!(told, "ConfigMap (v1) cannot be seen: not permitted");
-        observed.tell(listed("v1", "ConfigMap"));
+        observed.observe(unseen("v1", "ConfigMap"));
+        let message = hidden(&observed).unwrap();
+        assert_eq!(message, "ConfigMap (v1) cannot be seen: not permitted");
+        observed.observe(listed("v1", "ConfigMap"));
         assert_eq!(hidden(&observed), None);
         assert!(observed.hidden_pods().is_some());
     }
@@ -526,10 +526,10 @@ mod tests {
         observed.see(owned_by("before", "kube-controller-manager"));
         observed.see(owned_by("by-hand", "kubectl"));
         assert!(scaled(&observed).is_empty());
-        observed.tell(unseen(version, kind));
+        observed.observe(unseen(version, kind));
         observed.see(owned_by("later", "kube-controller-manager"));
         assert_eq!(scaled(&observed), ["before", "later"]);
-        observed.tell(listed(version, kind));
+        observed.observe(listed(version, kind));
         assert!(scaled(&observed).is_empty(), "none of them is there");
     }
 }

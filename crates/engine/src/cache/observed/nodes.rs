@@ -1,6 +1,6 @@
 //! Keeps the roster of a cluster, and knows which application looks after its nodes.
 
-use super::{ObservedCluster, Touched};
+use super::{Affected, ObservedCluster};
 use regraft_detect::claims::kured_lock;
 use regraft_detect::nodes::{Depth, News};
 use regraft_model::apply::KindVersion;
@@ -27,20 +27,20 @@ impl ObservedCluster {
     }
 
     /// Tells the census of a change that `live` does not have yet.
-    pub(super) fn tell_census(&mut self, key: &ObjectKey, now: Option<&Object>) -> Touched {
+    pub(super) fn update_census(&mut self, key: &ObjectKey, now: Option<&Object>) -> Affected {
         match self.census.replace(self.live.get(key), now) {
-            News::Nothing => Touched::nothing(),
+            News::Nothing => Affected::nothing(),
             News::Pod => {
                 self.has_pod_news = true;
-                Touched::nothing()
+                Affected::nothing()
             }
             News::Node => self.keeper(),
-            News::Outage => Touched::All,
+            News::Outage => Affected::All,
         }
     }
 
-    pub(super) fn keeper(&self) -> Touched {
-        Touched::Applications(self.keeper.iter().cloned().collect())
+    pub(super) fn keeper(&self) -> Affected {
+        Affected::Applications(self.keeper.iter().cloned().collect())
     }
 
     /// The application that looks after the nodes, once after each change of a pod that matters to it.

@@ -37,7 +37,7 @@ impl Remediation {
 }
 
 /// Finds operations, and removals of operations, that a person undid (I9).
-pub(crate) fn look_for_undone_operations(facts: Facts<'_>, out: &mut Outbox) {
+pub(crate) fn detect_undone_operations(facts: Facts<'_>, out: &mut Outbox) {
     let incidents = facts.state.incidents.values();
     let removed: BTreeSet<&str> = incidents.clone().flat_map(removals).collect();
     let repairs = incidents.flat_map(|it| it.repairs().map(move |repair| (it, repair)));

@@ -11,7 +11,7 @@ mod succession;
 mod takeover;
 
 use super::Inputs;
-use crate::deployed::Look;
+use crate::deployed::SyncResult;
 use crate::effect::BuildRequest;
 use crate::fleet::TargetBuild;
 use crate::{Effect, Outbox, READ_AGAIN_MS, Rendered, Sources, Target};
@@ -40,7 +40,7 @@ const PROBE: ReleaseValues = ReleaseValues {
 
 /// What a member knows of the release for the newest inputs. All of it can be lost.
 #[derive(Debug, Default)]
-pub(crate) struct ReleaseMemory {
+pub(crate) struct ReleaseState {
     inputs: Option<Inputs>,
     /// The release to apply; none if the application needs no record of its releases.
     pub(super) wanted: Option<Box<Release>>,
@@ -52,7 +52,7 @@ pub(crate) struct ReleaseMemory {
     /// The context of the build with [`PROBE`], and the digest that it gave.
     probed: Option<Box<(ChartContext, String)>>,
     was_held: bool,
-    asked: Option<Box<Asked>>,
+    asked: Option<Box<PendingRequest>>,
     /// The state, the reason and the message of the last question that failed, until the release is ready.
     failure: Option<(SyncState, &'static str, String)>,
 }
@@ -65,13 +65,13 @@ enum Question {
 }
 
 #[derive(Debug)]
-struct Asked {
+struct PendingRequest {
     question: Question,
     number: u64,
     again_at: Timestamp,
 }
 
-impl ReleaseMemory {
+impl ReleaseState {
     /// The occasion for which hooks still have to run.
     pub(super) fn occasion(&self) -> Option<Occasion> {
         self.wanted.as_ref()?.due()
@@ -92,7 +92,11 @@ impl ReleaseMemory {
     }
 
     /// Finds the release to apply, and its objects. Returns the state of the target while they are not ready.
-    pub(super) fn prepare_release(&mut self, target: Target<'_>, out: &mut Outbox) -> Option<Look> {
+    pub(super) fn prepare_release(
+        &mut self,
+        target: Target<'_>,
+        out: &mut Outbox,
+    ) -> Option<SyncResult> {
         let base = target.base()?;
 
         let inventory = target.inventory();
@@ -102,9 +106,9 @@ impl ReleaseMemory {
             let stored = inventory.and_then(|it| it.notes.release.clone());
             let is_first = inventory.is_none_or(|it| it.entries.is_empty());
             let stored = stored.or_else(|| is_first.then(|| takeover::first_write(target.now)));
-            *self = ReleaseMemory {
+            *self = ReleaseState {
                 wanted: stored.filter(|_| base.has_errors() || is_foreign),
-                ..ReleaseMemory::default()
+                ..ReleaseState::default()
             };
             return None;
         }
@@ -114,10 +118,10 @@ impl ReleaseMemory {
         });
         if self.inputs != inputs {
             let head = target.state.heads.get(&base.application.repository);
-            *self = ReleaseMemory {
+            *self = ReleaseState {
                 inputs,
                 seen_at: head.map_or(target.now, |head| head.recorded_at),
-                ..ReleaseMemory::default()
+                ..ReleaseState::default()
             };
         }
         if self.failure.is_some() && self.asked.take_if(|it| it.again_at <= target.now).is_some() {
@@ -133,7 +137,7 @@ impl ReleaseMemory {
                 let again_at = self.ask_for_release(target, question, out);
                 out.queue.add_at(target.key, again_at);
                 Some(match &self.failure {
-                    Some((state, reason, message)) => Look::of(*state, reason, message),
+                    Some((state, reason, message)) => SyncResult::of(*state, reason, message),
                     None => being_prepared(),
                 })
             }
@@ -270,7 +274,7 @@ impl ReleaseMemory {
             Question::Build(context) => build_request(target, number, context),
         });
         let again_at = target.now.plus(LOST_AFTER);
-        self.asked = Some(Box::new(Asked {
+        self.asked = Some(Box::new(PendingRequest {
             question,
             number,
             again_at,
@@ -327,8 +331,8 @@ impl ReleaseMemory {
                 takeover::leave_trace(&mut files, context.release);
                 let rendered = base.for_target(files);
                 // The cluster has to be watched for other kinds.
-                out.queue.everything |= rendered.kinds != base.kinds;
-                out.queue.soon = true;
+                out.queue.resync |= rendered.kinds != base.kinds;
+                out.queue.resync_soon = true;
                 self.asked = None;
                 let build = TargetBuild { context, rendered };
                 sources.rendered.insert_build(target.clone(), build);
@@ -379,8 +383,8 @@ fn build_request(target: Target<'_>, number: u64, context: ChartContext) -> Opti
     })))
 }
 
-pub(super) fn being_prepared() -> Look {
-    Look::of(
+pub(super) fn being_prepared() -> SyncResult {
+    SyncResult::of(
         SyncState::Unknown,
         "NotReadYet",
         "its release is being prepared",
