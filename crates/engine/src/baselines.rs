@@ -14,8 +14,7 @@
 //! Errors: the state refuses a share as `OutOfBounds` whose newest sample is further ahead of the leader's time than
 //! `state::baseline::AHEAD_MAX`; the next one after the clock was set right is taken.
 
-use regraft_model::id::ClusterName;
-use regraft_model::time::Timestamp;
+use regraft_model::{ClusterName, Timestamp};
 use regraft_signals::metrics::{
     CARRIED_ENTRY, ENTRY_BYTES_MAX, METRICS_MAX, NAME_BYTES_MAX, SERVICE_ENTRY, Summary, Watch,
 };
@@ -107,9 +106,9 @@ pub fn own(
     own: &ClusterName,
 ) -> (Summary, Vec<Unusable>) {
     let mut unusable = Vec::new();
-    let told = known.get(own);
-    let told = told.map(|baselines| read(own, baselines, &mut unusable));
-    (told.unwrap_or_default(), unusable)
+    let shared = known.get(own);
+    let shared = shared.map(|baselines| read(own, baselines, &mut unusable));
+    (shared.unwrap_or_default(), unusable)
 }
 
 fn read(

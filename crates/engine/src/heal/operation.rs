@@ -5,24 +5,27 @@
 
 mod veto;
 
-pub(super) use veto::removals;
+pub(crate) use veto::{detect_undone_operations, record_veto, removals};
 
 use super::commit::noted;
 use super::ladder::{climb, is_step_back};
-use super::{Step, end};
-use crate::Engine;
-use crate::target::{InGit, is_only_tidying};
+use super::{Remediation, Step, end};
+use crate::fleet::InGit;
+use crate::operate::is_only_tidying;
+use crate::{MemberState, Sources};
 use regraft_model::build::Options;
 use regraft_model::git::History;
-use regraft_model::incident::{Incident, OutcomeKind, Phase};
+use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{OPERATIONS_FOLDER, Operation, Progress, Stage};
-use regraft_model::plan::{Action, Delivery, Plan};
-use regraft_model::{Application, ClusterName, Revision, Seconds, SignalClass, TargetKey};
+use regraft_model::plan::{Action, Delivery};
+use regraft_model::{
+    Application, ClusterName, Incident, Phase, Plan, Revision, Seconds, SignalClass,
+};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
 /// Shortest pause between two steps that tell how far an operation has come: an incident keeps a hundred steps.
-const RETELL: Seconds = Seconds(30);
+const PROGRESS_INTERVAL: Seconds = Seconds(30);
 /// By default a kubelet reports pressure for five minutes after its end (`evictionPressureTransitionPeriod`). One more minute
 /// covers its measurements and its status updates.
 const PRESSURE_LINGERS: Seconds = Seconds(6 * 60);
@@ -56,20 +59,7 @@ pub(super) fn quietly(incident: &Incident, transition: Transition) -> Transition
     end(OutcomeKind::Expired, message, vec![])
 }
 
-impl Engine {
-    /// Whether the head has what a plan makes of an operation's file; none while nobody can tell.
-    pub(super) fn is_at_head(&self, plan: &Plan) -> Option<bool> {
-        let adds = plan.action.operation().is_some();
-        match self
-            .read_head(&plan.repository)?
-            .operation(operation_of(plan)?)
-        {
-            InGit::Yes(_) => Some(adds),
-            InGit::No => Some(!adds),
-            InGit::Unclear => None,
-        }
-    }
-
+impl Remediation {
     /// Adopts a commit that nobody recorded: a person merged the proposal, or a member died after its push.
     pub(super) fn found_operation(
         &mut self,
@@ -79,9 +69,9 @@ impl Engine {
         let plan = incident.plan.as_ref().filter(|it| {
             matches!(incident.phase, Phase::Open | Phase::Proposed)
                 && it.delivery != Delivery::Observe
-                && self.is_at_head(it) == Some(true)
+                && is_at_head(step.state, step.sources, it) == Some(true)
         });
-        let (Some(plan), Some(head)) = (plan, self.head_of(incident)) else {
+        let (Some(plan), Some(head)) = (plan, step.head()) else {
             return ControlFlow::Continue(());
         };
         let history = match self.history_of_operations(step, incident.seen_at.clone()) {
@@ -90,8 +80,7 @@ impl Engine {
             Err(Unrelated) => None,
         };
         let revision = history.and_then(|it| made_by(plan, &it)).unwrap_or(head);
-        let deadline = self.verify_deadline(step.now, &incident.application);
-        ControlFlow::Break(Some(Transition::Adopt { revision, deadline }))
+        ControlFlow::Break(Some(step.adopt(revision)))
     }
 
     /// The commits that changed the folder of operations since a revision; none while they are being read.
@@ -106,10 +95,9 @@ impl Engine {
             ..step.application.clone()
         };
         let step = &mut Step {
-            now: step.now,
-            incident: step.incident,
             application: &folder,
-            effects: step.effects,
+            out: step.out,
+            ..*step
         };
         self.related_history(step, from)
     }
@@ -120,8 +108,7 @@ impl Engine {
         step: &mut Step<'_>,
         from: Revision,
     ) -> Result<Option<History>, Unrelated> {
-        let memory = self.cases.entry(step.incident.id.clone()).or_default();
-        if memory.no_history.take().is_some() {
+        if self.no_history.take().is_some() {
             return Err(Unrelated);
         }
         Ok(self.history_since(step, from))
@@ -134,26 +121,27 @@ impl Engine {
         plan: &Plan,
         committed: &Revision,
     ) -> Option<Transition> {
-        if !self.is_at_head(plan)? {
+        if !is_at_head(step.state, step.sources, plan)? {
             self.undone_before_recorded(step, plan, committed);
             return None;
         }
         let name = operation_of(plan)?;
-        match self.read_head(&plan.repository)?.operation(name) {
-            InGit::Yes(operation) => self.carried_out(step, plan, operation),
-            InGit::No | InGit::Unclear => self.taken_back(step, plan, name),
+        match step
+            .sources
+            .read_head(step.state, &plan.repository)?
+            .operation(name)
+        {
+            InGit::Yes(operation) => step.carried_out(plan, operation),
+            InGit::No | InGit::Unclear => step.taken_back(plan, name),
         }
     }
+}
 
-    fn carried_out(
-        &self,
-        step: &Step<'_>,
-        plan: &Plan,
-        operation: &Operation,
-    ) -> Option<Transition> {
-        let (mut done_at, mut told) = (None, Vec::new());
+impl Step<'_> {
+    fn carried_out(&self, plan: &Plan, operation: &Operation) -> Option<Transition> {
+        let (mut done_at, mut results) = (None, Vec::new());
         let mut waits_for = None;
-        for (cluster, progress) in self.progress_of(step, &operation.name) {
+        for (cluster, progress) in self.progress_of(&operation.name) {
             let Some(progress) = progress else {
                 if operation.clusters.contains(cluster) {
                     waits_for = Some(format!("{cluster} to begin operation {}", operation.name));
@@ -162,52 +150,56 @@ impl Engine {
             };
             let message = format!("{cluster}: {}", progress.message);
             match progress.stage {
-                Stage::Failed | Stage::Expired => return Some(climb(step, &message)),
+                Stage::Failed | Stage::Expired => return Some(climb(self, &message)),
                 Stage::Lifted => return Some(end(OutcomeKind::Superseded, message, vec![])),
                 Stage::Waiting | Stage::Begun | Stage::Undone => {
                     waits_for = Some(format!("operation {} in {message}", operation.name));
                 }
                 Stage::Done => {
                     done_at = done_at.max(Some(progress.since));
-                    told.push(message);
+                    results.push(message);
                 }
             }
         }
         if let Some(message) = waits_for {
-            return waiting(step, message);
+            return waiting(self, message);
         }
-        let verify_for = step.application.policy.verify_for;
-        if step.now < done_at?.plus(verify_for) {
+        let verify_for = self.application.policy.verify_for;
+        if self.now < done_at?.plus(verify_for) {
             return waiting(
-                step,
+                self,
                 format!("`verifyFor` to pass after operation {}", operation.name),
             );
         }
-        let verified = format!("operation {} is done; {}", operation.name, told.join("; "));
-        let next = self.after_repair(step, plan, verified)?;
-        let may_linger = step.incident.class.signal() == Some(SignalClass::NodePressure)
-            && step.now < done_at?.plus(PRESSURE_LINGERS);
+        let verified = format!(
+            "operation {} is done; {}",
+            operation.name,
+            results.join("; ")
+        );
+        let next = self.after_repair(plan, verified)?;
+        let may_linger = self.incident.class.signal() == Some(SignalClass::NodePressure)
+            && self.now < done_at?.plus(PRESSURE_LINGERS);
         match next {
             Transition::Climb { .. } if may_linger => waiting(
-                step,
+                self,
                 "the kubelet to report the end of the pressure".to_owned(),
             ),
             next => Some(next),
         }
     }
 
-    fn taken_back(&self, step: &Step<'_>, plan: &Plan, name: &str) -> Option<Transition> {
-        let mut all = self.progress_of(step, name);
+    fn taken_back(&self, plan: &Plan, name: &str) -> Option<Transition> {
+        let mut all = self.progress_of(name);
         let standing = all
             .find_map(|(cluster, it)| Some((cluster, it.filter(|it| it.stage != Stage::Undone)?)));
         if let Some((cluster, progress)) = standing {
             return waiting(
-                step,
+                self,
                 format!("{cluster} to undo operation {name}: {}", progress.message),
             );
         }
-        Some(match is_step_back(step.incident, plan) {
-            true => climb(step, ""),
+        Some(match is_step_back(self.incident, plan) {
+            true => climb(self, ""),
             false => end(
                 OutcomeKind::Verified,
                 format!("operation {name} has left Git, and has no effect any more"),
@@ -219,21 +211,27 @@ impl Engine {
     /// How far each active cluster of the application has come with an operation.
     fn progress_of<'a>(
         &'a self,
-        step: &Step<'a>,
         name: &'a str,
     ) -> impl Iterator<Item = (&'a ClusterName, Option<&'a Progress>)> {
-        let application = step.application;
-        let effective = self.effective.get(&application.repository);
-        let clusters = effective
-            .into_iter()
-            .flat_map(move |it| it.fleet.active_clusters(application));
+        let fleet = self.fleet().into_iter();
+        let clusters = fleet.flat_map(|it| it.active_clusters(self.application));
         clusters.map(move |cluster| {
-            let status = self
-                .view
-                .statuses
-                .get(&TargetKey::new(&application.name, cluster));
+            let status = self.status_in(cluster);
             (cluster, status.and_then(|it| it.operations.get(name)))
         })
+    }
+}
+
+/// Whether the head has what a plan makes of an operation's file; none while nobody can tell.
+pub(super) fn is_at_head(state: &MemberState, sources: &Sources, plan: &Plan) -> Option<bool> {
+    let adds = plan.action.operation().is_some();
+    match sources
+        .read_head(state, &plan.repository)?
+        .operation(operation_of(plan)?)
+    {
+        InGit::Yes(_) => Some(adds),
+        InGit::No => Some(!adds),
+        InGit::Unclear => None,
     }
 }
 
@@ -250,7 +248,7 @@ fn made_by(plan: &Plan, history: &History) -> Option<Revision> {
 
 fn waiting(step: &Step<'_>, message: String) -> Option<Transition> {
     let incident = step.incident;
-    let told_at = incident.steps.last().map(|it| it.at).unwrap_or_default();
-    let is_due = incident.waits_for.is_empty() || step.now >= told_at.plus(RETELL);
+    let reported_at = incident.steps.last().map(|it| it.at).unwrap_or_default();
+    let is_due = incident.waits_for.is_empty() || step.now >= reported_at.plus(PROGRESS_INTERVAL);
     (is_due && incident.waits_for != message).then(|| noted("Waiting", message))
 }

@@ -1,0 +1,172 @@
+//! The objects of other controllers in one cluster, such as Rollouts and Canaries. `cluster::foreign` lists the kinds.
+//!
+//! Guarantees: the objects of a kind that regraft cannot watch are no evidence for an action (I7). They still hold actions back.
+
+use super::{Affected, ObservedCluster};
+use regraft_model::apply::{ClusterEvent, KindVersion};
+use regraft_model::{Object, ObjectKey};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// From so many objects in one cluster on, further reports are dropped: a scanner may write one for every pod. All other kinds
+/// hold actions back, so none of their objects is ever dropped.
+const MAX_OBJECTS: usize = 50_000;
+/// The fields in which an object names the workload or pod that it is about.
+const REFERENCES: [&str; 3] = ["/spec/targetRef", "/spec/workloadRef", "/scope"];
+
+/// Foreign objects by their keys.
+#[derive(Debug, Default)]
+pub(crate) struct Foreign {
+    objects: BTreeMap<ObjectKey, Object>,
+    /// Groups and kinds that regraft cannot watch now.
+    unseen: BTreeSet<(String, String)>,
+    /// Those whose first list is complete.
+    listed: BTreeSet<(String, String)>,
+}
+
+impl Foreign {
+    /// Whether an object exists, and regraft can still watch it.
+    pub(super) fn shows(&self, key: &ObjectKey) -> bool {
+        self.objects.contains_key(key) && self.is_seen(&key.group, &key.kind)
+    }
+
+    /// Whether the cluster has a kind, and regraft knows all of its objects.
+    pub(crate) fn is_listed(&self, group: &str, kind: &str) -> bool {
+        let name = (group.to_owned(), kind.to_owned());
+        self.listed.contains(&name) && !self.unseen.contains(&name)
+    }
+
+    /// The objects of a kind; none while regraft cannot watch it.
+    pub(crate) fn of<'a>(
+        &'a self,
+        group: &str,
+        kind: &str,
+    ) -> impl Iterator<Item = &'a Object> + use<'a> {
+        let is_seen = self.is_seen(group, kind);
+        self.last_known(group, kind, None)
+            .take_while(move |_| is_seen)
+    }
+
+    /// Those in one namespace.
+    pub(crate) fn within<'a>(
+        &'a self,
+        group: &str,
+        kind: &str,
+        namespace: &str,
+    ) -> impl Iterator<Item = &'a Object> + use<'a> {
+        let is_seen = self.is_seen(group, kind);
+        let known = self.last_known(group, kind, Some(namespace));
+        known.take_while(move |_| is_seen)
+    }
+
+    /// The objects of a kind as regraft saw them last, in one namespace or in all. Use them only to hold an action back.
+    pub(crate) fn last_known<'a>(
+        &'a self,
+        group: &str,
+        kind: &str,
+        namespace: Option<&str>,
+    ) -> impl Iterator<Item = &'a Object> + use<'a> {
+        let is_anywhere = namespace.is_none();
+        let first = first(group, kind, namespace.unwrap_or_default());
+        let from_there = self.objects.range(&first..);
+        let own = from_there.take_while(move |(key, _)| {
+            (&key.group, &key.kind) == (&first.group, &first.kind)
+                && (is_anywhere || key.namespace == first.namespace)
+        });
+        own.map(|(_, object)| object)
+    }
+
+    fn is_seen(&self, group: &str, kind: &str) -> bool {
+        let mut unseen = self.unseen.iter();
+        !unseen.any(|it| it.0 == group && it.1 == kind)
+    }
+}
+
+impl ObservedCluster {
+    /// Takes in an event about a foreign kind.
+    pub(super) fn observe_foreign(&mut self, event: ClusterEvent) -> Affected {
+        let Foreign {
+            objects,
+            unseen,
+            listed,
+        } = &mut self.foreign;
+        let name = |kind: &KindVersion| (kind.group().to_owned(), kind.kind.clone());
+        let changed = match event {
+            ClusterEvent::Seen(object) => {
+                let key = object.key();
+                match objects.get(&key) {
+                    Some(known) if *known == object => vec![],
+                    None if objects.len() >= MAX_OBJECTS && key.kind.ends_with("Report") => vec![],
+                    _ => Vec::from_iter(
+                        objects
+                            .insert(key, object.clone())
+                            .into_iter()
+                            .chain([object]),
+                    ),
+                }
+            }
+            ClusterEvent::Gone { key, .. } => Vec::from_iter(objects.remove(&key)),
+            ClusterEvent::Listed { kind, .. } => {
+                listed.insert(name(&kind));
+                unseen.remove(&name(&kind));
+                return Affected::All;
+            }
+            ClusterEvent::Unseen { kind, .. } => {
+                unseen.insert(name(&kind));
+                return Affected::All;
+            }
+            ClusterEvent::NoSuchKind { kind, .. } => {
+                objects.retain(|key, _| key.kind != kind.kind || key.group != kind.group());
+                listed.remove(&name(&kind));
+                unseen.remove(&name(&kind));
+                return Affected::All;
+            }
+            _ => vec![],
+        };
+        if let Some(key) = changed.last().map(Object::key) {
+            self.sightings.see_foreign(&key, objects.get(&key));
+        }
+        let concerned = changed.iter().map(|it| self.named_by(it));
+        concerned.fold(Affected::nothing(), Affected::and)
+    }
+
+    /// The application of the object that a foreign one names; else all applications with workloads in its namespace.
+    fn named_by(&self, object: &Object) -> Affected {
+        let owner = |key: &ObjectKey| self.live.get(key).map(|it| self.owner_of(it));
+        let namespace = object.namespace();
+        if matches!(
+            object.kind(),
+            "NodePool" | "DaemonSet" | "Event" | "ConfigMap"
+        ) {
+            return self.keeper();
+        }
+        if let Some(named) = REFERENCES.iter().find_map(|it| object.0.pointer(it)) {
+            let kind = named["kind"].as_str().unwrap_or_default();
+            let group = match kind {
+                "Pod" => "",
+                "Job" | "CronJob" => "batch",
+                _ => "apps",
+            };
+            let key = ObjectKey {
+                name: named["name"].as_str().unwrap_or_default().to_owned(),
+                ..first(group, kind, namespace)
+            };
+            return owner(&key).unwrap_or_else(Affected::nothing);
+        }
+        let workloads = ["Deployment", "StatefulSet", "DaemonSet"].into_iter();
+        let workloads =
+            workloads.flat_map(|kind| self.live.keys_like(first("apps", kind, namespace)));
+        workloads
+            .filter_map(owner)
+            .fold(Affected::nothing(), Affected::and)
+    }
+}
+
+/// The lowest key of a kind in a namespace.
+fn first(group: &str, kind: &str, namespace: &str) -> ObjectKey {
+    ObjectKey {
+        group: group.to_owned(),
+        kind: kind.to_owned(),
+        namespace: namespace.to_owned(),
+        name: String::new(),
+    }
+}
