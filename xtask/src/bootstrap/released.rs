@@ -14,7 +14,7 @@ use crate::workspace::Workspace;
 
 /// The released commit. It locks the same RocksDB as this checkout, so it links the cached one.
 const COMMIT: &str = "70a775f62509c201683f2dc697e7863e07bad4d3";
-const USUAL_TIME: Duration = Duration::from_secs(4 * 60);
+const USUAL_TIME: Duration = Duration::from_secs(8 * 60);
 /// Without optimisation and debug information, the build takes a fraction of its usual time.
 const SETTINGS: [&str; 4] = [
     "profile.dev.opt-level=0",

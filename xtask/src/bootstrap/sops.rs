@@ -12,7 +12,7 @@ use crate::workspace::Workspace;
 
 const PACKAGE: &str = "github.com/getsops/sops/v3/cmd/sops";
 const VERSION: &str = "v3.11.0";
-const USUAL_TIME: Duration = Duration::from_secs(2 * 60);
+const USUAL_TIME: Duration = Duration::from_secs(3 * 60);
 
 /// Gives the variable by which the builder's tests find it.
 pub(super) fn build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
