@@ -336,6 +336,11 @@ impl World {
                     is_recent(other.since)
                         && other.trouble.iter().all(|trouble| is_recent(trouble.since))
                 });
+                // A first rollout that runs out of time has been stuck for long.
+                let never_ran = finding.change == Change::Unknown
+                    && finding.symptom.class
+                        == regraft_model::FailureClass::ProgressDeadlineExceeded;
+                let is_new = is_new && !never_ran;
                 if !is_new || !self.clusters[cluster].failing_since.contains_key(workload) {
                     continue;
                 }
