@@ -313,7 +313,7 @@ fn an_application_counts_as_escalated_while_a_storm_holds_its_repair() {
     held.steps.push(regraft_model::incident::Step {
         at: held.phase_since,
         actor: "member/1".to_owned(),
-        reason: regraft_remedy::STORM_HOLD.to_owned(),
+        reason: regraft_model::StepReason::StormHold.to_string(),
         message: String::new(),
     });
     let mut view = View::default();

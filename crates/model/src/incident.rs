@@ -139,7 +139,7 @@ words! {
 }
 
 impl Incident {
-    /// Most steps kept; the oldest after the first go.
+    /// Most steps kept; [`Incident::drop_repeated_step`] makes room.
     pub const MAX_STEPS: usize = 100;
     /// Most answers of guards kept; there are fewer guards than that.
     pub const MAX_GUARDS: usize = 32;
@@ -292,6 +292,20 @@ pub struct Outcome {
     pub message: String,
 }
 
+impl Outcome {
+    /// The message of an end that a decision brought. Its stable word has no field of its own, so it comes first.
+    #[must_use]
+    pub fn message_with_reason(reason: &str, text: &str) -> String {
+        format!("{reason}: {text}")
+    }
+
+    /// Whether [`Outcome::message_with_reason`] made a message for this reason.
+    #[must_use]
+    pub fn has_reason(message: &str, reason: &str) -> bool {
+        message.starts_with(&Self::message_with_reason(reason, ""))
+    }
+}
+
 words! {
     /// The ways an incident ends.
     pub enum OutcomeKind {
@@ -343,7 +357,7 @@ pub struct Step {
     pub at: Timestamp,
     /// Who.
     pub actor: String,
-    /// Stable word, `LockGranted`.
+    /// The word of a [`crate::StepReason`] or an [`OutcomeKind`].
     pub reason: String,
     /// For people.
     pub message: String,

@@ -1,8 +1,9 @@
 //! The words that detectors and planners share about nodes and their pools.
 
 use crate::object::{Object, ObjectKey};
-use crate::signal::Signal;
-use crate::words;
+
+#[doc(hidden)]
+pub use crate::released::Fact;
 
 /// The group and kind of Karpenter's pools.
 pub const NODE_POOL: (&str, &str) = ("karpenter.sh", "NodePool");
@@ -15,49 +16,6 @@ pub const MAX_SIZE: &str = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-m
 
 /// Stands in the place of a controller in the claim that tells of an outage of nodes.
 pub const OUTAGE: &str = "an outage";
-
-words! {
-    /// The facts of a notice about nodes. Most hold a reason for people, and are absent if it does not apply.
-    pub enum Fact {
-        /// Many nodes fail at once.
-        Outage => "outage",
-        /// The cluster cannot spare the node.
-        Indispensable => "indispensable",
-        /// Another node is out of service.
-        Busy => "busy",
-        /// A drain becomes a cordon.
-        CordonOnly => "cordonOnly",
-        /// The node's pods cannot all leave.
-        NoDrain => "noDrain",
-        /// The namespaces whose pods a drain would evict, with commas between them.
-        Namespaces => "namespaces",
-        /// No eviction helps.
-        NoEviction => "noEviction",
-        /// Somebody else can still add nodes.
-        Growing => "growing",
-        /// The number of nodes in the pool.
-        Nodes => "nodes",
-        /// The number of nodes that the pool lacks.
-        MoreNodes => "moreNodes",
-        /// The limits that a NodePool has nearly reached, with commas between them.
-        Limits => "limits",
-    }
-}
-
-impl Fact {
-    /// Its value in a notice.
-    #[must_use]
-    pub fn of(self, signal: &Signal) -> Option<&str> {
-        signal.facts.get(self.as_str()).map(String::as_str)
-    }
-
-    /// Puts it into a notice, if it has a value.
-    pub fn set(self, signal: &mut Signal, value: Option<String>) {
-        signal
-            .facts
-            .extend(value.map(|it| (self.as_str().to_owned(), it)));
-    }
-}
 
 /// The manifest of a pool. Nodes that name no pool belong to the only MachineDeployment.
 pub fn pool_in<'a>(

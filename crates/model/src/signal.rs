@@ -42,7 +42,7 @@ words! {
         VolumeFull => "VolumeFull",
         /// The clock of a node is wrong.
         ClockSkew => "ClockSkew",
-        /// A node is short of memory, disk or process ids. This class and all that follow need no metrics.
+        /// A node is short of memory, disk or process ids.
         NodePressure => "NodePressure",
         /// A node is not ready.
         NodeNotReady => "NodeNotReady",
@@ -108,7 +108,7 @@ pub struct Signal {
     /// The pods that an action may replace or evict, the first choice first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pods: Vec<Incarnation>,
-    /// Other facts that a plan needs, by names that its class defines.
+    /// Other facts that a plan needs. Read and write them through [`crate::facts`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub facts: BTreeMap<String, String>,
 }
@@ -117,7 +117,34 @@ impl SignalClass {
     /// Whether only metrics show it. A status holds these in `signals`, and all others in `notices`.
     #[must_use]
     pub fn is_measured(self) -> bool {
-        self < Self::NodePressure
+        match self {
+            Self::Surge
+            | Self::AtMaximum
+            | Self::SurgeOver
+            | Self::LoadAhead
+            | Self::Scheduled
+            | Self::AheadOver
+            | Self::Leak
+            | Self::OutOfMemory
+            | Self::HighMemory
+            | Self::Slow
+            | Self::Throttled
+            | Self::MissingResources
+            | Self::VolumeFull
+            | Self::ClockSkew => true,
+            Self::NodePressure
+            | Self::NodeNotReady
+            | Self::BadNode
+            | Self::NoCapacity
+            | Self::Security
+            | Self::AutoscalerThrash
+            | Self::MetricsMissing
+            | Self::Unavailable
+            | Self::Evicted
+            | Self::StuckTerminating
+            | Self::CertificateExpiry
+            | Self::OperationOver => false,
+        }
     }
 
     /// The playbook's word for it; none if no rule can answer it.

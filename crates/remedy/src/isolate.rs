@@ -14,6 +14,7 @@ use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::Answer;
 use regraft_model::{
     Cause, Clue, ClusterName, Guard, GuardResult, Issue, Object, ObjectKey, Signal, SignalClass,
+    facts,
 };
 use serde_json::{Value, json};
 
@@ -23,10 +24,9 @@ const MAX_NAME_CHARS: usize = 200;
 /// The operation that isolates the workload of a security notice.
 pub(crate) fn need(case: &Case<'_>, (cluster, signal): Told<'_>) -> Need {
     let workload = &signal.workload;
-    let fact = |name: &str| signal.facts.get(name);
-    let selector = fact("selector").and_then(|it| serde_json::from_str::<Value>(it).ok());
-    let Some(selector) = selector else {
-        let obstacle = fact("obstacle").map_or("its selector is not known", String::as_str);
+    let Some(selector) = facts::SELECTOR.of(signal) else {
+        let obstacle = facts::NO_ISOLATION.of(signal);
+        let obstacle = obstacle.as_deref().unwrap_or("its selector is not known");
         let message = format!(
             "{workload} in {cluster}: {}; regraft cannot isolate it, because {obstacle}; contain it by hand",
             signal.evidence
@@ -68,7 +68,7 @@ fn needs_a_person(case: &Case<'_>, signal: &Signal) -> Option<String> {
         .pods
         .is_empty()
         .then(|| "the reported pod is gone".to_owned());
-    let reasons = [unasked, signal.facts.get("gap").cloned(), gone];
+    let reasons = [unasked, facts::ISOLATION_GAP.of(signal), gone];
     let reasons: Vec<String> = reasons.into_iter().flatten().collect();
     (!reasons.is_empty()).then(|| reasons.join("; "))
 }
@@ -81,7 +81,7 @@ pub(crate) fn caveats(case: &Case<'_>, operation: &Operation) -> Option<String> 
     let mut told = signals_of(case, SignalClass::Security);
     let told =
         told.find(|(cluster, it)| it.workload == *workload && operation.clusters.contains(cluster));
-    let others = match told.and_then(|(_, it)| it.facts.get("gap")) {
+    let others = match told.and_then(|(_, signal)| facts::ISOLATION_GAP.of(signal)) {
         Some(gap) => format!("The isolation is incomplete: {gap}."),
         None => "No other NetworkPolicy allows traffic of these pods now.".to_owned(),
     };

@@ -41,6 +41,7 @@ pub mod operation;
 mod options;
 mod partial;
 mod record;
+mod released;
 mod revisions;
 mod set;
 mod splice;
@@ -50,7 +51,7 @@ mod tests;
 mod trial;
 mod version_marks;
 
-pub use adjust::{Raised, before_leak, facts, is_due, is_unwanted, most, raised, unwanted_since};
+pub use adjust::{Raised, before_leak, is_due, is_unwanted, most, raised, unwanted_since};
 pub use admission::{Admission, Admissions, admission_request};
 pub use case::{Basis, Case, Decision};
 pub use check::{Violation, check};
@@ -66,8 +67,10 @@ pub use record::{Decided, Record};
 pub use regraft_model::git::{INCIDENT_TRAILER, PLAN_TRAILER};
 /// Ranking has a crate of its own; this name was here first.
 pub use regraft_signals::rank;
+#[doc(hidden)]
+pub use released::facts;
 pub use revisions::{Reads, Revisions, built_history, try_out};
 pub use set::{Obstacle, Refusal, candidates, differs_only_in, set, set_all};
 pub use splice::blob_id;
-pub use storm::{STORM_HOLD, STORM_OVER, Storm, storm, storm_beside, storm_may_last, storm_step};
+pub use storm::{Storm, storm, storm_beside, storm_may_last};
 pub use trial::{Trial, TrialRequest, Trials};

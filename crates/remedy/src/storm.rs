@@ -6,18 +6,12 @@
 
 use crate::diagnosis::{Graph, excuse_in, outside};
 use regraft_model::finding::{Change, FailureClass, TargetStatus, Template};
-use regraft_model::incident::Step;
 use regraft_model::{
-    ApplicationName, Cause, ClusterName, Finding, Health, Incident, ObjectKey, Policy, TargetKey,
-    Timestamp, Trouble,
+    ApplicationName, Cause, ClusterName, Finding, Health, Incident, ObjectKey, Policy, StepReason,
+    TargetKey, Timestamp, Trouble,
 };
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Reason of an incident's step that says that a storm holds its repair.
-pub const STORM_HOLD: &str = "StormHold";
-/// Reason of an incident's step that says that this storm is over.
-pub const STORM_OVER: &str = "StormOver";
 
 /// Most workloads that a storm's reason names: it is replicated, and has to fit a page.
 const MAX_NAMED: usize = 10;
@@ -80,16 +74,9 @@ pub fn storm_may_last(
     })
 }
 
-/// The newest step of an incident that is [`STORM_HOLD`] or [`STORM_OVER`].
-#[must_use]
-pub fn storm_step(incident: &Incident) -> Option<&Step> {
-    let mut steps = incident.steps.iter().rev();
-    steps.find(|step| step.reason == STORM_HOLD || step.reason == STORM_OVER)
-}
-
 /// When the storm that held an incident ended.
 pub(crate) fn storm_ended_at(incident: &Incident) -> Option<Timestamp> {
-    let over = storm_step(incident).filter(|step| step.reason == STORM_OVER);
+    let over = incident.step_in_force(StepReason::StormOver, StepReason::StormHold);
     over.map(|step| step.at)
 }
 

@@ -7,10 +7,10 @@ use super::pod::Pod;
 use super::resources::Resources;
 use super::room::admits;
 use super::roster::Roster;
-use regraft_model::node::{Fact, NODE_POOL, max_size, pool_in};
+use regraft_model::node::{NODE_POOL, max_size, pool_in};
 use regraft_model::text::counted;
 use regraft_model::{
-    Cause, Clue, Object, ObjectKey, Ratio, Signal, SignalClass, Timestamp, quantity,
+    Cause, Clue, Object, ObjectKey, Ratio, Signal, SignalClass, Timestamp, facts, quantity,
 };
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -139,16 +139,16 @@ impl Pool<'_> {
             clues: vec![Clue::of(Cause::Capacity, "", 90, &evidence)],
             ..Signal::new(key, SignalClass::NoCapacity, now, evidence)
         };
-        Fact::Growing.set(&mut signal, growth.map(str::to_owned));
+        facts::GROWING.set(&mut signal, growth.map(str::to_owned));
         if is_karpenter {
             let short = shares
                 .iter()
                 .filter(|(_, it)| *it >= ROOMY)
-                .map(|(name, _)| *name);
-            Fact::Limits.set(&mut signal, Some(short.collect::<Vec<_>>().join(",")));
+                .map(|(name, _)| (*name).to_owned());
+            facts::LIMITS.set(&mut signal, Vec::from_iter(short));
         } else {
-            Fact::Nodes.set(&mut signal, Some(self.size.to_string()));
-            Fact::MoreNodes.set(&mut signal, Some(self.more_nodes(share).to_string()));
+            facts::NODES.set(&mut signal, self.size);
+            facts::MORE_NODES.set(&mut signal, self.more_nodes(share));
         }
         if let Some((node, (key, pod))) = self
             .waiting

@@ -5,8 +5,7 @@ use super::node::{DISK, MEMORY, Node};
 use super::resources::Resources;
 use super::room::{no_room, roomiest};
 use super::roster::{Outage, Roster};
-use regraft_model::node::Fact;
-use regraft_model::{Cause, Clue, ObjectKey, Ratio, Signal, SignalClass, Timestamp};
+use regraft_model::{Cause, Clue, ObjectKey, Ratio, Signal, SignalClass, Timestamp, facts};
 use std::cell::OnceCell;
 
 /// Most notices of one class. In an outage the first ones say enough.
@@ -65,7 +64,7 @@ impl Judge<'_> {
         let evidence = format!("node {} is not ready: {said}", node.name());
         let mut signal = self.signal(node, SignalClass::NodeNotReady, evidence);
         let why = "Kubernetes moves the pods of a node that is down by itself";
-        Fact::CordonOnly.set(&mut signal, Some(why.to_owned()));
+        facts::CORDON_ONLY.set(&mut signal, why.to_owned());
         Some(signal)
     }
 
@@ -84,8 +83,8 @@ impl Judge<'_> {
         let mut signal = self.signal(node, SignalClass::NodePressure, evidence);
         if *resource == DISK {
             let why = "the pod that fills this disk would fill the next one";
-            Fact::CordonOnly.set(&mut signal, Some(why.to_owned()));
-            Fact::NoEviction.set(&mut signal, Some(why.to_owned()));
+            facts::CORDON_ONLY.set(&mut signal, why.to_owned());
+            facts::NO_EVICTION.set(&mut signal, why.to_owned());
             return Some(signal);
         }
         if self.outage.is_some() {
@@ -141,11 +140,11 @@ impl Judge<'_> {
         {
             signal.clues.push(Clue::of(Cause::Zone, zone, 95, figures));
             signal.clues.push(Clue::against(Cause::Node, 90, figures));
-            Fact::Outage.set(&mut signal, Some(summary.clone()));
+            facts::OUTAGE.set(&mut signal, summary.clone());
             return signal;
         }
-        Fact::Indispensable.set(&mut signal, self.indispensable(node).map(str::to_owned));
-        Fact::Busy.set(&mut signal, self.busy(node));
+        facts::INDISPENSABLE.set(&mut signal, self.indispensable(node).map(str::to_owned));
+        facts::BUSY.set(&mut signal, self.busy(node));
         signal
     }
 
@@ -188,10 +187,10 @@ impl Judge<'_> {
             .roster
             .pods_on(node.name())
             .filter(|(_, it)| it.moves);
-        let mut namespaces: Vec<&str> = moving.map(|(key, _)| key.namespace.as_str()).collect();
+        let mut namespaces: Vec<String> = moving.map(|(key, _)| key.namespace.clone()).collect();
         namespaces.dedup();
-        Fact::Namespaces.set(signal, Some(namespaces.join(",")));
-        Fact::NoDrain.set(signal, self.no_drain(node));
+        facts::NAMESPACES.set(signal, namespaces);
+        facts::NO_DRAIN.set(signal, self.no_drain(node));
     }
 
     fn no_drain(&self, node: &Node) -> Option<String> {
@@ -217,7 +216,7 @@ impl Judge<'_> {
     fn offer_eviction(&self, node: &Node, pods: &[Entry<'_>], signal: &mut Signal) {
         match self.no_room(node, pods.iter().copied()) {
             None => signal.pods = pods.iter().map(|(key, pod)| pod.incarnation(key)).collect(),
-            why => Fact::NoEviction.set(signal, why),
+            why => facts::NO_EVICTION.set(signal, why),
         }
     }
 }

@@ -5,9 +5,10 @@ use super::{Priority, SecurityEvent, Violation};
 use crate::WorkloadView;
 use regraft_model::operation::Incarnation;
 use regraft_model::text::counted;
-use regraft_model::{Cause, Clue, Object, Signal, SignalClass};
+use regraft_model::{Cause, Clue, Object, Signal, SignalClass, facts};
+use serde_json::Value;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Most rules that become clues, and most NetworkPolicies that a notice names.
 const MAX_NAMED: usize = 4;
@@ -59,13 +60,20 @@ pub fn notice(
         more => format!("{}, and {}", in_words(worst), counted(more, "more event")),
     };
     let live = view.pods.iter().find(|it| it.name() == worst.pod);
-    Some(Signal {
+    let mut signal = Signal {
         severity: Some(worst.priority.severity()),
         clues: clues(view, &events, &around.violations),
         pods: live.map(|it| Incarnation::of(it)).into_iter().collect(),
-        facts: facts(view, around),
         ..Signal::new(&view.workload.key(), SignalClass::Security, since, evidence)
-    })
+    };
+    match own_selector(view, &around.pods) {
+        Ok(selector) => {
+            facts::SELECTOR.set(&mut signal, selector);
+            facts::ISOLATION_GAP.set(&mut signal, gap(view, around));
+        }
+        Err(obstacle) => facts::NO_ISOLATION.set(&mut signal, obstacle),
+    }
+    Some(signal)
 }
 
 fn in_words(event: &SecurityEvent) -> String {
@@ -103,20 +111,8 @@ fn clues(
     of_events.chain(audit).collect()
 }
 
-/// `selector` selects exactly the workload's pods, or `obstacle` says why no NetworkPolicy can. `gap` says what may stay open.
-fn facts(view: &WorkloadView<'_>, around: &Neighbourhood<'_>) -> BTreeMap<String, String> {
-    let facts = match own_selector(view, &around.pods) {
-        Ok(selector) => [
-            Some(("selector", selector)),
-            gap(view, around).map(|it| ("gap", it)),
-        ],
-        Err(obstacle) => [Some(("obstacle", obstacle)), None],
-    };
-    let facts = facts.into_iter().flatten();
-    facts.map(|(name, it)| (name.to_owned(), it)).collect()
-}
-
-fn own_selector(view: &WorkloadView<'_>, pods: &[&Object]) -> Result<String, String> {
+/// The selector that matches exactly the workload's pods, or why no NetworkPolicy can.
+fn own_selector(view: &WorkloadView<'_>, pods: &[&Object]) -> Result<Value, String> {
     let spec = &view.workload.0["spec"];
     if spec["template"]["spec"]["hostNetwork"] == true {
         return Err(
@@ -125,8 +121,7 @@ fn own_selector(view: &WorkloadView<'_>, pods: &[&Object]) -> Result<String, Str
         );
     }
     let selector = &spec["selector"];
-    let text = selector.to_string();
-    if !is_narrow(selector) || text.len() > MAX_SELECTOR_BYTES {
+    if !is_narrow(selector) || selector.to_string().len() > MAX_SELECTOR_BYTES {
         return Err(format!(
             "its selector is empty, or longer than {MAX_SELECTOR_BYTES} bytes"
         ));
@@ -145,7 +140,7 @@ fn own_selector(view: &WorkloadView<'_>, pods: &[&Object]) -> Result<String, Str
             "its selector also matches pod {}, which belongs to something else",
             other.name()
         )),
-        None => Ok(text),
+        None => Ok(selector.clone()),
     }
 }
 

@@ -7,9 +7,9 @@ use regraft_detect::nodes::{Autoscaler, Pools, Survey, shortages, troubles};
 use regraft_model::boundary::Claim;
 use regraft_model::finding::TargetStatus;
 use regraft_model::measure::Metric;
-use regraft_model::node::{Fact, NODE_POOL, OUTAGE};
+use regraft_model::node::{NODE_POOL, OUTAGE};
 use regraft_model::{
-    Cause, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
+    Cause, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp, facts,
 };
 use std::collections::BTreeSet;
 
@@ -73,7 +73,7 @@ pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
 /// would move the victims.
 pub(super) fn metrics_follow(target: Target<'_>, signal: &Signal) -> Seconds {
     let is_open = signal.class == SignalClass::NodePressure
-        && Fact::CordonOnly.of(signal).is_none()
+        && !facts::CORDON_ONLY.is_in(signal)
         && signal.clues.iter().all(|it| it.cause != Cause::Neighbour);
     let observed = target.observed.filter(|_| is_open);
     let is_measured = observed.is_some_and(|it| {
@@ -152,9 +152,9 @@ pub(super) fn dwell(signal: &Signal, policy: &Policy) -> Option<Seconds> {
             Some(policy.node_down_for.unwrap_or(DOWN_FOR.max(longer)))
         }
         // New nodes take minutes to come.
-        SignalClass::NoCapacity => Fact::Growing
-            .of(signal)
-            .map(|_| policy.rollout_wait.max(policy.confirm_for)),
+        SignalClass::NoCapacity => facts::GROWING
+            .is_in(signal)
+            .then(|| policy.rollout_wait.max(policy.confirm_for)),
         _ => None,
     }
 }

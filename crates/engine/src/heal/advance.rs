@@ -1,11 +1,10 @@
 //! Proposes the next step of an incident, and notifies people about it.
 
-use super::review::{APPROVAL_BLOCKED, proceeds};
+use super::review::proceeds;
 use super::{can_page, intent, is_blocked, ladder, operation, propose};
 use crate::{Facts, Level, Outbox, Sources, compat};
 use regraft_model::incident::OutcomeKind;
-use regraft_model::{Incident, Mode, SignalClass};
-use regraft_remedy::STORM_HOLD;
+use regraft_model::{Incident, Mode, SignalClass, StepReason};
 use regraft_state::command::{Command, Transition};
 
 /// Proposes a transition, and notifies people when it is the end or when it waits for their word.
@@ -82,7 +81,10 @@ fn page_if_blocked(
     else {
         return;
     };
-    let blocks = reason == STORM_HOLD || reason == APPROVAL_BLOCKED;
+    let blocks = matches!(
+        StepReason::parse(reason),
+        Some(StepReason::StormHold | StepReason::ApprovalBlocked)
+    );
     if !blocks || is_blocked(incident) || !can_page(incident) {
         return;
     }

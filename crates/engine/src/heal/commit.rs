@@ -21,7 +21,7 @@ use regraft_model::incident::{self, OutcomeKind};
 use regraft_model::plan::{Action, Delivery};
 use regraft_model::{
     BranchName, ClusterName, Fence, Incident, IncidentId, InvariantId, LockScope, Phase, Plan,
-    RepositoryName, Revision, Timestamp,
+    RepositoryName, Revision, StepReason, Timestamp,
 };
 use regraft_remedy::owed;
 use regraft_state::command::{Command, LockRequest, Transition};
@@ -37,8 +37,6 @@ const MAX_DOUBLINGS: u32 = 4;
 const REPORT_AFTER: u32 = 3;
 /// A new leader gives the targets of a dead member to others within this time.
 const REPORTS_FOLLOW_MS: u64 = SILENT_MS + 2000;
-/// Reason of the step that says that the server takes no push of an incident to the tracked branch.
-const PUSH_REFUSED: &str = "PushRefused";
 
 /// What became of an incident's pushes to one branch. Who takes the incident over begins anew with it.
 #[derive(Debug, Default)]
@@ -263,7 +261,7 @@ impl Remediation {
                 let warning = format!("commit: {reason}");
                 out.log(Level::Warning, incident.id.as_str(), warning);
                 let message = format!("the push to {branch} to go through: {reason}");
-                return is_reported.then(|| noted("Waiting", message));
+                return is_reported.then(|| noted(StepReason::Waiting, message));
             }
             _ => return None,
         };
@@ -274,7 +272,7 @@ impl Remediation {
         match incident.phase {
             _ if !is_final => None,
             // Recorded before the lock is given back: whoever goes on with the incident does not begin anew.
-            Phase::Locked if is_tracked => Some(noted(PUSH_REFUSED, warning)),
+            Phase::Locked if is_tracked => Some(noted(StepReason::PushRefused, warning)),
             Phase::Open if !is_tracked => {
                 let message = format!(
                     "{warning}; allow regraft's user to push, or commit the repair that `regraft describe incident {}` shows",
@@ -420,15 +418,14 @@ pub(super) fn replan(message: impl Into<String>) -> Transition {
 }
 
 /// A step that tells what was learnt, without a decision.
-pub(super) fn noted(reason: &str, message: String) -> Transition {
+pub(super) fn noted(reason: StepReason, message: String) -> Transition {
     waiting_step(reason, message, vec![])
 }
 
 /// The step that says that the server takes no push to the tracked branch. A person's approval since then asks for
 /// another try: somebody may have allowed it.
 pub(super) fn refusal_of(incident: &Incident) -> Option<&incident::Step> {
-    let mut steps = incident.steps.iter().rev();
-    let refusal = steps.find(|step| step.reason == PUSH_REFUSED)?;
+    let refusal = incident.newest_step(StepReason::PushRefused)?;
     let approved_at = incident.approval.as_ref().map(|approval| approval.at);
     approved_at
         .is_none_or(|at| at <= refusal.at)

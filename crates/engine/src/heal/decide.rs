@@ -13,8 +13,8 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Delivery;
 use regraft_model::text::counted;
 use regraft_model::{
-    Application, ClusterName, Diagnosis, Incident, InvariantId, Plan, Revision, TargetKey,
-    Timestamp,
+    Application, ClusterName, Diagnosis, Incident, InvariantId, Outcome, Plan, Revision,
+    StepReason, TargetKey, Timestamp,
 };
 use regraft_remedy::{Basis, Case, Decision, decide, diagnose};
 use regraft_state::command::{Note, Transition};
@@ -101,7 +101,7 @@ impl Remediation {
                         true => OutcomeKind::Expired,
                         false => OutcomeKind::Escalated,
                     },
-                    message: format!("{reason}: {message}"),
+                    message: Outcome::message_with_reason(&reason, &message),
                     closed: incident.blamed(),
                     guards,
                     rejected,
@@ -129,12 +129,13 @@ impl Remediation {
                     counted(plan.edits.len(), "file"),
                     plan.parent.short()
                 );
-                (incident.waits_for != message).then(|| with_plan("WouldAct", message, plan))
+                (incident.waits_for != message)
+                    .then(|| with_plan(StepReason::WouldAct, message, plan))
             }
             // The commit's answer is taken by the plan the incident carries: record it first.
             Delivery::Propose if incident.plan.as_ref() != Some(&*plan) => {
                 let message = format!("pushing {} for review", proposal_branch(&plan));
-                Some(with_plan("Proposing", message, plan))
+                Some(with_plan(StepReason::Proposing, message, plan))
             }
             Delivery::Propose => {
                 let push_to = proposal_branch(&plan);
@@ -366,9 +367,9 @@ pub(super) fn is_regression_over(
 }
 
 /// A wait that says what would be, or is about to be, done.
-fn with_plan(reason: &str, message: String, plan: Box<Plan>) -> Transition {
+fn with_plan(reason: StepReason, message: String, plan: Box<Plan>) -> Transition {
     Transition::Wait {
-        reason: reason.to_owned(),
+        reason: reason.to_string(),
         message,
         guards: plan.guards.clone(),
         rejected: plan.rejected.clone(),

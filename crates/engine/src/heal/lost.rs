@@ -49,7 +49,7 @@ impl Remediation {
         let incident = step.incident;
         let may_have_landed = |plan: &&Plan| {
             incident.phase == Phase::Open
-                && had_lock(incident)
+                && incident.had_lock()
                 && plan.action.adjustment().is_some()
                 && step.head().as_ref() != Some(&plan.parent)
         };
@@ -75,7 +75,7 @@ impl Remediation {
                 other.committed.is_some() || (other.is_open() && other.id != step.incident.id);
             let plan = other.plan.as_ref().filter(|_| !is_settled)?;
             let is_lost = other.application == step.incident.application
-                && had_lock(other)
+                && other.had_lock()
                 && head != plan.parent
                 && !not_reverted.contains(&(plan.id.clone(), head.clone()))
                 && !step.state.vetoes.contains_key(&identity(plan))
@@ -113,8 +113,4 @@ fn is_reverted(plan: &Plan, history: &History) -> bool {
             it.trailer(PLAN_TRAILER).is_none()
                 && it.committed_at < pushed.committed_at.plus(UNWANTED_WITHIN)
         })
-}
-
-pub(super) fn had_lock(incident: &Incident) -> bool {
-    incident.steps.iter().any(|it| it.reason == "LockGranted")
 }

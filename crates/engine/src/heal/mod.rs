@@ -38,7 +38,7 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery};
 use regraft_model::{
     Application, ApplicationName, ClusterName, Fleet, Guard, GuardResult, Incident, IncidentId,
-    InvariantId, Phase, Policy, Revision, Seconds, TargetKey, Timestamp, TreeId,
+    InvariantId, Phase, Policy, Revision, Seconds, StepReason, TargetKey, Timestamp, TreeId,
 };
 use regraft_state::command::{Rejection, RejectionReason, Transition};
 use std::collections::BTreeMap;
@@ -346,13 +346,13 @@ fn wait(step: &mut Step<'_>, message: String, guards: Vec<GuardResult>) -> Optio
         return None;
     }
     count_guards(&guards, step.out);
-    Some(waiting_step("Waiting", message, guards))
+    Some(waiting_step(StepReason::Waiting, message, guards))
 }
 
 /// A step of the timeline that moves the incident to no other phase.
-fn waiting_step(reason: &str, message: String, guards: Vec<GuardResult>) -> Transition {
+fn waiting_step(reason: StepReason, message: String, guards: Vec<GuardResult>) -> Transition {
     Transition::Wait {
-        reason: reason.to_owned(),
+        reason: reason.to_string(),
         message,
         plan: None,
         guards,

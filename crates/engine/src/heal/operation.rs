@@ -19,7 +19,7 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{OPERATIONS_FOLDER, Operation, Progress, Stage};
 use regraft_model::plan::{Action, Delivery};
 use regraft_model::{
-    Application, ClusterName, Incident, Phase, Plan, Revision, Seconds, SignalClass,
+    Application, ClusterName, Incident, Phase, Plan, Revision, Seconds, SignalClass, StepReason,
 };
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
@@ -250,5 +250,5 @@ fn waiting(step: &Step<'_>, message: String) -> Option<Transition> {
     let incident = step.incident;
     let reported_at = incident.steps.last().map(|it| it.at).unwrap_or_default();
     let is_due = incident.waits_for.is_empty() || step.now >= reported_at.plus(PROGRESS_INTERVAL);
-    (is_due && incident.waits_for != message).then(|| noted("Waiting", message))
+    (is_due && incident.waits_for != message).then(|| noted(StepReason::Waiting, message))
 }

@@ -16,12 +16,9 @@ use regraft_model::git::PROPOSAL_BRANCHES;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Delivery, Rejected};
 use regraft_model::text::counted;
-use regraft_model::{BranchName, Incident, Plan, Revision, Timestamp};
+use regraft_model::{BranchName, Incident, Plan, Revision, StepReason, Timestamp};
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
-
-/// What the state calls the step that made a proposal.
-const PROPOSED: &str = "Proposed";
 
 impl Remediation {
     pub(super) fn step_proposed(&mut self, step: &mut Step<'_>) -> Option<Transition> {
@@ -141,9 +138,8 @@ impl Remediation {
     /// Takes what somebody merged while the repair was planned again for what it is; none when it is not on the branch.
     pub(super) fn merged_meanwhile(&self, step: &Step<'_>) -> Option<Transition> {
         let incident = step.incident;
-        let mut steps = incident.steps.iter();
         let history = self.history.as_ref()?;
-        let is_merged = steps.any(|step| step.reason == PROPOSED)
+        let is_merged = incident.newest_step(StepReason::Proposed).is_some()
             && is_made(incident.plan.as_ref()?, &history.tip);
         let revision = last_change(history);
         (is_merged && !self.is_of_drill(&revision)).then(|| step.adopt(revision))

@@ -13,15 +13,12 @@ use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
 use regraft_model::{
-    Guard, GuardResult, Incident, Phase, Plan, Policy, Remedy, Seconds, Timestamp,
+    Guard, GuardResult, Incident, Phase, Plan, Policy, Remedy, Seconds, StepReason, Timestamp,
 };
 use regraft_state::command::{Note, Transition};
 
 /// How long after its deadline a proposal waits for the forge. A closing may take five minutes to become a veto.
 const FORGE_WAIT: Seconds = Seconds(600);
-
-/// Reason of the step that says that regraft cannot carry out an approval for now.
-pub(super) const APPROVAL_BLOCKED: &str = "ApprovalBlocked";
 
 impl Step<'_> {
     /// What follows the deadline of a proposal; none for all other deadlines.
@@ -114,9 +111,8 @@ pub(super) fn is_approval_pending(incident: &Incident) -> bool {
 /// Whether a pending approval has met a refusal, or has waited for long.
 pub(super) fn is_approval_blocked(incident: &Incident) -> bool {
     let approved_at = incident.approval.as_ref().map(|approval| approval.at);
-    let mut steps = incident.steps.iter();
-    is_approval_pending(incident)
-        && steps.any(|step| step.reason == APPROVAL_BLOCKED && Some(step.at) >= approved_at)
+    let blocked = incident.newest_step(StepReason::ApprovalBlocked);
+    is_approval_pending(incident) && blocked.is_some_and(|step| Some(step.at) >= approved_at)
 }
 
 /// The wait that takes the place of an escalation, which would remove the approved proposal.
@@ -134,7 +130,7 @@ pub(super) fn keep_approval(
         return None;
     }
     count_guards(&guards, step.out);
-    Some(waiting_step(APPROVAL_BLOCKED, message, guards))
+    Some(waiting_step(StepReason::ApprovalBlocked, message, guards))
 }
 
 /// The step for an approval that has waited as long as a push may take. The approver believes that the repair is under way, and
@@ -150,7 +146,7 @@ pub(super) fn approval_overdue(step: &Step<'_>) -> Option<Transition> {
             "" => "the commit of the approved repair",
             waits_for => waits_for,
         };
-        return Some(noted(APPROVAL_BLOCKED, message.to_owned()));
+        return Some(noted(StepReason::ApprovalBlocked, message.to_owned()));
     }
     let is_stuck = matches!(incident.phase, Phase::Planned | Phase::Locked)
         && now > incident.phase_since.plus(PUSH_DEADLINE);

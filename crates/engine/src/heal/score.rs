@@ -8,7 +8,7 @@ use super::{Remediation, Step};
 use crate::{Effect, Feature};
 use regraft_model::git::History;
 use regraft_model::incident::{Grade, Hindsight, OutcomeKind};
-use regraft_model::{Phase, Plan};
+use regraft_model::{Outcome, Phase, Plan};
 use regraft_remedy::{Decided, Record, done_by_hand};
 use regraft_state::command::{Note, Transition};
 
@@ -40,7 +40,9 @@ impl Remediation {
         // A deadline escalates too, without a decision.
         let is_followed = match (&record.decided, escalation) {
             (Decided::Plan(_), None) => true,
-            (Decided::Escalation { reason, .. }, Some(message)) => message.starts_with(reason),
+            (Decided::Escalation { reason, .. }, Some(message)) => {
+                Outcome::has_reason(message, reason)
+            }
             _ => false,
         };
         is_followed.then_some(record)

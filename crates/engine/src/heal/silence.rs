@@ -7,32 +7,29 @@
 
 use super::{Step, open_timeout, wait, waiting_step};
 use crate::alerts::{Alertmanager, Hold, HoldKind, repair_hold};
+use regraft_model::StepReason::{Silenced, Unsilenced};
 use regraft_model::plan::Answer;
-use regraft_model::{
-    Guard, GuardResult, Incident, Phase, Plan, Policy, Seconds, Timestamp, incident,
-};
+use regraft_model::{Guard, GuardResult, Incident, Phase, Plan, Policy, Seconds, Timestamp};
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
 /// How long silences can keep an incident from its deadline. People forget silences.
 const SILENCED_MAX: Seconds = Seconds(7 * 24 * 3600);
-/// Reasons of the steps that pause the deadline, and start it anew.
-const SILENCED: &str = "Silenced";
-const UNSILENCED: &str = "Unsilenced";
 
 /// When an incident gives up. That is later than [`Incident::deadline`] during and after a silence or a storm, and after an
 /// approval.
 #[must_use]
 pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {
     let latest = incident.opened_at.plus(SILENCED_MAX);
-    let moved = newest_step(incident).and_then(|step| match incident.phase {
-        Phase::Open if step.reason == SILENCED => Some(latest),
-        Phase::Open | Phase::Planned | Phase::Locked if step.reason == UNSILENCED => {
-            Some(step.at.plus(open_timeout(policy)).min(latest))
+    let moved = match incident.phase {
+        _ if is_silenced(incident) => Some(latest),
+        Phase::Open | Phase::Planned | Phase::Locked => {
+            let unsilenced = incident.step_in_force(Unsilenced, Silenced);
+            unsilenced.map(|step| step.at.plus(open_timeout(policy)).min(latest))
         }
-        _ => None,
-    });
+        Phase::Proposed | Phase::Committed | Phase::Ended => None,
+    };
     let moved = moved
         .max(super::review::grace(incident, policy))
         .max(super::storm::deadline(incident, policy));
@@ -80,7 +77,7 @@ impl Step<'_> {
             Some(hold) if hold.kind == HoldKind::Silenced => {
                 let message = waits_for(&hold);
                 let has_changed = !was_silenced || incident.waits_for != message;
-                has_changed.then(|| waiting_step(SILENCED, message, vec![guard(hold, deadline)]))
+                has_changed.then(|| waiting_step(Silenced, message, vec![guard(hold, deadline)]))
             }
             Some(hold) if hold.kind == HoldKind::Starting && was_silenced => None,
             _ if self.may_be_silenced() => None,
@@ -91,7 +88,7 @@ impl Step<'_> {
                     message: "the silence no longer covers the failure".to_owned(),
                 };
                 let message = format!("a new decision: {}", guard.message);
-                Some(waiting_step(UNSILENCED, message, vec![guard]))
+                Some(waiting_step(Unsilenced, message, vec![guard]))
             }
             Some(hold) if plan.is_some() => {
                 wait(self, waits_for(&hold), vec![guard(hold, deadline)])
@@ -103,8 +100,8 @@ impl Step<'_> {
     /// Whether the incident has recorded a silence that has not run out, and this member has had no answer since. A member that
     /// starts while Alertmanager is down knows the silence only from there.
     fn may_be_silenced(&self) -> bool {
-        let Some(silenced) = newest_step(self.incident).filter(|_| is_silenced(self.incident))
-        else {
+        let silenced = self.incident.newest_step(Silenced);
+        let Some(silenced) = silenced.filter(|_| is_silenced(self.incident)) else {
             return false;
         };
         let lasts = |it: &GuardResult| matches!(it.answer, Answer::Wait(until) if self.now < until);
@@ -118,12 +115,7 @@ impl Step<'_> {
 }
 
 fn was_silenced(incident: &Incident) -> bool {
-    newest_step(incident).is_some_and(|step| step.reason == SILENCED)
-}
-
-fn newest_step(incident: &Incident) -> Option<&incident::Step> {
-    let mut steps = incident.steps.iter().rev();
-    steps.find(|step| step.reason == SILENCED || step.reason == UNSILENCED)
+    incident.step_in_force(Silenced, Unsilenced).is_some()
 }
 
 fn waits_for(hold: &Hold) -> String {

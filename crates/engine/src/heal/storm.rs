@@ -7,10 +7,11 @@
 use super::commit::noted;
 use super::{DECIDE_AGAIN_MS, Step, count_guards, end, open_timeout, waiting_step};
 use crate::{Bug, planted};
-use regraft_model::incident::OutcomeKind;
+use regraft_model::StepReason::{StormHold, StormOver};
+use regraft_model::incident::{self, OutcomeKind};
 use regraft_model::plan::Answer;
 use regraft_model::{Guard, GuardResult, Incident, Phase, Policy, Seconds, Timestamp};
-use regraft_remedy::{STORM_HOLD, STORM_OVER, Storm, storm_against, storm_may_last, storm_step};
+use regraft_remedy::{Storm, storm_against, storm_may_last};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
@@ -34,7 +35,7 @@ impl Step<'_> {
         }
         let is_over = !storm_may_last(&self.state.statuses, &self.application.policy, self.now);
         let message = "a new decision: the storm is over";
-        ControlFlow::Break(is_over.then(|| noted(STORM_OVER, message.to_owned())))
+        ControlFlow::Break(is_over.then(|| noted(StormOver, message.to_owned())))
     }
 
     /// Records that a storm holds an incident. A storm keeps changing, so the pauses between new texts double.
@@ -51,14 +52,14 @@ impl Step<'_> {
         let is_too_soon = last.is_some_and(|last| {
             let held_ms = last.at.millis_since(incident.phase_since);
             let pause_ms = held_ms.clamp(DECIDE_AGAIN_MS, REFRESH_MAX_MS);
-            last.reason == STORM_HOLD && self.now.millis_since(last.at) < pause_ms
+            last.is(StormHold) && self.now.millis_since(last.at) < pause_ms
         });
         if !is_held(incident) {
             count_guards(&guards, self.out);
         } else if is_too_soon || incident.waits_for == message {
             return None;
         }
-        Some(waiting_step(STORM_HOLD, message, guards))
+        Some(waiting_step(StormHold, message, guards))
     }
 }
 
@@ -66,7 +67,7 @@ impl Step<'_> {
 #[must_use]
 pub fn is_held(incident: &Incident) -> bool {
     matches!(incident.phase, Phase::Open | Phase::Proposed)
-        && storm_step(incident).is_some_and(|step| step.reason == STORM_HOLD)
+        && incident.step_in_force(StormHold, StormOver).is_some()
 }
 
 /// Whether a storm holds an incident, or held it and no decision has moved it since.
@@ -92,4 +93,10 @@ pub(super) fn deadline(incident: &Incident, policy: &Policy) -> Option<Timestamp
         Phase::Proposed if incident.approval.is_none() => None,
         _ => Some(step.at.plus(open_timeout(policy)).min(latest)),
     }
+}
+
+/// The newest step that began or ended a storm's hold.
+fn storm_step(incident: &Incident) -> Option<&incident::Step> {
+    let hold = incident.step_in_force(StormHold, StormOver);
+    hold.or_else(|| incident.newest_step(StormOver))
 }

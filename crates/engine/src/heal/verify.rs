@@ -14,7 +14,7 @@ use regraft_model::measure::SCRAPES;
 use regraft_model::text::counted;
 use regraft_model::{
     Application, ClusterName, Finding, Incident, InvariantId, Plan, Revision, Seconds, SourceTree,
-    TargetKey, Timestamp, TreeId,
+    StepReason, TargetKey, Timestamp, TreeId,
 };
 use regraft_remedy::{identity, inputs_are_back, undone};
 use regraft_state::command::{Command, Transition};
@@ -164,7 +164,7 @@ impl Step<'_> {
         }
         if let Some(target) = other_in_trouble(self.state, plan, committed_at) {
             let message = format!("{target} to recover, which the commit repairs too");
-            return (incident.waits_for != message).then(|| noted("Waiting", message));
+            return (incident.waits_for != message).then(|| noted(StepReason::Waiting, message));
         }
         let message = format!(
             "{} is applied and healthy in {} for {}",

@@ -2,8 +2,7 @@
 
 use super::others::selects;
 use super::strain::Scene;
-use regraft_model::{Object, Ratio, Signal};
-use regraft_remedy::facts;
+use regraft_model::{Object, Ratio, Signal, facts};
 use regraft_signals::monitor::Slowness;
 
 const GROUP: &str = "networking.istio.io";
@@ -15,16 +14,15 @@ const REQUESTS_MIN: u32 = 16;
 
 /// Adds the facts that a plan needs, or the reason why there can be none.
 pub(super) fn describe(scene: &Scene<'_>, slow: &Slowness, signal: &mut Signal) {
-    let mut note = |name: &str, value: String| signal.facts.insert(name.to_owned(), value);
     match service(scene) {
-        Err(why) => note(facts::NO_BREAKER, why),
+        Err(why) => facts::NO_BREAKER.set(signal, why),
         Ok(service) => {
             let at_once = slow.baseline.requests * slow.baseline.latency_s;
             let limit = limit_per_proxy(at_once, scene.running().count());
-            note(facts::SERVICE, service.to_owned());
-            note(facts::REQUESTS_AT_ONCE, limit.to_string())
+            facts::SERVICE.set(signal, service.to_owned());
+            facts::REQUESTS_AT_ONCE.set(signal, limit);
         }
-    };
+    }
 }
 
 /// Istio applies one limit to the proxy of each pod and to that of each caller. A single caller, such as a gateway, may send all

@@ -3,7 +3,7 @@
 use super::strain::Scene;
 use crate::Rendered;
 use regraft_model::boundary::Duty;
-use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, quantity};
+use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, facts, quantity};
 use regraft_signals::monitor::Usage;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -53,14 +53,16 @@ pub(super) fn signal(
         values.into_iter().find(|it| !it.is_null())
     };
     let usage = scene.measured.monitor.usage(scene.key, scene.now, patience);
-    let facts = missing(usage.unwrap_or_default(), has);
+    let values = missing(usage.unwrap_or_default(), has);
     let known = scene.known(&[SignalClass::MissingResources]).or(asked);
-    if let Some(known) = known.filter(|it| it.container == name && it.facts.keys().eq(facts.keys()))
+    if let Some(known) = known
+        && known.container == name
+        && facts::resources(known).keys().eq(values.keys())
     {
         return Some(known.clone());
     }
-    let usage = usage?;
-    let lacks = facts
+    let usage = usage.filter(|_| !values.is_empty())?;
+    let lacks = values
         .keys()
         .map(String::as_str)
         .collect::<Vec<_>>()
@@ -70,17 +72,18 @@ pub(super) fn signal(
         1000.0 * usage.cpu,
         usage.memory_bytes / MEBIBYTE
     );
-    (!facts.is_empty()).then(|| Signal {
+    let mut signal = Signal {
         container: name.to_owned(),
         clues: vec![Clue::of(Cause::Resources, "", 95, &evidence)],
-        facts,
         ..Signal::new(
             scene.key,
             SignalClass::MissingResources,
             scene.now,
             evidence,
         )
-    })
+    };
+    facts::set_resources(&mut signal, values);
+    Some(signal)
 }
 
 /// The values by their path below `resources`. Kubernetes takes a limit for a missing request.

@@ -10,13 +10,10 @@ use regraft_detect::WorkloadView;
 use regraft_model::plan::{Bound, Purpose, replicas_of};
 use regraft_model::text::counted;
 use regraft_model::{
-    Clue, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
+    Clue, Issue, Object, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp, facts,
 };
-use regraft_remedy::facts;
 use regraft_signals::monitor::{PodLook, Strain, Thresholds};
 
-/// The fact that holds the highest threshold that a signal has reached.
-const REACHED: &str = "reached";
 /// Lower thresholds would make an incident of every day.
 const LOWEST: Thresholds = Thresholds {
     latency: Ratio::percent(120),
@@ -218,18 +215,14 @@ impl<'a> Scene<'a> {
         signal.replicas = pods
             .saturating_mul(Ratio::from(times).0)
             .div_ceil(Ratio::ONE.0);
-        signal
-            .facts
-            .insert(facts::PODS.to_owned(), pods.to_string());
+        facts::PODS.set(signal, pods);
         if let Some(autoscaler) = autoscaler {
             let bound = if autoscaler.is_at_maximum {
                 Bound::Most
             } else {
                 Bound::Least
             };
-            signal
-                .facts
-                .insert(facts::BOUND.to_owned(), bound.to_string());
+            facts::BOUND.set(signal, bound);
             signal.autoscaler = Some(autoscaler.key);
         }
     }
@@ -249,14 +242,9 @@ impl<'a> Scene<'a> {
             reached.max().unwrap_or_default()
         };
         let known = self.known(&[signal.class]);
-        let before = known
-            .and_then(|it| it.facts.get(REACHED)?.parse::<f64>().ok())
-            .map(Ratio::from);
+        let before = known.and_then(|known| facts::REACHED.of(known));
         let reached = reaches(&signal);
-        signal.facts.insert(
-            REACHED.to_owned(),
-            reached.max(before.unwrap_or_default()).to_string(),
-        );
+        facts::REACHED.set(&mut signal, reached.max(before.unwrap_or_default()));
         let (Some(known), Some(before)) = (known, before) else {
             return signal;
         };

@@ -8,8 +8,9 @@ use crate::{ObservedCluster, Rendered, Target};
 use regraft_model::boundary::Duty;
 use regraft_model::measure::{Gauge, Sample};
 use regraft_model::operation::Incarnation;
-use regraft_model::{Cause, Clue, Object, ObjectKey, Seconds, Signal, SignalClass, Timestamp};
-use regraft_remedy::facts;
+use regraft_model::{
+    Cause, Clue, Object, ObjectKey, Seconds, Signal, SignalClass, Timestamp, facts,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Intervals between two surveys.
@@ -176,7 +177,7 @@ fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Lasting) -> 
         .get(claim)
         .map(|it| it.text("/status/capacity/storage"));
     let capacity = capacity.filter(|it| !it.is_empty());
-    Signal {
+    let mut signal = Signal {
         severity: Some(used.value.into()),
         clues: vec![Clue::of(
             Cause::Volume,
@@ -184,12 +185,10 @@ fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Lasting) -> 
             95,
             &evidence,
         )],
-        facts: capacity
-            .map(|it| (facts::CAPACITY.to_owned(), it.to_owned()))
-            .into_iter()
-            .collect(),
         ..Signal::new(claim, SignalClass::VolumeFull, used.since, evidence)
-    }
+    };
+    facts::CAPACITY.set(&mut signal, capacity.map(str::to_owned));
+    signal
 }
 
 fn clock_skew(observed: &ObservedCluster, node: &str, offset: Lasting) -> Signal {

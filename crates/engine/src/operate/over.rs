@@ -10,19 +10,16 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{Operation, Progress, Stage, Task, cordoned_for};
 use regraft_model::{
-    Application, Class, Incident, Mode, Object, ObjectKey, Signal, SignalClass, TargetKey,
+    Application, Class, Incident, Mode, Object, ObjectKey, Signal, SignalClass, TargetKey, facts,
 };
-use regraft_remedy::operation::{OPERATION_FACT, REVERTED_WITHIN, removal_identity};
+use regraft_remedy::operation::{REVERTED_WITHIN, removal_identity};
 use regraft_remedy::storm;
-
-/// The fact of a notice whose removal changes nothing in any cluster.
-const TIDY_FACT: &str = "onlyTidies";
 
 /// Whether an incident removes only files without an effect. Nobody has to hear of it.
 pub(crate) fn is_only_tidying(incident: &Incident) -> bool {
     let mut signals = incident.signals.values().flatten();
     incident.class == Class::Signal(SignalClass::OperationOver)
-        && signals.all(|it| it.facts.contains_key(TIDY_FACT))
+        && signals.all(|signal| facts::ONLY_TIDIES.is_in(signal))
 }
 
 /// Whether the reason for a standing operation is gone at this moment.
@@ -77,7 +74,7 @@ pub(crate) fn operation_over(target: Target<'_>, status: &TargetStatus) -> Optio
     own.peek()?;
     let application = target.application()?;
     let over = own.filter_map(|it| notice_of(target, application, status, it));
-    let first = over.min_by_key(|it| it.facts.contains_key(TIDY_FACT))?;
+    let first = over.min_by_key(|signal| facts::ONLY_TIDIES.is_in(signal))?;
     // A guard would refuse the removal, and regraft tries it only once.
     storm(&target.state.statuses, &application.policy, target.now)
         .is_none()
@@ -142,9 +139,9 @@ fn notice_of(
         target.now,
         evidence,
     );
-    signal.facts.insert(OPERATION_FACT.to_owned(), name.clone());
+    facts::OPERATION.set(&mut signal, name.clone());
     if reason.is_none() {
-        signal.facts.insert(TIDY_FACT.to_owned(), "true".to_owned());
+        facts::ONLY_TIDIES.set(&mut signal, true);
     }
     may_commit.then_some(signal)
 }

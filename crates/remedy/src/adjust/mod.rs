@@ -12,7 +12,6 @@
 //! that. Nothing is done while a cluster or its metrics cannot be seen. Assumptions: clusters that share the files share the
 //! value: the one that needs most decides.
 
-pub mod facts;
 pub(crate) mod memory;
 mod message;
 mod raised;

@@ -1,6 +1,6 @@
 //! What a person asked for, where regraft has raised a value since.
 
-use crate::ladder::{is_vetoed, left_standing};
+use crate::ladder::left_standing;
 use regraft_model::field::{FieldPath, Step};
 use regraft_model::plan::{Action, Bound, Plan, Purpose};
 use regraft_model::{ApplicationName, Incident, ObjectKey, Timestamp};
@@ -51,7 +51,7 @@ pub(super) fn raises<'a>(
 /// The commit of an incident that it has not taken back. A value whose take-back a person forbade is that person's.
 fn lasting(incident: &Incident) -> Option<(&Plan, Timestamp)> {
     if let Some(attempt) = left_standing(incident) {
-        return (!is_vetoed(incident)).then_some((&attempt.plan, attempt.committed_at));
+        return (!incident.is_vetoed()).then_some((&attempt.plan, attempt.committed_at));
     }
     let plan = incident.plan.as_ref();
     let plan = plan.filter(|it| !matches!(it.action, Action::TakeBack(_)));

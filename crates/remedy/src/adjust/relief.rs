@@ -2,21 +2,18 @@
 
 use super::raised::raised;
 use super::values::in_git;
-use super::{Need, facts, restart, scale};
+use super::{Need, restart, scale};
 use crate::case::{Case, Stop};
 use crate::ladder::Told;
 use crate::operation;
 use regraft_model::operation::Task;
 use regraft_model::plan::{Action, Bound, Purpose, Scale};
-use regraft_model::{Object, Signal};
+use regraft_model::{Object, Signal, facts};
 use serde_json::json;
 
 /// More pods. An autoscaler below its maximum would remove them again, so its minimum rises.
 pub(crate) fn more_pods(case: &Case<'_>, signal: &Signal) -> Need {
-    let is_least = signal
-        .facts
-        .get(facts::BOUND)
-        .is_some_and(|it| it == Bound::Least.as_str());
+    let is_least = facts::BOUND.of(signal) == Some(Bound::Least);
     let Some(autoscaler) = signal.autoscaler.as_ref().filter(|_| is_least) else {
         return scale::need(case, signal);
     };
@@ -36,7 +33,7 @@ pub(crate) fn more_pods(case: &Case<'_>, signal: &Signal) -> Need {
         Bound::Least,
         raise.map_or(from, |it| it.from),
     );
-    let pods = number(signal, facts::PODS).unwrap_or(from).max(from);
+    let pods = facts::PODS.of(signal).unwrap_or(from).max(from);
     let to = signal.replicas.min(most);
     if to <= pods {
         let message = format!(
@@ -85,13 +82,11 @@ pub(crate) fn new_pod(case: &Case<'_>, (cluster, signal): Told<'_>) -> Need {
 /// would also eject the pods that shed load.
 pub(crate) fn circuit_breaker(case: &Case<'_>, (cluster, signal): Told<'_>) -> Need {
     let (Some(service), Some(at_once)) = (
-        signal.facts.get(facts::SERVICE),
-        number(signal, facts::REQUESTS_AT_ONCE),
+        facts::SERVICE.of(signal),
+        facts::REQUESTS_AT_ONCE.of(signal),
     ) else {
-        let why = signal
-            .facts
-            .get(facts::NO_BREAKER)
-            .map_or("its Service is unknown", String::as_str);
+        let why = facts::NO_BREAKER.of(signal);
+        let why = why.as_deref().unwrap_or("its Service is unknown");
         let message = format!("{}; it can get no circuit breaker: {why}", signal.evidence);
         return Err(Stop::escalate("NotApplicable", message));
     };
@@ -115,8 +110,4 @@ pub(crate) fn circuit_breaker(case: &Case<'_>, (cluster, signal): Told<'_>) -> N
         object: Object(rule),
     };
     Ok((operation::new(case, vec![cluster.clone()], task), None))
-}
-
-fn number(signal: &Signal, fact: &str) -> Option<u32> {
-    signal.facts.get(fact)?.parse().ok()
 }

@@ -1,11 +1,11 @@
 //! Repairs that set values: a CPU limit, missing resources, the size of a volume, an autoscaler's window.
 
 use super::raised::raises;
-use super::{Need, answered, facts, restart};
+use super::{Need, answered, restart};
 use crate::case::{Case, Stop};
 use regraft_model::field::Step;
 use regraft_model::plan::{Action, Adjustment, Setting};
-use regraft_model::{FieldPath, Object, ObjectKey, Remedy, Signal, quantity};
+use regraft_model::{FieldPath, Object, ObjectKey, Remedy, Signal, facts, quantity};
 use regraft_render::manifests;
 use serde_json::Value;
 
@@ -69,7 +69,7 @@ pub(crate) fn cpu_limit(case: &Case<'_>, signal: &Signal) -> Need {
 /// The requests and the limit that the signal names, as far as Git still lacks them.
 pub(crate) fn resources(case: &Case<'_>, signal: &Signal) -> Need {
     let found = in_git(case, signal, &signal.workload)?;
-    let wanted = signal.facts.iter();
+    let wanted = facts::resources(signal).iter();
     let changes = wanted.map(|(path, value)| {
         change(
             &found,
@@ -100,10 +100,9 @@ pub(crate) fn volume(case: &Case<'_>, signal: &Signal) -> Need {
             "Git has no size for the claim: enlarge it by hand",
         )
     })?;
-    let capacity = signal
-        .facts
-        .get(facts::CAPACITY)
-        .and_then(|it| quantity::parse(it));
+    let capacity = facts::CAPACITY
+        .of(signal)
+        .and_then(|size| quantity::parse(&size));
     if capacity.is_some_and(|it| it < asked) {
         return Err(stop(
             "NotApplicable",

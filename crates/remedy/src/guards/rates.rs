@@ -2,6 +2,7 @@
 
 use super::{ASK_AGAIN, passed, refused, wait};
 use crate::case::Case;
+use regraft_model::StepReason::{LockGranted, Planned, Replanned};
 use regraft_model::incident::{Outcome, OutcomeKind};
 use regraft_model::plan::{Action, Purpose};
 use regraft_model::{
@@ -225,13 +226,11 @@ fn deeds(incident: &Incident) -> impl Iterator<Item = Deed<'_>> {
 /// The repair of another incident that is about to land, or may have landed: its executor died with the lock, and the next one
 /// has not read the branch yet.
 fn pending<'a>(case: &Case<'_>, incident: &'a Incident) -> Option<Deed<'a>> {
-    let mut reasons = incident.steps.iter().rev().map(|step| step.reason.as_str());
     let is_pending = match incident.phase {
         Phase::Planned | Phase::Locked => true,
         Phase::Open => {
-            reasons.next() == Some("Replanned")
-                && reasons.find(|reason| matches!(*reason, "Planned" | "LockGranted"))
-                    == Some("LockGranted")
+            incident.steps.last().is_some_and(|last| last.is(Replanned))
+                && incident.step_in_force(LockGranted, Planned).is_some()
         }
         Phase::Proposed | Phase::Committed | Phase::Ended => false,
     };
@@ -262,11 +261,7 @@ fn shares_budget(case: &Case<'_>, incident: &Incident) -> bool {
 /// whether it landed, so it counts.
 fn acted_at(incident: &Incident) -> Option<Timestamp> {
     let is_vetoed = |outcome: &Outcome| outcome.kind == OutcomeKind::Vetoed;
-    let may_have_landed = || {
-        let mut steps = incident.steps.iter().rev();
-        let newest = steps.find(|step| matches!(&*step.reason, "LockGranted" | "Replanned"));
-        newest.is_some_and(|step| step.reason == "LockGranted")
-    };
+    let may_have_landed = || incident.step_in_force(LockGranted, Replanned).is_some();
     let vetoed_at = incident
         .ended_at
         .filter(|_| incident.outcome.as_ref().is_some_and(is_vetoed) && may_have_landed());

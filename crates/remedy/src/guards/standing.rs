@@ -247,8 +247,7 @@ fn inputs_put_back<'a>(case: &Case<'a>, draft: &Draft<'_>) -> Option<&'a Inciden
 /// Whether the repair of an incident is on the branch, or was under way to it when the incident ended: the answer may have
 /// been lost.
 fn may_be_committed(incident: &Incident) -> bool {
-    let mut steps = incident.steps.iter();
-    incident.committed.is_some() || steps.any(|step| step.reason == "LockGranted")
+    incident.committed.is_some() || incident.had_lock()
 }
 
 /// A commit of ours in the history that made a change the draft would make again: somebody undid it since, though

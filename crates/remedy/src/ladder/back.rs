@@ -4,7 +4,7 @@ use crate::adjust::weigh_one;
 use crate::case::{Case, Decision, Stop};
 use crate::edit::kept_identity;
 use crate::guards;
-use regraft_model::incident::{Attempt, OutcomeKind};
+use regraft_model::incident::Attempt;
 use regraft_model::plan::{Action, Adjustment, TakeBack};
 use regraft_model::{GuardResult, Incident, Remedy, SignalClass};
 use regraft_render::manifests;
@@ -26,19 +26,13 @@ pub fn left_standing(incident: &Incident) -> Option<&Attempt> {
     owed(incident).filter(|_| incident.committed.is_none())
 }
 
-/// Whether a person vetoed an incident, during it or after its end.
-pub(crate) fn is_vetoed(incident: &Incident) -> bool {
-    let mut steps = incident.steps.iter();
-    steps.any(|it| it.reason == OutcomeKind::Vetoed.as_str())
-}
-
 /// Whether a person forbade or reverted the take-back of the value that a change starts from.
 pub(crate) fn is_kept(case: &Case<'_>, change: &Adjustment) -> bool {
     let name = &case.application.name;
     let identity = kept_identity(name, change);
     // A veto that came before the plan of the take-back names only the failed rung.
     let vetoed = case.incidents.iter();
-    let vetoed = vetoed.filter(|it| it.application == *name && is_vetoed(it));
+    let vetoed = vetoed.filter(|it| it.application == *name && it.is_vetoed());
     let mut kept = vetoed.filter_map(|it| left_standing(it)?.plan.action.adjustment());
     case.vetoes.contains(&identity)
         || kept.any(|it| kept_identity(name, &it.reversed()) == identity)

@@ -13,7 +13,7 @@ mod back;
 mod offers;
 mod rollback;
 
-pub(crate) use back::{is_kept, is_vetoed, take_back};
+pub(crate) use back::{is_kept, take_back};
 pub use back::{left_standing, owed};
 pub(crate) use rollback::allows_rollback;
 

@@ -4,9 +4,9 @@ use super::cannot;
 use crate::adjust::Need;
 use crate::case::{Case, Stop};
 use regraft_model::field::Step;
-use regraft_model::node::{Fact, MAX_SIZE, NODE_POOL, max_size, pool_in};
+use regraft_model::node::{MAX_SIZE, NODE_POOL, max_size, pool_in};
 use regraft_model::plan::{Action, Adjustment, Setting};
-use regraft_model::{FieldPath, Object, Remedy, Signal, quantity};
+use regraft_model::{FieldPath, Object, Remedy, Signal, facts, quantity};
 use regraft_render::manifests;
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ const LIMIT_STEP: f64 = 1.25;
 const GIBIBYTE: f64 = 1024.0 * 1024.0 * 1024.0;
 
 pub(super) fn need(case: &Case<'_>, signal: &Signal) -> Need {
-    if let Some(why) = Fact::Growing.of(signal) {
+    if let Some(why) = facts::GROWING.of(signal) {
         let why = format!("{why}, yet the pods still wait: look at the autoscaler's log");
         return Err(cannot(signal, &why));
     }
@@ -42,11 +42,8 @@ pub(super) fn need(case: &Case<'_>, signal: &Signal) -> Need {
 }
 
 fn machines(pool: &Object, signal: &Signal) -> Result<Adjustment, Stop> {
-    let number = |fact: Fact| fact.of(signal).and_then(|it| it.parse::<usize>().ok());
-    let (nodes, more) = (
-        number(Fact::Nodes).unwrap_or(0),
-        number(Fact::MoreNodes).unwrap_or(1),
-    );
+    let nodes = facts::NODES.of(signal).unwrap_or(0);
+    let more = facts::MORE_NODES.of(signal).unwrap_or(1);
     if let Some(most) = max_size(pool) {
         let to = most.saturating_add(more).to_string();
         return Ok(change(
@@ -89,8 +86,8 @@ fn limits(pool: &Object, signal: &Signal) -> Result<Vec<Adjustment>, Stop> {
         };
         Some(change(pool, &["spec", "limits", name], to))
     };
-    let names = Fact::Limits.of(signal).unwrap_or_default().split(',');
-    let values: Vec<Adjustment> = names.filter_map(raise).collect();
+    let names = facts::LIMITS.of(signal).unwrap_or_default();
+    let values: Vec<Adjustment> = names.iter().filter_map(|name| raise(name)).collect();
     match values.is_empty() {
         true => Err(cannot(
             signal,

@@ -13,9 +13,8 @@ use crate::adjust::Need;
 use crate::case::{Case, Stop};
 use crate::ladder::Told;
 use crate::operation;
-use regraft_model::node::Fact;
 use regraft_model::operation::{Incarnation, Task};
-use regraft_model::{Remedy, Signal};
+use regraft_model::{Remedy, Signal, facts};
 
 /// The action that carries out a rule for a notice about nodes.
 pub(crate) fn need(case: &Case<'_>, (cluster, signal): Told<'_>, remedy: Remedy) -> Need {
@@ -26,8 +25,8 @@ pub(crate) fn need(case: &Case<'_>, (cluster, signal): Told<'_>, remedy: Remedy)
     let node = node.ok_or_else(|| cannot(signal, "no eviction makes room"))?;
     let task = match remedy {
         Remedy::EvictLowPriority => eviction(signal, node)?,
-        Remedy::DrainAndCordon if Fact::CordonOnly.of(signal).is_none() => {
-            match Fact::NoDrain.of(signal) {
+        Remedy::DrainAndCordon if !facts::CORDON_ONLY.is_in(signal) => {
+            match facts::NO_DRAIN.of(signal) {
                 Some(why) => {
                     return Err(cannot(signal, &format!("regraft does not drain it: {why}")));
                 }
@@ -54,8 +53,8 @@ pub(crate) fn need(case: &Case<'_>, (cluster, signal): Told<'_>, remedy: Remedy)
 
 fn eviction(signal: &Signal, node: Incarnation) -> Result<Task, Stop> {
     let none = "no stateless pod on it has a lower priority than the others";
-    let why = Fact::NoEviction.of(signal);
-    match why.or(signal.pods.is_empty().then_some(none)) {
+    let why = facts::NO_EVICTION.of(signal);
+    match why.as_deref().or(signal.pods.is_empty().then_some(none)) {
         Some(why) => Err(cannot(signal, &format!("regraft evicts nothing: {why}"))),
         None => Ok(Task::Evict {
             node,

@@ -5,10 +5,12 @@
 use crate::case::Case;
 use regraft_model::boundary::Claim;
 use regraft_model::finding::TargetStatus;
-use regraft_model::node::{Fact, OUTAGE};
+use regraft_model::node::OUTAGE;
 use regraft_model::operation::{Incarnation, Operation, Stage, Task};
 use regraft_model::plan::Action;
-use regraft_model::{ClusterName, Fleet, Incident, ObjectKey, Phase, SignalClass, TargetKey};
+use regraft_model::{
+    ClusterName, Fleet, Incident, ObjectKey, Phase, SignalClass, TargetKey, facts,
+};
 use std::collections::BTreeMap;
 
 /// The part of the replicated state that these guards read.
@@ -114,15 +116,15 @@ impl<'a> Standing<'a> {
             return Some(objection(false, "its trouble does not show any more"));
         };
         let hindrance = match &operation.task {
-            Task::Drain { .. } => Fact::NoDrain.of(signal).or(Fact::CordonOnly.of(signal)),
+            Task::Drain { .. } => facts::NO_DRAIN.of(signal).or(facts::CORDON_ONLY.of(signal)),
             Task::Evict { pods, .. } if *pods != signal.pods => {
                 return Some(objection(false, "its pods have changed"));
             }
             _ => None,
         };
-        let lasting = Fact::Outage.of(signal).or(Fact::Indispensable.of(signal));
+        let lasting = facts::OUTAGE.of(signal).or(facts::INDISPENSABLE.of(signal));
         if let Some(why) = lasting.or(hindrance) {
-            return Some(objection(true, why));
+            return Some(objection(true, &why));
         }
         // An eviction that makes room takes no node out of service.
         if class == SignalClass::NoCapacity {
@@ -131,7 +133,7 @@ impl<'a> Standing<'a> {
         let mut others = self.operations_in(cluster).filter(|it| it.task.stands());
         let other = others.find_map(|it| node_of(&it.task).filter(|it| *it != node));
         let other = other.map(|it| format!("regraft has cordoned node {}", it.name));
-        let why = other.as_deref().or(Fact::Busy.of(signal))?;
+        let why = other.or(facts::BUSY.of(signal))?;
         Some(objection(
             false,
             &format!("{why}, and only one node leaves service at a time"),

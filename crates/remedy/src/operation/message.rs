@@ -1,6 +1,5 @@
 //! The message of a commit that adds or removes an operation.
 
-use super::OPERATION_FACT;
 use super::file::{does, undo};
 use crate::case::Case;
 use crate::guards::signals_of;
@@ -10,7 +9,7 @@ use crate::message::{
 use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::{Action, TakeBack};
 use regraft_model::text::{counted, one_line};
-use regraft_model::{Plan, SignalClass};
+use regraft_model::{Plan, SignalClass, facts};
 
 /// The whole message; none if the plan is about no operation.
 pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> Option<String> {
@@ -92,7 +91,8 @@ fn removal(case: &Case<'_>, back: &TakeBack, operation: &Operation) -> (String, 
         .find(|it| it.plan.id == back.plan)
         .map(|it| &it.result);
     let mut over = signals_of(case, SignalClass::OperationOver);
-    let over = over.find(|(_, it)| it.facts.get(OPERATION_FACT) == Some(&operation.name));
+    let over =
+        over.find(|(_, signal)| facts::OPERATION.of(signal).as_ref() == Some(&operation.name));
     let over = over.map(|(cluster, it)| format!("{cluster}: {}", it.evidence));
     let mut body = String::new();
     if let Some(why) = failed.or(over.as_ref()) {

@@ -15,10 +15,11 @@ use crate::splice::blob_id;
 use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::{Action, MAX_NEW_BYTES, Part, TakeBack};
 use regraft_model::source::FileMode;
-use regraft_model::{ClusterName, Edit, Seconds, SignalClass};
+use regraft_model::{ClusterName, Edit, Seconds, SignalClass, facts};
 
-/// The fact of an `OperationOver` notice that names the operation.
-pub const OPERATION_FACT: &str = "operation";
+#[doc(hidden)]
+pub use crate::released::OPERATION_FACT;
+
 /// How long the file of a one-time operation stays in Git, so that a person can revert its commit.
 pub const REVERTED_WITHIN: Seconds = Seconds(24 * 3600);
 
@@ -123,7 +124,7 @@ pub(crate) fn needs(case: &Case<'_>) -> Vec<Need> {
     let opened_by = || case.incident.signals.values().flatten();
     let told = signals_of(case, SignalClass::OperationOver).map(|(_, it)| it);
     told.filter(|it| opened_by().any(|first| first.workload == it.workload))
-        .filter_map(|it| case.fleet.operations.get(it.facts.get(OPERATION_FACT)?))
+        .filter_map(|signal| case.fleet.operations.get(&facts::OPERATION.of(signal)?))
         .map(|it| Ok((take_back(it), None)))
         .collect()
 }

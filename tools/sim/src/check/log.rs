@@ -10,7 +10,7 @@ use regraft_model::finding::Change;
 use regraft_model::id::{ClusterName, LockScope, MemberId, TargetKey};
 use regraft_model::incident::Incident;
 use regraft_model::plan::{Delivery, Plan};
-use regraft_model::{IncidentId, InvariantId};
+use regraft_model::{IncidentId, InvariantId, StepReason};
 use regraft_state::command::{Command, Envelope, LockRequest, NewHead, Response, Transition};
 use regraft_state::record::{Confirmation, Subject};
 use std::collections::{BTreeMap, BTreeSet};
@@ -118,7 +118,7 @@ impl World {
                     .or_default() += 1;
             }
             Transition::Commit { .. } => self.spite_commit(incident),
-            Transition::Wait { reason, .. } if reason == regraft_remedy::STORM_OVER => {
+            Transition::Wait { reason, .. } if reason == StepReason::StormOver.as_str() => {
                 self.checks.tally.storms_outlasted += 1;
             }
             _ => {}

@@ -4,7 +4,6 @@
 //! the file at a head. A configuration with errors is no veto.
 
 use super::{is_at_head, operation_of};
-use crate::heal::lost::had_lock;
 use crate::heal::{Remediation, Step};
 use crate::{Facts, Intent, MemberState, Outbox, Sources};
 use regraft_model::incident::Repair;
@@ -101,7 +100,7 @@ pub(crate) fn record_veto(
 pub(crate) fn removals(incident: &Incident) -> impl Iterator<Item = &str> {
     let may_be_pushed = |plan: &&Plan| {
         plan.delivery != Delivery::Observe
-            && (incident.is_open() || incident.committed.is_some() || had_lock(incident))
+            && (incident.is_open() || incident.committed.is_some() || incident.had_lock())
     };
     let earlier = incident.attempts.iter().map(|it| &it.plan);
     let plans = earlier.chain(incident.plan.iter().filter(may_be_pushed));

@@ -7,12 +7,11 @@ use regraft_model::access::ANY;
 use regraft_model::boundary::Boundary;
 use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::Action;
-use regraft_model::{Application, ApplicationName, ClusterName, Edit, Incident, ObjectKey, Plan};
+use regraft_model::{
+    Application, ApplicationName, ClusterName, Edit, Incident, ObjectKey, Plan, facts,
+};
 use regraft_render::manifests;
 use std::collections::BTreeSet;
-
-/// The fact of a node's signal that lists, with commas, the namespaces of the pods that a drain evicts.
-const NAMESPACES: &str = "namespaces";
 
 /// The things that an action changes in one application.
 pub(super) struct Reach<'a> {
@@ -84,8 +83,8 @@ fn names<'a>(mut list: impl ExactSizeIterator<Item = &'a str>, name: &str) -> bo
 pub(super) fn reach_of<'a>(case: &Case<'a>, action: &'a Action, edits: &[Edit]) -> Vec<Reach<'a>> {
     let application = case.application;
     if let Action::Operate(operation) = action {
-        let told = signal_of(case, operation).and_then(|it| it.facts.get(NAMESPACES));
-        return of_operation(case, operation, told.map(String::as_str));
+        let namespaces = signal_of(case, operation).and_then(|signal| facts::NAMESPACES.of(signal));
+        return of_operation(case, operation, namespaces);
     }
     let mut keys = named(case.incident, action);
     if edits.is_empty() {
@@ -115,8 +114,8 @@ pub(super) fn reach_of_repair<'a>(
     if let Action::Operate(operation) = &plan.action {
         let mut signals = incident.signals.values().flatten();
         let signal = signals.find(|it| it.workload == operation.task.subject());
-        let told = signal.and_then(|it| it.facts.get(NAMESPACES));
-        return of_operation(case, operation, told.map(String::as_str));
+        let namespaces = signal.and_then(|signal| facts::NAMESPACES.of(signal));
+        return of_operation(case, operation, namespaces);
     }
     let application = case.fleet.applications.get(&plan.application);
     let reach = application.map(|it| of_keys(it, named(incident, &plan.action)));
@@ -150,14 +149,11 @@ fn of_keys(application: &Application, keys: BTreeSet<ObjectKey>) -> Reach<'_> {
 fn of_operation<'a>(
     case: &Case<'a>,
     operation: &'a Operation,
-    namespaces: Option<&str>,
+    namespaces: Option<Vec<String>>,
 ) -> Vec<Reach<'a>> {
     let mut things: Vec<Thing> = match (&operation.task, namespaces) {
         (Task::Drain { .. }, None) => vec![Thing::Anything],
-        (Task::Drain { .. }, Some(listed)) => {
-            let listed = listed.split(',').filter(|it| !it.is_empty());
-            listed.map(|it| Thing::Namespace(it.to_owned())).collect()
-        }
+        (Task::Drain { .. }, Some(listed)) => listed.into_iter().map(Thing::Namespace).collect(),
         (Task::Evict { pods, .. }, _) => pods
             .iter()
             .map(|pod| Thing::Pod {

@@ -1,0 +1,35 @@
+//! Public items that a release had, and that regraft no longer uses.
+
+use crate::signal::Signal;
+use crate::words;
+
+words! {
+    #[doc(hidden)]
+    pub enum Fact {
+        Outage => "outage",
+        Indispensable => "indispensable",
+        Busy => "busy",
+        CordonOnly => "cordonOnly",
+        NoDrain => "noDrain",
+        Namespaces => "namespaces",
+        NoEviction => "noEviction",
+        Growing => "growing",
+        Nodes => "nodes",
+        MoreNodes => "moreNodes",
+        Limits => "limits",
+    }
+}
+
+#[doc(hidden)]
+impl Fact {
+    #[must_use]
+    pub fn of(self, signal: &Signal) -> Option<&str> {
+        signal.facts.get(self.as_str()).map(String::as_str)
+    }
+
+    pub fn set(self, signal: &mut Signal, value: Option<String>) {
+        signal
+            .facts
+            .extend(value.map(|it| (self.as_str().to_owned(), it)));
+    }
+}
