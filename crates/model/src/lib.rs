@@ -67,6 +67,8 @@ pub use plan::{Edit, Guard, GuardResult, Plan};
 pub use playbook::{Issue, Remedy};
 pub use problem::{Location, Problem, Severity};
 pub use ratio::Ratio;
+#[doc(hidden)]
+pub use schemars;
 pub use signal::{Signal, SignalClass};
 pub use source::{BlobId, Commit, Revision, SourceFile, SourceTree, TreeId};
 pub use time::{Seconds, Timestamp};

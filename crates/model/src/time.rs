@@ -1,11 +1,29 @@
 //! Time as data. Nothing here reads a clock.
 
+use jiff::civil::{Date, DateTime, Weekday, datetime};
+use jiff::{SignedDuration, Span};
+use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 
+const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
+/// Dates and weekdays repeat after 400 years. `jiff` ends with the year 9999, and a saturated time lies beyond.
+const CYCLE_MS: i64 = 146_097 * 86_400_000;
+
 /// Milliseconds since the Unix epoch.
 #[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    JsonSchema,
 )]
 #[serde(transparent)]
 pub struct Timestamp(pub i64);
@@ -24,34 +42,25 @@ impl Timestamp {
 
     /// RFC 3339 in UTC with milliseconds, `2026-01-31T12:00:00.250Z`.
     pub fn to_rfc3339(self) -> String {
-        let (days, millis) = (self.0.div_euclid(86_400_000), self.0.rem_euclid(86_400_000));
-        // Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms", civil_from_days.
-        let z = days + 719_468;
-        let era = z.div_euclid(146_097);
-        let day_of_era = z.rem_euclid(146_097);
-        let year_of_era =
-            (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-        let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-        let month_index = (5 * day_of_year + 2) / 153;
-        let day = day_of_year - (153 * month_index + 2) / 5 + 1;
-        let month = if month_index < 10 {
-            month_index + 3
-        } else {
-            month_index - 9
-        };
-        let year = year_of_era + era * 400 + i64::from(month <= 2);
-        let seconds = millis / 1000;
-        format!(
-            "{year:04}-{month:02}-{day:02}T{:02}:{:02}:{:02}.{:03}Z",
-            seconds / 3600,
-            seconds / 60 % 60,
-            seconds % 60,
-            millis % 1000
-        )
+        let civil = self.in_first_cycle();
+        let year = i64::from(civil.year()) + 400 * self.0.div_euclid(CYCLE_MS);
+        let (month, day, time) = (civil.month(), civil.day(), civil.time());
+        format!("{year:04}-{month:02}-{day:02}T{time:.3}Z")
+    }
+
+    /// Whether it is Saturday or Sunday in UTC.
+    pub fn is_weekend(self) -> bool {
+        let weekday = self.in_first_cycle().weekday();
+        matches!(weekday, Weekday::Saturday | Weekday::Sunday)
+    }
+
+    fn in_first_cycle(self) -> DateTime {
+        EPOCH + SignedDuration::from_millis(self.0.rem_euclid(CYCLE_MS))
     }
 
     /// Parses RFC 3339 as the Kubernetes API writes it (`2026-01-31T12:00:00Z`, fractions and offsets allowed);
-    /// none for anything else.
+    /// none for anything else. A field beyond its range carries over: 31 February is in March. The parser of `jiff`
+    /// would refuse that, and would accept other forms of ISO 8601.
     pub fn parse_rfc3339(text: &str) -> Option<Self> {
         let number = |range: std::ops::Range<usize>| text.get(range)?.parse::<i64>().ok();
         let bytes = text.as_bytes();
@@ -76,15 +85,10 @@ impl Timestamp {
             }
             _ => return None,
         };
-        // days_from_civil of the same source.
-        let y = if month <= 2 { year - 1 } else { year };
-        let era = y.div_euclid(400);
-        let year_of_era = y.rem_euclid(400);
-        let month_index = (month + 9) % 12;
-        let day_of_year = (153 * month_index + 2) / 5 + day - 1;
-        let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-        let days = era * 146_097 + day_of_era - 719_468;
-        let seconds = days * 86_400 + hour * 3600 + minute * 60 + second - offset_minutes * 60;
+        let new_year = Date::new(i16::try_from(year).ok()?, 1, 1).ok()?;
+        let date = new_year.checked_add(Span::new().months(month - 1)).ok()?;
+        let hours = date.duration_since(EPOCH.date()).as_hours() + (day - 1) * 24 + hour;
+        let seconds = (hours * 60 + minute - offset_minutes) * 60 + second;
         Some(Self(seconds * 1000 + millis))
     }
 }
@@ -96,7 +100,8 @@ impl fmt::Display for Timestamp {
 }
 
 /// A span of whole seconds. Written as people write it: `90s`, `2m`, `1h30m`, `24h`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
+#[schemars(with = "String", title = "duration", extend("pattern" = r"^(\d+d)?(\d+h)?(\d+m)?(\d+s)?$"))]
 pub struct Seconds(pub u64);
 
 impl Seconds {
@@ -182,6 +187,27 @@ mod tests {
         let offset = Timestamp::parse_rfc3339("2000-02-29T02:00:00.5+02:00");
         assert_eq!(offset, Some(Timestamp(951_782_400_500)));
         assert_eq!(Timestamp::parse_rfc3339("yesterday"), None);
+    }
+
+    #[test]
+    fn times_beyond_the_calendar_are_printed_and_fields_carry_over() {
+        let printed = |millis| Timestamp(millis).to_rfc3339();
+        assert_eq!(printed(i64::MAX), "292278994-08-17T07:12:55.807Z");
+        assert_eq!(printed(i64::MIN), "-292275055-05-16T16:47:04.192Z");
+        for (text, meant) in [
+            ("0001-01-01T00:00:00Z", "0001-01-01T00:00:00.000Z"),
+            ("9999-12-31 23:59:59z", "9999-12-31T23:59:59.000Z"),
+            ("2026-02-31T24:00:60Z", "2026-03-04T00:01:00.000Z"),
+            ("2026-13-00T00:00:00Z", "2026-12-31T00:00:00.000Z"),
+        ] {
+            assert_eq!(printed(Timestamp::parse_rfc3339(text).unwrap().0), meant);
+        }
+    }
+
+    #[test]
+    fn the_epoch_was_two_days_before_a_weekend() {
+        let days = (-5..5).filter(|day| Timestamp(day * 86_400_000).is_weekend());
+        assert_eq!(Vec::from_iter(days), [-5, -4, 2, 3]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 /// Declares an enum with one word beside each variant: what people read, what is stored and what is sent. Renaming a
 /// variant changes none of them.
 ///
-/// Gives `ALL`, `as_str`, `Display`, and the same words in serde. The crate that uses it depends on serde.
+/// Gives `ALL`, `as_str`, `Display`, and the same words in serde and in a JSON Schema. The crate that uses it depends on serde.
 #[macro_export]
 macro_rules! words {
     (
@@ -25,6 +25,20 @@ macro_rules! words {
             /// The word.
             $vis const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $word,)* }
+            }
+        }
+
+        impl $crate::schemars::JsonSchema for $type {
+            fn schema_name() -> ::std::borrow::Cow<'static, str> {
+                stringify!($type).into()
+            }
+
+            fn schema_id() -> ::std::borrow::Cow<'static, str> {
+                ::std::any::type_name::<Self>().into()
+            }
+
+            fn json_schema(_: &mut $crate::schemars::SchemaGenerator) -> $crate::schemars::Schema {
+                $crate::schemars::json_schema!({"type": "string", "enum": (&[$($word),*][..])})
             }
         }
 

@@ -32,7 +32,6 @@ const WAVE_MIN: f64 = 1.1;
 const AGAIN: f64 = 1.25;
 /// Steps without a value after which what was said does not hold.
 const GAP_STEPS: u64 = 2;
-const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// The fewest pods of a workload, where they are to follow the load that is expected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -240,10 +239,8 @@ impl Requests {
     /// What came at this time on the days of the last week that are like it, for people: `, after 180 to 240 at that time on
     /// the last 5 weekdays`.
     fn before(&self, at: Timestamp) -> String {
-        // 1 January 1970 was a Thursday.
-        let is_weekend = |at: Timestamp| (at.0.div_euclid(DAY_MS) + 3).rem_euclid(7) >= 5;
         let days = self.forecaster.days_before(at).into_iter();
-        let alike = days.filter(|(day, _)| is_weekend(*day) == is_weekend(at));
+        let alike = days.filter(|(day, _)| day.is_weekend() == at.is_weekend());
         let values: Vec<f64> = alike.map(|(_, value)| value).collect();
         let low = values.iter().copied().fold(f64::INFINITY, f64::min);
         let high = values.iter().copied().fold(0.0, f64::max);
@@ -251,7 +248,7 @@ impl Requests {
             (low, high) if low == high => high,
             (low, high) => format!("{low} to {high}"),
         };
-        let days = match (values.len(), is_weekend(at)) {
+        let days = match (values.len(), at.is_weekend()) {
             (0, _) => return String::new(),
             (_, true) => "last weekend".to_owned(),
             (1, false) => "last weekday".to_owned(),
