@@ -1,91 +1,14 @@
 //! `Boundary`: where healing may do what.
 
-use crate::closest::did_you_mean;
 use crate::fields::{Fields, Reader, excerpt};
-use crate::playbook::actions;
-use crate::reference::{Field, field};
 use crate::yaml::{Content, Position, problem};
 use regraft_model::access::ANY;
 use regraft_model::boundary::Boundary;
-use regraft_model::{Location, Problem, Remedy, quantity};
+use regraft_model::{Location, Problem, quantity};
 use std::collections::BTreeSet;
 
 /// Reason of the problem that stops all healing in a repository: regraft cannot tell its limits.
 pub const HEALING_STOPPED: &str = "HealingStopped";
-
-/// The fields of `spec`.
-pub(crate) const FIELDS: &[Field] = &[
-    field(
-        "applications",
-        "list of names",
-        "all",
-        "[database]",
-        "the applications that it covers",
-    ),
-    field(
-        "namespaces",
-        "list of names",
-        "all",
-        "[shop, shop-*]",
-        "the namespaces that it covers",
-    ),
-    field(
-        "clusters",
-        "list of names",
-        "all",
-        "[east]",
-        "the clusters that it covers",
-    ),
-    field(
-        "workloads",
-        "list of names",
-        "all",
-        "[web]",
-        "the workloads that it covers",
-    ),
-    field(
-        "allow",
-        "list of actions",
-        "all",
-        "[rollback_deployment, scale_horizontal]",
-        "the only actions allowed there; `[]` allows none",
-    ),
-    field(
-        "critical",
-        "true or false",
-        "false",
-        "true",
-        "makes every repair there a proposal that no timeout approves",
-    ),
-    field(
-        "maxReplicas",
-        "number",
-        "none",
-        "20",
-        "most replicas that a repair gives a workload, or a bound of its autoscaler",
-    ),
-    field(
-        "maxMemory",
-        "quantity",
-        "none",
-        "4Gi",
-        "highest memory limit or request that a repair gives a container",
-    ),
-    field(
-        "maxCpu",
-        "quantity",
-        "none",
-        "1500m",
-        "highest CPU limit or request that a repair gives a container",
-    ),
-    field(
-        "maxActionsPerDay",
-        "number",
-        "none",
-        "5",
-        "most repairs there within 24 hours",
-    ),
-];
 
 /// Most names in one list: boundaries are replicated.
 const MAX_NAMES: usize = 256;
@@ -115,7 +38,7 @@ pub(crate) fn boundary(
         clusters: set(clusters),
         namespaces: set(names(reader, spec, "namespaces")),
         workloads: set(names(reader, spec, "workloads")),
-        allow: allowed(reader, spec),
+        allow: reader.words(spec, "allow"),
         critical: reader.flag(spec, "critical").unwrap_or_default(),
         max_replicas: reader.number(spec, "maxReplicas", 1..=u32::MAX),
         max_memory: cap(
@@ -177,28 +100,6 @@ fn names<'n>(reader: &mut Reader<'_>, spec: Fields<'n>, field: &str) -> Vec<(&'n
         is_valid
     });
     names
-}
-
-fn allowed(reader: &mut Reader<'_>, spec: Fields<'_>) -> Option<BTreeSet<Remedy>> {
-    let actions = actions();
-    let words: Vec<&str> = actions.iter().map(|(word, _)| *word).collect();
-    let mut allowed = BTreeSet::new();
-    for (text, at) in reader.texts(spec, "allow")? {
-        match actions.iter().find(|it| it.0.eq_ignore_ascii_case(text)) {
-            Some((_, action)) => allowed.extend([*action]),
-            None => reader.fail(
-                at,
-                "UnknownValue",
-                format!(
-                    "`spec.allow` has `{}`{}",
-                    excerpt(text),
-                    did_you_mean(text, words.iter().copied())
-                ),
-                format!("write some of: {}", words.join(", ")),
-            ),
-        }
-    }
-    Some(allowed)
 }
 
 /// A quantity of Kubernetes, as it is written.

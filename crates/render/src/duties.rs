@@ -1,31 +1,9 @@
 //! `duties` of a Policy: optional work, and who may have it.
 
-use crate::closest::did_you_mean;
-use crate::fields::{Fields, Reader, excerpt};
 use crate::yaml::problem;
 use regraft_model::boundary::Duty;
 use regraft_model::{Application, ClusterName, Fleet, Problem};
 use std::collections::{BTreeMap, BTreeSet};
-
-pub(crate) fn duties(reader: &mut Reader<'_>, spec: Fields<'_>) -> BTreeSet<Duty> {
-    let words: Vec<&str> = Duty::ALL.iter().map(|it| it.as_str()).collect();
-    let mut duties = BTreeSet::new();
-    for (text, at) in reader.texts(spec, "duties").unwrap_or_default() {
-        let mut all = Duty::ALL.iter();
-        let duty = all.find(|it| it.as_str().eq_ignore_ascii_case(text));
-        duties.extend(duty);
-        if duty.is_none() {
-            let meant = did_you_mean(text, words.iter().copied());
-            reader.fail(
-                at,
-                "UnknownValue",
-                format!("`spec.duties` has `{}`{meant}", excerpt(text)),
-                format!("write some of: {}", words.join(", ")),
-            );
-        }
-    }
-    duties
-}
 
 /// Takes the duty `nodes` from all applications that share it in a cluster: each would drain a node of its own.
 pub(crate) fn check_duties(fleet: &mut Fleet) -> Vec<Problem> {

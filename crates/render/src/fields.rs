@@ -1,8 +1,10 @@
 //! Reads typed fields out of located maps and collects what is wrong.
 
 use crate::closest::did_you_mean;
+use crate::spec::Word;
 use crate::yaml::{Content, Key, Node, Position, problem};
 use regraft_model::{Problem, Seconds};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 /// Longest excerpt of a person's value in a message, in characters.
@@ -192,15 +194,10 @@ impl<'a> Reader<'a> {
     }
 
     /// One of some words, in any case.
-    pub(crate) fn word<T: Copy>(
-        &mut self,
-        fields: Fields<'_>,
-        name: &str,
-        words: &[(&str, T)],
-    ) -> Option<T> {
+    pub(crate) fn word<T: Word>(&mut self, fields: Fields<'_>, name: &str) -> Option<T> {
         let node = fields.get(name)?;
-        let known: Vec<_> = words.iter().map(|(word, _)| *word).collect();
         let full = join(fields.path, name);
+        let known = T::words();
         let Some(text) = node.text() else {
             self.fail(
                 node.at,
@@ -210,9 +207,8 @@ impl<'a> Reader<'a> {
             );
             return None;
         };
-        let mut found = words.iter();
-        if let Some((_, value)) = found.find(|(word, _)| word.eq_ignore_ascii_case(text)) {
-            return Some(*value);
+        if let Some(value) = T::named(text) {
+            return Some(value);
         }
         self.fail(
             node.at,
@@ -225,6 +221,27 @@ impl<'a> Reader<'a> {
             format!("write one of: {}", known.join(", ")),
         );
         None
+    }
+
+    /// A list of words, in any case.
+    pub(crate) fn words<T: Word + Ord>(
+        &mut self,
+        fields: Fields<'_>,
+        name: &str,
+    ) -> Option<BTreeSet<T>> {
+        let (full, known) = (join(fields.path, name), T::words());
+        let mut values = BTreeSet::new();
+        for (text, at) in self.texts(fields, name)? {
+            if let Some(value) = T::named(text) {
+                values.insert(value);
+                continue;
+            }
+            let meant = did_you_mean(text, known.iter().copied());
+            let message = format!("`{full}` has `{}`{meant}", excerpt(text));
+            let action = format!("write some of: {}", known.join(", "));
+            self.fail(at, "UnknownValue", message, action);
+        }
+        Some(values)
     }
 
     /// A list of at most `max` entries; an empty one after a problem.

@@ -2,24 +2,15 @@
 
 use crate::fields::{Fields, Reader, excerpt};
 use crate::left_out::LeftOut;
+use crate::spec;
 use crate::yaml::{Content, Position};
-use regraft_model::config::{Difference, Drift, HandsOff, WavesAndHooks};
+use regraft_model::config::{Difference, HandsOff};
 use regraft_model::field::{FieldPath, Step};
 
-/// `jsonPointers` is Argo CD's word for the same.
-const DIFFERENCE_FIELDS: &[&str] = &["group", "kind", "name", "fields", "jsonPointers"];
-
 pub(crate) fn hands_off(reader: &mut Reader<'_>, fields: Fields<'_>) -> HandsOff {
-    let drift = [("Correct", Drift::Correct), ("Warn", Drift::Warn)];
-    let marks = [
-        ("Follow", WavesAndHooks::Follow),
-        ("Ignore", WavesAndHooks::Ignore),
-    ];
     HandsOff {
-        waves_and_hooks: reader
-            .word(fields, "wavesAndHooks", &marks)
-            .unwrap_or_default(),
-        drift: reader.word(fields, "drift", &drift).unwrap_or_default(),
+        waves_and_hooks: reader.word(fields, "wavesAndHooks").unwrap_or_default(),
+        drift: reader.word(fields, "drift").unwrap_or_default(),
         differences: differences(reader, fields),
         files: patterns(reader, fields),
     }
@@ -52,7 +43,7 @@ fn differences(reader: &mut Reader<'_>, fields: Fields<'_>) -> Vec<Difference> {
         return Vec::new();
     };
     let read = items.iter().filter_map(|item| {
-        let fields = reader.fields(item, "spec.ignoreDifferences[]", DIFFERENCE_FIELDS)?;
+        let fields = reader.fields(item, "spec.ignoreDifferences[]", spec::Difference::NAMES)?;
         Some(difference(reader, fields))
     });
     read.collect()

@@ -44,6 +44,7 @@ pub mod reference;
 mod schedule;
 mod scopes;
 mod sources;
+mod spec;
 mod strip;
 mod texts;
 mod yaml;

@@ -1,21 +1,13 @@
 //! Where a Cluster's metrics come from.
 
 use crate::fields::{Fields, Reader, excerpt};
+use crate::spec;
 use crate::yaml::Content;
 use regraft_model::Seconds;
-use regraft_model::config::{Hurts, MetricsSpec, OwnQuery};
+use regraft_model::config::{MetricsSpec, OwnQuery};
 use regraft_model::measure::Metric;
 use std::collections::BTreeMap;
 
-const FIELDS: &[&str] = &[
-    "url",
-    "credentials",
-    "labels",
-    "interval",
-    "history",
-    "queries",
-];
-const QUERY_FIELDS: &[&str] = &["name", "query", "hurts"];
 /// More often nothing is scraped; less often a surge is over before it is seen.
 const INTERVALS: std::ops::RangeInclusive<Seconds> = Seconds(5)..=Seconds(600);
 /// An hour tells no usual load; more than 60 days are kept by few.
@@ -29,7 +21,9 @@ const NAME_MAX: usize = 32;
 pub(crate) fn metrics(reader: &mut Reader<'_>, cluster: Fields<'_>) -> MetricsSpec {
     let mut metrics = MetricsSpec::default();
     let node = cluster.get("metrics");
-    let Some(fields) = node.and_then(|node| reader.fields(node, "spec.metrics", FIELDS)) else {
+    let Some(fields) =
+        node.and_then(|node| reader.fields(node, "spec.metrics", spec::Metrics::NAMES))
+    else {
         return metrics;
     };
     if let Some((url, at)) = reader.text(fields, "url") {
@@ -78,7 +72,7 @@ fn queries(reader: &mut Reader<'_>, metrics: Fields<'_>) -> Vec<OwnQuery> {
         return queries;
     }
     for item in items {
-        let Some(fields) = reader.fields(item, "spec.metrics.queries[]", QUERY_FIELDS) else {
+        let Some(fields) = reader.fields(item, "spec.metrics.queries[]", spec::Query::NAMES) else {
             continue;
         };
         let Some(query) = query(reader, fields) else {
@@ -101,8 +95,7 @@ fn queries(reader: &mut Reader<'_>, metrics: Fields<'_>) -> Vec<OwnQuery> {
 fn query(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<OwnQuery> {
     let name = reader.required(fields, "name");
     let query = reader.required(fields, "query");
-    let directions = [("High", Hurts::High), ("Low", Hurts::Low)];
-    let hurts = reader.word(fields, "hurts", &directions);
+    let hurts = reader.word(fields, "hurts");
     let ((name, named_at), (query, asked_at)) = (name?, query?);
     if !is_label(name) || name.len() > NAME_MAX {
         let message = format!("`{}` is no name of a metric", excerpt(name));

@@ -1,63 +1,15 @@
 //! `Operation`: a task that members carry out once, or keep in effect while it is in Git.
 
 use crate::fields::{Fields, Reader, excerpt};
-use crate::reference::{Field, field};
+use crate::spec;
 use crate::yaml::{Content, Node, Position};
 use regraft_model::operation::{Incarnation, Operation, Task};
 use regraft_model::{
     Application, ClusterName, Fleet, Object, ObjectKey, Problem, Seconds, Severity, Timestamp,
 };
 
-/// The tasks, with their fields.
-const TASKS: [(&str, &[&str]); 6] = [
-    ("cordon", &["node"]),
-    ("drain", &["node"]),
-    ("evict", &["node", "pods"]),
-    ("replacePod", &["workload", "pod"]),
-    ("breakCircuit", &["workload", "object"]),
-    ("isolate", &["workload", "object"]),
-];
 /// Longest name in Kubernetes, in bytes.
 const MAX_NAME_BYTES: usize = 253;
-
-/// The fields of `spec`.
-pub(crate) const FIELDS: &[Field] = &[
-    field(
-        "application",
-        "name",
-        "",
-        "database",
-        "the Application that carries it out, within its own limits",
-    ),
-    field(
-        "clusters",
-        "list of names",
-        "",
-        "[east]",
-        "the clusters of that application in which it runs",
-    ),
-    field(
-        "expiresAt",
-        "time",
-        "",
-        "2026-01-31T18:00:00Z",
-        "it neither begins nor goes on after this moment; a cordon or an object stays until the file leaves Git",
-    ),
-    field(
-        "timeout",
-        "duration",
-        "none",
-        "15m",
-        "it also expires this long after it began",
-    ),
-    field(
-        "task",
-        "map",
-        "",
-        "{replacePod: {workload: {name: web}, pod: {name: web-7c6b8-x2x4q, uid: 6f1c2a0e-93d1}}}",
-        "[one task](../heal/nodes.md#operations): `cordon`, `drain`, `evict`, `replacePod`, `breakCircuit` or `isolate`",
-    ),
-];
 
 /// Reads `spec`. An operation whose application or cluster has left gives a warning: an error would keep them from leaving.
 pub(crate) fn operation(
@@ -152,11 +104,13 @@ fn expires_at(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Timestamp> 
 /// `namespace` is the application's: workloads and pods are there unless they name another.
 fn task(reader: &mut Reader<'_>, spec: Fields<'_>, namespace: &str) -> Option<(Task, Position)> {
     let node = present(reader, spec, "task")?;
-    let names = TASKS.map(|(name, _)| name);
+    let names = spec::Task::NAMES;
     let known = reader.problems.len();
-    let tasks = reader.fields(node, "spec.task", &names)?;
-    let mut written = TASKS.iter().filter_map(|it| Some((it, tasks.get(it.0)?)));
-    let (Some(((name, known), written)), None) = (written.next(), written.next()) else {
+    let tasks = reader.fields(node, "spec.task", names)?;
+    let mut written = names
+        .iter()
+        .filter_map(|name| Some((name, tasks.get(name)?)));
+    let (Some((name, written)), None) = (written.next(), written.next()) else {
         if reader.problems.len() == known {
             let action = format!("write one of: {}", names.join(", "));
             reader.fail(
@@ -169,6 +123,12 @@ fn task(reader: &mut Reader<'_>, spec: Fields<'_>, namespace: &str) -> Option<(T
         return None;
     };
     let path = format!("spec.task.{name}");
+    let known = match *name {
+        "cordon" | "drain" => spec::NodeTask::NAMES,
+        "evict" => spec::Evict::NAMES,
+        "replacePod" => spec::ReplacePod::NAMES,
+        _ => spec::ObjectTask::NAMES,
+    };
     let fields = reader.fields(written, &path, known)?;
     let mut parts = Parts {
         reader,
@@ -249,8 +209,7 @@ impl Parts<'_, '_> {
         namespace: Option<&str>,
     ) -> Option<Incarnation> {
         let path = format!("{}.{field}", self.path);
-        let known = ["name", "uid", "namespace"];
-        let known = &known[..2 + usize::from(namespace.is_some())];
+        let known = namespace.map_or(spec::Node::NAMES, |_| spec::Pod::NAMES);
         let fields = self.reader.fields(node, &path, known)?;
         let (name, uid) = (
             self.name(fields, "name", None),
@@ -270,9 +229,7 @@ impl Parts<'_, '_> {
     fn workload(&mut self, namespace: &str) -> Option<ObjectKey> {
         let node = present(self.reader, self.fields, "workload")?;
         let path = format!("{}.workload", self.path);
-        let fields = self
-            .reader
-            .fields(node, &path, &["group", "kind", "namespace", "name"])?;
+        let fields = self.reader.fields(node, &path, spec::Workload::NAMES)?;
         let group = self
             .reader
             .text(fields, "group")
@@ -288,8 +245,7 @@ impl Parts<'_, '_> {
     fn object(&mut self, namespace: &str) -> Option<Object> {
         let node = present(self.reader, self.fields, "object")?;
         let path = format!("{}.object", self.path);
-        self.reader
-            .fields(node, &path, &["apiVersion", "kind", "metadata", "spec"])?;
+        self.reader.fields(node, &path, spec::Object::NAMES)?;
         let mut object = node.clone().into_value();
         if let Some(metadata) = object.get_mut("metadata").and_then(|it| it.as_object_mut()) {
             metadata.entry("namespace").or_insert(namespace.into());

@@ -2,29 +2,10 @@
 
 use crate::fields::{Fields, Reader};
 use crate::sources::sources;
+use crate::spec;
 use crate::yaml::Content;
 use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Reference, Target, Variables};
 use std::collections::BTreeMap;
-
-const TARGET_FIELDS: [&str; 7] = [
-    "group",
-    "version",
-    "kind",
-    "name",
-    "namespace",
-    "labelSelector",
-    "annotationSelector",
-];
-const SUBSTITUTE_FROM_FIELDS: [&str; 5] = ["kind", "name", "namespace", "path", "optional"];
-const VALUES_FROM_FIELDS: [&str; 7] = [
-    "kind",
-    "name",
-    "namespace",
-    "path",
-    "optional",
-    "valuesKey",
-    "targetPath",
-];
 
 pub(crate) fn options(reader: &mut Reader<'_>, fields: Fields<'_>) -> Options {
     Options {
@@ -37,17 +18,7 @@ pub(crate) fn options(reader: &mut Reader<'_>, fields: Fields<'_>) -> Options {
 }
 
 fn helm(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Helm> {
-    let known = [
-        "releaseName",
-        "valuesFiles",
-        "valuesFrom",
-        "values",
-        "skipCRDs",
-        "kubeVersion",
-        "apiVersions",
-        "seedFile",
-    ];
-    let fields = reader.fields(fields.get("helm")?, "spec.helm", &known)?;
+    let fields = reader.fields(fields.get("helm")?, "spec.helm", spec::Helm::NAMES)?;
     let values = fields.get("values").and_then(|node| {
         let values = node.clone().into_value();
         if !values.is_object() {
@@ -64,7 +35,7 @@ fn helm(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Helm> {
             reader,
             fields,
             "spec.helm.valuesFrom[]",
-            &VALUES_FROM_FIELDS,
+            spec::ValuesFrom::NAMES,
         ),
         kube_version: text(reader, fields, "kubeVersion"),
         api_versions: texts(reader, fields, "apiVersions"),
@@ -75,13 +46,13 @@ fn helm(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Helm> {
 }
 
 fn kustomize(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Kustomize> {
-    let known = ["namespace", "images", "components", "patches"];
-    let fields = reader.fields(fields.get("kustomize")?, "spec.kustomize", &known)?;
+    let known = spec::Kustomize::NAMES;
+    let fields = reader.fields(fields.get("kustomize")?, "spec.kustomize", known)?;
     let images = maps(
         reader,
         fields,
         "spec.kustomize.images[]",
-        &["name", "newName", "newTag", "digest"],
+        spec::Image::NAMES,
     );
     let images = images.into_iter().map(|image| {
         reader.required(image, "name");
@@ -97,7 +68,7 @@ fn kustomize(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Kustomize> {
         reader,
         fields,
         "spec.kustomize.patches[]",
-        &["patch", "target"],
+        spec::Patch::NAMES,
     );
     let patches = patches.into_iter().map(|patch| {
         reader.required(patch, "patch");
@@ -118,23 +89,21 @@ fn kustomize(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Kustomize> {
 
 fn target(reader: &mut Reader<'_>, patch: Fields<'_>) -> Option<Target> {
     let place = "spec.kustomize.patches[].target";
-    let fields = reader.fields(patch.get("target")?, place, &TARGET_FIELDS)?;
-    let [group, version, kind, name, namespace, labels, annotations] =
-        TARGET_FIELDS.map(|name| text(reader, fields, name));
+    let fields = reader.fields(patch.get("target")?, place, spec::PatchTarget::NAMES)?;
     Some(Target {
-        group,
-        version,
-        kind,
-        name,
-        namespace,
-        label_selector: labels,
-        annotation_selector: annotations,
+        group: text(reader, fields, "group"),
+        version: text(reader, fields, "version"),
+        kind: text(reader, fields, "kind"),
+        name: text(reader, fields, "name"),
+        namespace: text(reader, fields, "namespace"),
+        label_selector: text(reader, fields, "labelSelector"),
+        annotation_selector: text(reader, fields, "annotationSelector"),
     })
 }
 
 fn variables(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Variables> {
-    let known = ["substitute", "substituteFrom", "strict"];
-    let fields = reader.fields(fields.get("postBuild")?, "spec.postBuild", &known)?;
+    let known = spec::PostBuild::NAMES;
+    let fields = reader.fields(fields.get("postBuild")?, "spec.postBuild", known)?;
     let mut values = BTreeMap::new();
     if let Some(node) = fields.get("substitute") {
         let Content::Map(entries) = &node.content else {
@@ -159,7 +128,7 @@ fn variables(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<Variables> {
             reader,
             fields,
             "spec.postBuild.substituteFrom[]",
-            &SUBSTITUTE_FROM_FIELDS,
+            spec::SubstituteFrom::NAMES,
         ),
         is_strict: reader.flag(fields, "strict").unwrap_or_default(),
     })
@@ -179,8 +148,7 @@ fn reference(reader: &mut Reader<'_>, fields: Fields<'_>) -> Reference {
     if fields.get("kind").is_none() {
         reader.missing(fields, "kind");
     }
-    let kinds = ["ConfigMap", "Secret"].map(|it| (it, it));
-    let kind = reader.word(fields, "kind", &kinds).unwrap_or_default();
+    let kind = reader.word(fields, "kind");
     let name = reader.required(fields, "name").map_or("", |(name, _)| name);
     let path = text(reader, fields, "path");
     if path.is_empty() {
@@ -192,7 +160,7 @@ fn reference(reader: &mut Reader<'_>, fields: Fields<'_>) -> Reference {
         );
     }
     Reference {
-        kind: kind.to_owned(),
+        kind: kind.map_or("", |spec::ValuesKind(kind)| kind).to_owned(),
         name: name.to_owned(),
         namespace: text(reader, fields, "namespace"),
         path,

@@ -1,20 +1,11 @@
 //! `Playbook`: which action answers which issue.
 
 use crate::fields::{Fields, Reader};
-use crate::reference::{Field, field};
+use crate::spec;
 use crate::yaml::{Content, Node, Position};
 use regraft_model::playbook::{Playbook, Rule};
 use regraft_model::{Issue, Ratio, Remedy};
 use std::ops::RangeInclusive;
-
-/// The fields of `spec`.
-pub(crate) const FIELDS: &[Field] = &[field(
-    "rules",
-    "list",
-    "",
-    "[{issue: high_latency, action: scale_horizontal, threshold: 3, confidence: 0.8}]",
-    "up to 64 rules, in order; they replace the shipped rules of each issue that they name. `issue` and `action`: [their words](../heal/policies.md#playbooks). `threshold`: the lowest severity, if any. `confidence`: the lowest confidence in the diagnosis, 0 to 1",
-)];
 
 const RULE: &str = "spec.rules[]";
 /// Tables show an absent threshold as a dash.
@@ -63,16 +54,14 @@ pub(crate) fn playbook(reader: &mut Reader<'_>, name: &str, spec: Fields<'_>) ->
 }
 
 fn rule(reader: &mut Reader<'_>, node: &Node) -> Option<Rule> {
-    let known = ["issue", "action", "threshold", "confidence"];
-    let fields = reader.fields(node, RULE, &known)?;
+    let fields = reader.fields(node, RULE, spec::Rule::NAMES)?;
     for name in ["issue", "action", "confidence"] {
         if fields.get(name).is_none() {
             reader.missing(fields, name);
         }
     }
-    let issues: Vec<_> = Issue::ALL.iter().map(|it| (it.as_str(), *it)).collect();
-    let issue = reader.word(fields, "issue", &issues);
-    let action = reader.word(fields, "action", &actions());
+    let issue = reader.word(fields, "issue");
+    let action = reader.word(fields, "action");
     let confidence = fields.get("confidence");
     let confidence = confidence.and_then(|it| ratio(reader, it, "confidence", &CONFIDENCE));
     let issue = issue?;
@@ -94,11 +83,6 @@ fn rule(reader: &mut Reader<'_>, node: &Node) -> Option<Rule> {
         threshold,
         confidence: confidence?,
     })
-}
-
-/// All actions by their words.
-pub(crate) fn actions() -> Vec<(&'static str, Remedy)> {
-    Remedy::ALL.iter().map(|it| (it.as_str(), *it)).collect()
 }
 
 fn threshold(reader: &mut Reader<'_>, fields: Fields<'_>, issue: Issue) -> Option<Ratio> {

@@ -1,17 +1,8 @@
 //! `Policy`: when and how much healing may act.
 
-use crate::duties::duties;
 use crate::fields::{Fields, Reader};
 use regraft_model::Seconds;
-use regraft_model::boundary::OnTimeout;
-use regraft_model::config::{Detector, Mode, PartialFailure, Policy};
-
-/// Words for [`Mode`].
-pub(crate) const MODES: &[(&str, Mode)] = &[
-    ("observe", Mode::Observe),
-    ("propose", Mode::Propose),
-    ("auto", Mode::Auto),
-];
+use regraft_model::config::{Mode, Policy};
 
 /// Longest duration in a policy: what takes longer than this nobody waits for.
 const LONGEST: Seconds = Seconds(30 * 86_400);
@@ -34,26 +25,11 @@ pub(crate) fn policy(
     read_counts(reader, spec, &mut policy);
     let ahead = reader.duration(spec, "scaleAhead", Seconds(0)..=AHEAD_MAX);
     policy.scaling.ahead = ahead.filter(|it| it.0 > 0);
-    let partial = [
-        ("Propose", PartialFailure::Propose),
-        ("Revert", PartialFailure::Revert),
-    ];
-    if let Some(choice) = reader.word(spec, "partialFailure", &partial) {
-        policy.partial_failure = choice;
-    }
-    let detectors = [
-        ("seasonal", Detector::Seasonal),
-        ("forest", Detector::Forest),
-    ];
-    if let Some(choice) = reader.word(spec, "detector", &detectors) {
-        policy.detector = choice;
-    }
-    let fates: Vec<_> = OnTimeout::ALL.iter().map(|it| (it.as_str(), *it)).collect();
-    if let Some(choice) = reader.word(spec, "onApprovalTimeout", &fates) {
-        policy.review.on_timeout = choice;
-    }
-    policy.duties = duties(reader, spec);
-    let mode = reader.word(spec, "mode", MODES);
+    policy.partial_failure = reader.word(spec, "partialFailure").unwrap_or_default();
+    policy.detector = reader.word(spec, "detector").unwrap_or_default();
+    policy.review.on_timeout = reader.word(spec, "onApprovalTimeout").unwrap_or_default();
+    policy.duties = reader.words(spec, "duties").unwrap_or_default();
+    let mode = reader.word(spec, "mode");
     (policy, mode)
 }
 

@@ -4,6 +4,7 @@ use crate::closest::did_you_mean;
 use crate::cron::Cron;
 use crate::fields::{Fields, Reader, excerpt};
 use crate::manifests::RenderedObject;
+use crate::spec;
 use crate::yaml::{Content, Position, problem};
 use jiff::tz::TimeZone;
 use regraft_model::config::{Application, ScaleSchedule};
@@ -12,7 +13,6 @@ use regraft_model::{Object, Problem, Severity};
 use std::collections::BTreeSet;
 
 const PATH: &str = "spec.scaleSchedule";
-const FIELDS: &[&str] = &["workload", "timezone", "start", "end", "desiredReplicas"];
 /// More of them than workloads need; each is asked about with every look at the application.
 const SCHEDULES_MAX: usize = 32;
 /// More pods than this are a mistake.
@@ -99,7 +99,7 @@ pub(crate) fn schedules(reader: &mut Reader<'_>, application: Fields<'_>) -> Vec
         return Vec::new();
     }
     let read = items.iter().filter_map(|item| {
-        let fields = reader.fields(item, "spec.scaleSchedule[]", FIELDS)?;
+        let fields = reader.fields(item, "spec.scaleSchedule[]", spec::ScaleSchedule::NAMES)?;
         schedule(reader, fields)
     });
     read.collect()

@@ -1,6 +1,7 @@
 //! The charts and Git repositories that an Application, or a chart, names.
 
 use crate::fields::{Fields, Reader, excerpt};
+use crate::spec;
 use crate::yaml::{Content, MAX_NODES, Node, Position, documents};
 use regraft_model::Location;
 use regraft_model::config::Application;
@@ -8,8 +9,6 @@ use regraft_model::sources::{
     GitRef, MAIN, Source, Sources, has_secret, is_commit_id, is_plain_name, mount_point,
 };
 
-const CHART_FIELDS: [&str; 3] = ["url", "chart", "version"];
-const GIT_FIELDS: [&str; 6] = ["url", "branch", "tag", "ref", "semver", "commit"];
 /// Most extra sources of one application: each is a download.
 const MAX_EXTRA_SOURCES: usize = 16;
 
@@ -130,8 +129,11 @@ fn source(reader: &mut Reader<'_>, node: &Node, place: &str) -> Option<Source> {
     let url = node.get("url").and_then(Node::text).unwrap_or_default();
     let is_chart = node.get("chart").or(node.get("version")).is_some() || url.starts_with("oci://");
     let (known, schemes): (&[&str], &[&str]) = match is_chart {
-        true => (&CHART_FIELDS, &["oci://", "https://", "http://"]),
-        false => (&GIT_FIELDS, &["https://", "http://", "ssh://", "file://"]),
+        true => (spec::Chart::NAMES, &["oci://", "https://", "http://"]),
+        false => (
+            spec::Git::NAMES,
+            &["https://", "http://", "ssh://", "file://"],
+        ),
     };
     let fields = reader.fields(node, place, known)?;
     if let Some((url, at)) = reader.required(fields, "url") {
@@ -171,7 +173,7 @@ fn check_url(reader: &mut Reader<'_>, url: &str, at: Position, schemes: &[&str])
 
 fn git_ref(reader: &mut Reader<'_>, fields: Fields<'_>) -> GitRef {
     let mut found = GitRef::Head;
-    for field in &GIT_FIELDS[1..] {
+    for field in &spec::Git::NAMES[1..] {
         let Some((text, at)) = reader.text(fields, field) else {
             continue;
         };

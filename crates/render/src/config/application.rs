@@ -7,13 +7,10 @@ use crate::fields::{Fields, Reader, excerpt};
 use crate::hands_off::hands_off;
 use crate::options::options;
 use crate::order::order;
-use crate::policy::MODES;
 use crate::schedule::schedules;
 use crate::sources::path_in;
 use crate::yaml::Position;
-use regraft_model::config::{
-    Application, CONFIG_FOLDER, Conflicts, DeletionPolicy, Fleet, Mode, Policy, Prune,
-};
+use regraft_model::config::{Application, CONFIG_FOLDER, Fleet, Mode, Policy, Prune};
 use regraft_model::sources::MAIN;
 use regraft_model::{ApplicationName, ClusterName, RepositoryName};
 use std::collections::BTreeSet;
@@ -53,31 +50,22 @@ pub(super) fn application(
     }
     let namespace = namespace.map_or("default", |(namespace, _)| namespace);
     let mode = reader
-        .word(fields, "mode", MODES)
+        .word(fields, "mode")
         .or(policy_mode)
         .unwrap_or_default();
     let prune = match reader.flag(fields, "prune") {
         Some(true) => Prune::Delete,
         _ => Prune::Keep,
     };
-    let conflicts = [("Refuse", Conflicts::Refuse), ("Force", Conflicts::Force)];
-    let deletion = [
-        ("Orphan", DeletionPolicy::Orphan),
-        ("Delete", DeletionPolicy::Delete),
-    ];
     Some(Application {
         name: ApplicationName::from(draft.name),
         repository: repository.clone(),
         location: draft.location(),
         mode,
         prune,
-        conflicts: reader
-            .word(fields, "conflicts", &conflicts)
-            .unwrap_or_default(),
+        conflicts: reader.word(fields, "conflicts").unwrap_or_default(),
         suspend: reader.flag(fields, "suspend").unwrap_or_default(),
-        deletion: reader
-            .word(fields, "deletionPolicy", &deletion)
-            .unwrap_or_default(),
+        deletion: reader.word(fields, "deletionPolicy").unwrap_or_default(),
         namespace: namespace.to_owned(),
         access: access(reader, fields, namespace),
         path: path?,

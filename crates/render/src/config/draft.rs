@@ -3,6 +3,7 @@
 use crate::closest::{closest, did_you_mean};
 use crate::fields::{Fields, Reader, excerpt};
 use crate::reference::{KINDS, names};
+use crate::spec;
 use crate::yaml::{Content, Node, Position, problem};
 use regraft_model::config::{CONFIG_API_VERSION, CONFIG_FOLDER, Mode, Policy};
 use regraft_model::{Location, Problem};
@@ -56,7 +57,7 @@ pub(super) fn draft<'n>(
     file: &'n str,
     node: &'n Node,
 ) -> Option<Draft<'n>> {
-    let fields = reader.fields(node, "", &["apiVersion", "kind", "metadata", "spec"])?;
+    let fields = reader.fields(node, "", spec::Object::NAMES)?;
     if let Some((version, at)) = reader.required(fields, "apiVersion")
         && version != CONFIG_API_VERSION
     {
@@ -110,8 +111,7 @@ fn name<'n>(reader: &mut Reader<'_>, fields: Fields<'n>) -> Option<(&'n str, Pos
         reader.missing(fields, "metadata.name");
         return None;
     };
-    let known = ["name", "namespace", "labels", "annotations"];
-    let metadata = reader.fields(metadata, "metadata", &known)?;
+    let metadata = reader.fields(metadata, "metadata", spec::Metadata::NAMES)?;
     let (name, at) = reader.required(metadata, "name")?;
     // The name of an operation may be that of its plan: an application, the incident's number, a dot and the attempt.
     let is_operation = fields.get("kind").and_then(Node::text) == Some("Operation");

@@ -3,6 +3,7 @@
 use super::entries;
 use crate::closest::did_you_mean;
 use crate::fields::{Fields, Reader, excerpt};
+use crate::spec;
 use crate::yaml::{Node, problem};
 use regraft_model::order::Dependency;
 use regraft_model::{Application, ApplicationName, Fleet, Problem};
@@ -21,7 +22,7 @@ fn dependency(reader: &mut Reader<'_>, item: &Node) -> Option<Dependency> {
     let (name, cluster) = match item.text() {
         Some(name) => (name, None),
         None => {
-            let fields = reader.fields(item, "spec.dependsOn[]", &["name", "cluster"])?;
+            let fields = reader.fields(item, "spec.dependsOn[]", spec::Dependency::NAMES)?;
             let cluster = reader.text(fields, "cluster");
             (reader.required(fields, "name")?.0, cluster)
         }

@@ -2,6 +2,7 @@
 
 use super::{entries, selected};
 use crate::fields::{Fields, Reader};
+use crate::spec;
 use crate::yaml::Content;
 use regraft_model::order::Partition;
 use regraft_model::{ClusterName, Seconds};
@@ -29,16 +30,16 @@ pub(super) fn read(
     spec: Fields<'_>,
     all: &[ClusterName],
 ) -> Option<Vec<Partition>> {
-    let known = ["partitions", "maxUnavailable", "pause"];
-    let rollout = reader.fields(spec.get("rollout")?, "spec.rollout", &known)?;
+    let known = spec::Rollout::NAMES;
+    let rollout = reader.fields(spec.get("rollout")?, "spec.rollout", known)?;
     if known.iter().all(|name| rollout.get(name).is_none()) {
         return None;
     }
     let pace = Pace::FASTEST.with(reader, rollout);
     let (mut partitions, mut left) = (Vec::new(), BTreeSet::from_iter(all));
     for item in entries(reader, rollout.get("partitions"), "spec.rollout.partitions") {
-        let known = ["clusters", "maxUnavailable", "pause"];
-        let fields = reader.fields(item, "spec.rollout.partitions[]", &known)?;
+        let known = spec::Partition::NAMES;
+        let fields = reader.fields(item, "spec.rollout.partitions[]", known)?;
         let problems = reader.problems.len();
         let mut clusters = selected(reader, fields, all);
         clusters.retain(|it| left.remove(it));

@@ -4,19 +4,11 @@ use super::{entries, selected};
 use crate::cron::Cron;
 use crate::fields::{Fields, Reader};
 use crate::schedule::{moment, place, timezone};
+use crate::spec;
 use regraft_model::order::{Window, WindowKind};
 use regraft_model::{ClusterName, Seconds, Timestamp};
 use std::ops::RangeInclusive;
 
-const FIELDS: [&str; 6] = [
-    "kind",
-    "schedule",
-    "duration",
-    "timeZone",
-    "clusters",
-    "manualSync",
-];
-const KINDS: [(&str, WindowKind); 2] = [("allow", WindowKind::Allow), ("deny", WindowKind::Deny)];
 /// Cron counts in minutes, and repeats itself within a year.
 const DURATIONS: RangeInclusive<Seconds> = Seconds(60)..=Seconds(366 * 24 * 3600);
 
@@ -84,7 +76,7 @@ fn state(window: &Window, now: Timestamp) -> Option<(bool, Timestamp)> {
 pub(super) fn read(reader: &mut Reader<'_>, spec: Fields<'_>, all: &[ClusterName]) -> Vec<Window> {
     let items = entries(reader, spec.get("syncWindows"), "spec.syncWindows").iter();
     let windows = items.filter_map(|item| {
-        let fields = reader.fields(item, "spec.syncWindows[]", &FIELDS)?;
+        let fields = reader.fields(item, "spec.syncWindows[]", spec::SyncWindow::NAMES)?;
         window(reader, fields, all)
     });
     windows.collect()
@@ -96,7 +88,7 @@ fn window(reader: &mut Reader<'_>, fields: Fields<'_>, all: &[ClusterName]) -> O
             reader.missing(fields, name);
         }
     }
-    let kind = reader.word(fields, "kind", &KINDS);
+    let kind = reader.word(fields, "kind");
     let schedule = moment(reader, fields, "schedule");
     let duration = reader.duration(fields, "duration", DURATIONS);
     let time_zone = match fields.get("timeZone") {

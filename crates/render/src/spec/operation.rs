@@ -1,0 +1,96 @@
+//! `Operation` and its tasks.
+
+use super::cluster::Object;
+use regraft_model::Seconds;
+
+maps! {
+    /// A [task](../heal/nodes.md#operations) that is no edit of a manifest. regraft commits its own to `.regraft/operations/`.
+    Operation {
+        /// The Application that carries it out, within its own limits.
+        application: String, "database";
+        /// The clusters of that application in which it runs.
+        clusters: Vec<String>, "[east]";
+        /// It neither begins nor goes on after this time. A cordon or an object stays until the file leaves Git.
+        expiresAt: String, "2026-01-31T18:00:00Z";
+        /// It also expires this long after it began.
+        timeout: Seconds = "none", "15m";
+        /// What to do.
+        task: Task, "{replacePod: {workload: {name: web}, pod: {name: web-7c6b8-x2x4q, uid: 6f1c2a0e-93d1}}}";
+    }
+
+    /// Exactly one task.
+    Task {
+        /// Marks a node as unschedulable.
+        cordon: NodeTask = "none", "{node: {name: node-1, uid: 0b7e41c2-55aa}}";
+        /// Cordons a node and evicts its pods.
+        drain: NodeTask = "none", "{node: {name: node-1, uid: 0b7e41c2-55aa}}";
+        /// Evicts some pods from a node.
+        evict: Evict = "none", "{node: {name: node-1, uid: 0b7e41c2-55aa}, pods: [{name: web-0, uid: 6f1c2a0e-93d1}]}";
+        /// Replaces one pod of a workload.
+        replacePod: ReplacePod = "none", "{workload: {name: web}, pod: {name: web-0, uid: 6f1c2a0e-93d1}}";
+        /// Adds a circuit breaker to a workload.
+        breakCircuit: ObjectTask = "none", "{workload: {name: web}, object: {…}}";
+        /// Isolates a workload from the network.
+        isolate: ObjectTask = "none", "{workload: {name: web}, object: {…}}";
+    }
+
+    /// A task on a whole node.
+    NodeTask {
+        /// The node.
+        node: Node, "{name: node-1, uid: 0b7e41c2-55aa}";
+    }
+
+    /// An eviction.
+    Evict {
+        /// The node.
+        node: Node, "{name: node-1, uid: 0b7e41c2-55aa}";
+        /// The pods to evict.
+        pods: Vec<Pod>, "[{name: web-0, uid: 6f1c2a0e-93d1}]";
+    }
+
+    /// The replacement of a pod.
+    ReplacePod {
+        /// The workload.
+        workload: Workload, "{name: web}";
+        /// Its pod.
+        pod: Pod, "{name: web-0, uid: 6f1c2a0e-93d1}";
+    }
+
+    /// A task that keeps an object in the cluster.
+    ObjectTask {
+        /// The workload.
+        workload: Workload, "{name: web}";
+        /// The object to add.
+        object: Object, "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, …}";
+    }
+
+    /// One node.
+    Node {
+        /// Its name.
+        name: String, "node-1";
+        /// Its UID.
+        uid: String, "0b7e41c2-55aa";
+    }
+
+    /// One pod.
+    Pod {
+        /// Its name.
+        name: String, "web-0";
+        /// Its UID.
+        uid: String, "6f1c2a0e-93d1";
+        /// Its namespace.
+        namespace: String = "the workload's or the application's", "shop";
+    }
+
+    /// One workload.
+    Workload {
+        /// Its group.
+        group: String = "apps", "apps";
+        /// Its kind.
+        kind: String = "Deployment", "StatefulSet";
+        /// Its namespace.
+        namespace: String = "the application's", "shop";
+        /// Its name.
+        name: String, "web";
+    }
+}
