@@ -11,6 +11,7 @@ use crate::id::TargetKey;
 use crate::inventory::Notes;
 use crate::object::{Object, ObjectKey};
 use crate::source::Revision;
+use crate::workload::REPLICA_SET;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -29,7 +30,7 @@ impl KindVersion {
     /// scales them.
     pub const ALWAYS_WATCHED: [(&str, &str); 6] = [
         ("v1", "Pod"),
-        ("apps/v1", "ReplicaSet"),
+        ("apps/v1", REPLICA_SET.kind),
         ("autoscaling/v2", "HorizontalPodAutoscaler"),
         ("keda.sh/v1alpha1", "ScaledObject"),
         ("v1", "Event"),

@@ -79,7 +79,7 @@ impl Drill {
     /// The drill that an object or its pod template is marked with.
     #[must_use]
     pub fn of(object: &Object) -> Option<Self> {
-        let template = &object.0["spec"]["template"]["metadata"]["annotations"];
+        let template = &object.pod_template()["metadata"]["annotations"];
         let mark = object.annotation(DRILL_ANNOTATION);
         let (kind, until) = mark
             .or(template[DRILL_ANNOTATION].as_str())?

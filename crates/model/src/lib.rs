@@ -49,6 +49,7 @@ pub mod text;
 pub mod time;
 pub mod timeline;
 mod words;
+pub mod workload;
 
 pub use config::{Application, ClusterSpec, Fleet, Mode, Policy};
 pub use diagnosis::{Cause, Clue, Diagnosis};
@@ -73,3 +74,4 @@ pub use signal::{Signal, SignalClass};
 pub use source::{BlobId, Commit, Revision, SourceFile, SourceTree, TreeId};
 pub use time::{Seconds, Timestamp};
 pub use timeline::StepReason;
+pub use workload::WorkloadKind;

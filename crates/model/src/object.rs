@@ -54,16 +54,8 @@ impl Object {
             .map_or(&[], Vec::as_slice)
     }
 
-    /// Whether the pods of a workload keep data in volumes that outlive them.
-    #[must_use]
-    pub fn claims_volumes(&self) -> bool {
-        let mut volumes = self.list("/spec/template/spec/volumes").iter();
-        volumes.any(|it| it.get("persistentVolumeClaim").is_some())
-            || !self.list("/spec/volumeClaimTemplates").is_empty()
-    }
-
     /// As [`Value::pointer`], which allocates for every part of the path: this is asked a thousand times a second.
-    fn at(&self, pointer: &str) -> Option<&Value> {
+    pub(crate) fn at(&self, pointer: &str) -> Option<&Value> {
         if pointer.contains('~') {
             return self.0.pointer(pointer);
         }

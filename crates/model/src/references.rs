@@ -89,12 +89,7 @@ pub fn can_be_referenced(key: &ObjectKey) -> bool {
 /// The references of a pod, or of the pod template of a workload.
 #[must_use]
 pub fn references(object: &Object) -> Vec<Reference<'_>> {
-    let pointer = match object.kind() {
-        "Pod" => "/spec",
-        "CronJob" => "/spec/jobTemplate/spec/template/spec",
-        _ => "/spec/template/spec",
-    };
-    object.0.pointer(pointer).map_or_else(Vec::new, in_spec)
+    in_spec(object.pod_spec())
 }
 
 /// The value of [`REFERENCES`] for a pod's spec.

@@ -7,6 +7,7 @@ use crate::line::Line;
 use crate::message::{in_words, quote, wrap};
 use regraft_diff::waves::{is_hook_annotation, is_passing};
 use regraft_model::text::counted;
+use regraft_model::workload::{JOB, WorkloadKind};
 use regraft_model::{Application, Object, ObjectKey, Plan};
 use regraft_render::manifests;
 use std::collections::{BTreeMap, BTreeSet};
@@ -121,9 +122,9 @@ pub(crate) fn job_runs(
     failing: &BTreeSet<ObjectKey>,
 ) -> HookRuns {
     let mut runs = HookRuns::new();
-    let jobs = changes.iter().filter(|(key, (tip, _))| {
-        (key.group.as_str(), key.kind.as_str()) == ("batch", "Job") && tip.is_some()
-    });
+    let jobs = changes
+        .iter()
+        .filter(|(key, (tip, _))| key.workload_kind().runs_once() && tip.is_some());
     for (job, _) in jobs {
         for status in clusters(case).filter_map(|cluster| status(case, cluster)) {
             let is_failing = case.incident.targets.contains_key(&status.key.cluster);
@@ -168,7 +169,7 @@ pub(crate) fn write(text: &mut String, draft: &Draft<'_>) {
     }
     let mut tasks = draft.hook_runs.keys();
     let has_job = tasks.any(|(_, task)| matches!(task, Task::Job(_)));
-    let noun = if has_job { "Job" } else { "hook" };
+    let noun = if has_job { JOB.kind } else { "hook" };
     let more = draft.hook_runs.len().saturating_sub(MAX_NAMED);
     if more > 0 {
         wrap(
@@ -192,7 +193,9 @@ pub(crate) fn never_runs(object: &Object) -> bool {
 
 /// Whether an object is a hook that runs, and is not kept in sync.
 pub(crate) fn is_run_once(object: &Object) -> bool {
-    matches!(object.kind(), "Job" | "Pod" | "Workflow") && is_passing(object)
+    let kind = object.kind();
+    (WorkloadKind::named(kind).runs_once() || matches!(kind, "Pod" | "Workflow"))
+        && is_passing(object)
 }
 
 fn has_event(hook: &Object, wanted: &[&str]) -> bool {

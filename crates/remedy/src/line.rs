@@ -3,6 +3,7 @@
 use crate::case::Case;
 use crate::hooks::never_runs;
 use regraft_model::problem::Severity;
+use regraft_model::workload::WorkloadKind;
 use regraft_model::{Application, Commit, Edit, ObjectKey, SourceTree, TreeId, Trouble};
 use regraft_render::{Rendered, inputs_of, manifests};
 use std::collections::{BTreeMap, BTreeSet};
@@ -158,7 +159,7 @@ pub(crate) fn inputs(rendered: &Rendered, failing: &BTreeSet<ObjectKey>) -> Inpu
 
 /// A chart may give a Job only at an upgrade, or name it by its revision. Such a Job runs on the release as a whole.
 fn job_of_release(rendered: &Rendered, key: &ObjectKey) -> Option<String> {
-    (key.kind == "Job" && !rendered.reads.is_nothing()).then(|| {
+    (WorkloadKind::named(&key.kind).runs_once() && !rendered.reads.is_nothing()).then(|| {
         let objects = rendered.objects.iter().map(|it| it.object.clone());
         regraft_diff::waves::shape(&objects.collect::<Vec<_>>())
     })

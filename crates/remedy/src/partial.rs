@@ -86,9 +86,7 @@ pub(crate) fn spare_other_workloads(
     let objects = tip.objects.iter().map(|one| &one.object);
     let others: BTreeSet<ObjectKey> = objects
         .filter(|object| !is_run_once(object))
-        .filter(|object| {
-            object.0.pointer("/spec/template/spec").is_some() || object.kind() == "CronJob"
-        })
+        .filter(|object| object.pod_template().get("spec").is_some())
         .map(|object| object.key())
         .filter(|key| changed.contains(key) && !failing.contains(key))
         .collect();

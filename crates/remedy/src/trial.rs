@@ -70,7 +70,7 @@ impl Reader {
         );
         let judged = new.objects.iter().map(|one| &one.object);
         let judged: BTreeSet<_> = judged
-            .filter(|it| it.kind() == "Service" || it.0.pointer("/spec/template/spec").is_some())
+            .filter(|it| it.kind() == "Service" || it.rolls_out_pods())
             .map(|it| it.key())
             .collect();
         let (was, mut inputs) = (line::inputs(&old, &judged), line::inputs(&new, &judged));
@@ -94,7 +94,7 @@ impl Reader {
 /// The objects that differ, and the workloads that read one of them.
 pub(crate) fn affected(old: &Rendered, new: &Rendered) -> BTreeSet<ObjectKey> {
     let objects = new.objects.iter().map(|one| &one.object);
-    let workloads = objects.filter(|it| it.0.pointer("/spec/template/spec").is_some());
+    let workloads = objects.filter(|it| it.rolls_out_pods());
     let workloads = workloads.map(Object::key).collect();
     let (was, mut inputs) = (line::inputs(old, &workloads), line::inputs(new, &workloads));
     inputs.retain(|key, digest| was.get(key) != Some(digest));

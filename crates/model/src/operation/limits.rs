@@ -5,6 +5,7 @@ use crate::access::Refusal;
 use crate::boundary::Duty;
 use crate::config::Application;
 use crate::object::{Object, ObjectKey};
+use crate::workload::Surge;
 
 impl Operation {
     /// Most operations in one repository: each is part of the replicated configuration.
@@ -55,7 +56,7 @@ fn of_node(node: &Incarnation, application: &Application) -> Option<Refusal> {
 }
 
 fn of_pod(workload: &ObjectKey, pod: &Incarnation) -> Option<Refusal> {
-    if (workload.group.as_str(), workload.kind.as_str()) != ("apps", "Deployment") {
+    if workload.workload_kind().surge == Surge::Never {
         return refused(
             "NoSurge",
             format!("{workload} cannot run a successor beside a pod"),

@@ -1,6 +1,7 @@
 //! The marks that operations leave in a cluster, and the marks with which others protect a pod.
 
 use crate::object::Object;
+use crate::workload::Pods;
 
 /// Annotation of a node, a pod or an object: the names of the operations that changed it, separated by commas.
 pub const OPERATION_ANNOTATION: &str = "regraft.dev/operation";
@@ -48,7 +49,8 @@ pub fn is_unschedulable(node: &Object) -> bool {
 pub fn stays_with_node(pod: &Object) -> bool {
     matches!(pod.text("/status/phase"), "Succeeded" | "Failed")
         || pod.annotation(MIRROR).is_some()
-        || matches!(pod.controller(), Some(("DaemonSet" | "Node", ..)))
+        || pod.controller_kind().pods == Pods::OnePerNode
+        || matches!(pod.controller(), Some(("Node", ..)))
 }
 
 /// Why regraft never evicts a pod, for people.

@@ -82,18 +82,17 @@ impl Action {
             ),
             Self::Restart(restart) => (
                 &restart.workload,
-                field(&[
-                    "spec",
-                    "template",
+                field(&restart.workload.workload_kind().template_path(&[
                     "metadata",
                     "annotations",
                     RESTART_ANNOTATION,
-                ]),
+                ])),
                 restart.before.clone().into(),
                 restart.at.clone().into(),
             ),
             Self::MemoryLimit(limit) => {
-                let mut steps = field(&["spec", "template", "spec", "containers"]);
+                let kind = limit.workload.workload_kind();
+                let mut steps = field(&kind.template_path(&["spec", "containers"]));
                 let name = ("name".to_owned(), limit.container.clone());
                 steps.push(Step::Element(vec![name]));
                 steps.extend(field(&["resources", "limits", "memory"]));

@@ -4,6 +4,7 @@ use regraft_model::config::Fleet;
 use regraft_model::object::ObjectKey;
 use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::source::SourceTree;
+use regraft_model::workload::UNKNOWN;
 use regraft_render::closest;
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ pub(super) struct Names {
 impl Names {
     pub(super) fn add(&mut self, key: &ObjectKey) {
         self.namespaces.insert(key.namespace.clone());
-        if matches!(key.group.as_str(), "apps" | "batch") {
+        if *key.workload_kind() != UNKNOWN {
             self.workloads.insert(key.name.clone());
         }
     }

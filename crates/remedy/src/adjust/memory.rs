@@ -60,7 +60,7 @@ fn need_of(case: &Case<'_>, signal: &Signal, rendered: &Rendered) -> Result<Memo
 }
 
 fn limit_of(workload: &Object, container: &str) -> Option<String> {
-    let mut containers = workload.list("/spec/template/spec/containers").iter();
+    let mut containers = workload.pod_list("containers").iter();
     let found = containers.find(|it| it["name"] == container)?;
     match &found["resources"]["limits"]["memory"] {
         serde_json::Value::String(text) => Some(text.clone()),

@@ -56,10 +56,7 @@ pub(crate) fn more_pods(case: &Case<'_>, signal: &Signal) -> Need {
 /// A successor for the one affected pod of a Deployment that can surge; else a rolling restart.
 pub(crate) fn new_pod(case: &Case<'_>, (cluster, signal): Told<'_>) -> Need {
     let found = in_git(case, signal, &signal.workload)?;
-    let surge = &found.0["spec"]["strategy"]["rollingUpdate"]["maxSurge"];
-    let can_surge = found.kind() == "Deployment"
-        && found.text("/spec/strategy/type") != "Recreate"
-        && !(*surge == 0 || *surge == "0%" || found.claims_volumes());
+    let can_surge = found.can_surge() && !found.claims_volumes();
     let told = crate::guards::signals_of(case, signal.class);
     let clusters = told
         .filter(|(_, it)| it.workload == signal.workload)

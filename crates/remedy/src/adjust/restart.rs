@@ -5,6 +5,7 @@ use crate::case::{Case, Stop};
 use crate::guards::signals_of;
 use regraft_model::object::RESTART_ANNOTATION;
 use regraft_model::plan::{Action, Restart, replicas_of};
+use regraft_model::workload::Pods;
 use regraft_model::{Object, Seconds, Signal, SignalClass, Timestamp};
 use regraft_render::manifests;
 use serde_json::Value;
@@ -39,7 +40,7 @@ pub(crate) fn need(case: &Case<'_>, signal: &Signal) -> Need {
     let found = found.ok_or_else(|| {
         Stop::escalate("NotInFiles", format!("{workload} is not in Git any more"))
     })?;
-    let asked = found.0["spec"]["template"]["metadata"]["annotations"][RESTART_ANNOTATION].as_str();
+    let asked = found.pod_template()["metadata"]["annotations"][RESTART_ANNOTATION].as_str();
     let restart = Restart {
         workload: workload.clone(),
         images: images(found),
@@ -54,7 +55,7 @@ pub(crate) fn need(case: &Case<'_>, signal: &Signal) -> Need {
 pub(super) fn interrupts(workload: &Object) -> Option<String> {
     let why = if workload.claims_volumes() {
         "its pods keep data in volumes"
-    } else if workload.text("/spec/strategy/type") == "Recreate" {
+    } else if workload.recreates_pods() {
         "it replaces all pods at once"
     } else if replicas_of(workload) <= 1 && ends_first(workload) {
         "it has one pod only, which ends before the next one starts"
@@ -66,21 +67,14 @@ pub(super) fn interrupts(workload: &Object) -> Option<String> {
 
 /// Whether a pod may end before the one that replaces it runs. By default a Deployment with one pod starts the next one first.
 fn ends_first(workload: &Object) -> bool {
-    match workload.kind() {
-        "DaemonSet" => false,
-        "Deployment" => {
-            let rolling = &workload.0["spec"]["strategy"]["rollingUpdate"];
-            let (surge, most) = (&rolling["maxSurge"], &rolling["maxUnavailable"]);
-            let is_whole = |most: &Value| most.as_i64() > Some(0) || most == "100%";
-            *surge == 0 || *surge == "0%" || is_whole(most)
-        }
-        _ => true,
-    }
+    let unavailable = &workload.0["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"];
+    let may_lose_pod = unavailable.as_i64() > Some(0) || unavailable == "100%";
+    workload.workload_kind().pods != Pods::OnePerNode && (may_lose_pod || !workload.can_surge())
 }
 
 /// What its containers run.
 fn images(workload: &Object) -> String {
-    let containers = workload.list("/spec/template/spec/containers").iter();
+    let containers = workload.pod_list("containers").iter();
     let images = containers.filter_map(|it| it.get("image").and_then(Value::as_str));
     images.collect::<Vec<_>>().join(", ")
 }

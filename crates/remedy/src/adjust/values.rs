@@ -20,7 +20,7 @@ const WINDOW_MAX_S: u64 = 3600;
 /// The next higher CPU limit of the throttled container, within the policy's cap.
 pub(crate) fn cpu_limit(case: &Case<'_>, signal: &Signal) -> Need {
     let found = in_git(case, signal, &signal.workload)?;
-    let containers = found.list("/spec/template/spec/containers").iter();
+    let containers = found.pod_list("containers").iter();
     let limited = containers.filter(|it| !it["resources"]["limits"]["cpu"].is_null());
     let names = limited.filter_map(|it| it["name"].as_str());
     let names: Vec<&str> = names
@@ -36,7 +36,7 @@ pub(crate) fn cpu_limit(case: &Case<'_>, signal: &Signal) -> Need {
     let [container] = names[..] else {
         return Err(unknown());
     };
-    let field = resource(container, "limits.cpu");
+    let field = resource(found, container, "limits.cpu");
     let from = field.value_in(&found.0).cloned().unwrap_or_default();
     let now = quantity::of(&from).ok_or_else(unknown)?;
     let (incidents, policy) = (case.incidents.iter().copied(), &case.application.policy);
@@ -73,7 +73,7 @@ pub(crate) fn resources(case: &Case<'_>, signal: &Signal) -> Need {
     let changes = wanted.map(|(path, value)| {
         change(
             &found,
-            resource(&signal.container, path),
+            resource(found, &signal.container, path),
             value.as_str().into(),
         )
     });
@@ -205,10 +205,11 @@ fn change(object: &Object, field: FieldPath, to: Value) -> Adjustment {
 }
 
 /// A place below the `resources` of a container, such as `limits.cpu`.
-fn resource(container: &str, below: &str) -> FieldPath {
-    let mut steps = path(&["spec", "template", "spec", "containers"])
-        .steps()
-        .to_vec();
+fn resource(workload: &Object, container: &str, below: &str) -> FieldPath {
+    let containers = workload
+        .workload_kind()
+        .template_path(&["spec", "containers"]);
+    let mut steps = path(&containers).steps().to_vec();
     steps.push(Step::Element(vec![(
         "name".to_owned(),
         container.to_owned(),

@@ -6,6 +6,7 @@ use crate::adjust;
 use crate::case::Case;
 use crate::draft::{Changes, Draft};
 use regraft_model::config::CONFIG_FOLDER;
+use regraft_model::workload::Pods;
 use regraft_model::{Guard, GuardResult, Object, ObjectKey};
 
 /// Most objects and files named in the answer.
@@ -87,8 +88,7 @@ fn danger(changes: &Changes, key: &ObjectKey) -> Option<String> {
         ("", "Secret" | "Namespace" | "PersistentVolumeClaim" | "PersistentVolume") => true,
         ("apiextensions.k8s.io", "CustomResourceDefinition") => true,
         ("rbac.authorization.k8s.io", _) => true,
-        ("apps", "StatefulSet") => volume_templates_differ(changes, key),
-        _ => false,
+        _ => key.workload_kind().pods == Pods::Ordinal && volume_templates_differ(changes, key),
     };
     is_delicate.then(|| format!("{verb} {key}"))
 }

@@ -154,7 +154,9 @@ fn among_values<'a>(
     };
     let usual = match &*field {
         "replicas" => vec![vec!["replicaCount"], vec!["replicas"]],
-        "memory" | "cpu" if change.object.group == "apps" => vec![from("resources")],
+        "memory" | "cpu" if change.object.workload_kind().is_long_running() => {
+            vec![from("resources")]
+        }
         "storage" => vec![vec!["persistence", "size"]],
         "stabilizationWindowSeconds" => vec![[vec!["autoscaling"], from("behavior")].concat()],
         bound if change.to.is_number() => vec![vec!["autoscaling", bound]],

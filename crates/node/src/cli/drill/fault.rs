@@ -98,9 +98,7 @@ fn check_application(kind: DrillKind, application: &Application) -> Result<(), F
 /// The named workload, or the only one. A lost node needs a workload only for its namespace.
 fn workload<'a>(args: &DrillArgs, rendered: &'a Rendered) -> Result<&'a Object, Failure> {
     let all = rendered.objects.iter().map(|it| &it.object);
-    let all = all.filter(|it| {
-        it.group() == "apps" && matches!(it.kind(), "Deployment" | "StatefulSet" | "DaemonSet")
-    });
+    let all = all.filter(|object| object.workload_kind().is_healed_service());
     let path = |it: &Object| format!("{}/{}", it.namespace(), it.name());
     let is_meant = |it: &&Object| {
         args.workload
@@ -161,14 +159,16 @@ fn tool(args: &DrillArgs, ground: &Ground, prune: Prune) -> Result<Option<ChaosT
 
 /// A tag that no registry has. It differs for each drill, or regraft would take the next one for a veto of its rollback.
 fn bad_image(drill: Drill, workload: &Object) -> Fault {
-    let image = workload.text("/spec/template/spec/containers/0/image");
+    let container = &workload.pod_spec()["containers"][0];
+    let image = container["image"].as_str().unwrap_or_default();
     let unpinned = image.split_once('@').map_or(image, |(name, _)| name);
     let tagged = unpinned
         .rsplit_once(':')
         .filter(|(_, tag)| !tag.contains('/'));
     let name = tagged.map_or(unpinned, |(name, _)| name);
-    let container = workload.text("/spec/template/spec/containers/0/name");
-    let mut steps = fields(&["spec", "template", "spec", "containers"]);
+    let container = container["name"].as_str().unwrap_or_default();
+    let kind = workload.workload_kind();
+    let mut steps = fields(&kind.template_path(&["spec", "containers"]));
     steps.push(Step::Element(vec![(
         "name".to_owned(),
         container.to_owned(),
@@ -220,15 +220,9 @@ fn no_pods(drill: Drill, workload: &Object, rendered: &Rendered) -> Result<Fault
 
 /// The annotation by which members recognise the drill. A rollback removes it with the fault.
 fn mark(drill: Drill, workload: &Object) -> Adjustment {
-    let steps = fields(&[
-        "spec",
-        "template",
-        "metadata",
-        "annotations",
-        DRILL_ANNOTATION,
-    ]);
-    let before =
-        workload.0["spec"]["template"]["metadata"]["annotations"][DRILL_ANNOTATION].clone();
+    let kind = workload.workload_kind();
+    let steps = fields(&kind.template_path(&["metadata", "annotations", DRILL_ANNOTATION]));
+    let before = workload.pod_template()["metadata"]["annotations"][DRILL_ANNOTATION].clone();
     adjustment(workload.key(), steps, before, json!(drill.to_string()))
 }
 

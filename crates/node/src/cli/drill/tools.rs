@@ -41,7 +41,8 @@ impl Chaos<'_> {
     }
 
     fn leak(&self, tool: ChaosTool, mebibytes: &str) -> Result<Object, Failure> {
-        let container = self.workload.text("/spec/template/spec/containers/0/name");
+        let container = &self.workload.pod_spec()["containers"][0];
+        let container = container["name"].as_str().unwrap_or_default();
         Ok(match tool {
             ChaosTool::ChaosMesh => self.chaos_mesh(
                 "StressChaos",
@@ -163,11 +164,8 @@ impl Chaos<'_> {
 
     /// Without a limit, a leak would take the memory of the node, and so of other namespaces.
     fn mebibytes(&self) -> Result<String, Failure> {
-        let limit = self
-            .workload
-            .0
-            .pointer("/spec/template/spec/containers/0/resources/limits/memory");
-        let limit = limit.and_then(quantity::of).ok_or_else(|| {
+        let limits = &self.workload.pod_spec()["containers"][0]["resources"]["limits"];
+        let limit = limits.get("memory").and_then(quantity::of).ok_or_else(|| {
             let message = format!(
                 "the first container of {} has no memory limit",
                 self.workload.key()
