@@ -3,6 +3,7 @@
 use kube::core::Status;
 use kube::core::response::StatusCause;
 use regraft_model::ObjectKey;
+use regraft_model::workload::Pods;
 
 /// Most fields that are named.
 const MAX_NAMED_FIELDS: usize = 3;
@@ -36,8 +37,8 @@ pub(crate) fn immutable(key: &ObjectKey, causes: &[StatusCause]) -> String {
              with it"
         );
     }
-    let (options, effect) = match (group, kind) {
-        ("apps", "StatefulSet") => (
+    let (options, effect) = match key.workload_kind().pods {
+        Pods::Ordinal => (
             " --cascade=orphan",
             "its pods and volumes stay, and regraft",
         ),

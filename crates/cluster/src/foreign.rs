@@ -7,6 +7,7 @@ use crate::discovery::Discovery;
 use crate::{autoscaler, reports};
 use regraft_model::apply::KindVersion;
 use regraft_model::text::truncate;
+use regraft_model::workload::DAEMON_SET;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 
@@ -141,8 +142,8 @@ static FOREIGN: &[Foreign] = &[
         selector: "metadata.name=kured",
         is_about_nodes: true,
         ..row(
-            "apps",
-            "DaemonSet",
+            DAEMON_SET.group,
+            DAEMON_SET.kind,
             &[r"metadata.annotations.weave\.works/kured-node-lock"],
         )
     },

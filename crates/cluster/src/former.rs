@@ -15,19 +15,13 @@ use regraft_model::apply::ApplyRequest;
 use regraft_model::object::APPLICATION_LABEL;
 use regraft_model::order::Occasion;
 use regraft_model::release::Release;
+use regraft_model::workload::{KINDS, WorkloadKind};
 use sha2::{Digest as _, Sha256};
 
 /// Label of an inventory, and of a workload that its Application left behind: a hash of the release's namespace and name.
 pub(crate) const RELEASE_LABEL: &str = "regraft.dev/release-key";
 /// Annotation of such a workload: the last revision of the release.
 pub(crate) const REVISION_ANNOTATION: &str = "regraft.dev/release-revision";
-/// The group, the kind and the resource of the workloads that last as long as their release.
-const WORKLOADS: [(&str, &str, &str); 4] = [
-    ("apps", "Deployment", "deployments"),
-    ("apps", "StatefulSet", "statefulsets"),
-    ("apps", "DaemonSet", "daemonsets"),
-    ("batch", "CronJob", "cronjobs"),
-];
 
 /// The value of [`RELEASE_LABEL`] for a [`Release::name`].
 pub(crate) fn label(name: &str) -> String {
@@ -36,11 +30,15 @@ pub(crate) fn label(name: &str) -> String {
 
 /// The release to mark an orphan with: only a workload, and only if the whole application stays in the cluster.
 pub(crate) fn left_behind<'a>(request: &'a ApplyRequest, key: &ObjectKey) -> Option<&'a Release> {
-    let mut workloads = WORKLOADS.iter();
-    let is_workload = workloads.any(|(group, kind, _)| key.group == *group && key.kind == *kind);
+    let is_workload = lasts_with_release(key.workload_kind());
     let stays = request.inventory.entries.is_empty() && request.prune.is_empty();
     let release = request.inventory_before.notes.release.as_deref();
     release.filter(|release| is_workload && stays && is_installed(release))
+}
+
+/// A Job may be gone long before its release, and a ReplicaSet belongs to another workload.
+fn lasts_with_release(kind: &WorkloadKind) -> bool {
+    kind.is_healed_service() || kind.is_scheduled()
 }
 
 fn is_installed(release: &Release) -> bool {
@@ -62,9 +60,11 @@ pub(crate) async fn revision(
     // A workload that an application has taken over belongs to the release of that application.
     let selector = request::escaped(&format!("{selector},!{APPLICATION_LABEL}"));
     let namespace = request::escaped(namespace);
-    for (group, _, resource) in WORKLOADS {
-        let path =
-            format!("/apis/{group}/v1/namespaces/{namespace}/{resource}?labelSelector={selector}");
+    for kind in KINDS.iter().filter(|kind| lasts_with_release(kind)) {
+        let (group, version, resource) = (kind.group, kind.version, kind.resource);
+        let path = format!(
+            "/apis/{group}/{version}/namespaces/{namespace}/{resource}?labelSelector={selector}"
+        );
         let list = list_if_allowed(connection, &path, resource).await?;
         let items = list["items"].as_array().into_iter().flatten();
         let revisions = items.map(|item| &item["metadata"]).filter_map(|metadata| {

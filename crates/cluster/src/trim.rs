@@ -6,6 +6,7 @@ use regraft_model::object::{
 };
 use regraft_model::operation::OPERATION_MARKS;
 use regraft_model::references::{self, REFERENCES};
+use regraft_model::workload::{CurrentRevision, KINDS, REPLICA_SET};
 use serde_json::{Map, Value};
 
 /// Most characters of an Event's message; longer ones carry stack traces.
@@ -28,12 +29,8 @@ const METADATA: &[&str] = &[
     "resourceVersion",
     "generation",
 ];
-/// Annotations of Pods and ReplicaSets that tell which rollout they belong to.
-const ANNOTATIONS: &[&str] = &[
-    "deployment.kubernetes.io/revision",
-    RESTARTED_AT,
-    INSTALLATION_ANNOTATION,
-];
+/// Annotations of Pods and ReplicaSets that tell which rollout they belong to, beside those that [`KINDS`] names.
+const ANNOTATIONS: &[&str] = &[RESTARTED_AT, INSTALLATION_ANNOTATION];
 const CONTAINER: &[&str] = &["name", "image"];
 const POD_CONTAINER: &[&str] = &["name", "image", "resources", "restartPolicy"];
 const POD_SPEC: &[&str] = &[
@@ -115,9 +112,9 @@ pub(crate) fn trim(kind: &str, object: &mut Value) {
     }
     match kind {
         "Pod" => pod(object),
-        "ReplicaSet" => replica_set(object),
         "Event" => event(object),
         "Node" => node(object),
+        _ if kind == REPLICA_SET.kind => replica_set(object),
         _ => owned(object),
     }
 }
@@ -258,7 +255,12 @@ fn metadata(object: &mut Value) {
         keep(metadata, METADATA);
     }
     if let Some(annotations) = fields(object, "/metadata/annotations") {
-        keep(annotations, &[ANNOTATIONS, OPERATION_MARKS].concat());
+        let mut kept = [ANNOTATIONS, OPERATION_MARKS].concat();
+        kept.extend(KINDS.iter().filter_map(|kind| match kind.revision {
+            CurrentRevision::NewestReplicaSet { annotation } => Some(annotation),
+            _ => None,
+        }));
+        keep(annotations, &kept);
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::container::{ContainerStatus, time};
 use crate::view::{Age, WorkloadView, condition, is_ready};
 use regraft_model::text::{one_line, redact, truncate};
+use regraft_model::workload::REPLICA_SET;
 use regraft_model::{Evidence, Object, ObjectKey, Timestamp};
 use serde_json::Value;
 
@@ -85,7 +86,7 @@ fn newest_template(view: &WorkloadView<'_>, now: Timestamp) -> Evidence {
     let object = view.newest_template();
     let set = view
         .newest_replica_set()
-        .filter(|set| set.name() == object.name && object.kind == "ReplicaSet");
+        .filter(|set| object == REPLICA_SET.key(set.namespace(), set.name()));
     let (holder, at) = match set {
         Some(set) => (set, created(set, now)),
         None => (view.workload, created(view.workload, now)),
@@ -110,21 +111,13 @@ fn older_template(set: &Object, now: Timestamp) -> Evidence {
         set.number("/status/readyReplicas").unwrap_or(0),
         set.number("/spec/replicas").unwrap_or(0),
     );
-    let key = ObjectKey {
-        group: "apps".to_owned(),
-        kind: "ReplicaSet".to_owned(),
-        ..set.key()
-    };
+    let key = REPLICA_SET.key(set.namespace(), set.name());
     item(key, created(set, now), OLDER_TEMPLATE, &text)
 }
 
 fn images(holder: &Object) -> String {
-    let pointer = match holder.kind() {
-        "Pod" => "/spec/containers",
-        _ => "/spec/template/spec/containers",
-    };
     holder
-        .list(pointer)
+        .pod_list("containers")
         .iter()
         .take(MAX_IMAGES)
         .map(|container| format!("{}={}", text(container, "name"), text(container, "image")))

@@ -3,6 +3,7 @@
 use crate::container::time;
 use crate::view::{Age, WorkloadView, condition, is_ready};
 use regraft_model::Object;
+use regraft_model::workload::Status;
 
 /// The pods that lost their readiness, when that is at least half of what the workload wants; else none. A rollout under
 /// way says for itself how far it is, and a pod that never was ready may only start slowly.
@@ -14,7 +15,8 @@ pub(crate) fn lost_readiness<'a>(view: &WorkloadView<'a>) -> Vec<&'a Object> {
         .live_pods()
         .filter(|pod| view.age(pod) == Age::Newest && has_lost_readiness(pod))
         .collect();
-    let enough = i64::try_from(lost.len()).is_ok_and(|lost| lost * 2 >= view.wanted().max(1));
+    let enough =
+        i64::try_from(lost.len()).is_ok_and(|lost| lost * 2 >= view.workload.desired_pods().max(1));
     match enough {
         true => lost,
         false => Vec::new(),
@@ -24,16 +26,17 @@ pub(crate) fn lost_readiness<'a>(view: &WorkloadView<'a>) -> Vec<&'a Object> {
 /// Whether every pod was made from the newest template once.
 pub(crate) fn is_rolled_out(workload: &Object) -> bool {
     let number = |pointer| workload.number(pointer).unwrap_or(0);
-    match workload.kind() {
-        "Deployment" => condition(workload, "Progressing")
+    match workload.workload_kind().status {
+        Status::Deployment => condition(workload, "Progressing")
             .is_some_and(|progressing| progressing["reason"] == "NewReplicaSetAvailable"),
-        "StatefulSet" => {
+        Status::StatefulSet => {
             workload.text("/status/currentRevision") == workload.text("/status/updateRevision")
         }
-        "DaemonSet" => {
+        Status::DaemonSet => {
             number("/status/updatedNumberScheduled") >= number("/status/desiredNumberScheduled")
         }
-        _ => false,
+        Status::Conventional => number("/status/updatedReplicas") >= workload.desired_pods(),
+        Status::ReplicaSet | Status::Job | Status::CronJob => false,
     }
 }
 

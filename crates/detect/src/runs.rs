@@ -8,6 +8,7 @@ use crate::clues::refused_creation;
 use crate::container::ContainerStatus;
 use crate::readiness::has_lost_readiness;
 use crate::view::{Age, WorkloadView, is_ready};
+use regraft_model::workload::Pods;
 use regraft_model::{Object, ObjectKey, Timestamp};
 use std::collections::BTreeMap;
 
@@ -66,7 +67,7 @@ impl Runs {
             return Vec::new();
         }
         let is_stuck = |pod: &&'a Object| {
-            let waits_in_vain = view.workload.kind() == "StatefulSet";
+            let waits_in_vain = view.kind().pods == Pods::Ordinal;
             waits_in_vain || view.age(pod) == Age::Newest
         };
         view.live_pods()

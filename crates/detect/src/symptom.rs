@@ -5,6 +5,7 @@ use crate::evidence::{self, Failing};
 use crate::readiness::lost_readiness;
 use crate::view::{Age, WorkloadView, condition};
 use regraft_model::finding::Template;
+use regraft_model::workload::Status;
 use regraft_model::{FailureClass, Symptom, Timestamp};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -113,7 +114,7 @@ fn failing_containers<'a>(
 
 /// The Progressing condition of a Deployment that gave up on its current template.
 fn stuck_rollout<'a>(view: &WorkloadView<'a>) -> Option<&'a Value> {
-    (view.workload.kind() == "Deployment" && view.is_observed())
+    (view.kind().status == Status::Deployment && view.is_observed())
         .then(|| condition(view.workload, "Progressing"))
         .flatten()
         .filter(|progressing| {

@@ -1,24 +1,23 @@
 //! What is live of one workload, and which of its pods have its newest template.
 
 use crate::container::ContainerStatus;
+use regraft_model::workload::{CurrentRevision, REPLICA_SET, WorkloadKind};
 use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
 
-/// Annotation by which the Deployment controller numbers its ReplicaSets.
-const REVISION_ANNOTATION: &str = "deployment.kubernetes.io/revision";
 /// Annotation with the generation of a DaemonSet's template.
 const TEMPLATE_GENERATION_ANNOTATION: &str = "deprecated.daemonset.template.generation";
 /// Label with the generation of the DaemonSet template a pod was made from.
 const TEMPLATE_GENERATION_LABEL: &str = "pod-template-generation";
-/// Label with the revision a pod of a StatefulSet or DaemonSet was made from.
+/// Label with the revision a pod of a DaemonSet was made from.
 const REVISION_LABEL: &str = "controller-revision-hash";
 
 /// The live objects that belong to one workload.
 #[derive(Clone, Debug)]
 pub struct WorkloadView<'a> {
-    /// The Deployment, StatefulSet, DaemonSet or Job.
+    /// The workload.
     pub workload: &'a Object,
-    /// Its ReplicaSets, for a Deployment.
+    /// Its ReplicaSets, if its kind owns any.
     pub replica_sets: Vec<&'a Object>,
     /// Its pods.
     pub pods: Vec<&'a Object>,
@@ -34,6 +33,10 @@ pub(crate) enum Age {
 }
 
 impl<'a> WorkloadView<'a> {
+    pub(crate) fn kind(&self) -> &'static WorkloadKind {
+        self.workload.workload_kind()
+    }
+
     /// Whether the workload's controller has seen its latest specification, and we what it made of it. Before that
     /// its status and its newest ReplicaSet speak of an older one.
     pub(crate) fn is_observed(&self) -> bool {
@@ -45,10 +48,9 @@ impl<'a> WorkloadView<'a> {
             _ => true,
         };
         // Kinds are watched apart: the Deployment may name a revision whose ReplicaSet was not told yet.
-        let sets_are_current = self.workload.kind() != "Deployment"
-            || self
-                .newest_replica_set()
-                .is_none_or(|set| revision(set) >= revision(self.workload));
+        let sets_are_current = self
+            .newest_replica_set()
+            .is_none_or(|set| self.revision(set) >= self.revision(self.workload));
         status_is_current && sets_are_current
     }
 
@@ -63,7 +65,7 @@ impl<'a> WorkloadView<'a> {
         self.replica_sets
             .iter()
             .copied()
-            .max_by_key(|set| (revision(set), set.name()))
+            .max_by_key(|set| (self.revision(set), set.name()))
     }
 
     /// The other ReplicaSets that still have or want pods, else the one before the newest; highest revision first.
@@ -75,7 +77,7 @@ impl<'a> WorkloadView<'a> {
             .copied()
             .filter(|set| Some(set.name()) != newest)
             .collect();
-        older.sort_by_key(|set| std::cmp::Reverse((revision(set), set.name())));
+        older.sort_by_key(|set| std::cmp::Reverse((self.revision(set), set.name())));
         if older.iter().any(|set| is_populated(set)) {
             older.retain(|set| is_populated(set));
         } else {
@@ -89,15 +91,6 @@ impl<'a> WorkloadView<'a> {
         self.pods.iter().copied().filter(|pod| is_live(pod))
     }
 
-    /// How many pods the workload should have.
-    pub(crate) fn wanted(&self) -> i64 {
-        match self.workload.kind() {
-            "DaemonSet" => self.workload.number("/status/desiredNumberScheduled"),
-            _ => self.workload.number("/spec/replicas").or(Some(1)),
-        }
-        .unwrap_or(0)
-    }
-
     /// How often the containers of its pods were started again, as `kubectl get pods` counts.
     #[must_use]
     pub fn restarts(&self) -> u64 {
@@ -109,7 +102,7 @@ impl<'a> WorkloadView<'a> {
     /// Whether its pods mount a ConfigMap or a Secret, whose changes reach containers that already run.
     #[must_use]
     pub fn mounts_settings(&self) -> bool {
-        let volumes = self.workload.list("/spec/template/spec/volumes").iter();
+        let volumes = self.workload.pod_list("volumes").iter();
         let mut sources =
             volumes.flat_map(|it| ["configMap", "secret", "projected"].map(|kind| &it[kind]));
         sources.any(|it| !it.is_null())
@@ -119,45 +112,43 @@ impl<'a> WorkloadView<'a> {
     /// against the newest one.
     pub(crate) fn age(&self, pod: &Object) -> Age {
         let newest = self.is_observed()
-            && match self.workload.kind() {
-                "Deployment" => self.newest_replica_set().is_some_and(|set| {
-                    pod.controller()
-                        .is_some_and(|(_, name, uid)| owns(set, name, uid))
-                }),
-                "StatefulSet" => {
-                    let update = self.workload.text("/status/updateRevision");
-                    !update.is_empty() && pod.label(REVISION_LABEL) == Some(update)
+            && match self.kind().revision {
+                CurrentRevision::NewestReplicaSet { .. } => {
+                    self.newest_replica_set().is_some_and(|set| {
+                        pod.controller()
+                            .is_some_and(|(_, name, uid)| owns(set, name, uid))
+                    })
                 }
-                "DaemonSet" => {
+                CurrentRevision::InStatus { field, pod_label } => {
+                    let current = self.workload.text(field);
+                    !current.is_empty() && pod.label(pod_label) == Some(current)
+                }
+                CurrentRevision::TemplateGeneration => {
                     let generation = pod.label(TEMPLATE_GENERATION_LABEL);
                     generation.is_some()
                         && generation.and_then(|text| text.parse().ok()) == self.daemon_generation()
                 }
-                // The template of a Job, a ReplicaSet or a bare pod never changes.
-                _ => true,
+                CurrentRevision::AllPods => true,
+                CurrentRevision::Unknown => false,
             };
         if newest { Age::Newest } else { Age::Older }
     }
 
     /// Names the newest template: the ReplicaSet or ControllerRevision that holds it, else the workload itself.
     pub(crate) fn newest_template(&self) -> ObjectKey {
-        match self.workload.kind() {
-            "Deployment" => {
+        match self.kind().revision {
+            CurrentRevision::NewestReplicaSet { .. } => {
                 if let Some(set) = self.newest_replica_set().filter(|_| self.is_observed()) {
-                    return ObjectKey {
-                        group: "apps".to_owned(),
-                        kind: "ReplicaSet".to_owned(),
-                        ..set.key()
-                    };
+                    return REPLICA_SET.key(set.namespace(), set.name());
                 }
             }
-            "StatefulSet" => {
-                let update = self.workload.text("/status/updateRevision");
-                if !update.is_empty() && self.is_observed() {
-                    return self.controller_revision(update.to_owned());
+            CurrentRevision::InStatus { field, .. } => {
+                let current = self.workload.text(field);
+                if !current.is_empty() && self.is_observed() {
+                    return self.controller_revision(current.to_owned());
                 }
             }
-            "DaemonSet" => {
+            CurrentRevision::TemplateGeneration => {
                 let hash = self
                     .live_pods()
                     .filter(|pod| self.age(pod) == Age::Newest)
@@ -166,7 +157,7 @@ impl<'a> WorkloadView<'a> {
                     return self.controller_revision(format!("{}-{hash}", self.workload.name()));
                 }
             }
-            _ => {}
+            CurrentRevision::AllPods | CurrentRevision::Unknown => {}
         }
         self.workload.key()
     }
@@ -178,6 +169,17 @@ impl<'a> WorkloadView<'a> {
             namespace: self.workload.namespace().to_owned(),
             name,
         }
+    }
+
+    /// The number of a ReplicaSet, or of the one that the workload asks for; 0 without one.
+    fn revision(&self, object: &Object) -> i64 {
+        let CurrentRevision::NewestReplicaSet { annotation } = self.kind().revision else {
+            return 0;
+        };
+        let number = object
+            .annotation(annotation)
+            .and_then(|text| text.parse().ok());
+        number.unwrap_or(0)
     }
 
     fn daemon_generation(&self) -> Option<i64> {
@@ -214,13 +216,6 @@ pub(crate) fn condition<'o>(object: &'o Object, kind: &str) -> Option<&'o Value>
 
 fn owns(set: &Object, name: &str, uid: &str) -> bool {
     set.name() == name && (set.uid().is_empty() || set.uid() == uid)
-}
-
-fn revision(object: &Object) -> i64 {
-    object
-        .annotation(REVISION_ANNOTATION)
-        .and_then(|text| text.parse().ok())
-        .unwrap_or(0)
 }
 
 fn is_populated(set: &Object) -> bool {

@@ -10,6 +10,7 @@ use regraft_model::apply::StagedObject;
 use regraft_model::confidential::{GENERATED_ANNOTATION, KEPT_ANNOTATION};
 use regraft_model::object::DIGEST_ANNOTATION;
 use regraft_model::release::{HOOK_ANNOTATIONS, HOOK_RELEASE_ANNOTATION};
+use regraft_model::workload::WorkloadKind;
 use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
 use std::borrow::Cow;
@@ -114,7 +115,7 @@ pub(crate) fn may_derive(object: &Object, live: &Object) -> bool {
         keys.any(|key| object.annotation(key).is_some())
     };
     object.is_confidential()
-        && object.kind() != "Job"
+        && !WorkloadKind::named(object.kind()).runs_once()
         && live.annotation(HOOK_RELEASE_ANNOTATION).is_none()
         && (!is_hook() || is_generated(object) && !is_passing(object))
 }

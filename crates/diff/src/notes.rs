@@ -10,7 +10,7 @@ use regraft_model::{Object, ObjectKey};
 /// change. None of other objects.
 pub fn runs_once(object: &Object) -> Option<String> {
     let pointer = match (object.group(), object.kind()) {
-        ("batch", "Job") => "/spec/ttlSecondsAfterFinished",
+        _ if object.workload_kind().runs_once() => "/spec/ttlSecondsAfterFinished",
         ("argoproj.io", "Workflow") => "/spec/ttlStrategy",
         // Kubernetes removes them all after a while.
         ("certificates.k8s.io", "CertificateSigningRequest") => "/spec",

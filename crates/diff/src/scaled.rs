@@ -2,6 +2,7 @@
 
 use crate::stamp::refresh_digest;
 use regraft_model::object::FIELD_MANAGER;
+use regraft_model::workload::DEPLOYMENT;
 use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
 use std::borrow::Cow;
@@ -30,7 +31,7 @@ pub fn scale_target(object: &Object) -> Option<ObjectKey> {
         group: api_version
             .split_once('/')
             .map_or(String::new(), |(group, _)| group.to_owned()),
-        kind: or(object.text("/spec/scaleTargetRef/kind"), "Deployment"),
+        kind: or(object.text("/spec/scaleTargetRef/kind"), DEPLOYMENT.kind),
         namespace: object.namespace().to_owned(),
         name: name.to_owned(),
     })

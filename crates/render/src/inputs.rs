@@ -2,6 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use regraft_model::Object;
+use regraft_model::workload::WorkloadKind;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
@@ -12,8 +13,10 @@ use std::collections::BTreeSet;
 /// pods beside it.
 pub fn inputs_of(workload: &Object, objects: &[&Object]) -> String {
     let mut own = workload.clone();
-    if let Some(spec) = own.0.get_mut("spec").and_then(Value::as_object_mut) {
-        spec.remove("replicas");
+    if let Some((parent, field)) = workload.workload_kind().replicas.rsplit_once('/')
+        && let Some(Value::Object(fields)) = own.0.pointer_mut(parent)
+    {
+        fields.remove(field);
     }
     let mut hasher = Sha256::new();
     feed(&mut hasher, &own.0);
@@ -47,8 +50,9 @@ fn feed_labels(hasher: &mut Sha256, service: &Object, objects: &[&Object]) {
     let mut beside: Vec<_> = objects
         .iter()
         .filter(|object| object.namespace() == service.namespace())
+        .filter(|object| !WorkloadKind::named(object.kind()).is_scheduled())
         .filter_map(|object| {
-            let labels = object.0.pointer("/spec/template/metadata/labels")?;
+            let labels = object.pod_template()["metadata"].get("labels")?;
             Some((object.key(), labels))
         })
         .collect();
@@ -61,15 +65,7 @@ fn feed_labels(hasher: &mut Sha256, service: &Object, objects: &[&Object]) {
 /// (kind, name) of what the pods of a workload read.
 fn references(workload: &Object) -> BTreeSet<(&'static str, &str)> {
     let mut found = BTreeSet::new();
-    let pod = match workload.kind() {
-        "Pod" => "/spec",
-        "CronJob" => "/spec/jobTemplate/spec/template/spec",
-        _ => "/spec/template/spec",
-    };
-    let Some(pod) = workload.0.pointer(pod) else {
-        return found;
-    };
-    collect(pod, &mut found);
+    collect(workload.pod_spec(), &mut found);
     found
 }
 

@@ -9,6 +9,7 @@ use crate::fields::{Reader, excerpt};
 use crate::texts::{GROUPS, MAPS};
 use crate::yaml::{Content, Node, Position};
 use data_encoding::BASE64_MIME_PERMISSIVE;
+use regraft_model::workload::WorkloadKind;
 
 /// Kinds by the API that has them in all versions since 1.26. Their older APIs are gone for good.
 const KINDS: &[(&str, &[&str])] = &[
@@ -129,20 +130,6 @@ const UNITS: &[&str] = &[
     "", "n", "u", "m", "k", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei",
 ];
 
-/// Where the kinds that make pods describe them.
-const PODS: &[(&str, &[&str])] = &[
-    ("Pod", &["spec"]),
-    ("Deployment", &["spec", "template", "spec"]),
-    ("DaemonSet", &["spec", "template", "spec"]),
-    ("ReplicaSet", &["spec", "template", "spec"]),
-    ("StatefulSet", &["spec", "template", "spec"]),
-    ("Job", &["spec", "template", "spec"]),
-    (
-        "CronJob",
-        &["spec", "jobTemplate", "spec", "template", "spec"],
-    ),
-];
-
 /// Checks an object that has all that every object has.
 pub(crate) fn check(reader: &mut Reader<'_>, object: &Node) {
     let text = |name: &str| object.get(name).and_then(|it| Some((it.text()?, it.at)));
@@ -169,7 +156,7 @@ pub(crate) fn check(reader: &mut Reader<'_>, object: &Node) {
             check_types(reader, object, "");
         }
     }
-    if group == "apps" {
+    if WorkloadKind::of(group, kind.0).is_long_running() {
         check_selector(reader, object);
     }
 }
@@ -263,8 +250,10 @@ fn check_bytes(reader: &mut Reader<'_>, object: &Node, field: &str) {
 
 /// Containers beside the place where pods are described: one level too high, most of the time.
 fn check_pods(reader: &mut Reader<'_>, object: &Node, kind: &str) {
-    let Some((_, path)) = PODS.iter().find(|(it, _)| *it == kind) else {
-        return;
+    let path = match WorkloadKind::find(kind) {
+        Some(workload) => workload.template_path(&["spec"]),
+        None if kind == "Pod" => vec!["spec"],
+        None => return,
     };
     let mut above = Some(object);
     for (depth, field) in path.iter().enumerate() {

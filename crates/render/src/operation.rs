@@ -4,6 +4,7 @@ use crate::fields::{Fields, Reader, excerpt};
 use crate::spec;
 use crate::yaml::{Content, Node, Position};
 use regraft_model::operation::{Incarnation, Operation, Task};
+use regraft_model::workload::DEPLOYMENT;
 use regraft_model::{
     Application, ClusterName, Fleet, Object, ObjectKey, Problem, Seconds, Severity, Timestamp,
 };
@@ -233,10 +234,10 @@ impl Parts<'_, '_> {
         let group = self
             .reader
             .text(fields, "group")
-            .map_or("apps", |(it, _)| it);
+            .map_or(DEPLOYMENT.group, |(group, _)| group);
         Some(ObjectKey {
             group: group.to_owned(),
-            kind: self.name(fields, "kind", Some("Deployment"))?,
+            kind: self.name(fields, "kind", Some(DEPLOYMENT.kind))?,
             namespace: self.name(fields, "namespace", Some(namespace))?,
             name: self.name(fields, "name", None)?,
         })

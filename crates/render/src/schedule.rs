@@ -108,7 +108,7 @@ pub(crate) fn schedules(reader: &mut Reader<'_>, application: Fields<'_>) -> Vec
 /// Schedules that name no workload of the application: they do nothing.
 pub(crate) fn strays(application: &Application, objects: &[RenderedObject]) -> Vec<Problem> {
     let workloads = objects.iter().map(|it| &it.object);
-    let workloads = workloads.filter(|it| it.group() == "apps");
+    let workloads = workloads.filter(|object| object.workload_kind().is_long_running());
     let names: BTreeSet<&str> = workloads.map(Object::name).collect();
     let schedules = application.policy.scaling.schedules.iter();
     let named: BTreeSet<&str> = schedules.map(|it| it.workload.as_str()).collect();

@@ -5,6 +5,7 @@
 use crate::yaml::{Content, Node, Position, problem};
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
 use regraft_model::ownership::{APPLIED_FIELDS_ANNOTATION, LEFT_FIELDS_ANNOTATION};
+use regraft_model::workload::JOB;
 use regraft_model::{Problem, Severity};
 
 /// Most fields that one message names: what `kubectl get` prints of an object, and some more.
@@ -113,7 +114,7 @@ const FILLED: &[Filled] = &[
         fields: &["token", "ca.crt", "namespace"],
     },
     Filled {
-        kinds: &[("batch", "Job")],
+        kinds: &[(JOB.group, JOB.kind)],
         is_asked: |object| {
             let selected = at(object, &["spec", "selector", "matchLabels"]);
             selected.is_some_and(|it| JOB_UIDS.iter().any(|uid| it.get(uid).is_some()))
@@ -123,13 +124,13 @@ const FILLED: &[Filled] = &[
         fields: &["selector"],
     },
     Filled {
-        kinds: &[("batch", "Job")],
+        kinds: &[(JOB.group, JOB.kind)],
         is_asked: selects_by_uid,
         path: &["metadata", "labels"],
         fields: JOB_UIDS,
     },
     Filled {
-        kinds: &[("batch", "Job")],
+        kinds: &[(JOB.group, JOB.kind)],
         is_asked: selects_by_uid,
         path: &["spec", "template", "metadata", "labels"],
         fields: JOB_UIDS,

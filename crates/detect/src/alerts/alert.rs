@@ -1,8 +1,7 @@
 //! A firing alert, and what its labels tie it to.
 
 use super::labels::{
-    self, ALERT_NAME, APPLICATION, EXPORTED, NAMESPACE, OWN_NAMES, OWN_SOURCE, OWNERS, SEVERITY,
-    SOURCE,
+    self, ALERT_NAME, APPLICATION, EXPORTED, NAMESPACE, OWN_NAMES, OWN_SOURCE, SEVERITY, SOURCE,
 };
 use super::{Subject, named, quoted};
 use regraft_model::object::ObjectKey;
@@ -67,7 +66,7 @@ impl Alert {
             "" => plain(label).to_owned(),
             exported => exported.to_owned(),
         };
-        let mut owners = OWNERS.iter().map(|(label, _)| (*label, value(label)));
+        let mut owners = labels::owners().map(|label| (label, value(label)));
         let place = Place {
             cluster: plain(cluster_label).to_owned(),
             namespace: value(NAMESPACE),

@@ -1,6 +1,7 @@
 //! The labels that name workloads, as kube-state-metrics, the kubelet and common alert rules write them.
 
 use regraft_model::object::ObjectKey;
+use regraft_model::workload::{KINDS, Owns, Pods, WorkloadKind};
 
 pub(super) const ALERT_NAME: &str = "alertname";
 pub(super) const APPLICATION: &str = "application";
@@ -17,19 +18,8 @@ pub(super) const OWN_NAMES: &str = "Regraft";
 /// Names the cluster in regraft's own alerts, whatever label other alerts use.
 pub(super) const OWN_CLUSTER: &str = "cluster";
 
-/// Labels that name a workload, each with the kind that it is for. The first one of an alert decides, because its `pod` and
-/// `service` may be those of the exporter.
-pub(super) const OWNERS: [(&str, Option<&str>); 9] = [
-    ("deployment", Some("Deployment")),
-    ("statefulset", Some("StatefulSet")),
-    ("daemonset", Some("DaemonSet")),
-    ("cronjob", Some("CronJob")),
-    ("job_name", Some("Job")),
-    ("workload", None),
-    ("horizontalpodautoscaler", None),
-    (POD, None),
-    ("service", None),
-];
+/// Labels that name a workload of any kind.
+const ANY_KIND: [&str; 4] = ["workload", "horizontalpodautoscaler", POD, "service"];
 
 /// Kubernetes writes hashes and random suffixes without vowels, and without digits that look like them.
 const GENERATED: &str = "bcdfghjklmnpqrstvwxz2456789";
@@ -39,10 +29,47 @@ const HASH_CHARS_MAX: usize = 10;
 /// Kubernetes cuts the start of a generated name to this.
 const BASE_CHARS_MAX: usize = 58;
 
+/// How a controller names its pods.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PodNames {
+    /// `<name>-<number>`.
+    Ordinal,
+    /// `<name>-<suffix>`.
+    Plain,
+    /// The same, or `<name>-<index>-<suffix>`.
+    MaybeIndexed,
+    /// `<name>-<time>-<suffix>`.
+    Scheduled,
+    /// `<name>-<hash>-<suffix>`.
+    Hashed,
+}
+
+impl PodNames {
+    fn of(workload: &ObjectKey) -> Self {
+        let kind = WorkloadKind::named(&workload.kind);
+        match (kind.owns, kind.pods) {
+            (Owns::Jobs, _) => Self::Scheduled,
+            (Owns::Pods, Pods::Ordinal) => Self::Ordinal,
+            (Owns::Pods, Pods::RunToCompletion) => Self::MaybeIndexed,
+            (Owns::Pods, _) if kind.is_healed => Self::Plain,
+            // A Service, for example, most often has the name of its Deployment.
+            _ => Self::Hashed,
+        }
+    }
+}
+
+/// Labels that name a workload. The first one of an alert decides, because its `pod` and `service` may be those of the exporter.
+pub(super) fn owners() -> impl Iterator<Item = &'static str> {
+    KINDS
+        .iter()
+        .filter_map(|kind| kind.alert_label)
+        .chain(ANY_KIND)
+}
+
 /// Whether a label gives the name of this workload.
 pub(super) fn is_name_of(label: &str, workload: &ObjectKey) -> bool {
-    let fits = |kind: Option<&str>| kind.is_none_or(|kind| kind == workload.kind);
-    label != POD && OWNERS.iter().any(|(it, kind)| *it == label && fits(*kind))
+    let own = WorkloadKind::named(&workload.kind).alert_label;
+    label != POD && (own == Some(label) || ANY_KIND.contains(&label))
 }
 
 /// Whether a label with this value names a workload, or one of its pods.
@@ -55,11 +82,11 @@ pub(super) fn names(label: &str, value: &str, workload: &ObjectKey) -> bool {
 
 /// A name that a pod of a workload could have.
 pub(super) fn some_pod(workload: &ObjectKey) -> String {
-    let ending = match workload.kind.as_str() {
-        "StatefulSet" => "0",
-        "DaemonSet" | "Job" => "x2x4z",
-        "CronJob" => "29000000-x2x4z",
-        _ => "5d8c7b9f64-x2x4z",
+    let ending = match PodNames::of(workload) {
+        PodNames::Ordinal => "0",
+        PodNames::Plain | PodNames::MaybeIndexed => "x2x4z",
+        PodNames::Scheduled => "29000000-x2x4z",
+        PodNames::Hashed => "5d8c7b9f64-x2x4z",
     };
     format!("{}-{ending}", workload.name)
 }
@@ -69,7 +96,8 @@ pub(super) fn is_pod_of(pod: &str, workload: &ObjectKey) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit());
     let is_generated = |text: &str| text.chars().all(|it| GENERATED.contains(it));
     let start = format!("{}-", workload.name);
-    if workload.kind == "StatefulSet" {
+    let names = PodNames::of(workload);
+    if names == PodNames::Ordinal {
         return pod.strip_prefix(&start).is_some_and(is_number);
     }
     let split = pod.split_at_checked(pod.len().saturating_sub(SUFFIX_CHARS));
@@ -81,10 +109,10 @@ pub(super) fn is_pod_of(pod: &str, workload: &ObjectKey) -> bool {
         return is_cut && start.starts_with(base);
     };
     let middle = rest.strip_suffix('-').or(is_cut.then_some(rest));
-    match workload.kind.as_str() {
-        "DaemonSet" => rest.is_empty(),
-        "Job" => rest.is_empty() || middle.is_some_and(is_number),
-        "CronJob" => middle.is_some_and(is_number),
+    match names {
+        PodNames::Plain => rest.is_empty(),
+        PodNames::MaybeIndexed => rest.is_empty() || middle.is_some_and(is_number),
+        PodNames::Scheduled => middle.is_some_and(is_number),
         _ => middle.is_some_and(|hash| hash.len() <= HASH_CHARS_MAX && is_generated(hash)),
     }
 }

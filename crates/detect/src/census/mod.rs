@@ -238,16 +238,15 @@ impl GroupKey {
 
 /// `namespace/name` of the workload behind a pod. A Deployment appends a hash to the names of its ReplicaSets.
 fn workload_of(pod: &Object) -> Box<str> {
-    let name = match pod.controller() {
-        Some(("ReplicaSet", name, _)) => name.rsplit_once('-').map_or(name, |(name, _)| name),
-        Some((_, name, _)) => name,
-        None => pod.name(),
+    let name = match pod.replica_set() {
+        Some(set) => set.rsplit_once('-').map_or(set, |(name, _)| name),
+        None => pod.controller().map_or(pod.name(), |(_, name, _)| name),
     };
     format!("{}/{name}", pod.namespace()).into()
 }
 
 fn is_of_job(pod: &Object) -> bool {
-    pod.controller().is_some_and(|(kind, _, _)| kind == "Job")
+    pod.controller_kind().runs_once()
 }
 
 fn is_alive(pod: &&Object) -> bool {

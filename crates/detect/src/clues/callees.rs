@@ -15,7 +15,7 @@ pub(super) type Callee = (String, String);
 
 /// The Services that the workload's settings name.
 pub(super) fn in_settings(scene: &Scene<'_>) -> BTreeSet<Callee> {
-    let all = containers(&scene.view.workload.0["spec"]["template"]["spec"]);
+    let all = containers(scene.view.workload.pod_spec());
     let own = all.flat_map(|container| {
         let variables = items(&container["env"]).map(|it| &it["value"]);
         variables

@@ -134,7 +134,7 @@ impl<'a> Scene<'a> {
         if self.suspect != Suspect::Unverified {
             return Some(false);
         }
-        let part = |set: &Object| part(&set.0["spec"]["template"]["spec"]);
+        let part = |set: &Object| part(set.pod_spec());
         let newest = self.view.newest_replica_set()?;
         let before = *self.view.older_replica_sets().first()?;
         Some(part(newest) != part(before))

@@ -166,7 +166,8 @@ pub(crate) fn refused_creation<'a>(view: &WorkloadView<'a>) -> Option<&'a str> {
     // Other controllers write only events, which outlive their reason.
     let pods = view.live_pods();
     let is_waiting = pods.filter(|it| is_ready(it)).count() < view.pods.len();
-    let lacks_pods = i64::try_from(view.pods.len()).is_ok_and(|it| it < view.wanted());
+    let lacks_pods =
+        i64::try_from(view.pods.len()).is_ok_and(|it| it < view.workload.desired_pods());
     let event = view.events_of(view.workload, "FailedCreate").last()?;
     (lacks_pods && !is_waiting).then(|| event.text("/message"))
 }

@@ -95,11 +95,9 @@ fn message(container: ContainerStatus<'_>) -> Option<&str> {
 fn images_before<'a>(scene: &Scene<'a>) -> Vec<&'a str> {
     let view = scene.view;
     let sets = view.older_replica_sets().into_iter();
-    let sets = sets.map(|set| &set.0["spec"]["template"]["spec"]);
+
     let pods = view.live_pods().filter(|pod| view.age(pod) == Age::Older);
-    let all = sets
-        .chain(pods.map(|pod| &pod.0["spec"]))
-        .flat_map(containers);
+    let all = sets.chain(pods).map(Object::pod_spec).flat_map(containers);
     all.filter_map(|it| it["image"].as_str()).collect()
 }
 

@@ -5,6 +5,7 @@ use super::resources::Resources;
 use crate::container::{ContainerStatus, time};
 use crate::view::{condition, is_ready};
 use regraft_model::operation::{Incarnation, protection_of, stays_with_node};
+use regraft_model::workload::{DEPLOYMENT, Pods, WorkloadKind};
 use regraft_model::{Object, ObjectKey, Timestamp, quantity};
 use serde_json::{Value, json};
 
@@ -66,7 +67,7 @@ impl Pod {
             protection: protection_of(pod),
             has_claims,
             has_devices: has_devices(pod),
-            is_stateless: matches!(workload.kind.as_str(), "Deployment" | "ReplicaSet")
+            is_stateless: workload.workload_kind().pods == Pods::Interchangeable
                 && !has_claims
                 && !has_volume("hostPath"),
             state: (is_ready(pod), waiting.any(|it| it != "ContainerCreating")),
@@ -176,21 +177,16 @@ fn workload_of(pod: &Object) -> ObjectKey {
     let (kind, name, _) = pod.controller().unwrap_or(("Pod", pod.name(), ""));
     let hash = pod
         .label("pod-template-hash")
-        .filter(|_| kind == "ReplicaSet");
+        .filter(|_| pod.replica_set().is_some());
     match hash.and_then(|it| name.strip_suffix(it)?.strip_suffix('-')) {
-        Some(name) => workload("Deployment", pod.namespace(), name),
+        Some(name) => DEPLOYMENT.key(pod.namespace(), name),
         None => workload(kind, pod.namespace(), name),
     }
 }
 
 fn workload(kind: &str, namespace: &str, name: &str) -> ObjectKey {
-    let group = match kind {
-        "Deployment" | "ReplicaSet" | "StatefulSet" | "DaemonSet" => "apps",
-        "Job" => "batch",
-        _ => "",
-    };
     ObjectKey {
-        group: group.to_owned(),
+        group: WorkloadKind::named(kind).group.to_owned(),
         kind: kind.to_owned(),
         namespace: namespace.to_owned(),
         name: name.to_owned(),

@@ -8,6 +8,7 @@ use crate::clues::{Scene, Suspect, clues, decisive, refused_creation, sick_node}
 use crate::container::{ContainerStatus, time};
 use crate::readiness::{has_lost_readiness, is_rolled_out};
 use crate::view::{Age, WorkloadView, condition, is_ready};
+use regraft_model::workload::{Pods, Status};
 use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp};
 
 /// Why a pod that is not ready will not mend by itself.
@@ -29,19 +30,16 @@ pub fn shortage(
     now: Timestamp,
     rollout_wait: Seconds,
 ) -> Option<String> {
-    let (workload, kind) = (view.workload, view.workload.kind());
+    let (workload, kind) = (view.workload, view.kind());
     let is_going = !workload.text("/metadata/deletionTimestamp").is_empty();
-    if !matches!(kind, "Deployment" | "StatefulSet" | "DaemonSet")
-        || is_going
-        || !view.is_observed()
-    {
+    if !kind.is_healed_service() || is_going || !view.is_observed() {
         return None;
     }
-    let wanted = usize::try_from(view.wanted()).unwrap_or_default();
+    let wanted = usize::try_from(view.workload.desired_pods()).unwrap_or_default();
     let ready = view.live_pods().filter(|it| is_ready(it)).count();
     let count = format!("{ready} of {wanted} pods are ready");
     let is_refused = refused_creation(view).is_some();
-    if kind == "Deployment" && !is_rolled_out(workload) {
+    if kind.status == Status::Deployment && !is_rolled_out(workload) {
         // A rollout has its own deadline. Under a tight quota it goes on pod by pod.
         let is_older = |pod: &&Object| view.age(pod) == Age::Older && crate::view::is_live(pod);
         let is_blocked = is_refused && view.pods.iter().all(is_older);
@@ -65,14 +63,15 @@ pub fn shortage(
     };
     if let Some(pod) = first(Stuck::Outdated) {
         return Some(format!(
-            "{count}; pod {pod} has an older template, and the StatefulSet waits for it: delete that pod"
+            "{count}; pod {pod} has an older template, and the {} waits for it: delete that pod",
+            kind.kind
         ));
     }
-    if first(Stuck::Pending).is_some() && kind != "DaemonSet" {
+    if first(Stuck::Pending).is_some() && kind.pods != Pods::OnePerNode {
         return Some(format!("{count}, and pods find no node"));
     }
     // No other pod can take the place of one in a StatefulSet.
-    let needed = if kind == "StatefulSet" {
+    let needed = if kind.pods == Pods::Ordinal {
         1
     } else {
         wanted.div_ceil(2)
@@ -98,7 +97,7 @@ fn stuck(
     if sick_node(census, pod.text("/spec/nodeName")).is_some() {
         return after(patience(rollout_wait), Stuck::Unready);
     }
-    if view.workload.kind() == "StatefulSet"
+    if view.kind().pods == Pods::Ordinal
         && view.age(pod) == Age::Older
         && view.replaces_older_pods()
     {
@@ -125,7 +124,7 @@ pub fn unavailable(scene: &Scene<'_>, shortage: &str) -> Option<Signal> {
     let workload = scene.view.workload;
     let mut clues = clues(scene);
     let is_explained = decisive(&clues).is_some();
-    if !is_explained && workload.kind() == "Deployment" && !is_rolled_out(workload) {
+    if !is_explained && scene.view.kind().status == Status::Deployment && !is_rolled_out(workload) {
         return None;
     }
     if !is_explained && scene.suspect == Suspect::Unverified {

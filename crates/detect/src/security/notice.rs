@@ -5,6 +5,7 @@ use super::{Priority, SecurityEvent, Violation};
 use crate::WorkloadView;
 use regraft_model::operation::Incarnation;
 use regraft_model::text::counted;
+use regraft_model::workload::Owns;
 use regraft_model::{Cause, Clue, Object, Signal, SignalClass, facts};
 use serde_json::Value;
 use std::cmp::Reverse;
@@ -37,9 +38,9 @@ pub fn ran_in(view: &WorkloadView<'_>, pod: &str, live: Option<&Object>) -> bool
     let Some((controller, _)) = pod.rsplit_once('-') else {
         return false;
     };
-    match view.workload.kind() {
-        "Deployment" => view.replica_sets.iter().any(|it| it.name() == controller),
-        _ => view.workload.name() == controller,
+    match view.kind().owns {
+        Owns::ReplicaSets => view.replica_sets.iter().any(|set| set.name() == controller),
+        Owns::Pods | Owns::Jobs => view.workload.name() == controller,
     }
 }
 
@@ -114,7 +115,7 @@ fn clues(
 /// The selector that matches exactly the workload's pods, or why no NetworkPolicy can.
 fn own_selector(view: &WorkloadView<'_>, pods: &[&Object]) -> Result<Value, String> {
     let spec = &view.workload.0["spec"];
-    if spec["template"]["spec"]["hostNetwork"] == true {
+    if view.workload.pod_spec()["hostNetwork"] == true {
         return Err(
             "its pods use the network of their nodes, which NetworkPolicies do not control"
                 .to_owned(),

@@ -26,6 +26,7 @@ pub use storage::WAITS_FOR_CONSUMER;
 
 use expression::Expression;
 use facts::{Conditions, verdict};
+use regraft_model::workload::{Status, WorkloadKind};
 use regraft_model::{Health, HealthCheck, Object, Timestamp, Verdict};
 use std::sync::Arc;
 
@@ -93,14 +94,25 @@ fn by_kind(object: &Object, profile: Profile, now: Timestamp) -> Verdict {
     if let Some(early) = before_the_kind(object, profile) {
         return early;
     }
+    // Old manifests have some kinds of `apps` in the group `extensions`.
+    let group = match object.group() {
+        "extensions" => "apps",
+        group => group,
+    };
+    match WorkloadKind::of(group, object.kind()).status {
+        Status::Deployment => deployment::judge(object, profile),
+        Status::ReplicaSet => replicaset::judge(object, profile),
+        Status::DaemonSet => daemonset::judge(object, profile),
+        Status::StatefulSet => statefulset::judge(object, profile),
+        Status::Job => job::judge(object, profile),
+        Status::CronJob => job::judge_cron(object, profile),
+        Status::Conventional => by_other_kind(object, profile, now),
+    }
+}
+
+fn by_other_kind(object: &Object, profile: Profile, now: Timestamp) -> Verdict {
     match (object.group(), object.kind()) {
         ("", "Pod") => pod::judge(object, profile, now),
-        ("apps" | "extensions", "Deployment") => deployment::judge(object, profile),
-        ("apps" | "extensions", "ReplicaSet") => replicaset::judge(object, profile),
-        ("apps" | "extensions", "DaemonSet") => daemonset::judge(object, profile),
-        ("apps", "StatefulSet") => statefulset::judge(object, profile),
-        ("batch", "Job") => job::judge(object, profile),
-        ("batch", "CronJob") => job::judge_cron(object, profile),
         ("", "PersistentVolumeClaim") => storage::judge_claim(object, profile),
         ("", "Service") => network::judge_service(object, profile),
         ("networking.k8s.io" | "extensions", "Ingress") => network::judge_ingress(object, profile),

@@ -10,6 +10,7 @@ use crate::stamp::mark;
 use regraft_model::object::DIGEST_ANNOTATION;
 use regraft_model::order::Occasion;
 use regraft_model::release::HOOK_RELEASE_ANNOTATION;
+use regraft_model::workload::WorkloadKind;
 use regraft_model::{Health, Object};
 
 /// Annotation of a run: the inputs that it was created from.
@@ -170,16 +171,15 @@ fn run(live: &Object, progress: &Progress<'_>) -> Run {
     if !live.text("/metadata/deletionTimestamp").is_empty() {
         return Run::Terminating;
     }
-    match (
-        live.kind(),
-        live.text("/status/phase"),
-        (progress.judge)(live),
-    ) {
-        ("Job", _, Health::Healthy) | (_, "Succeeded", _) => Run::Succeeded,
-        ("Job", _, Health::Degraded) | (_, "Failed" | "Error", _) => Run::Failed,
+    let is_job = WorkloadKind::named(live.kind()).runs_once();
+    match (live.text("/status/phase"), (progress.judge)(live)) {
+        (_, Health::Healthy) if is_job => Run::Succeeded,
+        ("Succeeded", _) => Run::Succeeded,
+        (_, Health::Degraded) if is_job => Run::Failed,
+        ("Failed" | "Error", _) => Run::Failed,
         _ if (progress.is_at_work)(live) => Run::Working,
-        ("Job", ..) if live.number("/status/ready") > Some(0) => Run::Working,
-        (_, "Running", health) if health != Health::Degraded => Run::Working,
+        _ if is_job && live.number("/status/ready") > Some(0) => Run::Working,
+        ("Running", health) if health != Health::Degraded => Run::Working,
         _ => Run::Pending,
     }
 }

@@ -130,10 +130,11 @@ fn times(hook: &Object) -> BTreeSet<(Occasion, Phase)> {
 }
 
 pub(super) fn is_run(object: &Object) -> bool {
-    matches!(
-        (object.group(), object.kind()),
-        ("batch", "Job") | ("", "Pod") | ("argoproj.io", "Workflow")
-    )
+    object.workload_kind().runs_once()
+        || matches!(
+            (object.group(), object.kind()),
+            ("", "Pod") | ("argoproj.io", "Workflow")
+        )
 }
 
 /// Whether an annotation makes an object a hook.
@@ -244,20 +245,22 @@ pub fn content<'a>(objects: impl Iterator<Item = &'a Object>) -> String {
 /// An object without the values that regraft adjusts.
 fn released(object: &Object) -> Value {
     let mut value = object.0.clone();
-    if object.group() != "apps" {
+    let kind = object.workload_kind();
+    if !kind.is_long_running() {
         return value;
     }
     remove(&mut value, "/spec", "replicas");
-    let annotations = "/spec/template/metadata/annotations";
-    remove(&mut value, annotations, RESTART_ANNOTATION);
-    if value
-        .pointer(annotations)
-        .and_then(Value::as_object)
+    let Some(template) = value.pointer_mut(kind.pod_template) else {
+        return value;
+    };
+    remove(template, "/metadata/annotations", RESTART_ANNOTATION);
+    if template["metadata"]["annotations"]
+        .as_object()
         .is_none_or(Map::is_empty)
     {
-        remove(&mut value, "/spec/template/metadata", "annotations");
+        remove(template, "/metadata", "annotations");
     }
-    let containers = value.pointer_mut("/spec/template/spec/containers");
+    let containers = template.pointer_mut("/spec/containers");
     for container in containers
         .and_then(Value::as_array_mut)
         .into_iter()

@@ -8,6 +8,7 @@ use regraft_detect::clues::Suspect;
 use regraft_detect::{WorkloadView, notices, selector};
 use regraft_diff::scale_target;
 use regraft_model::finding::{Change, TargetStatus};
+use regraft_model::workload::{KINDS, Owns, Pods, REPLICA_SET};
 use regraft_model::{Health, Object, ObjectKey, Signal, SignalClass, Timestamp};
 
 /// What the detectors of notices read.
@@ -33,12 +34,17 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
     let mut all = Vec::new();
     for key in rendered.locations.keys() {
         let live = || observed.live.get(key);
+        let kind = key.workload_kind();
         match (key.group.as_str(), key.kind.as_str()) {
             // Most targets are healthy, and their pods need no second look.
-            ("apps", "Deployment" | "StatefulSet" | "DaemonSet")
-                if status.health == Health::Healthy && observed.census.has_only_ready_pods(key) => {
-            }
-            ("apps", _) => all.extend(live().into_iter().flat_map(|it| context.of_workload(it))),
+            _ if kind.is_healed_service()
+                && status.health == Health::Healthy
+                && observed.census.has_only_ready_pods(key) => {}
+            _ if kind.is_long_running() => all.extend(
+                live()
+                    .into_iter()
+                    .flat_map(|workload| context.of_workload(workload)),
+            ),
             ("", "Service") => all.extend(live().and_then(|it| context.of_service(it))),
             ("", "Secret") | ("cert-manager.io", "Certificate") => {
                 all.extend(live().and_then(|it| notices::certificate_expiry(it, target.now)));
@@ -115,7 +121,7 @@ impl NoticeContext<'_> {
         let own = self.rendered.inputs.keys().filter(near);
         let mut own = own.filter_map(|it| self.observed.live.get(it));
         let is_own = own.any(|workload| {
-            let labels = &workload.0["spec"]["template"]["metadata"]["labels"];
+            let labels = &workload.pod_template()["metadata"]["labels"];
             wanted.iter().all(|(key, value)| labels[*key] == *value)
         });
         // Pods that a commit takes away are not lost.
@@ -131,18 +137,16 @@ impl NoticeContext<'_> {
 
     /// Whether a workload wants no pods. regraft sees the ReplicaSets of all Deployments, but only the StatefulSets in Git.
     fn is_scaled_to_zero(&self, namespace: &str, name: &str) -> bool {
-        let key = |kind: &str, name: &str| ObjectKey {
-            group: "apps".to_owned(),
-            kind: kind.to_owned(),
-            namespace: namespace.to_owned(),
-            name: name.to_owned(),
-        };
-        let (live, stateful) = (&self.observed.live, key("StatefulSet", name));
-        let sets = live.keys_like(key("ReplicaSet", name));
+        let live = &self.observed.live;
+        let kinds = KINDS.iter().filter(|kind| {
+            kind.is_healed_service() && kind.owns == Owns::Pods && kind.pods != Pods::OnePerNode
+        });
+        let owners = kinds.filter_map(|kind| live.get(&kind.key(namespace, name)));
+        let sets = live.keys_like(REPLICA_SET.key(namespace, name));
         let sets = sets.take_while(|it| it.name.starts_with(name));
         let sets = sets.filter(|it| it.name.rsplit_once('-').is_some_and(|(it, _)| it == name));
-        let all = sets.chain([&stateful]).filter_map(|it| live.get(it));
-        all.map(|it| it.number("/spec/replicas").unwrap_or(1)).max() == Some(0)
+        let all = sets.filter_map(|key| live.get(key)).chain(owners);
+        all.map(Object::desired_pods).max() == Some(0)
     }
 
     fn of_autoscaler(&self, key: &ObjectKey) -> Option<Signal> {

@@ -376,9 +376,10 @@ impl HealthContext<'_> {
             .rules
             .judge(workload, Profile::Regraft, self.now)
             .health;
-        match workload.kind() {
-            "Job" => health < Health::Missing,
-            _ => matches!(health, Health::Healthy | Health::Suspended),
+        if workload.workload_kind().runs_once() {
+            health < Health::Missing
+        } else {
+            matches!(health, Health::Healthy | Health::Suspended)
         }
     }
 

@@ -13,7 +13,7 @@ pub use lead::SILENT_MS;
 pub(crate) use lead::Leader;
 pub(crate) use neighbours::Others;
 pub(crate) use renderings::TargetBuild;
-pub(crate) use source::{InGit, Rendered, TrackedBranch, is_workload};
+pub(crate) use source::{InGit, Rendered, TrackedBranch};
 
 use crate::{MemberState, TrackedRepository};
 use regraft_diff::health::Rules;

@@ -222,7 +222,7 @@ impl Rendered {
         let all: Vec<&Object> = bare.iter().collect();
         let inputs = bare
             .iter()
-            .filter(|object| is_workload(object) || is_selecting(object))
+            .filter(|object| object.workload_kind().is_healed || is_selecting(object))
             .map(|object| (object.key(), inputs_of(object, &all)))
             .collect();
         let kinds = bare.iter().map(KindVersion::of).collect();
@@ -289,7 +289,10 @@ impl Rendered {
         let mut built = Self::new(&self.application, &self.installation, tree, files);
         for (key, digest) in &mut built.inputs {
             // A Job that only this build has runs on the release as a whole.
-            let of_release = self.shape.as_ref().filter(|_| key.kind == "Job");
+            let of_release = self
+                .shape
+                .as_ref()
+                .filter(|_| key.workload_kind().runs_once());
             if let Some(known) = self.inputs.get(key).or(of_release) {
                 digest.clone_from(known);
             }
@@ -313,14 +316,6 @@ impl Rendered {
             .iter()
             .any(|problem| problem.severity == Severity::Error)
     }
-}
-
-/// Whether an object runs pods of its own.
-pub(crate) fn is_workload(object: &Object) -> bool {
-    matches!(
-        (object.group(), object.kind()),
-        ("apps", "Deployment" | "StatefulSet" | "DaemonSet") | ("batch", "Job")
-    )
 }
 
 /// Whether an object is a Service that finds its pods by labels.

@@ -6,6 +6,7 @@
 use super::strain::{Scene, thresholds};
 use regraft_detect::killed_for_memory;
 use regraft_model::operation::{Incarnation, Task};
+use regraft_model::workload::Owns;
 use regraft_model::{Cause, Clue, Issue, Object, Ratio, Seconds, Signal, SignalClass, Timestamp};
 use regraft_signals::monitor::{Fullness, PodLook, Rise, Strain};
 
@@ -154,7 +155,8 @@ fn is_proven(scene: &Scene<'_>, full: &Fullness) -> bool {
 fn is_foreseeable(scene: &Scene<'_>, full: &Fullness) -> bool {
     let mut owners = scene.running().map(Object::controller);
     let first = owners.next();
-    let is_one_version = scene.key.kind == "Deployment" && owners.all(|it| Some(it) == first);
+    let is_one_version =
+        scene.key.workload_kind().owns == Owns::ReplicaSets && owners.all(|it| Some(it) == first);
     let stays_low = |(_, it): (&Object, &PodLook)| {
         let is_low = it
             .fullest

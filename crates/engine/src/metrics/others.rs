@@ -141,7 +141,7 @@ fn is_behind(
 
 /// Whether a Service selects the pods of a workload.
 pub(super) fn selects(service: &Object, workload: &Object) -> bool {
-    let labels = &workload.0["spec"]["template"]["metadata"]["labels"];
+    let labels = &workload.pod_template()["metadata"]["labels"];
     let selector = service.0["spec"]["selector"]
         .as_object()
         .filter(|it| !it.is_empty());

@@ -6,6 +6,7 @@ use crate::experiments::experiments;
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_diff::scale_targets;
 use regraft_model::plan::{Bound, Purpose, Scale, replicas_of};
+use regraft_model::workload::{Owns, Pods};
 use regraft_model::{Application, Incident, Object, ObjectKey, Seconds, SignalClass, Timestamp};
 use regraft_remedy::{Raised, is_unwanted, most, raised, unwanted_since};
 use regraft_signals::metrics::Learning;
@@ -59,8 +60,8 @@ pub(crate) fn workloads_of(
             None => workload(target, &git, observed, key),
         };
         // Each version of a Deployment has a ReplicaSet of its own, and its pods its name where that is not too long.
-        let version = match key.kind.as_str() {
-            "Deployment" if key.name.len() <= TOLD_APART => String::new(),
+        let version = match key.workload_kind().owns {
+            Owns::ReplicaSets if key.name.len() <= TOLD_APART => String::new(),
             _ => rendered.inputs[key].clone(),
         };
         let is_tested = observed.is_some_and(|it| it.load_test(target.now, key).is_some());
@@ -267,7 +268,7 @@ pub(crate) fn has_room(target: Target<'_>) -> bool {
 /// The workloads of an application that have metrics of their own.
 pub(crate) fn workloads(rendered: &Rendered) -> impl Iterator<Item = &ObjectKey> {
     let keys = rendered.inputs.keys();
-    keys.filter(|key| key.group == "apps")
+    keys.filter(|key| key.workload_kind().is_long_running())
 }
 
 /// What Git says of an application's pods, looked up once for all of its workloads.
@@ -300,13 +301,15 @@ impl<'a> DesiredReplicas<'a> {
             return false;
         };
         let replicas = |object: &Object| object.0.pointer("/spec/replicas").cloned();
-        key.kind == "Deployment"
+        let kind = key.workload_kind();
+        kind.is_healed
+            && kind.pods == Pods::Interchangeable
             && replicas(wanted).is_some()
             && replicas(wanted) == replicas(live)
             && !observed.scaled.contains(key)
             && !observed.are_scalers_unseen()
             && !self.scaled.contains(key)
-            && wanted.text("/spec/strategy/type") != "Recreate"
+            && !wanted.recreates_pods()
             && !wanted.claims_volumes()
     }
 }

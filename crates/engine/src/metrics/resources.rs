@@ -31,7 +31,7 @@ pub(super) fn signal(
     asked: Option<&Signal>,
     patience: Seconds,
 ) -> Option<Signal> {
-    let containers = scene.view.workload.list("/spec/template/spec/containers");
+    let containers = scene.view.workload.pod_list("containers");
     let ([container], true) = (
         containers,
         are_wanted(scene.rendered) && scene.strain.is_measured,
@@ -48,7 +48,7 @@ pub(super) fn signal(
     };
     let in_pod = scene.running().find_map(of_pod).unwrap_or_default();
     let has = |kind: &str, resource: &str| {
-        let whole_pod = &scene.view.workload.0["spec"]["template"]["spec"];
+        let whole_pod = scene.view.workload.pod_spec();
         let values = [container, &in_pod, whole_pod].map(|it| &it["resources"][kind][resource]);
         values.into_iter().find(|it| !it.is_null())
     };

@@ -153,7 +153,7 @@ fn verifies_memory(target: Target<'_>, workload: &ObjectKey) -> bool {
 /// Whether a workload is to have no pods: then it has no metrics either.
 fn is_off(target: Target<'_>, workload: &ObjectKey) -> bool {
     let live = target.observed.and_then(|it| it.live.get(workload));
-    live.is_some_and(|it| it.number("/spec/replicas") == Some(0))
+    live.is_some_and(|workload| workload.number(workload.workload_kind().replicas) == Some(0))
 }
 
 /// What can be said while nobody can tell what metrics say: the time, unless an incident waits for them.

@@ -184,20 +184,12 @@ fn covers(scene: &Scene<'_>, fleet: &Fleet, boundary: &Boundary, pod: &Object) -
 
 /// The name of a pod's workload.
 fn workload_of<'a>(scene: &Scene<'a>, pod: &'a Object) -> &'a str {
-    let Some((kind, name, _)) = pod.controller() else {
-        return pod.name();
-    };
-    let key = ObjectKey {
-        group: "apps".to_owned(),
-        kind: kind.to_owned(),
-        namespace: pod.namespace().to_owned(),
-        name: name.to_owned(),
-    };
-    let owner = scene.site.observed.live.get(&key);
-    let owner = owner
-        .filter(|_| kind == "ReplicaSet")
-        .and_then(Object::controller);
-    owner.map_or(name, |(_, name, _)| name)
+    let key = pod.replica_set().and_then(|_| pod.controller_key());
+    let replica_set = key.and_then(|key| scene.site.observed.live.get(&key));
+    let owner = replica_set
+        .and_then(Object::controller)
+        .or(pod.controller());
+    owner.map_or(pod.name(), |(_, name, _)| name)
 }
 
 /// Whether a person wrote the operation, or approved it. A timeout is no person.

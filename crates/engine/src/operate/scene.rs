@@ -50,7 +50,7 @@ impl<'a> Site<'a> {
         let kind = match (operation.task.node(), operation.task.object()) {
             (Some(_), _) => KindVersion::new("v1", "Node"),
             (_, Some(object)) => return self.unseen(KindVersion::of(object)),
-            _ => KindVersion::new("apps/v1", "Deployment"),
+            _ => operation.task.subject().workload_kind().kind_version(),
         };
         self.observed.hidden_pods().or_else(|| self.unseen(kind))
     }

@@ -7,6 +7,7 @@
 use super::scene::{Scene, Work, has_condition, is_terminating};
 use regraft_model::apply::Act;
 use regraft_model::operation::{Incarnation, RELEASED_FROM, TEMPLATE_LABEL, protection_of};
+use regraft_model::workload::REPLICA_SET;
 use regraft_model::{Object, ObjectKey};
 
 pub(super) fn work(scene: &Scene<'_>, workload: &ObjectKey, pod: &Incarnation) -> Work {
@@ -39,7 +40,7 @@ pub(super) fn work(scene: &Scene<'_>, workload: &ObjectKey, pod: &Incarnation) -
     let ready = i64::try_from(pods.iter().filter(serves).count()).unwrap_or(i64::MAX);
     // This figure respects `minReadySeconds`, but may still count the released pod.
     let available = deployment.number("/status/availableReplicas").unwrap_or(0);
-    match ready.min(available) >= deployment.number("/spec/replicas").unwrap_or(1) {
+    match ready.min(available) >= deployment.desired_pods() {
         true => Work::Going(
             vec![Act::Evict(pod.clone())],
             format!("the successor is ready; regraft evicts pod {name}"),
@@ -53,8 +54,7 @@ pub(super) fn work(scene: &Scene<'_>, workload: &ObjectKey, pod: &Incarnation) -
 
 /// Why a Deployment must not run one pod more than it asks for.
 fn no_surge(deployment: &Object) -> Option<&'static str> {
-    let surge = &deployment.0["spec"]["strategy"]["rollingUpdate"]["maxSurge"];
-    if deployment.text("/spec/strategy/type") == "Recreate" || *surge == 0 || *surge == "0%" {
+    if !deployment.can_surge() {
         return Some("its strategy allows no extra pod");
     }
     deployment
@@ -73,11 +73,8 @@ pub(super) fn undoing(scene: &Scene<'_>, workload: &ObjectKey, pod: &Incarnation
     let observed = scene.site.observed;
     let template = released(scene, pod).and_then(|it| it.annotation(RELEASED_FROM));
     let is_orphan = template.is_some_and(|template| {
-        let replica_set = ObjectKey {
-            kind: "ReplicaSet".to_owned(),
-            name: format!("{}-{template}", workload.name),
-            ..workload.clone()
-        };
+        let name = format!("{}-{template}", workload.name);
+        let replica_set = REPLICA_SET.key(&workload.namespace, &name);
         observed.hidden_pods().is_none() && !observed.live.contains_key(&replica_set)
     });
     match is_orphan {

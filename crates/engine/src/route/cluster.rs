@@ -1,7 +1,7 @@
 //! Routes the events of clusters, and queues the targets that they affect.
 
 use crate::cache::Affected;
-use crate::fleet::is_workload;
+
 use crate::{Engine, planted};
 use regraft_model::apply::{ApplyOutcome, ClusterEvent, Written};
 use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
@@ -90,7 +90,7 @@ impl Engine {
             return;
         };
         for (object, written) in &outcome.objects {
-            if *written == Written::Written && is_workload(object) {
+            if *written == Written::Written && object.workload_kind().is_healed {
                 parts.assess.forget(&object.key());
             }
         }

@@ -36,7 +36,7 @@ pub(crate) fn cpu_limit(case: &Case<'_>, signal: &Signal) -> Need {
     let [container] = names[..] else {
         return Err(unknown());
     };
-    let field = resource(found, container, "limits.cpu");
+    let field = resource(&found, container, "limits.cpu");
     let from = field.value_in(&found.0).cloned().unwrap_or_default();
     let now = quantity::of(&from).ok_or_else(unknown)?;
     let (incidents, policy) = (case.incidents.iter().copied(), &case.application.policy);
@@ -73,7 +73,7 @@ pub(crate) fn resources(case: &Case<'_>, signal: &Signal) -> Need {
     let changes = wanted.map(|(path, value)| {
         change(
             &found,
-            resource(found, &signal.container, path),
+            resource(&found, &signal.container, path),
             value.as_str().into(),
         )
     });

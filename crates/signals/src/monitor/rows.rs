@@ -3,6 +3,7 @@
 use regraft_model::ObjectKey;
 use regraft_model::measure::{Metric, Series};
 use regraft_model::time::Timestamp;
+use regraft_model::workload::Owns;
 use std::collections::BTreeMap;
 
 /// The letters and digits in the names that a Deployment gives its ReplicaSets.
@@ -92,9 +93,9 @@ pub(super) fn by_workload<'a, 's, M>(
     workloads: impl Iterator<Item = &'a ObjectKey>,
 ) -> BTreeMap<&'a ObjectKey, Vec<&'s Series<M>>> {
     let owners: BTreeMap<(&str, &str, bool), &ObjectKey> = workloads
-        .filter(|key| key.group == "apps")
+        .filter(|key| key.workload_kind().is_long_running())
         .map(|key| {
-            let has_replica_sets = key.kind == "Deployment";
+            let has_replica_sets = key.workload_kind().owns == Owns::ReplicaSets;
             let name = (key.namespace.as_str(), key.name.as_str(), has_replica_sets);
             (name, key)
         })

@@ -4,6 +4,7 @@
 
 use super::{Affected, ObservedCluster};
 use regraft_model::apply::{ClusterEvent, KindVersion};
+use regraft_model::workload::{DAEMON_SET, KINDS, WorkloadKind};
 use regraft_model::{Object, ObjectKey};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -133,28 +134,24 @@ impl ObservedCluster {
     fn named_by(&self, object: &Object) -> Affected {
         let owner = |key: &ObjectKey| self.live.get(key).map(|it| self.owner_of(it));
         let namespace = object.namespace();
-        if matches!(
-            object.kind(),
-            "NodePool" | "DaemonSet" | "Event" | "ConfigMap"
-        ) {
+        if ["NodePool", DAEMON_SET.kind, "Event", "ConfigMap"].contains(&object.kind()) {
             return self.keeper();
         }
         if let Some(named) = REFERENCES.iter().find_map(|it| object.0.pointer(it)) {
             let kind = named["kind"].as_str().unwrap_or_default();
-            let group = match kind {
-                "Pod" => "",
-                "Job" | "CronJob" => "batch",
-                _ => "apps",
-            };
-            let key = ObjectKey {
-                name: named["name"].as_str().unwrap_or_default().to_owned(),
-                ..first(group, kind, namespace)
+            let name = named["name"].as_str().unwrap_or_default();
+            let key = match WorkloadKind::find(kind) {
+                Some(workload) => workload.key(namespace, name),
+                None if kind == "Pod" => ObjectKey {
+                    name: name.to_owned(),
+                    ..first("", kind, namespace)
+                },
+                None => return Affected::nothing(),
             };
             return owner(&key).unwrap_or_else(Affected::nothing);
         }
-        let workloads = ["Deployment", "StatefulSet", "DaemonSet"].into_iter();
-        let workloads =
-            workloads.flat_map(|kind| self.live.keys_like(first("apps", kind, namespace)));
+        let kinds = KINDS.iter().filter(|kind| kind.is_healed_service());
+        let workloads = kinds.flat_map(|kind| self.live.keys_like(kind.key(namespace, "")));
         workloads
             .filter_map(owner)
             .fold(Affected::nothing(), Affected::and)

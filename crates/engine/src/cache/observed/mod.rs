@@ -20,6 +20,7 @@ use regraft_detect::{Census, WorkloadView};
 use regraft_diff::{scale_target, scale_targets};
 use regraft_model::apply::{ClusterEvent, Inventory, KindScope, KindVersion};
 use regraft_model::object::APPLICATION_LABEL;
+use regraft_model::workload::REPLICA_SET;
 use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -189,8 +190,7 @@ impl ObservedCluster {
 
     /// Why nobody can say how workloads are: their pods are not known as they are now.
     pub(crate) fn hidden_pods(&self) -> Option<Hidden> {
-        let of_workloads = [("v1", "Pod"), ("apps/v1", "ReplicaSet")];
-        let kinds = of_workloads.map(|(version, kind)| KindVersion::new(version, kind));
+        let kinds = [KindVersion::new("v1", "Pod"), REPLICA_SET.kind_version()];
         self.hidden(&BTreeSet::from(kinds))
     }
 
@@ -269,7 +269,7 @@ impl ObservedCluster {
         let children = self.children_of(workload);
         let (replica_sets, mut pods): (Vec<_>, Vec<_>) = children
             .into_iter()
-            .partition(|object| object.kind() == "ReplicaSet");
+            .partition(|object| object.kind() == REPLICA_SET.kind);
         for replica_set in &replica_sets {
             pods.extend(self.children_of(replica_set));
         }
@@ -347,21 +347,7 @@ impl ObservedCluster {
             if let Some(name) = current.label(APPLICATION_LABEL) {
                 return Affected::Applications(BTreeSet::from([name.into()]));
             }
-            let Some((kind, name, _)) = current.controller() else {
-                return Affected::nothing();
-            };
-            let group = if matches!(kind, "Job" | "CronJob") {
-                "batch"
-            } else {
-                "apps"
-            };
-            let key = ObjectKey {
-                group: group.to_owned(),
-                kind: kind.to_owned(),
-                namespace: object.namespace().to_owned(),
-                name: name.to_owned(),
-            };
-            match self.live.get(&key) {
+            match current.controller_key().and_then(|key| self.live.get(&key)) {
                 Some(owner) => current = owner,
                 None => return Affected::nothing(),
             }

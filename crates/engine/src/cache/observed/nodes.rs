@@ -4,6 +4,7 @@ use super::{Affected, ObservedCluster};
 use regraft_detect::claims::kured_lock;
 use regraft_detect::nodes::{Depth, News};
 use regraft_model::apply::KindVersion;
+use regraft_model::workload::DAEMON_SET;
 use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::collections::BTreeSet;
 
@@ -58,7 +59,7 @@ impl ObservedCluster {
     /// The nodes for which Kured holds its lock.
     pub(crate) fn rebooting(&self) -> Vec<String> {
         self.foreign
-            .last_known("apps", "DaemonSet", None)
+            .last_known(DAEMON_SET.group, DAEMON_SET.kind, None)
             .flat_map(kured_lock)
             .collect()
     }

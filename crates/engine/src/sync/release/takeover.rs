@@ -12,6 +12,7 @@ use regraft_model::order::Occasion;
 use regraft_model::release::{
     ChartContext, Inspection, Predecessor, PredecessorQuery, Release, ReleaseValues,
 };
+use regraft_model::workload::WorkloadKind;
 use regraft_model::{Object, Seconds, SourceTree, Timestamp};
 use serde_json::json;
 use std::sync::Arc;
@@ -31,7 +32,8 @@ pub(super) fn predecessor_query(target: Target<'_>, base: &Rendered) -> Predeces
     let has_workload = objects.iter().any(is_lasting_workload);
     // A generated password differs from the live one, and a Job may be gone.
     let compared = objects.iter();
-    let compared = compared.filter(|it| !is_hook(it) && !matches!(it.kind(), "Secret" | "Job"));
+    let may_differ = |kind| kind == "Secret" || WorkloadKind::named(kind).runs_once();
+    let compared = compared.filter(|object| !is_hook(object) && !may_differ(object.kind()));
     let (witnesses, others): (Vec<&Object>, Vec<&Object>) =
         compared.partition(|it| is_witness(it, has_workload));
     let entry = |object: &&Object| (object.key(), object.api_version().to_owned());
@@ -88,7 +90,8 @@ fn is_witness(object: &Object, has_workload: bool) -> bool {
 }
 
 fn is_lasting_workload(object: &Object) -> bool {
-    (object.group() == "apps" || object.kind() == "CronJob") && !is_hook(object)
+    let is_scheduled = WorkloadKind::named(object.kind()).is_scheduled();
+    (object.workload_kind().is_long_running() || is_scheduled) && !is_hook(object)
 }
 
 /// The release that an inspection found, without its objects.
