@@ -15,15 +15,13 @@ mod agent;
 mod builds;
 mod cli;
 mod client;
-mod clock;
-mod config;
-mod failure;
-mod keys;
 mod log;
 mod reload;
 mod serve;
 mod signals;
 
+use regraft_config as config;
+use regraft_process::{clock, failure};
 use std::process::ExitCode;
 
 /// Parsed JSON is many small allocations, and other threads free them. That took a fifth of a member's time with glibc.

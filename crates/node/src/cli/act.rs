@@ -1,5 +1,6 @@
 //! Commands that change something: each is one command in the replicated log, under the caller's name.
 
+use super::status::failure_of;
 use super::{Exit, Failure, complete, print, read};
 use crate::client::Client;
 use clap::{ArgGroup, Args};
@@ -235,9 +236,7 @@ pub(super) fn told(answer: Answer) -> Result<(), Failure> {
 
 /// Prints what was accepted.
 pub(super) fn accepted(answer: Answer) -> Result<wire::Accepted, Failure> {
-    let accepted = answer
-        .map_err(|status| Failure::of_status(&status))?
-        .into_inner();
+    let accepted = answer.map_err(|status| failure_of(&status))?.into_inner();
     print(&format!("{}\n", accepted.message))?;
     Ok(accepted)
 }

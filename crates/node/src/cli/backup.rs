@@ -4,6 +4,7 @@
 //! member --parts--> FILE.partial --every checksum and the end--> synced --> FILE
 //! ```
 
+use super::status::failure_of;
 use super::{Exit, Failure, Format, complain, connection, output, print};
 use crate::client::Client;
 use crate::clock;
@@ -165,9 +166,7 @@ async fn stream(mut client: Client, args: &BackupArgs) -> Result<(), Failure> {
 
 async fn ask(client: &mut Client) -> Result<tonic::Streaming<wire::BackupPart>, Failure> {
     let answer = client.backup(wire::BackupRequest {}).await;
-    Ok(answer
-        .map_err(|status| Failure::of_status(&status))?
-        .into_inner())
+    Ok(answer.map_err(|status| failure_of(&status))?.into_inner())
 }
 
 /// Writes the parts into `out`, and checks them on the way.
@@ -212,7 +211,7 @@ async fn receive(
                 "ask again, or ask another member",
             ));
         };
-        let Some(part) = part.map_err(|status| Failure::of_status(&status))? else {
+        let Some(part) = part.map_err(|status| failure_of(&status))? else {
             return Ok(());
         };
         progress.add(part.data.len());

@@ -43,6 +43,7 @@ mod report;
 mod restore;
 mod services;
 mod sources;
+mod status;
 mod story;
 mod sync;
 mod table;

@@ -4,6 +4,7 @@ use super::chain::VerifyArgs;
 use super::kind::{Kind, target};
 use super::listing::{self, Look};
 use super::services;
+use super::status::failure_of;
 use super::table::Width;
 use super::{Exit, Failure, Format, Freshness, complain, output, overview, print};
 use crate::client::Client;
@@ -291,9 +292,7 @@ pub(super) fn consistency(freshness: Freshness) -> i32 {
 pub(super) fn document(
     answer: Result<tonic::Response<wire::Document>, tonic::Status>,
 ) -> Result<Value, Failure> {
-    let answer = answer
-        .map_err(|status| Failure::of_status(&status))?
-        .into_inner();
+    let answer = answer.map_err(|status| failure_of(&status))?.into_inner();
     serde_json::from_slice(&answer.json).map_err(|error| misread(&error))
 }
 

@@ -2,6 +2,7 @@
 
 use super::report::{Report, Verdict};
 use crate::cli::kind::Kind;
+use crate::cli::status::failure_of;
 use crate::cli::{Exit, Failure, Freshness, complain, read};
 use crate::client::Client;
 use crate::clock;
@@ -70,10 +71,7 @@ async fn fetch_now(client: &mut Client, application: &ApplicationName) -> Result
         application: application.to_string(),
     };
     let answer = client.sync(request).await;
-    Ok(answer
-        .map_err(|it| Failure::of_status(&it))?
-        .into_inner()
-        .index)
+    Ok(answer.map_err(|it| failure_of(&it))?.into_inner().index)
 }
 
 /// Waits until every cluster has applied the clean-up.

@@ -1,0 +1,256 @@
+//! The Alertmanagers whose alerts and silences a member reads.
+
+use super::check::Check;
+use regraft_engine::alerts::{Coverage, WhenUnreachable};
+use regraft_model::id::ClusterName;
+use regraft_model::time::Seconds;
+use regraft_render::reference::{Field, field};
+use regraft_repo::SecretSource;
+use secrecy::SecretString;
+use serde::Deserialize;
+use serde_saphyr::Spanned;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use url::Url;
+
+const EXAMPLE_URL: &str = "http://alertmanager.monitoring:9093";
+const CLUSTER_LABEL_DEFAULT: &str = "cluster";
+const INTERVAL_DEFAULT: Seconds = Seconds(10);
+/// With a longer interval, a repair would often be over before its silence is known.
+const INTERVALS: RangeInclusive<Seconds> = Seconds(1)..=Seconds(300);
+/// An answer is trusted for three intervals, and for this long in which the next one may be under way.
+const FRESH_INTERVALS: u64 = 3;
+const FRESH_SLACK: Seconds = Seconds(10);
+/// Each has a thread of its own.
+const ALERTMANAGERS_MAX: usize = 64;
+/// Instances of one group; a poll tries one after the other.
+const URLS_MAX: usize = 8;
+
+/// For the reference.
+#[rustfmt::skip]
+pub(super) const FIELDS: &[Field] = &[
+    field("name", "name", "", "main", "the name in messages and metrics"),
+    field("urls", "list of URLs", "", "['http://alertmanager.monitoring:9093']", "instances that share their silences, without `/api/v2`; the answer of one is enough"),
+    field("clusters", "list of names", "all", "[east]", "the Cluster objects that its alerts and silences are about"),
+    field("clusterLabel", "text", "cluster", "k8s_cluster", "the label that names a cluster"),
+    field("clusterValues", "map", "none", "{east: prod-east-1}", "that label's value, for each Cluster whose name it is not"),
+    field("interval", "duration", "10s", "30s", "time between two polls, from 1s to 5m"),
+    field("whenUnreachable", "wait or repair", "wait", "repair", "what repairs do while its silences are not known"),
+    field("username", "text", "none", "regraft", "user name"),
+    field("passwordFile", "file", "none", "alertmanager.password", "file with the password"),
+    field("passwordEnv", "variable", "none", "ALERTMANAGER_PASSWORD", "environment variable with the password"),
+    field("tokenFile", "file", "none", "alertmanager.token", "file with a bearer token; regraft reads it for each poll"),
+    field("tokenEnv", "variable", "none", "ALERTMANAGER_TOKEN", "environment variable with a bearer token"),
+    field("headers", "map", "none", "{X-Scope-OrgID: east}", "headers to add to each request"),
+    field("caFile", "file", "those of the machine", "ca.pem", "authorities that may sign its certificate"),
+];
+
+/// One of `alertmanagers`, as it is written.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Written {
+    name: Spanned<String>,
+    urls: Vec<Spanned<String>>,
+    clusters: Option<Vec<Spanned<String>>>,
+    cluster_label: Option<Spanned<String>>,
+    #[serde(default)]
+    cluster_values: BTreeMap<String, Spanned<String>>,
+    interval: Option<Spanned<Seconds>>,
+    #[serde(default)]
+    when_unreachable: WhenUnreachable,
+    username: Option<String>,
+    password_file: Option<Spanned<String>>,
+    password_env: Option<Spanned<String>>,
+    token_file: Option<Spanned<String>>,
+    token_env: Option<Spanned<String>>,
+    #[serde(default)]
+    headers: BTreeMap<String, String>,
+    ca_file: Option<Spanned<String>>,
+}
+
+/// A valid one.
+#[derive(Clone, Debug)]
+pub struct AlertmanagerAccess {
+    /// Its name in evidence and metrics.
+    pub name: String,
+    /// At least one.
+    pub urls: Vec<Url>,
+    /// The time between two polls.
+    pub interval: Seconds,
+    /// The clusters that it covers, and the meaning of its labels.
+    pub coverage: Coverage,
+    /// A user name, and its password.
+    pub user: Option<(String, SecretSource)>,
+    /// A bearer token.
+    pub token: Option<SecretSource>,
+    /// Further headers of each request.
+    pub headers: BTreeMap<String, SecretString>,
+    /// Authorities that alone may sign its certificate.
+    pub authority: Option<PathBuf>,
+}
+
+impl Check<'_> {
+    pub(super) fn alertmanagers(&mut self, all: &[Written]) -> Vec<AlertmanagerAccess> {
+        if let Some(extra) = all.get(ALERTMANAGERS_MAX) {
+            let message = format!("a member reads at most {ALERTMANAGERS_MAX} Alertmanagers");
+            let action = "list the instances of one group under its `urls`";
+            self.wrong(&extra.name, "TooMany", message, action);
+        }
+        let mut names = BTreeMap::new();
+        let check = |written: &Written| {
+            self.name("group of Alertmanagers", &written.name);
+            self.unique(&mut names, &written.name, "alertmanagers");
+            self.alertmanager(written)
+        };
+        all.iter().map(check).collect()
+    }
+
+    fn alertmanager(&mut self, written: &Written) -> AlertmanagerAccess {
+        let (file, env) = (&written.password_file, &written.password_env);
+        let password = self.secret("password", file.as_ref(), env.as_ref());
+        let (file, env) = (&written.token_file, &written.token_env);
+        let token = self.secret("token", file.as_ref(), env.as_ref());
+        let name = &written.name;
+        if password.is_some() != written.username.is_some()
+            || (password.is_some() && token.is_some())
+        {
+            let message = format!(
+                "the credentials of `{}` are incomplete, or there are two kinds",
+                name.value
+            );
+            let action = "give `username` with `passwordFile`, or `tokenFile` alone";
+            self.wrong(name, "Ambiguous", message, action);
+        }
+        let interval = written.interval.as_ref();
+        if let Some(wrong) = interval.filter(|it| !INTERVALS.contains(&it.value)) {
+            let action = format!("write {} to {}", INTERVALS.start(), INTERVALS.end());
+            self.wrong(wrong, "OutOfRange", "the interval is out of range", action);
+        }
+        let interval = interval.map_or(INTERVAL_DEFAULT, |it| it.value);
+        let headers = written.headers.iter();
+        let authority = written.ca_file.as_ref();
+        AlertmanagerAccess {
+            name: name.value.clone(),
+            urls: self.alertmanager_urls(written),
+            interval,
+            coverage: self.alertmanager_coverage(written, interval.min(*INTERVALS.end())),
+            user: written.username.clone().zip(password),
+            token,
+            headers: headers
+                .map(|(name, value)| (name.clone(), value.as_str().into()))
+                .collect(),
+            authority: authority.map(|it| self.file("authority's certificate", it)),
+        }
+    }
+
+    fn alertmanager_urls(&mut self, written: &Written) -> Vec<Url> {
+        if !(1..=URLS_MAX).contains(&written.urls.len()) {
+            let message = format!("`{}` needs 1 to {URLS_MAX} URLs", written.name.value);
+            let action = format!("write `urls: [{EXAMPLE_URL}]`");
+            self.wrong(&written.name, "OutOfRange", message, action);
+        }
+        let check = |text: &Spanned<String>| {
+            let url = self.url(text, EXAMPLE_URL)?;
+            if url.path().contains("/api/v2") {
+                let (message, action) = ("regraft adds `/api/v2` itself", "end the URL before it");
+                self.wrong(text, "BadUrl", message, action);
+            }
+            Some(url)
+        };
+        written.urls.iter().filter_map(check).collect()
+    }
+
+    fn alertmanager_coverage(&mut self, written: &Written, interval: Seconds) -> Coverage {
+        if written.clusters.as_ref().is_some_and(Vec::is_empty) {
+            let message = format!("`{}` speaks for no cluster", written.name.value);
+            let action = "name clusters, or leave `clusters` out to mean all";
+            self.wrong(&written.name, "MissingField", message, action);
+        }
+        let clusters = written.clusters.iter().flatten();
+        clusters.clone().for_each(|it| self.name("cluster", it));
+        let label = written.cluster_label.as_ref();
+        let texts = label.into_iter().chain(written.cluster_values.values());
+        for empty in texts.filter(|it| it.value.trim().is_empty()) {
+            let action = "write it as your alerts have it, or leave it out";
+            self.wrong(empty, "BadName", "no alert has an empty label", action);
+        }
+        let values = written.cluster_values.iter();
+        let values = values.map(|(name, it)| (ClusterName::from(name.as_str()), it.value.clone()));
+        Coverage {
+            clusters: clusters.map(|it| it.value.as_str().into()).collect(),
+            cluster_label: label
+                .map_or(CLUSTER_LABEL_DEFAULT, |it| &it.value)
+                .to_owned(),
+            cluster_values: values.collect(),
+            when_unreachable: written.when_unreachable,
+            fresh_for: Seconds(interval.0 * FRESH_INTERVALS + FRESH_SLACK.0),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Purpose, read};
+
+    fn check(alertmanagers: &str) -> Result<Vec<AlertmanagerAccess>, String> {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("regraft.yaml");
+        let text = format!(
+            "member: {{id: 1}}\ncluster: home\ndataDir: data\nalertmanagers: [{alertmanagers}]\n"
+        );
+        std::fs::write(&file, text).unwrap();
+        let read = read(&file, Purpose::Ask).map(|it| it.alertmanagers);
+        read.map_err(|problems| {
+            assert_eq!(problems[0].location.line, 4, "{problems:?}");
+            format!("{}; {}", problems[0].message, problems[0].action)
+        })
+    }
+
+    #[test]
+    fn a_name_and_a_url_are_enough_and_repairs_then_wait_for_it() {
+        let read = check("{name: main, urls: ['http://127.0.0.1:9093']}").unwrap();
+        let coverage = &read[0].coverage;
+        assert_eq!(coverage.when_unreachable, WhenUnreachable::Wait);
+        assert_eq!(
+            (read[0].interval, coverage.fresh_for),
+            (Seconds(10), Seconds(40))
+        );
+        assert!(coverage.clusters.is_empty() && coverage.cluster_label == "cluster");
+    }
+
+    #[test]
+    fn each_mistake_is_named_with_its_line() {
+        let with = |more: &str| format!("{{name: main, urls: ['http://127.0.0.1:9093'], {more}}}");
+        for (written, expected) in [
+            ("{name: main, urls: []}".to_owned(), "needs 1 to 8 URLs"),
+            (
+                "{name: main, urls: ['127.0.0.1:9093']}".to_owned(),
+                "cannot use this URL",
+            ),
+            (
+                "{name: main, urls: ['http://ada:hunter2@127.0.0.1']}".to_owned(),
+                "without a user",
+            ),
+            (
+                "{name: main, urls: ['http://127.0.0.1/api/v2/']}".to_owned(),
+                "adds `/api/v2` itself",
+            ),
+            (format!("{0}, {0}", with("")), "twice"),
+            (with("interval: 0s"), "write 1s to 5m"),
+            (with("interval: 1h"), "write 1s to 5m"),
+            (with("clusters: []"), "speaks for no cluster"),
+            (with("clusters: [EU]"), "is no name for a cluster"),
+            (with("clusterLabel: ''"), "empty label"),
+            (with("username: ada"), "incomplete"),
+            (with("whenUnreachable: ignore"), "repair"),
+        ] {
+            let told = check(&written).unwrap_err();
+            assert!(
+                told.contains(expected) && !told.contains("hunter2"),
+                "{written}: {told}"
+            );
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! `clusters`: how the member reaches each cluster.
+
+use super::check::Check;
+use super::schema;
+use regraft_cluster::KubeconfigSource;
+use regraft_model::id::ClusterName;
+use serde_saphyr::Spanned;
+use std::collections::BTreeMap;
+
+/// One cluster, by the name that `Cluster` objects give.
+#[derive(Clone, Debug)]
+pub struct ClusterAccess {
+    /// The name of these credentials.
+    pub name: ClusterName,
+    /// How the member connects.
+    pub way: Way,
+    /// Whether regraft shows its applications and incidents there.
+    pub mirror: bool,
+}
+
+/// The way to a cluster.
+#[derive(Clone, Debug)]
+pub enum Way {
+    /// Directly, with these credentials.
+    Kubeconfig(KubeconfigSource),
+    /// Through the agent of the same name, which may see only this namespace if one is given.
+    Agent(Option<String>),
+}
+
+impl ClusterAccess {
+    /// None if its agent dials in.
+    pub fn kubeconfig(&self) -> Option<&KubeconfigSource> {
+        match &self.way {
+            Way::Kubeconfig(source) => Some(source),
+            Way::Agent(_) => None,
+        }
+    }
+}
+
+impl Check<'_> {
+    pub(super) fn clusters(
+        &mut self,
+        clusters: Vec<schema::Cluster>,
+        listen: &schema::Listen,
+    ) -> Vec<ClusterAccess> {
+        let mut names = BTreeMap::new();
+        let access = |cluster: schema::Cluster| {
+            self.name("cluster", &cluster.name);
+            self.unique(&mut names, &cluster.name, "clusters");
+            if let Some(namespace) = &cluster.namespace {
+                self.name("namespace", namespace);
+            }
+            let name = cluster.name.value.as_str().into();
+            let mirror = cluster.mirror;
+            let way = self.way(cluster, listen)?;
+            Some(ClusterAccess { name, way, mirror })
+        };
+        clusters.into_iter().filter_map(access).collect()
+    }
+
+    /// A kubeconfig that exists and names a server.
+    pub(super) fn kubeconfig(
+        &mut self,
+        file: &Spanned<String>,
+        context: Option<String>,
+        namespace: Option<String>,
+    ) -> KubeconfigSource {
+        let before = self.problems();
+        let source = KubeconfigSource {
+            path: self.file("kubeconfig", file),
+            context,
+            namespace,
+        };
+        // A file that cannot be read is reported already.
+        if self.looks_at_machine()
+            && self.problems() == before
+            && let Err(error) = source.server()
+        {
+            let action = "correct it (`kubectl config view --kubeconfig FILE` shows it), or name another `context`";
+            self.wrong(file, "BadKubeconfig", error.to_string(), action);
+        }
+        source
+    }
+
+    fn way(&mut self, cluster: schema::Cluster, listen: &schema::Listen) -> Option<Way> {
+        let namespace = cluster.namespace.map(|it| it.value);
+        let (reason, message, action) = match (&cluster.kubeconfig, cluster.agent) {
+            (Some(file), false) => {
+                let source = self.kubeconfig(file, cluster.context, namespace);
+                return Some(Way::Kubeconfig(source));
+            }
+            (None, false) => (
+                "MissingField",
+                "the cluster has no `kubeconfig`",
+                "name one, or write `agent: true` for a cluster that dials in",
+            ),
+            (None, true) if listen.agents.is_none() => (
+                "MissingField",
+                "the cluster's agent cannot dial in: `listen.agents` is missing",
+                "add `agents: \"0.0.0.0:7601\"` under `listen`",
+            ),
+            (None, true) if cluster.context.is_none() => return Some(Way::Agent(namespace)),
+            (_, true) => (
+                "Conflict",
+                "an agent uses its own credentials",
+                "remove `kubeconfig` and `context`, or `agent`",
+            ),
+        };
+        self.wrong(&cluster.name, reason, message, action);
+        None
+    }
+}

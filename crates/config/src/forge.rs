@@ -1,0 +1,393 @@
+//! The forge of a repository: pull requests, commit statuses and dry-run comments.
+
+use super::check::Check;
+use super::parse::location;
+use super::reference::Part;
+use super::{Repository, schema};
+use regraft_forge::owners::{Owner, REVIEWERS_MAX};
+use regraft_forge::{Kind, Project};
+use regraft_model::problem::{Problem, Severity};
+use regraft_outbound::{Client, is_loopback};
+use regraft_process::failure;
+use regraft_render::reference::field;
+use regraft_repo::{CredentialsSource, SecretSource};
+use serde::Deserialize;
+use serde_saphyr::Spanned;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Labels of a pull request.
+const LABELS_MAX: usize = 10;
+/// The longest name that every forge takes for a label.
+const LABEL_CHARS_MAX: usize = 50;
+/// Time for one call. A forge runs Git before it answers a new pull request.
+const CALL_BOUND: Duration = Duration::from_secs(20);
+/// Largest answer: a page of 50 pull requests with the longest descriptions.
+const ANSWER_BYTES_MAX: u64 = 16 * 1024 * 1024;
+
+pub(super) const FORGE: Part = Part {
+    place: "repositories[].forge",
+    does: "regraft opens [pull requests](../integrate/forges.md) for its proposals there, and sets commit statuses.",
+    fields: &[
+        field(
+            "kind",
+            "text",
+            "",
+            "github",
+            "`github`, `gitlab`, `gitea` or `forgejo`",
+        ),
+        field(
+            "url",
+            "URL",
+            "from the repository's URL",
+            "https://git.example.com/api/v1",
+            "root of the API",
+        ),
+        field(
+            "project",
+            "text",
+            "from the repository's URL",
+            "acme/fleet",
+            "owner and name; on GitLab with its subgroups",
+        ),
+        field(
+            "tokenFile",
+            "file",
+            "the repository's token or password",
+            "forge-token",
+            "file with the token",
+        ),
+        field(
+            "tokenEnv",
+            "name",
+            "none",
+            "FORGE_TOKEN",
+            "environment variable with the token",
+        ),
+        field(
+            "caFile",
+            "file",
+            "the repository's",
+            "forge-ca.pem",
+            "authorities that alone may sign the API's certificate",
+        ),
+        field(
+            "labels",
+            "list of texts",
+            "[regraft]",
+            "[regraft, urgent]",
+            "labels of each pull request",
+        ),
+        field(
+            "reviewers",
+            "list of names",
+            "none",
+            "[alice, acme/sre]",
+            "users and teams that review each proposal",
+        ),
+        field(
+            "codeOwners",
+            "true or false",
+            "true",
+            "false",
+            "whether the owners of the edited files review it, too",
+        ),
+        field(
+            "commitStatus",
+            "true or false",
+            "true",
+            "false",
+            "whether commits show how their applications do",
+        ),
+        field(
+            "dryRunComments",
+            "true or false",
+            "false",
+            "true",
+            "whether regraft comments on people's pull requests that would break",
+        ),
+    ],
+};
+
+/// `repositories[].forge`, as it is written.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct Written {
+    kind: Spanned<Kind>,
+    url: Option<Spanned<String>>,
+    project: Option<Spanned<String>>,
+    token_file: Option<Spanned<String>>,
+    token_env: Option<Spanned<String>>,
+    ca_file: Option<Spanned<String>>,
+    labels: Option<Vec<Spanned<String>>>,
+    reviewers: Option<Vec<Spanned<String>>>,
+    code_owners: Option<bool>,
+    commit_status: Option<bool>,
+    dry_run_comments: Option<bool>,
+}
+
+/// The valid settings of a forge.
+#[derive(Clone, Debug)]
+pub struct Forge {
+    /// The repository, as the forge names it.
+    pub project: Project,
+    token: SecretSource,
+    ca: Option<PathBuf>,
+    /// Labels for regraft's pull requests.
+    pub labels: Vec<String>,
+    /// People and teams who review regraft's pull requests.
+    pub reviewers: Vec<Owner>,
+    /// Whether the code owners of the changed files review them too.
+    pub code_owners: bool,
+    /// Whether regraft reports the rollout of each commit as a status.
+    pub commit_status: bool,
+    /// Whether regraft comments on people's pull requests with a dry run.
+    pub dry_run_comments: bool,
+}
+
+impl Forge {
+    /// A client that reads the token again for each call.
+    pub fn client(&self) -> regraft_forge::Forge {
+        let client = Client {
+            ca: self.ca.clone(),
+            timeout: CALL_BOUND,
+            limit_bytes: ANSWER_BYTES_MAX,
+        };
+        let source = self.token.clone();
+        let token = move || source.load().map_err(|error| failure::chain(&error));
+        regraft_forge::Forge::new(self.project.clone(), client, Box::new(token))
+    }
+}
+
+impl Check<'_> {
+    pub(super) fn forge(&mut self, given: &schema::Repository, read: &Repository) -> Option<Forge> {
+        let written = given.forge.as_ref()?;
+        let (labels, reviewers) = (self.forge_labels(written), self.forge_reviewers(written));
+        let project = self.forge_project(written, &read.url)?;
+        let is_same_server = project.is_served_by(&read.url);
+        let ca = match &written.ca_file {
+            Some(file) => Some(self.file("authority's certificate", file)),
+            None => read.ca.clone().filter(|_| is_same_server),
+        };
+        let shared = match &read.credentials {
+            CredentialsSource::Basic {
+                password: secret, ..
+            }
+            | CredentialsSource::Bearer { token: secret } => Some(secret),
+            CredentialsSource::None | CredentialsSource::Ssh { .. } => None,
+        };
+        let token = self.forge_token(written, shared.filter(|_| is_same_server))?;
+        if project.api.scheme() == "http" && !is_loopback(&project.api) {
+            self.warnings.push(Problem {
+                location: location(self.file, &written.kind.referenced),
+                severity: Severity::Warning,
+                reason: "NoTls".to_owned(),
+                message: "regraft sends the forge's token without TLS".to_owned(),
+                action: "set `forge.url` to an `https://` address".to_owned(),
+            });
+        }
+        Some(Forge {
+            project,
+            token,
+            ca,
+            labels,
+            reviewers,
+            code_owners: written.code_owners.unwrap_or(true),
+            commit_status: written.commit_status.unwrap_or(true),
+            dry_run_comments: written.dry_run_comments.unwrap_or(false),
+        })
+    }
+
+    fn forge_project(&mut self, written: &Written, remote: &str) -> Option<Project> {
+        let kind = written.kind.value;
+        let api = match &written.url {
+            Some(url) => Some(self.url(url, "https://git.example.com/api/v1")?),
+            None => None,
+        };
+        let derived = Project::of_remote(kind, remote, api.as_ref());
+        let api = api.or(derived.as_ref().map(|it| it.api.clone()));
+        let path = written.project.as_ref().map(|it| it.value.clone());
+        let (Some(api), Some(path)) = (api, path.or(derived.map(|it| it.path))) else {
+            let message = "the repository's URL names no forge";
+            self.wrong(
+                &written.kind,
+                "MissingField",
+                message,
+                "set `forge.url` and `forge.project`",
+            );
+            return None;
+        };
+        let project = Project { kind, api, path };
+        if !project.is_well_formed() {
+            let message = format!("`{}` is no project of {kind}", project.path);
+            let action = "set `forge.project` to the owner and the name, as in `acme/fleet`";
+            match &written.project {
+                Some(at) => self.wrong(at, "BadName", message, action),
+                None => self.wrong(&written.kind, "BadName", message, action),
+            }
+        }
+        Some(project)
+    }
+
+    /// `shared` is the repository's secret, if the forge may get it.
+    fn forge_token(
+        &mut self,
+        written: &Written,
+        shared: Option<&SecretSource>,
+    ) -> Option<SecretSource> {
+        let (file, env) = (written.token_file.as_ref(), written.token_env.as_ref());
+        let Some(at) = file.or(env) else {
+            if shared.is_none() {
+                let message =
+                    "`forge` has no token, and the repository has none for the same server";
+                self.wrong(
+                    &written.kind,
+                    "MissingField",
+                    message,
+                    "set `forge.tokenFile` or `forge.tokenEnv`",
+                );
+            }
+            return shared.cloned();
+        };
+        let before = self.problems();
+        let token = self.secret("forge's token", file, env)?;
+        if self.problems() == before
+            && self.looks_at_machine()
+            && let Err(error) = token.load()
+        {
+            self.wrong(
+                at,
+                error.reason(),
+                failure::chain(&error),
+                error.next_action(),
+            );
+        }
+        Some(token)
+    }
+
+    fn forge_labels(&mut self, written: &Written) -> Vec<String> {
+        let Some(labels) = &written.labels else {
+            return vec!["regraft".to_owned()];
+        };
+        self.forge_list(labels, LABELS_MAX, "labels");
+        for label in labels {
+            let name = label.value.trim();
+            // GitLab splits at commas.
+            let is_odd = name.contains(|c: char| c == ',' || c.is_control());
+            if is_odd || !(1..=LABEL_CHARS_MAX).contains(&name.chars().count()) {
+                let action = format!("use 1 to {LABEL_CHARS_MAX} characters, and no comma");
+                self.wrong(label, "BadName", "this is no name of a label", action);
+            }
+        }
+        labels.iter().map(|it| it.value.trim().to_owned()).collect()
+    }
+
+    fn forge_reviewers(&mut self, written: &Written) -> Vec<Owner> {
+        let names = written.reviewers.as_deref().unwrap_or_default();
+        self.forge_list(names, REVIEWERS_MAX, "reviewers");
+        let mut reviewers = Vec::new();
+        for name in names {
+            match Owner::parse(&name.value) {
+                Some(owner) => reviewers.push(owner),
+                None => {
+                    let action = "write a login, as `alice`, or a team, as `acme/sre`";
+                    self.wrong(name, "BadName", "this names no user and no team", action);
+                }
+            }
+        }
+        reviewers
+    }
+
+    fn forge_list(&mut self, items: &[Spanned<String>], most: usize, what: &str) {
+        if let Some(excess) = items.get(most) {
+            let message = format!("there are more than {most} {what}");
+            self.wrong(excess, "OutOfRange", message, "remove some");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Purpose, read};
+
+    /// The project and the token's file, or the problems.
+    fn check(url: &str, forge: &str) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("member.yaml");
+        let credentials = match url.starts_with("http") {
+            true => "{username: regraft, passwordFile: password}",
+            false => "{}",
+        };
+        let text = format!(
+            "member: {{id: 1}}\ncluster: demo\ndataDir: data\nrepositories:\n  - name: fleet\n    url: {url}\n    \
+             branch: main\n    credentials: {credentials}\n    forge: {forge}\n"
+        );
+        std::fs::write(&path, text).unwrap();
+        let told = match read(&path, Purpose::Ask) {
+            Ok(config) => {
+                let forge = config.repositories[0].forge.clone().unwrap();
+                let warnings = config.warnings.iter().map(|it| format!(" {}", it.reason));
+                let (project, warnings) = (forge.project, warnings.collect::<String>());
+                format!(
+                    "{} {} {:?}{warnings}",
+                    project.api, project.path, forge.token
+                )
+            }
+            Err(problems) => problems
+                .iter()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join("\n"),
+        };
+        told.replace(&format!("{}/", folder.path().display()), "")
+    }
+
+    #[test]
+    fn the_repositorys_secret_goes_only_to_its_own_server() {
+        let https = "https://git.example.com/acme/fleet.git";
+        let told = [
+            check("https://github.com/acme/fleet", "{kind: github}"),
+            check(
+                https,
+                "{kind: gitea, url: 'https://git.example.com/api/v1'}",
+            ),
+            check(
+                https,
+                "{kind: gitea, url: 'https://other.example.com/api/v1'}",
+            ),
+            check(
+                https,
+                "{kind: gitea, url: 'https://git.example.com:8443/api/v1'}",
+            ),
+            check(https, "{kind: gitea, url: 'http://git.example.com/api/v1'}"),
+            check(
+                https,
+                "{kind: gitea, url: 'http://git.example.com/api/v1', tokenFile: token}",
+            ),
+        ];
+        insta::assert_snapshot!(told.join("\n"));
+    }
+
+    #[test]
+    fn mistakes_in_a_forge_are_told_with_their_place() {
+        let https = "https://git.example.com/acme/fleet.git";
+        let told = [
+            check(https, "{kind: bitbucket}"),
+            check(https, "{kind: gitea, project: ../admin}"),
+            check(
+                https,
+                "{kind: gitea, url: 'https://me:hunter2@git.example.com'}",
+            ),
+            check(
+                https,
+                "{kind: gitea, labels: ['a,b'], reviewers: [a@example.com]}",
+            ),
+            check(
+                https,
+                "{kind: gitea, labels: [a, b, c, d, e, f, g, h, i, j, k]}",
+            ),
+            check("file:///srv/fleet.git", "{kind: gitea, tokenFile: token}"),
+        ];
+        insta::assert_snapshot!(told.join("\n"));
+    }
+}

@@ -1,0 +1,167 @@
+//! Services with metrics that want credentials.
+
+use super::check::Check;
+use super::schema;
+use regraft_repo::SecretSource;
+use regraft_telemetry::Credentials;
+use secrecy::SecretString;
+use serde_saphyr::Spanned;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+/// A service, and what it wants to see.
+#[derive(Clone, Debug)]
+pub struct MetricsService {
+    /// The name that Cluster objects give it.
+    pub name: String,
+    /// The only place that gets its credentials.
+    pub url: String,
+    username: Option<String>,
+    password: Option<SecretSource>,
+    token: Option<SecretSource>,
+    headers: BTreeMap<String, SecretString>,
+    authority: Option<PathBuf>,
+    certificate: Option<(PathBuf, PathBuf)>,
+}
+
+impl MetricsService {
+    /// Whether a URL leads to this service.
+    pub fn is_at(&self, url: &str) -> bool {
+        let rest = url.strip_prefix(self.url.as_str());
+        rest.is_some_and(|rest| is_plain(rest) && (rest.is_empty() || rest.starts_with('/')))
+    }
+
+    /// Reads the secrets that it names.
+    ///
+    /// # Errors
+    /// Which of them cannot be read, and why.
+    pub fn credentials(&self) -> Result<Credentials, regraft_repo::Error> {
+        let load = |secret: &Option<SecretSource>| {
+            let secret = secret.as_ref().map(SecretSource::load);
+            secret.transpose()
+        };
+        Ok(Credentials {
+            user: self.username.clone().zip(load(&self.password)?),
+            token: load(&self.token)?,
+            headers: self.headers.clone(),
+            authority: self.authority.clone(),
+            certificate: self.certificate.clone(),
+        })
+    }
+}
+
+/// Whether the end of a URL leads where it seems to lead.
+fn is_plain(rest: &str) -> bool {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~:/[]".contains(c);
+    rest.chars().all(is_plain) && !rest.contains("..")
+}
+
+impl Check<'_> {
+    pub(super) fn metrics(&mut self, services: Vec<schema::Metrics>) -> Vec<MetricsService> {
+        let mut names = BTreeMap::new();
+        let services = services.into_iter();
+        services
+            .map(|given| {
+                self.name("service", &given.name);
+                self.unique(&mut names, &given.name, "metrics");
+                self.metrics_url(&given.url);
+                let (file, env) = (given.password_file.as_ref(), given.password_env.as_ref());
+                let password = self.secret("password", file, env);
+                let (file, env) = (given.token_file.as_ref(), given.token_env.as_ref());
+                let token = self.secret("token", file, env);
+                let is_half_named = password.is_some() != given.username.is_some();
+                if is_half_named || (password.is_some() && token.is_some()) {
+                    self.wrong(
+                        &given.name,
+                        "Ambiguous",
+                        format!(
+                            "the credentials of `{}` are incomplete, or there are two kinds",
+                            given.name.value
+                        ),
+                        "give `username` with `passwordFile`, or `tokenFile` alone",
+                    );
+                }
+                let certificate = self.certificate(&given);
+                let authority = given.ca_file.as_ref();
+                MetricsService {
+                    authority: authority.map(|it| self.file("authority's certificate", it)),
+                    url: given.url.value.trim_end_matches('/').to_owned(),
+                    name: given.name.value,
+                    username: given.username,
+                    password,
+                    token,
+                    headers: given
+                        .headers
+                        .into_iter()
+                        .map(|(name, value)| (name, value.into()))
+                        .collect(),
+                    certificate,
+                }
+            })
+            .collect()
+    }
+
+    fn metrics_url(&mut self, url: &Spanned<String>) {
+        let rest = ["https://", "http://"].iter();
+        let rest = rest.filter_map(|scheme| url.value.strip_prefix(scheme));
+        let is_one =
+            |rest: &str| is_plain(rest) && !rest.starts_with(['/', ':']) && !rest.is_empty();
+        if !rest.into_iter().any(is_one) {
+            self.wrong(
+                url,
+                "BadUrl",
+                "regraft cannot use this URL",
+                "write it as `https://mimir.example.com/prometheus`, and a user into `username`",
+            );
+        }
+    }
+
+    fn certificate(&mut self, given: &schema::Metrics) -> Option<(PathBuf, PathBuf)> {
+        match (&given.cert_file, &given.key_file) {
+            (Some(certificate), Some(key)) => Some((
+                self.file("certificate", certificate),
+                self.secret_file("key", key),
+            )),
+            (None, None) => None,
+            _ => {
+                self.wrong(
+                    &given.name,
+                    "MissingField",
+                    "a certificate needs its key",
+                    "give both `certFile` and `keyFile`",
+                );
+                None
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_go_to_their_service_and_nowhere_else() {
+        let service = MetricsService {
+            name: "mimir".to_owned(),
+            url: "https://mimir.example.com/prometheus".to_owned(),
+            username: None,
+            password: None,
+            token: None,
+            headers: BTreeMap::new(),
+            authority: None,
+            certificate: None,
+        };
+        for (url, expected) in [
+            ("https://mimir.example.com/prometheus", true),
+            ("https://mimir.example.com/prometheus/east", true),
+            ("https://mimir.example.com/prometheus2", false),
+            ("https://mimir.example.com/prometheus/../admin", false),
+            ("https://mimir.example.com/prometheus/%2e%2e/admin", false),
+            ("https://mimir.example.com.other.example/prometheus", false),
+            ("http://mimir.example.com/prometheus", false),
+        ] {
+            assert_eq!(service.is_at(url), expected, "{url}");
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Where senders bring metrics and security events, and who they are.
+
+use super::check::Check;
+use super::schema;
+use regraft_model::id::ClusterName;
+use regraft_repo::SecretSource;
+use secrecy::ExposeSecret as _;
+use serde_saphyr::Spanned;
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+/// Where metrics are received.
+#[derive(Clone, Debug)]
+pub struct Receive {
+    /// The address of the listener.
+    pub listen: SocketAddr,
+    /// Certificate and key that senders see; none on loopback only.
+    pub tls: Option<(PathBuf, PathBuf)>,
+    /// Who may send.
+    pub senders: Vec<Sender>,
+}
+
+/// A sender for one cluster.
+#[derive(Clone, Debug)]
+pub struct Sender {
+    /// The cluster that its data describes.
+    pub cluster: ClusterName,
+    /// Says who sends, and so whose metrics they are.
+    pub token: SecretSource,
+    /// What it may send.
+    pub sends: Sends,
+}
+
+/// The one kind of data that a token may send. Falco's token lies on every node, so it must not send metrics too.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Sends {
+    /// OTLP and remote write.
+    #[default]
+    Metrics,
+    /// Falco's events.
+    SecurityEvents,
+}
+
+impl Check<'_> {
+    pub(super) fn receive(&mut self, given: schema::Receive) -> Option<Receive> {
+        let listen = self.listener(Some(&given.listen), "");
+        let tls = given.tls.as_ref().map(|tls| {
+            let cert = self.file("certificate", &tls.cert);
+            (cert, self.secret_file("key", &tls.key))
+        });
+        if tls.is_none() && listen.is_some_and(|it| !it.ip().is_loopback()) {
+            self.wrong(
+                &given.listen,
+                "TlsMissing",
+                "beyond loopback senders connect by TLS only, and `receive.tls` is missing",
+                "make a certificate with `regraft certs member ID --host NAME`, or use one that your senders trust, and name it under `receive.tls`",
+            );
+        }
+        if given.senders.is_empty() {
+            self.wrong(
+                &given.listen,
+                "MissingField",
+                "nobody may send metrics here",
+                "add `senders`, each with `cluster` and `tokenFile`",
+            );
+        }
+        let mut tokens = BTreeSet::new();
+        let senders = given.senders.into_iter();
+        let senders = senders.filter_map(|sender| self.sender(&sender, &mut tokens));
+        let senders = senders.collect();
+        Some(Receive {
+            listen: listen?,
+            tls,
+            senders,
+        })
+    }
+
+    fn sender(&mut self, given: &schema::Sender, tokens: &mut BTreeSet<String>) -> Option<Sender> {
+        let cluster = &given.cluster;
+        self.name("cluster", cluster);
+        let before = self.problems();
+        let token = self.secret("token", given.token_file.as_ref(), given.token_env.as_ref());
+        let Some(token) = token else {
+            // What is named twice is told already.
+            if self.problems() == before {
+                self.wrong(
+                    cluster,
+                    "MissingField",
+                    format!("the sender of `{}` has no token", cluster.value),
+                    "write a long random text to a file of mode 0600, and name it with `tokenFile`",
+                );
+            }
+            return None;
+        };
+        if self.problems() == before && self.looks_at_machine() {
+            self.token_is_new(cluster, &token, tokens);
+        }
+        Some(Sender {
+            cluster: cluster.value.as_str().into(),
+            token,
+            sends: given.sends,
+        })
+    }
+
+    /// Two senders with one token could not be told apart.
+    fn token_is_new(
+        &mut self,
+        cluster: &Spanned<String>,
+        token: &SecretSource,
+        tokens: &mut BTreeSet<String>,
+    ) {
+        match token.load() {
+            Ok(token) if tokens.insert(token.expose_secret().to_owned()) => {}
+            Ok(_) => self.wrong(
+                cluster,
+                "Duplicate",
+                format!(
+                    "the sender of `{}` has the token of another one",
+                    cluster.value
+                ),
+                "give each sender its own",
+            ),
+            Err(error) => self.wrong(
+                cluster,
+                error.reason(),
+                regraft_process::failure::chain(&error),
+                error.next_action(),
+            ),
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Turns a member's gRPC status into the failure of a command.
+
+use crate::failure::{Exit, Failure, chain, root_cause};
+use prost::Message as _;
+use regraft_wire::admin::v1 as wire;
+
+/// The problem in the status, or the best description of a status without one.
+pub(super) fn failure_of(status: &tonic::Status) -> Failure {
+    let problem = match wire::Problem::decode(status.details()) {
+        Ok(problem) if !problem.reason.is_empty() => problem,
+        _ => undescribed(status),
+    };
+    let exit = exit_of(status.code());
+    Failure::new(exit, problem.reason, problem.message, problem.action)
+}
+
+/// An answer that does not come from our member's code.
+fn undescribed(status: &tonic::Status) -> wire::Problem {
+    let (reason, message, action) = match (status.code(), broken_connection(status)) {
+        (_, Some(cause)) => (
+            "Unreachable".to_owned(),
+            format!("the member does not answer any more: {cause}"),
+            "is it running (`regraft serve`)? name another with --address or REGRAFT_ADDRESS",
+        ),
+        (tonic::Code::Unavailable, None) => (
+            "Unreachable".to_owned(),
+            chain(status),
+            "is the member running, and is the address right?",
+        ),
+        (tonic::Code::Unimplemented, None) => (
+            "NotAdmin".to_owned(),
+            "a member of another version answers there, or its raft listener".to_owned(),
+            "name the member's `listen.admin`, and use the same version",
+        ),
+        (code, None) => (
+            format!("{code:?}"),
+            chain(status),
+            "the member's log says more",
+        ),
+    };
+    wire::Problem {
+        reason,
+        message,
+        action: action.to_owned(),
+    }
+}
+
+/// Why a connection ended, when that is what a status stands for: the words of the transport say nothing to people.
+fn broken_connection(status: &tonic::Status) -> Option<String> {
+    let source = std::error::Error::source(status)?;
+    (status.code() == tonic::Code::Unavailable).then(|| root_cause(source))
+}
+
+fn exit_of(code: tonic::Code) -> Exit {
+    match code {
+        tonic::Code::InvalidArgument => Exit::Usage,
+        tonic::Code::NotFound => Exit::NotFound,
+        tonic::Code::Unavailable => Exit::Unreachable,
+        tonic::Code::FailedPrecondition
+        | tonic::Code::Aborted
+        | tonic::Code::AlreadyExists
+        | tonic::Code::PermissionDenied
+        | tonic::Code::Unauthenticated => Exit::Refused,
+        tonic::Code::DeadlineExceeded | tonic::Code::Unknown => Exit::Unknown,
+        _ => Exit::Failed,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_that_broke_is_told_without_the_words_of_the_transport() {
+        let cause = std::io::Error::from(std::io::ErrorKind::ConnectionRefused);
+        let mut status = tonic::Status::unavailable("The service is currently unavailable");
+        status.set_source(std::sync::Arc::new(cause));
+        let failure = failure_of(&status);
+        assert_eq!(failure.exit, Exit::Unreachable);
+        insta::assert_snapshot!(failure.to_string(), @r"
+        error: Unreachable: the member does not answer any more: connection refused
+          next: is it running (`regraft serve`)? name another with --address or REGRAFT_ADDRESS
+        ");
+    }
+}
