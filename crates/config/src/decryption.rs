@@ -3,29 +3,11 @@
 use super::check::Check;
 use super::{Repository, schema};
 use regraft_build::Key;
-use regraft_model::id::RepositoryName;
+use regraft_manifests::DecryptionKey;
 use serde_saphyr::Spanned;
 
 /// How a line of a usable key file begins.
 const KEY_MARKS: [&str; 2] = ["AGE-SECRET-KEY-", "-----BEGIN PGP PRIVATE KEY BLOCK-----"];
-
-/// A key, and the repositories that may use it.
-#[derive(Clone, Debug)]
-pub struct DecryptionKey {
-    /// The key, with the name of its file.
-    pub key: Key,
-    /// All if absent.
-    repositories: Option<Vec<RepositoryName>>,
-}
-
-impl DecryptionKey {
-    /// Whether this repository may use the key.
-    pub fn is_for(&self, repository: &RepositoryName) -> bool {
-        self.repositories
-            .as_ref()
-            .is_none_or(|it| it.contains(repository))
-    }
-}
 
 impl Check<'_> {
     pub(super) fn decryption(

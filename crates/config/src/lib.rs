@@ -30,6 +30,7 @@ mod tests;
 mod trust;
 mod url;
 
+use regraft_manifests::DecryptionKey;
 use regraft_model::id::{BranchName, MemberId, RepositoryName};
 use regraft_model::problem::{Location, Problem, Severity};
 use regraft_model::time::Seconds;
@@ -41,7 +42,6 @@ pub use alertmanagers::AlertmanagerAccess;
 pub use certificates::Certificates;
 pub use clusters::{ClusterAccess, Way};
 pub use dashboard::{Dashboard, Oidc, Token};
-pub use decryption::DecryptionKey;
 pub use forge::Forge;
 pub use keys::{SigningKey, TrustedKeys};
 pub use metrics::MetricsService;

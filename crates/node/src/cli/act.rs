@@ -2,10 +2,10 @@
 
 use super::status::failure_of;
 use super::{Exit, Failure, complete, print, read};
-use crate::client::Client;
 use clap::{ArgGroup, Args};
 use clap_complete::engine::ArgValueCandidates;
 use regraft_api::HASH_CHARS_MIN;
+use regraft_member::client::Client;
 use regraft_model::finding::PendingDeletion;
 use regraft_model::text::counted;
 use regraft_wire::admin::v1 as wire;

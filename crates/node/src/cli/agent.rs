@@ -2,12 +2,12 @@
 
 use super::connection::host_and_port;
 use super::{Connection, Exit, Failure};
-use crate::agent::Agent;
-use crate::config::LogFormat;
-use crate::{log, serve};
 use clap::Args;
 use regraft_cluster::{KubeconfigSource, Relay};
+use regraft_config::LogFormat;
 use regraft_identity::{AgentTls, TlsPaths};
+use regraft_member::agent::Agent;
+use regraft_member::{log, serve};
 use regraft_model::text::redact;
 use std::net::SocketAddr;
 use std::path::PathBuf;

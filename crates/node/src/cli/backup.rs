@@ -6,12 +6,12 @@
 
 use super::status::failure_of;
 use super::{Exit, Failure, Format, complain, connection, output, print};
-use crate::client::Client;
-use crate::clock;
 use clap::Args;
 use regraft_api::{BackupDocument, BackupMemberDocument};
+use regraft_member::client::Client;
 use regraft_model::id::MemberId;
 use regraft_model::time::Timestamp;
+use regraft_process::clock;
 use regraft_replica::Error;
 use regraft_replica::backup::{self, BackupInfo};
 use regraft_wire::admin::v1 as wire;

@@ -1,10 +1,10 @@
 //! `regraft certs`: the authority of a cluster, and the certificates of members, agents and clients.
 
 use super::{Exit, Failure, print};
-use crate::clock;
 use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use clap::{Args, Subcommand};
 use regraft_identity::{Authority, ClientRole, Files, Overwrite};
+use regraft_process::clock;
 use std::path::PathBuf;
 
 /// The words of [`ClientRole`], the least first.

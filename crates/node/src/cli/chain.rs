@@ -8,9 +8,9 @@
 //! entries were dropped before they were read it begins again.
 
 use super::{Exit, Failure, Format, Freshness, backup, output, print, read};
-use crate::client::Client;
 use clap::Args;
 use regraft_api::AuditVerdictDocument;
+use regraft_member::client::Client;
 use regraft_replica::backup::read_file;
 use regraft_state::audit::{self, AuditHead, BrokenChain, Chain};
 use regraft_wire::admin::v1 as wire;

@@ -5,10 +5,10 @@ use super::page::Page;
 use super::read::{document, read};
 use super::table::Width;
 use super::{Exit, Failure, Format, complete, output, print};
-use crate::client::Client;
 use clap::{Args, ValueEnum as _};
 use clap_complete::engine::ArgValueCandidates;
 use regraft_api::{DiffDocument, DiffOutcome, ObjectChange};
+use regraft_member::client::Client;
 use regraft_wire::admin::v1 as wire;
 
 #[derive(Args)]

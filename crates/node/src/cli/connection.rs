@@ -1,10 +1,10 @@
 //! Which member a person talks to, and what to tell when no conversation begins.
 
 use super::{Connection, Exit, Failure};
-use crate::client::{self, Client};
-use crate::config::{self, AdminAddress, Purpose};
-use crate::failure::root_cause;
+use regraft_config::{self as config, AdminAddress, Purpose};
 use regraft_identity::{Tls, TlsPaths};
+use regraft_member::client::{self, Client};
+use regraft_process::failure::root_cause;
 use regraft_wire::admin::v1 as wire;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! `regraft dashboard`: a link that signs the caller in.
 
 use super::{Failure, Format, complain, output, print, read};
-use crate::client::Client;
 use clap::Args;
+use regraft_member::client::Client;
 use regraft_model::time::Timestamp;
 use regraft_wire::admin::v1 as wire;
 use serde::Deserialize;

@@ -5,13 +5,13 @@ use super::read::{
     self, consistency, document, look, missing, read, status_document, targets_of, written,
 };
 use super::{Exit, Failure, Format, Freshness, complete, output, overview, print, services, story};
-use crate::client::Client;
 use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
 use regraft_api::{
     ApplicationDocument, ApplicationStory, ClusterStory, IncidentDocument, ObjectsDocument,
     StatusDocument,
 };
+use regraft_member::client::Client;
 use regraft_wire::admin::v1 as wire;
 
 #[derive(Args)]

@@ -2,10 +2,10 @@
 
 use super::table::{Width, or_dash, table};
 use super::{Exit, Failure, Format, output, print};
-use crate::config::{self, Purpose};
-use crate::failure;
 use clap::Subcommand;
+use regraft_config::{self as config, Purpose};
 use regraft_forge::Error;
+use regraft_process::failure;
 use serde::Serialize;
 use std::path::Path;
 

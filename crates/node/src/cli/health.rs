@@ -1,13 +1,13 @@
 //! `regraft health`: judges objects from a file or a pipe, without a cluster.
 
-use super::sources::{configured, errors};
 use super::{Exit, Failure, complain, output, print, table};
-use crate::clock;
 use clap::{Args, ValueEnum};
 use regraft_diff::health::{Profile, Rules, status_word};
+use regraft_manifests::{configured, errors};
 use regraft_model::health::{Health, Verdict};
 use regraft_model::object::Object;
 use regraft_model::problem::Problem;
+use regraft_process::clock;
 use serde_json::{Value, json};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};

@@ -1,8 +1,9 @@
 //! `regraft lock`: pins the charts and Git repositories that applications name.
 
-use super::sources::{Sources, errors};
+use super::access::source_access;
 use super::{Exit, Failure, print};
 use clap::Args;
+use regraft_manifests::{Sources, errors};
 use regraft_model::sources::{LOCKS_FOLDER, lock_file};
 use regraft_model::text::counted;
 use regraft_source::{Pins, Resolver};
@@ -24,7 +25,7 @@ pub(crate) struct LockArgs {
 
 /// An application with a problem keeps its lock file, and the others get theirs.
 pub(super) fn run(args: &LockArgs, config: Option<&Path>) -> Result<(), Failure> {
-    let sources = Sources::read(&args.folder)?.with_access(config);
+    let sources = Sources::read(&args.folder)?.with_access(source_access(config));
     if sources.is_bare() {
         let action = "name a working copy with Applications";
         return Err(Failure::new(

@@ -3,10 +3,10 @@
 use super::act::{agreed, not_confirmed, told};
 use super::sync::seconds;
 use super::{Exit, Failure, complain, print, read};
-use crate::client::Client;
-use crate::clock;
 use clap::{Args, Subcommand};
 use regraft_api::{MemberDocument, MemberRole};
+use regraft_member::client::Client;
+use regraft_process::clock;
 use regraft_wire::admin::v1 as wire;
 use regraft_wire::admin::v1::change_members_request::Change;
 use std::time::Duration;

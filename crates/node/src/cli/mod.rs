@@ -1,11 +1,12 @@
 //! The commands of `regraft`: arguments in, words or documents out.
 //!
 //! ```text
-//! arguments ─┬─ serve, agent ───────────> crate::serve, crate::agent
+//! arguments ─┬─ serve, agent ───────────> regraft_member::serve, regraft_member::agent
 //!            ├─ certs, health, validate, render, lock, import, restore, completion  on this machine alone
 //!            └─ everything else ─ gRPC ──> any member ─> Document (JSON) ─> table, json, yaml
 //! ```
 
+mod access;
 mod act;
 mod agent;
 mod backup;
@@ -29,7 +30,6 @@ mod kind;
 mod listing;
 mod lock;
 mod members;
-mod misspelt;
 mod notify;
 mod operations;
 mod output;
@@ -42,7 +42,6 @@ mod replay;
 mod report;
 mod restore;
 mod services;
-mod sources;
 mod status;
 mod story;
 mod sync;
@@ -54,9 +53,9 @@ mod tip;
 mod up;
 mod validate;
 
-use crate::failure::{self, Exit, Failure};
-use crate::serve::EmptyFolder;
 use clap::{Args, FromArgMatches as _, Parser, Subcommand, ValueEnum};
+use regraft_member::serve::EmptyFolder;
+use regraft_process::failure::{self, Exit, Failure};
 use std::ffi::OsString;
 use std::path::PathBuf;
 
@@ -275,7 +274,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
                 true => EmptyFolder::AwaitRestore,
                 false => EmptyFolder::Start,
             };
-            crate::serve::run(&path, empty)
+            regraft_member::serve::run(&path, empty)
         }
         Command::Agent(args) => agent::run(connection, args),
         Command::Certs(command) => certs::run(command),
@@ -285,7 +284,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Forge(command) => forge::run(&command, connection.config.as_deref()),
         Command::Lock(args) => lock::run(&args, connection.config.as_deref()),
         Command::Notify(command) => notify::run(&command, connection.config.as_deref()),
-        Command::Import(args) => import::run(&args),
+        Command::Import(args) => import::run(args),
         Command::Health(args) => health::run(&args),
         Command::Completion { shell } => print(&complete::script(&shell.to_string())),
         Command::Crds(args) => crds::run(&args),

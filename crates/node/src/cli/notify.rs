@@ -2,11 +2,12 @@
 
 use super::table::{Width, or_dash, table};
 use super::{Exit, Failure, Format, complain, output, print};
-use crate::{clock, config};
 use clap::{Args, Subcommand};
 use regraft_api::Severity;
+use regraft_config as config;
 use regraft_model::time::Timestamp;
 use regraft_notify::{Due, Error, Message, Receiver, Record, Status, Style, Subject, Topic, Turn};
+use regraft_process::clock;
 use regraft_render::did_you_mean;
 use serde::Serialize;
 use std::path::Path;

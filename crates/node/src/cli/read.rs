@@ -7,14 +7,14 @@ use super::services;
 use super::status::failure_of;
 use super::table::Width;
 use super::{Exit, Failure, Format, Freshness, complain, output, overview, print};
-use crate::client::Client;
-use crate::clock;
 use clap::{Args, Subcommand};
 use regraft_api::{
     ApplicationDocument, ClusterDocument, IncidentDocument, MemberDocument, RepositoryDocument,
     StatusDocument,
 };
+use regraft_member::client::Client;
 use regraft_model::incident::Incident;
+use regraft_process::clock;
 use regraft_render::did_you_mean;
 use regraft_wire::admin::v1 as wire;
 use serde::Serialize;

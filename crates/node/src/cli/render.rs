@@ -1,8 +1,9 @@
 //! `regraft render`: what an application would apply, from the files on this machine.
 
-use super::sources::{Sources, alone, errors};
-use super::{Exit, Failure, complain, output, print};
+use super::access::source_access;
+use super::{Exit, Failure, complain, print};
 use clap::{Args, ValueEnum};
+use regraft_manifests::{Sources, alone, errors};
 use regraft_model::config::Application;
 use regraft_render::Rendered;
 use serde_json::{Value, json};
@@ -52,11 +53,11 @@ pub(super) fn run(args: &RenderArgs, config: Option<&Path>) -> Result<(), Failur
             (sources, application)
         }
     };
-    let sources = sources.with_access(config);
+    let sources = sources.with_access(source_access(config));
     let rendered = sources.render(&application, args.release.as_deref())?;
     print(&match args.output {
         Shape::Yaml => yaml(&rendered)?,
-        Shape::Json => output::plain_json(&list(&rendered))?,
+        Shape::Json => regraft_process::output::plain_json(&list(&rendered))?,
     })?;
     let assumed = sources.assumed(&application, args.release.as_deref())?;
     if !assumed.is_empty() {
@@ -135,7 +136,7 @@ fn none_configured() -> Failure {
 fn yaml(rendered: &Rendered) -> Result<String, Failure> {
     let mut text = String::new();
     for object in rendered.objects.iter().chain(&rendered.namesakes) {
-        let document = output::plain_yaml(&object.object.0)?;
+        let document = regraft_process::output::plain_yaml(&object.object.0)?;
         // Writing to a String cannot fail.
         let _ = write!(text, "---\n# {}\n{document}", object.location);
     }

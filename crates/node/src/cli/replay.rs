@@ -4,10 +4,10 @@ use super::kind::incident_id;
 use super::page::Page;
 use super::read::{consistency, document, look, read};
 use super::{Exit, Failure, Format, Freshness, complete, output, print};
-use crate::client::Client;
 use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
 use regraft_api::{ReplayDocument, ReplayResult, after_colon};
+use regraft_member::client::Client;
 use regraft_wire::admin::v1 as wire;
 
 /// The exit codes of this command.

@@ -6,14 +6,14 @@ use super::page::Page;
 use super::read::{self, consistency, document, look, read, written};
 use super::table::{Width, table};
 use super::{Failure, Format, Freshness, complete, output, print};
-use crate::client::Client;
-use crate::clock;
 use clap::{Args, Subcommand};
 use clap_complete::engine::ArgValueCandidates;
 use regraft_api::{IncidentDocument, Score, ScoreFilter, ScoreRow, Sheet, Story, Tally, span};
+use regraft_member::client::Client;
 use regraft_model::incident::Incident;
 use regraft_model::text::counted;
 use regraft_model::time::{Seconds, Timestamp};
+use regraft_process::clock;
 use regraft_wire::admin::v1 as wire;
 
 #[derive(Args)]

@@ -1,10 +1,10 @@
 //! `regraft restore`: the data folder of a new member from a backup, while no member runs on it.
 
 use super::{Exit, Failure, Format, backup, output, print};
-use crate::config::{self, MemberConfig, Purpose};
-use crate::serve::replica_config;
 use clap::Args;
 use regraft_api::RestoreDocument;
+use regraft_config::{self as config, MemberConfig, Purpose};
+use regraft_member::serve::replica_config;
 use regraft_replica::Error;
 use regraft_replica::backup::{ClusterName, Restored, restore};
 use std::path::{Path, PathBuf};

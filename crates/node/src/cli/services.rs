@@ -7,10 +7,10 @@ use super::page::Page;
 use super::read::{document, missing, read, written};
 use super::table::{Shown, table_where};
 use crate::cli::kind::Kind;
-use crate::client::Client;
 use regraft_api::{
     Experience, MetricDocument, ServiceDocument, ServicesDocument, after_colon, age,
 };
+use regraft_member::client::Client;
 use regraft_model::measure::Metric;
 use regraft_model::text::counted;
 use regraft_wire::admin::v1 as wire;

@@ -1,7 +1,7 @@
 //! Turns a member's gRPC status into the failure of a command.
 
-use crate::failure::{Exit, Failure, chain, root_cause};
 use prost::Message as _;
+use regraft_process::failure::{Exit, Failure, chain, root_cause};
 use regraft_wire::admin::v1 as wire;
 
 /// The problem in the status, or the best description of a status without one.

@@ -2,15 +2,15 @@
 
 use super::act::{What, accepted};
 use super::{Exit, Failure, complain, print, read};
-use crate::client::Client;
-use crate::clock;
 use clap::Args;
 use regraft_api::ApplicationDocument;
+use regraft_member::client::Client;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::id::{ApplicationName, Fence};
 use regraft_model::source::Revision;
 use regraft_model::time::Seconds;
+use regraft_process::clock;
 use regraft_wire::admin::v1 as wire;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -2,9 +2,9 @@
 
 use super::act::{agreed, not_confirmed, told};
 use super::{Failure, print, read};
-use crate::client::Client;
 use clap::Args;
 use regraft_api::{ApplicationDocument, is_held_by};
+use regraft_member::client::Client;
 use regraft_wire::admin::v1 as wire;
 
 /// Applications that are named before the rest is counted.

@@ -524,10 +524,10 @@ fn a_rendering_tells_a_written_kustomization_from_a_generated_one() {
         ("a/kustomization.yaml", "resources: [map.yaml]"),
     ];
     let spec = serde_json::json!({"path": "a", "postBuild": {"strict": true}});
-    let application = sources::of_spec(&spec).unwrap();
+    let application = regraft_manifests::of_spec(&spec).unwrap();
     for (count, method) in [(2, "/built/kustomization"), (1, "/built/generated")] {
         let folder = folder_of(&files[..count]);
-        let copy = sources::Sources::read(folder.path()).unwrap();
+        let copy = regraft_manifests::Sources::read(folder.path()).unwrap();
         let rendered = copy.render(&application, None).unwrap();
         assert_eq!(Vec::from_iter(rendered.sources), [method]);
     }

@@ -1,10 +1,11 @@
 //! `regraft validate`: all that members would find wrong with a working copy, before it is pushed.
 
-use super::sources::{Sources, alone, errors};
+use super::access::source_access;
 use super::{Exit, Failure, Format, output, print};
 use clap::Args;
 use prost::Message as _;
 use regraft_api::ValidationDocument;
+use regraft_manifests::{Sources, alone, errors};
 use regraft_model::Revision;
 use regraft_model::config::{Application, CONFIG_FOLDER};
 use regraft_model::problem::{Location, Problem, Severity};
@@ -27,7 +28,7 @@ pub(crate) struct ValidateArgs {
 }
 
 pub(super) fn run(args: &ValidateArgs, config: Option<&Path>) -> Result<(), Failure> {
-    let sources = Sources::read(&args.folder)?.with_access(config);
+    let sources = Sources::read(&args.folder)?.with_access(source_access(config));
     let document = validation(&sources, &args.folder)?;
     let beside = match sources.is_bare() {
         true => "there is no `.regraft/` here: checked as a folder of manifests\n",
@@ -52,7 +53,7 @@ fn validation(sources: &Sources, folder: &Path) -> Result<ValidationDocument, Fa
     let applications: Vec<&Application> = configured.chain(&lone).collect();
     let (mut problems, objects) = sources.check(&applications)?;
     problems.extend(too_large_to_record(sources));
-    problems.extend(super::import::warnings(sources));
+    problems.extend(regraft_import::warnings(sources));
     if lone.is_some() {
         problems.iter_mut().for_each(|it| without_files(it, folder));
     }

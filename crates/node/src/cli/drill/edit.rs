@@ -6,8 +6,9 @@
 use super::checkout::Checkout;
 use super::fault::{Change, Fault};
 use super::refused;
-use crate::cli::sources::{Sources, errors};
-use crate::cli::{Exit, Failure, output};
+use crate::cli::access::source_access;
+use crate::cli::{Exit, Failure};
+use regraft_manifests::{Sources, errors};
 use regraft_model::drill::Drill;
 use regraft_model::plan::Adjustment;
 use regraft_model::source::FileMode;
@@ -111,7 +112,10 @@ impl Editor<'_> {
         if self.root.join(&path).exists() || Path::new(&path).ancestors().any(is_link) {
             return Err(cannot());
         }
-        self.put(&path, output::plain_yaml(&object.0)?.as_bytes())?;
+        self.put(
+            &path,
+            regraft_process::output::plain_yaml(&object.0)?.as_bytes(),
+        )?;
         let mut after = by_key(self.read()?.0);
         // A kustomization may rename it.
         let is_it = |_: &ObjectKey, it: &mut Object| Drill::of(it) == Drill::of(object);
@@ -152,7 +156,7 @@ impl Editor<'_> {
     }
 
     fn sources(&self) -> Result<Sources, Failure> {
-        Ok(Sources::read(self.root)?.with_access(self.config))
+        Ok(Sources::read(self.root)?.with_access(source_access(self.config)))
     }
 
     /// The bytes of a file in the application's folder. A write to a link would change another file.

@@ -3,8 +3,8 @@
 use super::ground::Ground;
 use super::tools::Chaos;
 use super::{DrillArgs, refused};
-use crate::cli::sources::errors;
 use crate::cli::{Exit, Failure};
+use regraft_manifests::errors;
 use regraft_model::config::Prune;
 use regraft_model::drill::{ChaosTool, DRILL_ANNOTATION, Drill, DrillKind};
 use regraft_model::field::Step;

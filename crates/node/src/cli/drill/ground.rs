@@ -3,12 +3,12 @@
 use super::refused;
 use crate::cli::kind::Kind;
 use crate::cli::{Exit, Failure, Freshness, read};
-use crate::client::Client;
-use crate::clock;
 use regraft_api::{ApplicationDocument, ObjectsDocument, RepositoryDocument, StatusDocument};
+use regraft_member::client::Client;
 use regraft_model::drill::{ALLOWED, ChaosTool, DRILLS_LABEL, DrillGround};
 use regraft_model::finding::SyncState;
 use regraft_model::{Application, ClusterName, Health, Incident};
+use regraft_process::clock;
 use regraft_wire::admin::v1 as wire;
 use std::collections::BTreeMap;
 

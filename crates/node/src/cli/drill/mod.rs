@@ -15,11 +15,8 @@ mod report;
 mod tools;
 mod watch;
 
-use super::sources::Sources;
 use super::{Connection, Exit, Failure, Format, act, complain, complete, connection, print, sync};
-use crate::client::Client;
-use crate::clock;
-use crate::signals::Signals;
+use crate::cli::access::source_access;
 use checkout::Checkout;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -27,8 +24,12 @@ use clap_complete::engine::ArgValueCandidates;
 use fault::Fault;
 use ground::Ground;
 use regraft_engine::DRILL_TRAILER;
+use regraft_manifests::Sources;
+use regraft_member::client::Client;
 use regraft_model::drill::{ChaosTool, Drill, DrillKind};
 use regraft_model::{Seconds, Timestamp};
+use regraft_process::clock;
+use regraft_process::signals::Signals;
 use report::{Report, Verdict};
 use std::path::Path;
 
@@ -128,7 +129,7 @@ fn check_flags(args: &DrillArgs) -> Result<(), Failure> {
 async fn drill(mut client: Client, args: &DrillArgs, config: Option<&Path>) -> Result<(), Failure> {
     let ground = Ground::ask(&mut client, &args.application).await?;
     let mut checkout = Checkout::of(&ground, args.remote.as_deref())?;
-    let sources = Sources::read(checkout.path())?.with_access(config);
+    let sources = Sources::read(checkout.path())?.with_access(source_access(config));
     let application = sources.application(&args.application)?.clone();
     if args.kind == DrillKind::BadImage {
         ground::check_cooldown(&mut client, &application).await?;

@@ -3,13 +3,13 @@
 use super::fault::Fault;
 use crate::cli::table::{Width, table};
 use crate::cli::{Failure, Format, output};
-use crate::clock;
 use regraft_model::drill::{Drill, DrillKind};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
     ApplicationName, Cause, Incident, IncidentId, Issue, Remedy, Revision, Seconds, Timestamp,
     words,
 };
+use regraft_process::clock;
 use serde::Serialize;
 use serde_json::json;
 

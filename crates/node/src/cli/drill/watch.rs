@@ -4,11 +4,11 @@ use super::report::{Report, Verdict};
 use crate::cli::kind::Kind;
 use crate::cli::status::failure_of;
 use crate::cli::{Exit, Failure, Freshness, complain, read};
-use crate::client::Client;
-use crate::clock;
+use regraft_member::client::Client;
 use regraft_model::drill::Drill;
 use regraft_model::finding::SyncState;
 use regraft_model::{ApplicationName, Incident, Seconds};
+use regraft_process::clock;
 use regraft_wire::admin::v1 as wire;
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! The page of commands, from the parser of the command line.
 
 use crate::cli::Cli;
-use crate::failure::exit_codes;
 use clap::{Arg, Command, CommandFactory as _};
+use regraft_process::failure::exit_codes;
 use std::fmt::Write as _;
 
 const HEAD: &str = "\

@@ -1,6 +1,6 @@
 //! The page of configuration fields, from the tables of the parsers.
 
-use crate::config::reference::PARTS;
+use regraft_config::reference::PARTS;
 use regraft_render::reference::{Field, KINDS};
 use std::fmt::Write as _;
 

@@ -1,6 +1,6 @@
 //! The page of metrics, from the registry of a member.
 
-use crate::serve::describe_metrics;
+use regraft_member::serve::describe_metrics;
 use std::fmt::Write as _;
 
 const HEAD: &str = "\

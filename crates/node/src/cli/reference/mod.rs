@@ -5,7 +5,7 @@ mod configuration;
 mod metrics;
 
 use crate::cli::output;
-use crate::failure::Failure;
+use regraft_process::failure::Failure;
 
 /// A page of the reference.
 #[derive(Clone, Copy, Default, clap::ValueEnum)]

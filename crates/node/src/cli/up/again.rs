@@ -3,9 +3,9 @@
 use super::folder::Folder;
 use super::person::Person;
 use super::{UpArgs, print, url, usage, whole};
-use crate::config::{self, AdminAddress, ClusterAccess, MemberConfig, Purpose};
-use crate::failure::{Exit, Failure};
+use regraft_config::{self as config, AdminAddress, ClusterAccess, MemberConfig, Purpose};
 use regraft_model::text::redact;
+use regraft_process::failure::{Exit, Failure};
 use regraft_repo::Address;
 use std::os::unix::net::UnixStream;
 use std::path::Path;

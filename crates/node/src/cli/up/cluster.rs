@@ -2,9 +2,9 @@
 
 use super::person::Person;
 use super::usage;
-use crate::failure::Failure;
 use regraft_model::config::Fleet;
 use regraft_model::id::ClusterName;
+use regraft_process::failure::Failure;
 
 pub(super) fn find(
     fleet: &Fleet,

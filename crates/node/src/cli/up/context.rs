@@ -2,9 +2,9 @@
 
 use super::person::Person;
 use super::{UpArgs, folder_in, usage, whole};
-use crate::failure::{self, Failure};
 use regraft_cluster::KubeconfigSource;
 use regraft_model::text::redact;
+use regraft_process::failure::{self, Failure};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 

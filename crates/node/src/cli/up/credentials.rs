@@ -4,8 +4,8 @@
 
 use super::person::Person;
 use super::{folder_in, usage, whole};
-use crate::failure::Failure;
 use clap::Args;
+use regraft_process::failure::Failure;
 use regraft_repo::{Address, CredentialsSource, SecretSource};
 use std::path::{Path, PathBuf};
 

@@ -1,7 +1,7 @@
 //! The member's place on this machine: its folder and its ports.
 
 use super::{folder_in, for_shell, usage, whole};
-use crate::failure::{Exit, Failure};
+use regraft_process::failure::{Exit, Failure};
 use std::fs::{DirBuilder, Permissions};
 use std::io::{self, Write as _};
 use std::net::{Ipv4Addr, TcpListener};

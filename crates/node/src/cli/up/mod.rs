@@ -19,11 +19,11 @@ mod survey;
 mod url;
 
 use super::{act, print};
-use crate::failure::{Exit, Failure};
 use clap::Args;
 use folder::Folder;
 use person::Person;
 use plan::Plan;
+use regraft_process::failure::{Exit, Failure};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 

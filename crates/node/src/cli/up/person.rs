@@ -1,7 +1,7 @@
 //! Questions to the person at the terminal. Without a terminal, a question fails at once and names its flag.
 
 use super::{UpArgs, print};
-use crate::failure::Failure;
+use regraft_process::failure::Failure;
 use std::io::IsTerminal as _;
 
 pub(super) struct Person {

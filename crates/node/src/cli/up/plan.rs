@@ -170,9 +170,9 @@ fn quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::sources::Sources;
     use crate::cli::tests::folder_of;
-    use crate::config::{self, Purpose};
+    use regraft_config::{self as config, Purpose};
+    use regraft_manifests::Sources;
 
     const FLEET: &str = "\
 apiVersion: regraft.dev/v1alpha1

@@ -2,11 +2,11 @@
 
 use super::person::Person;
 use super::{REPOSITORY, UpArgs, print, usage};
-use crate::cli::sources::errors;
-use crate::failure::{Exit, Failure};
+use regraft_manifests::errors;
 use regraft_model::config::Fleet;
 use regraft_model::id::{BranchName, RepositoryName};
 use regraft_model::problem::Problem;
+use regraft_process::failure::{Exit, Failure};
 use regraft_repo::{
     Address, Config, Credentials, CredentialsSource, Error, Failure as Remote, Fetched, Repository,
 };

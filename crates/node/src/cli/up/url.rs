@@ -5,8 +5,8 @@
 
 use super::person::Person;
 use super::{for_shell, print, usage, whole};
-use crate::failure::Failure;
 use regraft_model::sources::has_secret;
+use regraft_process::failure::Failure;
 use regraft_repo::{Address, Origin};
 use std::path::Path;
 

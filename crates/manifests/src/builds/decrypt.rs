@@ -1,0 +1,103 @@
+//! The keys that a build gets, and the decryption of plain manifests.
+//!
+//! Guarantees: a member never gets placeholders, and a repository gets only its own keys. Files keep their ciphertext.
+
+use super::{Builds, without_helper};
+use regraft_build::{Decryption, Entry, Failure, Files, Found, Key, Options, Tool};
+use regraft_model::config::Application;
+use regraft_model::git::History;
+use regraft_model::id::RepositoryName;
+use regraft_model::source::{Built, SourceFile, SourceTree};
+use regraft_render::{is_encrypted, leaves_out};
+use std::sync::Arc;
+
+/// A key, and the repositories that may use it.
+#[derive(Clone, Debug)]
+pub struct DecryptionKey {
+    /// The key, with the name of its file.
+    pub key: Key,
+    /// All if absent.
+    pub repositories: Option<Vec<RepositoryName>>,
+}
+
+impl DecryptionKey {
+    /// Whether this repository may use the key.
+    pub fn is_for(&self, repository: &RepositoryName) -> bool {
+        self.repositories
+            .as_ref()
+            .is_none_or(|names| names.contains(repository))
+    }
+}
+
+impl Builds {
+    pub(super) fn decryption(&self, application: &Application) -> Decryption {
+        let Some(keys) = &self.keys else {
+            return Decryption::Placeholders;
+        };
+        let keys = keys.iter().filter(|it| it.is_for(&application.repository));
+        Decryption::With {
+            keys: keys.map(|it| it.key.clone()).collect(),
+        }
+    }
+
+    /// Adds the objects of the encrypted files to a folder of plain manifests.
+    pub fn decrypted(&self, mut tree: SourceTree, application: &Application) -> SourceTree {
+        for (path, file) in tree.files.iter().chain(&tree.beyond.files) {
+            if is_encrypted(path, &file.bytes) && !leaves_out(application, path) {
+                let built = self.open(path, file, application);
+                tree.decrypted.insert(file.blob.clone(), Arc::new(built));
+            }
+        }
+        tree
+    }
+
+    /// Does the same for each revision of a history.
+    pub fn decrypted_history(&self, mut history: History, application: &Application) -> History {
+        let commits = history.commits.iter_mut().map(|commit| &mut commit.tree);
+        for tree in commits.chain([&mut history.base, &mut history.tip]) {
+            *tree = self.decrypted(std::mem::take(tree), application);
+        }
+        history
+    }
+
+    fn open(&self, path: &str, file: &SourceFile, application: &Application) -> Built {
+        let (options, decryption) = (Options::default(), self.decryption(application));
+        let built = self.builder().and_then(|builder| {
+            builder.build_with(&OneFile(file), path, Tool::Sops, &options, &decryption)
+        });
+        match built {
+            Ok(built) => {
+                let objects = built.objects.iter();
+                let objects = objects.map(|it| (it.object.clone(), it.location.clone()));
+                Built {
+                    objects: objects.collect(),
+                    problems: built.problems.clone(),
+                }
+            }
+            Err(error) => Built {
+                objects: Vec::new(),
+                problems: vec![without_helper(path.to_owned(), &error)],
+            },
+        }
+    }
+}
+
+/// The only file that [`Tool::Sops`] asks for.
+struct OneFile<'a>(&'a SourceFile);
+
+impl Files for OneFile<'_> {
+    fn find(&self, path: &str) -> Result<Found, Failure> {
+        Ok(Found::File {
+            at: path.to_owned(),
+            digest: self.0.blob.0.clone(),
+        })
+    }
+
+    fn read(&self, _: &str) -> Result<Vec<u8>, Failure> {
+        Ok(self.0.bytes.clone())
+    }
+
+    fn list(&self, _: &str) -> Result<Vec<Entry>, Failure> {
+        Ok(Vec::new())
+    }
+}

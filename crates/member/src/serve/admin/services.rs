@@ -1,0 +1,215 @@
+//! The metrics of workloads. Samples are in no replicated state: the member that looks after a cluster knows them, and is
+//! asked.
+
+use super::refusal::Refusal;
+use super::{peers, read};
+use crate::serve::member::Member;
+use regraft_api::{
+    Experience, MetricDocument, OwnDocument, PointDocument, ServiceDocument, ServiceState,
+    ServicesDocument,
+};
+use regraft_config::Peer;
+use regraft_engine::{Scope, ServiceMetrics};
+use regraft_model::id::{MemberId, TargetKey};
+use regraft_signals::metrics::{Grade, Unknown, Verdict, figure};
+use regraft_signals::monitor::{self, OwnReading, Point};
+use regraft_state::view::View;
+use regraft_wire::admin::v1 as wire;
+use std::collections::BTreeMap;
+
+pub(super) async fn services(
+    member: &Member,
+    request: wire::ServicesRequest,
+) -> Result<wire::Document, Refusal> {
+    let view = read::fresh(member, wire::Consistency::Stale.into()).await?;
+    let mut targets: Vec<&TargetKey> = view.assignments.keys().collect();
+    if !request.application.is_empty() {
+        let application = read::application(member, &view, &request.application).await?;
+        targets.retain(|target| target.application == application.name);
+    }
+    let scope = match request.hours {
+        true => Scope::Hours,
+        false => Scope::Now,
+    };
+    let by_all = request.reach == i32::from(wire::Reach::All);
+    let mut others = BTreeMap::new();
+    if by_all {
+        for peer in &member.peers() {
+            let works = |target: &&&TargetKey| holder(&view, target) == Some(peer.id);
+            if peer.id != member.config.member && targets.iter().any(|it| works(&it)) {
+                others.insert(peer.id, ask(member, peer, &request).await);
+            }
+        }
+    }
+    let mut documents = Vec::new();
+    for target in targets {
+        let known = match holder(&view, target) {
+            None => Err("no member works on it yet".to_owned()),
+            Some(id) if id == member.config.member => here(member, target, scope).await,
+            Some(id) => elsewhere(id, others.get(&id), target),
+        };
+        let (services, message) = match known {
+            Ok(services) => (services, None),
+            Err(why) => (Vec::new(), Some(why)),
+        };
+        documents.push(ServicesDocument {
+            application: target.application.clone(),
+            cluster: target.cluster.clone(),
+            message,
+            services,
+        });
+    }
+    read::document(member, &documents)
+}
+
+type Told = Result<Vec<ServicesDocument>, String>;
+
+fn holder(view: &View, target: &TargetKey) -> Option<MemberId> {
+    view.assignments.get(target).map(|it| it.member)
+}
+
+fn elsewhere(
+    id: MemberId,
+    told: Option<&Told>,
+    target: &TargetKey,
+) -> Result<Vec<ServiceDocument>, String> {
+    let told = told.ok_or_else(|| format!("member {id} knows them"))?;
+    let told = told.as_ref();
+    let told = told.map_err(|why| format!("member {id} knows them, and cannot be asked: {why}"))?;
+    let mut told = told.iter();
+    let found =
+        told.find(|it| it.cluster == target.cluster && it.application == target.application);
+    let found = found.ok_or("the member that knows them has changed; ask again")?;
+    match &found.message {
+        Some(why) => Err(why.clone()),
+        None => Ok(found.services.clone()),
+    }
+}
+
+async fn ask(member: &Member, peer: &Peer, request: &wire::ServicesRequest) -> Told {
+    let mut client = peers::connect(member, peer).await?;
+    let request = wire::ServicesRequest {
+        reach: wire::Reach::Callee.into(),
+        ..request.clone()
+    };
+    peers::told(client.services(request).await)
+}
+
+pub(super) async fn here(
+    member: &Member,
+    target: &TargetKey,
+    scope: Scope,
+) -> Result<Vec<ServiceDocument>, String> {
+    let known = member.engine.services(target.clone(), scope).await?;
+    let of = |service| document(target, service);
+    Ok(known.into_iter().map(of).collect())
+}
+
+fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
+    let ServiceMetrics {
+        workload,
+        replicas,
+        restarts,
+        reading,
+        signals,
+        worse,
+        mut course,
+        own,
+        problem,
+        no_pods_ahead,
+        misses_surges,
+        load_test,
+    } = service;
+    let verdict = reading.as_ref().map(|reading| &reading.verdict);
+    let (state, mut message) = match (verdict, worse) {
+        _ if !problem.is_empty() => (ServiceState::Unknown, problem),
+        (None, _) => (ServiceState::Unknown, "nothing is measured".to_owned()),
+        (Some(_), Some(worse)) => {
+            let told = format!("{}: {}", worse.class, worse.evidence);
+            (ServiceState::Unusual, told)
+        }
+        (Some(verdict), None) => match own.iter().find(|it| it.hurts) {
+            Some(own) => (ServiceState::Unusual, told_of(own)),
+            None => (state(verdict), verdict.to_string()),
+        },
+    };
+    if let (ServiceState::Usual, Some(why)) = (state, misses_surges) {
+        message = format!("surges of load go unnoticed: {why}; {message}");
+    }
+    if let Some(why) = no_pods_ahead {
+        // People see the first line.
+        message = format!("no pods ahead of the load: {why}; {message}");
+    }
+    if let Some(told) = load_test {
+        message = format!("{told}; {message}");
+    }
+    let metrics = reading.iter().flat_map(|reading| &reading.metrics);
+    let metrics = metrics.map(|(name, value, band)| MetricDocument {
+        name: *name,
+        value: *value,
+        usual: band.map(|band| (band.low, band.high)),
+        course: course
+            .iter_mut()
+            .find(|(it, _)| it == name)
+            .map(|(_, points)| points.drain(..).map(point).collect())
+            .unwrap_or_default(),
+    });
+    ServiceDocument {
+        name: format!("{}/{}", target.application, workload.name),
+        cluster: target.cluster.clone(),
+        workload,
+        replicas,
+        restarts,
+        state,
+        message,
+        metrics: metrics.collect(),
+        own: own.into_iter().map(own_document).collect(),
+        experience: match reading.as_ref().map(|reading| reading.experience) {
+            Some(monitor::Experience::Peers) => Experience::Peers,
+            Some(monitor::Experience::Own) | None => Experience::Own,
+        },
+        at: reading.map(|reading| reading.at),
+        signals: signals.unwrap_or_default(),
+    }
+}
+
+fn own_document(own: OwnReading) -> OwnDocument {
+    OwnDocument {
+        name: own.name,
+        value: own.value,
+        usual: own.usual.map(|band| (band.low, band.high)),
+        unusual: own.hurts,
+    }
+}
+
+fn told_of(own: &OwnReading) -> String {
+    let usual = own.usual.map(|band| {
+        let (low, high) = (figure(band.low), figure(band.high));
+        format!("; it is usually between {low} and {high}")
+    });
+    let (name, value) = (&own.name, figure(own.value));
+    format!("{name} is {value}{}", usual.unwrap_or_default())
+}
+
+fn point(point: Point) -> PointDocument {
+    PointDocument {
+        at: point.at,
+        value: point.value,
+        usual: point.usual.map(|band| (band.low, band.high)),
+        unusual: point.is_strange,
+    }
+}
+
+fn state(verdict: &Verdict) -> ServiceState {
+    match verdict {
+        Verdict::Usual { .. } => ServiceState::Usual,
+        Verdict::Strange(anomaly) => match anomaly.grade {
+            Grade::Suspicion => ServiceState::Suspicious,
+            Grade::Alarm => ServiceState::Unusual,
+        },
+        Verdict::Unknown(Unknown::TooLittleData { .. } | Unknown::Gap { .. }) => {
+            ServiceState::Learning
+        }
+        Verdict::Unknown(_) => ServiceState::Unknown,
+    }
+}

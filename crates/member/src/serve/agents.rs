@@ -1,0 +1,52 @@
+//! Takes the connections of agents, each for the one cluster that its certificate names.
+
+use super::member::Member;
+use futures::StreamExt as _;
+use regraft_config::Way;
+use regraft_identity::{Connection, Tls, incoming};
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio_util::sync::CancellationToken;
+
+/// Serves until it is dropped. The listener bounds the number of connections.
+pub(super) async fn serve(
+    member: Arc<Member>,
+    listener: TcpListener,
+    tls: Arc<Tls>,
+    stop: CancellationToken,
+) {
+    let connections = incoming(listener, tls, stop).filter_map(|it| std::future::ready(it.ok()));
+    let serving = connections.for_each_concurrent(None, |it| serve_one(&member, it));
+    serving.await;
+}
+
+async fn serve_one(member: &Member, connection: Connection) {
+    let Some(cluster) = connection.agent() else {
+        let next = "make its certificate with `regraft certs agent CLUSTER`";
+        return tracing::warn!(
+            next,
+            "an agent was refused: its certificate names no cluster"
+        );
+    };
+    let mut clusters = member.config.clusters.iter();
+    if !clusters.any(|it| it.name.as_str() == cluster && matches!(it.way, Way::Agent(_))) {
+        let next = format!(
+            "add `{{name: {cluster}, agent: true}}` to `clusters` of all members, and restart them"
+        );
+        return tracing::warn!(cluster, next, "an agent was refused: it is not configured");
+    }
+    let mut is_greeted = false;
+    let greeted = || {
+        is_greeted = true;
+        tracing::info!(cluster, "an agent has dialled in");
+    };
+    let (agents, members) = (member.clusters.agents(), member.config.members.len());
+    let ended = agents.serve(&cluster, connection, members, greeted).await;
+    let reason = ended
+        .err()
+        .unwrap_or_else(|| "it closed the connection".to_owned());
+    match is_greeted {
+        true => tracing::info!(cluster, reason, "an agent has left"),
+        false => tracing::debug!(cluster, reason, "an agent did not stay"),
+    }
+}

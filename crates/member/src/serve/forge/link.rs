@@ -1,0 +1,183 @@
+//! The way from a member to one repository's forge: threads, pauses, the log and metrics.
+
+use crate::serve::git::Git;
+use crate::serve::member::Member;
+use regraft_config as config;
+use regraft_forge::{Error, Forge};
+use regraft_model::time::Timestamp;
+use regraft_model::words;
+use regraft_process::{clock, failure};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::sync::oneshot;
+
+/// The pause after a failure doubles from the first to the second.
+const PAUSE_MS: (i64, i64) = (1000, 60_000);
+/// How often a call that waits looks whether it may go.
+const WAIT_PERIOD: Duration = Duration::from_millis(200);
+
+words! {
+    /// A loop of a repository, as the log and metrics name it.
+    pub(super) enum Work {
+        Proposals => "proposals",
+        Statuses => "statuses",
+        DryRuns => "dry_runs",
+    }
+}
+
+/// One repository with a forge.
+pub(super) struct Link {
+    pub(super) member: Arc<Member>,
+    pub(super) repository: config::Repository,
+    pub(super) settings: config::Forge,
+    pub(super) git: Git,
+    /// Held while a thread uses the clone for reviews. A thread may outlast its term.
+    pub(super) review_clone: Arc<Mutex<()>>,
+    forge: Arc<Forge>,
+    /// The end of a rate limit.
+    silent_until: Mutex<Timestamp>,
+    troubles: Mutex<BTreeMap<Work, Trouble>>,
+}
+
+/// Why something failed, for people.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Trouble {
+    pub(super) error: String,
+    pub(super) next: &'static str,
+    /// Whether the forge would refuse this one request again.
+    pub(super) is_objection: bool,
+}
+
+/// When something that failed is tried again.
+#[derive(Debug, Default)]
+pub(super) struct Retry {
+    pub(super) trouble: Option<Trouble>,
+    pause_ms: i64,
+    again: Timestamp,
+}
+
+impl Link {
+    pub(super) fn new(member: &Arc<Member>, repository: &config::Repository) -> Option<Self> {
+        let settings = repository.forge.clone()?;
+        Some(Self {
+            git: member.git.get(&repository.name)?.clone(),
+            member: Arc::clone(member),
+            repository: repository.clone(),
+            review_clone: Arc::default(),
+            forge: Arc::new(settings.client()),
+            settings,
+            silent_until: Mutex::default(),
+            troubles: Mutex::default(),
+        })
+    }
+
+    /// Whether only proposals should use what is left of the rate limit.
+    pub(super) fn is_scarce(&self) -> bool {
+        self.forge.is_scarce(clock::now())
+    }
+
+    /// Calls the forge, once this member leads and no rate limit holds.
+    pub(super) async fn call<T: Send + 'static>(
+        &self,
+        work: Work,
+        call: impl FnOnce(&Forge) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Trouble> {
+        while !self.member.leads() || clock::now() < *locked(&self.silent_until) {
+            clock::pause(WAIT_PERIOD).await;
+        }
+        let forge = Arc::clone(&self.forge);
+        let answer = self.on_thread(move || call(&forge)).await?;
+        answer.map_err(|error| {
+            self.member
+                .metrics
+                .forge_failed(&self.repository.name, work.as_str());
+            let trouble = Trouble {
+                error: failure::chain(&error),
+                next: error.next_action(self.settings.project.kind),
+                is_objection: error.is_objection(),
+            };
+            if let Some(until) = error.silence_until(clock::now()) {
+                *locked(&self.silent_until) = until;
+                // The loop's next call waits, perhaps before the loop reports.
+                self.report(work, Some(&trouble));
+            }
+            trouble
+        })
+    }
+
+    /// Runs blocking work on a new thread. A member that stops does not wait for it, so it must not hold the member.
+    pub(super) async fn on_thread<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Trouble> {
+        let (reply, answer) = oneshot::channel();
+        let name = format!("forge-{}", self.repository.name);
+        let failed = |error: String, next| Trouble {
+            error,
+            next,
+            is_objection: false,
+        };
+        clock::start_thread(name, move || drop(reply.send(work()))).map_err(|error| {
+            failed(
+                format!("cannot start a thread: {error}"),
+                "raise the limit of threads",
+            )
+        })?;
+        let next = "please report this with the log";
+        answer
+            .await
+            .map_err(|_| failed("a thread ended without an answer".to_owned(), next))
+    }
+
+    /// Says how a loop does now. The log gets each trouble once, and its end.
+    pub(super) fn report(&self, work: Work, trouble: Option<&Trouble>) {
+        let repository = &self.repository.name;
+        self.member
+            .metrics
+            .forge_failing(repository, work.as_str(), trouble.is_some());
+        let mut troubles = locked(&self.troubles);
+        match trouble {
+            Some(trouble) if troubles.get(&work) != Some(trouble) => {
+                let Trouble { error, next, .. } = trouble;
+                tracing::warn!(%repository, %work, error, next, "forge fails");
+                troubles.insert(work, trouble.clone());
+            }
+            None if troubles.remove(&work).is_some() => {
+                tracing::info!(%repository, %work, "forge works again");
+            }
+            _ => {}
+        }
+    }
+
+    /// Only the leader knows how a forge does.
+    pub(super) fn forget_troubles(&self) {
+        for (work, _) in std::mem::take(&mut *locked(&self.troubles)) {
+            self.member
+                .metrics
+                .forge_failing(&self.repository.name, work.as_str(), false);
+        }
+    }
+}
+
+impl Retry {
+    pub(super) fn is_due(&self) -> bool {
+        // The clock may have been set back.
+        !(1..=self.pause_ms).contains(&self.again.millis_since(clock::now()))
+    }
+
+    pub(super) fn failed(&mut self, trouble: Trouble) {
+        self.pause_ms = (self.pause_ms * 2).clamp(PAUSE_MS.0, PAUSE_MS.1);
+        self.again = Timestamp(clock::now().0 + self.pause_ms);
+        self.trouble = Some(trouble);
+    }
+
+    pub(super) fn succeeded(&mut self) {
+        *self = Self::default();
+    }
+}
+
+/// Each change under a lock is one step, so a panic leaves nothing half done.
+pub(super) fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
+    of.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,270 @@
+//! What a branch changes, and the mistakes that it brings into configuration, manifests and builds.
+//!
+//! Both are measured against the commit where the branch left the tracked one. Older mistakes are not its author's.
+
+use super::Coverage;
+use crate::serve::git::Reader;
+use regraft_forge::dry_run::Review;
+use regraft_manifests::{Builds, is_unfinished};
+use regraft_model::config::{Application, Fleet};
+use regraft_model::git::Snapshot;
+use regraft_model::object::Object;
+use regraft_model::problem::{Location, Problem, Severity};
+use regraft_model::source::links::Lead;
+use regraft_model::source::{Revision, TreeId};
+use regraft_model::sources::{is_unavailable, lock_file};
+use regraft_model::text::counted;
+use regraft_process::{clock, failure};
+use regraft_render::{Rendered, RenderedObject, checked_manifests, configuration};
+use regraft_repo::{Error, Fetched, Repository};
+use std::time::Duration;
+
+/// Time for the builds of one pull request. Applications whose folder changes come first.
+const BUILD_BOUND: Duration = Duration::from_secs(60);
+/// Changed applications that are kept for a dry run.
+const CHANGES_MAX: usize = 20;
+/// Mistakes that are kept; a comment has room for fewer.
+const FINDINGS_MAX: usize = 200;
+/// The text that stands for an encrypted value in a build without keys.
+const PLACEHOLDER: &str = "encrypted";
+
+/// A branch, as far as its files tell.
+#[derive(Default)]
+pub(super) struct Examined {
+    pub(super) review: Review,
+    pub(super) coverage: Coverage,
+    pub(super) changes: Vec<Change>,
+}
+
+/// An application whose objects change.
+pub(super) struct Change {
+    /// As the branch configures it. Nobody has reviewed that.
+    pub(super) application: Application,
+    pub(super) objects: Vec<Object>,
+    /// The new and changed ones, without Secrets and without placeholders.
+    pub(super) changed: Vec<RenderedObject>,
+}
+
+/// One of the two commits.
+struct Side {
+    snapshot: Snapshot,
+    fleet: Fleet,
+    problems: Vec<Problem>,
+}
+
+/// None if the branch is gone, or shares no commit with the tracked one.
+pub(super) fn examine(
+    repository: &mut Repository,
+    builds: &Builds,
+    branch: &str,
+) -> Result<Option<Examined>, Error> {
+    let Some(fork) = repository.fetch_branch(branch)? else {
+        return Ok(None);
+    };
+    let Fetched::Head { revision: tracked } = repository.fetch(None)? else {
+        return Ok(None);
+    };
+    let _open = repository.keep_open();
+    let (base, head) = (
+        Side::read(repository, &fork.base)?,
+        Side::read(repository, &fork.tip)?,
+    );
+    let mut examined = Examined::default();
+    examined.review.head = fork.tip;
+    examined.add_new(&head.problems, &base.problems);
+    let mut applications: Vec<&Application> = head.fleet.applications.values().collect();
+    applications.sort_by_key(|it| is_same_folder(it, &base, &head));
+    let (reader, started) = (Reader { repository, builds }, clock::instant());
+    for (index, application) in applications.iter().enumerate() {
+        if started.elapsed() > BUILD_BOUND {
+            let left = counted(applications.len() - index, "application");
+            examined.review.unchecked.push(format!(
+                "{left}: the builds took more than {} s",
+                BUILD_BOUND.as_secs()
+            ));
+            break;
+        }
+        if let Err(error) = examined.compare(&reader, application, &tracked, &base, &head) {
+            examined.skip(application, &failure::chain(&error));
+        }
+    }
+    Ok(Some(examined))
+}
+
+impl Examined {
+    fn compare(
+        &mut self,
+        reader: &Reader<'_>,
+        application: &Application,
+        tracked: &Revision,
+        base: &Side,
+        head: &Side,
+    ) -> Result<(), Error> {
+        // A lock file and a submodule's commit say what regraft downloads, and with which credentials.
+        let lock = |at: &Revision| file_id(reader, at, &lock_file(&application.name));
+        let pins = lock(&head.snapshot.revision)?;
+        if pins != lock(&base.snapshot.revision)? {
+            self.skip(
+                application,
+                "its lock file changes, and regraft downloads nothing for a pull request",
+            );
+            return Ok(());
+        }
+        // The base proves nothing: a merge also brings commits into the history that nobody has reviewed one by one.
+        let before = base.fleet.applications.get(&application.name);
+        let obstacle = if before
+            .into_iter()
+            .chain([application])
+            .any(|it| it.build.sources.submodules)
+        {
+            Some("it reads submodules, and regraft downloads nothing for a pull request")
+        } else if pins.is_some() && pins != lock(tracked)? {
+            Some("the tracked branch has another lock file; update this branch")
+        } else {
+            None
+        };
+        if let Some(why) = obstacle {
+            if !is_same_folder(application, base, head) {
+                self.skip(application, why);
+            }
+            return Ok(());
+        }
+        if is_configured_alike(before, application)
+            && head.inputs(reader, application)? == base.inputs(reader, application)?
+        {
+            return Ok(());
+        }
+        let after = head.render(reader, application)?;
+        let before = before
+            .map(|it| base.render(reader, it))
+            .transpose()?
+            .unwrap_or_default();
+        if let Some(problem) = after.problems.iter().find(|it| is_of_machine(it)) {
+            self.skip(application, &problem.message);
+            self.coverage = Coverage::Interrupted;
+            return Ok(());
+        }
+        self.add_new(&after.problems, &before.problems);
+        self.keep(application, after, &before);
+        Ok(())
+    }
+
+    /// A mistake that only moved to another line is not new.
+    fn add_new(&mut self, problems: &[Problem], before: &[Problem]) {
+        let words = |it: &Problem| {
+            (
+                it.location.file.clone(),
+                it.reason.clone(),
+                it.message.clone(),
+            )
+        };
+        let known: std::collections::BTreeSet<_> = before.iter().map(words).collect();
+        let errors = problems.iter().filter(|it| it.severity == Severity::Error);
+        let room = FINDINGS_MAX.saturating_sub(self.review.findings.len());
+        for problem in errors.filter(|it| !known.contains(&words(it))).take(room) {
+            self.review.add(problem.clone(), None);
+        }
+    }
+
+    fn keep(&mut self, application: &Application, after: Rendered, before: &Rendered) {
+        let has_placeholders = after.problems.iter().any(|it| it.reason == "NotDecrypted");
+        let known: std::collections::BTreeMap<_, _> = before
+            .objects
+            .iter()
+            .map(|it| (it.object.key(), &it.object))
+            .collect();
+        let is_sent = |it: &&RenderedObject| {
+            let (key, object) = (it.object.key(), &it.object);
+            let is_unreal = has_placeholders && object.0.to_string().contains(PLACEHOLDER);
+            known.get(&key) != Some(&object) && key.kind != "Secret" && !is_unreal
+        };
+        let changed: Vec<RenderedObject> = after.objects.iter().filter(is_sent).cloned().collect();
+        match (changed.is_empty(), self.changes.len() < CHANGES_MAX) {
+            (true, _) => {}
+            (false, true) => self.changes.push(Change {
+                application: application.clone(),
+                objects: after.objects.into_iter().map(|it| it.object).collect(),
+                changed,
+            }),
+            (false, false) => self.skip(
+                application,
+                &format!("only {CHANGES_MAX} applications get a dry run"),
+            ),
+        }
+    }
+
+    pub(super) fn skip(&mut self, application: &Application, why: &str) {
+        self.review
+            .unchecked
+            .push(format!("{}: {why}", application.name));
+    }
+}
+
+impl Side {
+    fn read(repository: &Repository, revision: &Revision) -> Result<Self, Error> {
+        let snapshot = repository.snapshot(revision)?;
+        let (fleet, problems) = configuration(&repository.config().name, &snapshot.config);
+        Ok(Self {
+            snapshot,
+            fleet,
+            problems,
+        })
+    }
+
+    /// Only a build tells which files it reads.
+    fn inputs(
+        &self,
+        reader: &Reader<'_>,
+        application: &Application,
+    ) -> Result<Option<TreeId>, Error> {
+        let built = reader
+            .build(&self.snapshot.revision, application)?
+            .map(|it| it.id);
+        Ok(built.or_else(|| self.snapshot.trees.get(&application.path).cloned()))
+    }
+
+    fn render(&self, reader: &Reader<'_>, application: &Application) -> Result<Rendered, Error> {
+        match reader.source(&self.snapshot.revision, application) {
+            Ok((_, files)) => Ok(checked_manifests(application, &files)),
+            Err(Error::PathMissing { .. } | Error::NotAFolder { .. }) => Ok(Rendered {
+                problems: vec![Problem {
+                    location: application.location.clone(),
+                    severity: Severity::Error,
+                    reason: "PathMissing".to_owned(),
+                    message: format!("there is no folder `{}`", application.path),
+                    action: "correct `spec.path`, or add the folder".to_owned(),
+                }],
+                ..Rendered::default()
+            }),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+fn file_id(reader: &Reader<'_>, at: &Revision, path: &str) -> Result<Option<String>, Error> {
+    let tree = reader.repository.tree(at)?;
+    match tree.lead(path)? {
+        Lead::File(at) => tree.id(&at).map(Some),
+        Lead::Folder(_) | Lead::Nowhere(_) => Ok(None),
+    }
+}
+
+fn is_same_folder(application: &Application, base: &Side, head: &Side) -> bool {
+    let tree = |side: &Side| side.snapshot.trees.get(&application.path).cloned();
+    is_configured_alike(base.fleet.applications.get(&application.name), application)
+        && tree(base) == tree(head)
+}
+
+/// An edit above an application moves it in its file, and changes nothing.
+fn is_configured_alike(before: Option<&Application>, after: &Application) -> bool {
+    let unplaced = |it: &Application| Application {
+        location: Location::default(),
+        ..it.clone()
+    };
+    before.is_some_and(|it| unplaced(it) == unplaced(after))
+}
+
+/// Whether a problem says nothing about the commit.
+fn is_of_machine(problem: &Problem) -> bool {
+    is_unavailable(problem) || is_unfinished(problem) || problem.reason.starts_with("Builder")
+}

@@ -1,0 +1,118 @@
+//! Branches of a real repository, built by the real helper.
+
+use super::files::examine;
+use regraft_manifests::Builds;
+use regraft_repo::{Config, Repository};
+use regraft_testbed::{Author, BareRepository, TestDir};
+
+const MAP: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}\n";
+const LOCK: &str = ".regraft/locks/shop.lock";
+const DROPPED_LOCK: &str = ".regraft/locks/cart.lock";
+
+/// What a branch with these files gives: its findings, what is not checked, and the objects of its dry run.
+fn check(files: &[(&str, &str)]) -> Vec<String> {
+    let dir = TestDir::new("reviews").unwrap();
+    let remote = BareRepository::create(&dir.path().join("fleet.git")).unwrap();
+    let clone = remote
+        .clone_to(&dir.path().join("alice"), &Author::named("alice"))
+        .unwrap();
+    let publish = |branch: &str, files: &[(&str, &str)]| {
+        for (path, text) in files {
+            clone.write(path, text).unwrap();
+        }
+        clone.commit("Change").unwrap();
+        clone
+            .git([
+                "push",
+                "--quiet",
+                "origin",
+                &format!("HEAD:refs/heads/{branch}"),
+            ])
+            .unwrap();
+    };
+    let start = "---\napiVersion: regraft.dev/v1alpha1\nkind";
+    let application = |name| {
+        format!(
+            "{start}: Application\nmetadata: {{name: {name}}}\nspec: {{path: {name}, namespace: {name}, clusters: [eu]}}\n"
+        )
+    };
+    let fleet = format!(
+        "{start}: Cluster\nmetadata: {{name: eu}}\n{}{}{}",
+        application("cart"),
+        application("shop"),
+        application("blog")
+    );
+    let tracked = [
+        (".regraft/fleet.yaml", fleet.as_str()),
+        ("base/kustomization.yaml", "resources: [map.yaml]\n"),
+        ("base/map.yaml", MAP),
+        ("shop/kustomization.yaml", "resources: [../base]\n"),
+        ("blog/map.yaml", MAP),
+        ("blog/old.yaml", "broken: [\n"),
+        ("cart/map.yaml", MAP),
+        (DROPPED_LOCK, "# A pin that the tracked branch drops\n"),
+    ];
+    publish("main", &tracked);
+    publish("theirs", files);
+    // The branch is behind, and is not blamed for the difference.
+    clone.reset_hard("HEAD~1").unwrap();
+    publish(
+        "main",
+        &[
+            ("blog/map.yaml", &MAP.replace("a: b", "a: newer")),
+            (DROPPED_LOCK, ""),
+        ],
+    );
+    let config = Config::new("fleet", remote.file_url(), "main", dir.path().join("clone"));
+    let (mut repository, builds) = (Repository::open(config).unwrap(), Builds::default());
+    assert!(examine(&mut repository, &builds, "*").unwrap().is_none());
+    let found = examine(&mut repository, &builds, "theirs")
+        .unwrap()
+        .unwrap();
+    let findings = found.review.findings.iter();
+    let findings = findings.map(|it| format!("{} {}", it.problem.location, it.problem.reason));
+    let sent = found.changes.iter().flat_map(|it| &it.changed);
+    let sent = sent.map(|it| it.object.key().to_string());
+    findings
+        .chain(found.review.unchecked.clone())
+        .chain(sent)
+        .collect()
+}
+
+#[test]
+fn a_branch_answers_only_for_what_it_changes() {
+    assert_eq!(check(&[("blog/README.md", "Hello\n")]), [""; 0]);
+    assert_eq!(
+        check(&[("base/map.yaml", &MAP.replace("a: b", "a: c"))]),
+        ["ConfigMap shop/a"]
+    );
+    assert_eq!(
+        check(&[("base/kustomization.yaml", "resources: [gone.yaml]\n")]),
+        ["base/kustomization.yaml:1:13 MissingFile"]
+    );
+}
+
+#[test]
+fn an_unreviewed_branch_gets_no_download_and_sends_no_secret() {
+    assert_eq!(regraft_model::sources::lock_file(&"shop".into()), LOCK);
+    assert_eq!(
+        check(&[
+            (LOCK, "# Another pin\n"),
+            ("base/map.yaml", &MAP.replace("a: b", "a: c"))
+        ]),
+        ["shop: its lock file changes, and regraft downloads nothing for a pull request"]
+    );
+    assert_eq!(
+        check(&[("cart/map.yaml", &MAP.replace("a: b", "a: c"))]),
+        ["cart: the tracked branch has another lock file; update this branch"]
+    );
+    let value = "'ENC[AES256_GCM,data:YQ==,iv:YQ==,tag:YQ==,type:str]'";
+    let encrypted = format!(
+        "apiVersion: v1\nkind: ConfigMap\nmetadata: {{name: b}}\ndata: {{a: {value}}}\nsops: {{mac: {value}}}\n"
+    );
+    let secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: c}\nstringData: {a: b}\n";
+    assert_eq!(
+        check(&[("blog/b.yaml", &encrypted), ("blog/c.yaml", secret)]),
+        [""; 0]
+    );
+}

@@ -1,0 +1,544 @@
+//! Git work of one repository, on threads of its own: libgit2 blocks, and a slow remote must delay no other. One thread talks
+//! to the remote; the other one reads what is here, and builds it, so that a slow chart holds up no repair.
+
+mod history;
+mod loaded;
+mod read;
+mod reload;
+mod replay;
+mod work;
+
+pub(super) use loaded::Loaded;
+pub(super) use read::Reader;
+pub(super) use work::{BUSY, Work};
+
+use super::engine::Engine;
+use super::gate::Gate;
+use super::metrics::{GitOperation, GitResult, Metrics};
+use super::secret;
+use regraft_api::ProblemDocument;
+use regraft_config as config;
+use regraft_engine::Event;
+use regraft_manifests::Builds;
+use regraft_model::config::Application;
+use regraft_model::git::{CommitOutcome, CommitRequest, Relation, Removal, RemovalOutcome};
+use regraft_model::id::{BranchName, Fence, IncidentId, RepositoryName};
+use regraft_model::plan::Edit;
+use regraft_model::source::{Revision, SourceTree};
+use regraft_process::clock;
+use regraft_process::failure::{self, Exit, Failure};
+use regraft_repo::{Credentials, Error, Fetched, Identity, Permit, Repository};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use tokio::sync::oneshot;
+
+/// Work that waits for one repository: a read of each of a thousand applications.
+const QUEUE_WORK: usize = 1024;
+
+/// Folder of the clones, below the data folder.
+const CLONES: &str = "git";
+/// The same for the clones that hold people's branches. No repository's name begins with a dot.
+pub(super) const REVIEW_CLONES: &str = "git/.reviews";
+
+/// A repository's queue.
+#[derive(Clone)]
+pub(super) struct Git {
+    queue: mpsc::SyncSender<Work>,
+    obstacles: Obstacles,
+    repository: Repository,
+    builds: Arc<Builds>,
+    loaded: LastLoad,
+}
+
+/// Present only if the repository has a forge.
+type LastLoad = Option<Arc<Mutex<Option<Arc<Loaded>>>>>;
+
+/// Why each operation failed when it was last tried.
+type Obstacles = Arc<Mutex<BTreeMap<GitOperation, ProblemDocument>>>;
+
+/// Whether a member is the one that asks remotes for their tips.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Asks {
+    Remotes,
+    Nobody,
+}
+
+/// Opens the local clone and starts its thread.
+pub(super) fn start(
+    config: &config::Repository,
+    data_dir: &Path,
+    gate: Arc<Gate>,
+    engine: Engine,
+    metrics: Metrics,
+    builds: Arc<Builds>,
+) -> Result<Git, Failure> {
+    let repository = open(config, &data_dir.join(CLONES))
+        .map_err(|error| Failure::of(Exit::Usage, error.reason(), &error, error.next_action()))?;
+    let (sender, queue) = mpsc::sync_channel::<Work>(QUEUE_WORK);
+    let git = Git {
+        queue: sender,
+        obstacles: Obstacles::default(),
+        repository: repository.clone(),
+        builds: Arc::clone(&builds),
+        loaded: config.forge.as_ref().map(|_| Arc::default()),
+    };
+    let mut talker = Worker {
+        role: Role::Talks,
+        name: config.name.clone(),
+        url: config.url.clone(),
+        branch: config.branch.clone(),
+        obstacles: Arc::clone(&git.obstacles),
+        loaded: git.loaded.clone(),
+        source: config.credentials.clone(),
+        repository,
+        has_proposals: false,
+        incomplete: Arc::default(),
+        gate,
+        engine,
+        metrics,
+        builds,
+    };
+    let mut reader = Worker {
+        role: Role::Reads,
+        ..talker.clone()
+    };
+    let (reads, reading) = mpsc::sync_channel(QUEUE_WORK);
+    thread(format!("read-{}", config.name), move || {
+        while let Some(work) = reader.next_read(&reading) {
+            let _open = reader.repository.keep_open();
+            for work in std::iter::once(work).chain(reading.try_iter()) {
+                reader.perform(work);
+            }
+        }
+    })?;
+    thread(format!("git-{}", config.name), move || {
+        for work in queue.iter().filter(|work| !work.is_abandoned()) {
+            let is_here = |revision: &Revision| talker.ensure(revision).is_ok();
+            match work.reads().is_some_and(is_here) {
+                true => talker.hand_on(&reads, work),
+                false => talker.perform(work),
+            }
+        }
+    })?;
+    Ok(git)
+}
+
+fn thread(name: String, work: impl FnOnce() + Send + 'static) -> Result<(), Failure> {
+    let started = clock::start_thread(name, work);
+    started.map(drop).map_err(|error| {
+        Failure::of(
+            Exit::Failed,
+            "NoThread",
+            &error,
+            "are there too many threads?",
+        )
+    })
+}
+
+impl Git {
+    /// Queues work; gives it back when there is no room.
+    pub(super) fn ask(&self, work: Work) -> Result<(), Work> {
+        self.queue.try_send(work).map_err(|error| match error {
+            mpsc::TrySendError::Full(work) | mpsc::TrySendError::Disconnected(work) => work,
+        })
+    }
+
+    /// The clone, to read commits that are here on a thread of the caller's.
+    pub(super) fn reader(&self) -> Repository {
+        self.repository.clone()
+    }
+
+    pub(super) fn builds(&self) -> &Builds {
+        &self.builds
+    }
+
+    /// The revision that was loaded last, if the repository has a forge.
+    pub(super) fn loaded(&self) -> Option<Arc<Loaded>> {
+        let loaded = self.loaded.as_ref()?.lock();
+        loaded.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Why the repository cannot be read. That a remote is away is known only while its tip is asked for.
+    pub(super) fn problem(&self, asks: Asks) -> Option<ProblemDocument> {
+        let obstacles = self
+            .obstacles
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let mut known = obstacles
+            .iter()
+            .filter(|(operation, _)| asks == Asks::Remotes || **operation != GitOperation::Fetch);
+        known.next().map(|(_, problem)| problem.clone())
+    }
+
+    /// Whether the log has a line of ours about what this message says.
+    pub(super) fn has_told(&self, message: &str) -> bool {
+        self.obstacles
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .values()
+            .any(|problem| message.starts_with(&problem.message))
+    }
+
+    /// The unified diff of a plan's edits.
+    pub(super) async fn diff_text(
+        &self,
+        parent: Revision,
+        edits: Vec<Edit>,
+    ) -> Result<String, String> {
+        let (reply, answer) = oneshot::channel();
+        self.ask(Work::DiffText {
+            parent,
+            edits,
+            reply,
+        })
+        .map_err(|_| BUSY.to_owned())?;
+        answer.await.map_err(|_| BUSY.to_owned())?
+    }
+
+    /// The author and the message of a commit.
+    pub(super) async fn about(&self, revision: Revision) -> Result<regraft_model::Commit, String> {
+        let (reply, answer) = oneshot::channel();
+        self.ask(Work::About { revision, reply })
+            .map_err(|_| BUSY.to_owned())?;
+        answer.await.map_err(|_| BUSY.to_owned())?
+    }
+
+    /// The files of an application.
+    pub(super) async fn files(
+        &self,
+        revision: Revision,
+        application: Application,
+    ) -> Result<SourceTree, String> {
+        let (reply, answer) = oneshot::channel();
+        self.ask(Work::Files {
+            revision,
+            application: Box::new(application),
+            reply,
+        })
+        .map_err(|_| BUSY.to_owned())?;
+        answer.await.map_err(|_| BUSY.to_owned())?
+    }
+}
+
+/// What a thread does with the repository.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    /// It fetches and pushes.
+    Talks,
+    /// It reads revisions that are here.
+    Reads,
+}
+
+#[derive(Clone)]
+struct Worker {
+    role: Role,
+    name: RepositoryName,
+    url: String,
+    branch: BranchName,
+    obstacles: Obstacles,
+    loaded: LastLoad,
+    source: regraft_repo::CredentialsSource,
+    repository: Repository,
+    /// Whether the engine was told of branches for proposals.
+    has_proposals: bool,
+    /// The newest load, if it lacked a source. Both threads load.
+    incomplete: Arc<Mutex<Option<reload::Incomplete>>>,
+    gate: Arc<Gate>,
+    engine: Engine,
+    metrics: Metrics,
+    builds: Arc<Builds>,
+}
+
+impl Worker {
+    /// Leaves work to the thread that reads.
+    fn hand_on(&self, reads: &mpsc::SyncSender<Work>, work: Work) {
+        let Err(error) = reads.try_send(work) else {
+            return;
+        };
+        let (mpsc::TrySendError::Full(work) | mpsc::TrySendError::Disconnected(work)) = error;
+        if let Some(event) = work.refused(&self.name, BUSY) {
+            self.engine.tell_blocking(event);
+        }
+    }
+
+    fn perform(&mut self, work: Work) {
+        let repository = self.name.clone();
+        let event = match work {
+            Work::Fetch { known } => {
+                let outcome =
+                    self.counted(GitOperation::Fetch, |worker| worker.fetch(known.as_ref()));
+                if outcome.is_ok() {
+                    self.tell_proposals();
+                }
+                Event::Fetched {
+                    repository,
+                    outcome,
+                }
+            }
+            Work::Load { revision, recorded } => Event::Loaded {
+                repository,
+                outcome: self.counted(GitOperation::Load, |worker| {
+                    *worker.incomplete() = None;
+                    // The leader may trust other keys, or have recorded this head before `verify` was set.
+                    worker.ensure(&revision)?;
+                    worker.repository.verify(&revision)?;
+                    worker.load(&revision, recorded)
+                }),
+                revision,
+            },
+            Work::Read {
+                application,
+                revision,
+            } => Event::SourceRead {
+                outcome: self
+                    .counted(GitOperation::Read, |worker| {
+                        worker.read(&revision, &application)
+                    })
+                    .and_then(read::whole),
+                application: application.name,
+                revision,
+            },
+            Work::Build(request) => Event::Built {
+                outcome: self
+                    .counted(GitOperation::Read, |worker| {
+                        worker.read(&request.revision, &request.application)
+                    })
+                    .and_then(read::whole)
+                    .map(|(_, files)| files),
+                request,
+            },
+            Work::History {
+                incident,
+                from,
+                to,
+                application,
+            } => Event::HistoryRead {
+                incident,
+                outcome: self.history(&from, &to, &application),
+                from,
+                to,
+            },
+            Work::Try { incident, request } => Event::Tried {
+                incident,
+                outcome: self.trial(&request),
+                request,
+            },
+            Work::Commit {
+                incident,
+                lock,
+                request,
+            } => {
+                let permit = self.permit(&incident, lock);
+                Event::Committed {
+                    incident,
+                    outcome: self.commit(&request, &permit),
+                    key: request.key,
+                }
+            }
+            Work::Remove { removal } => Event::Removed {
+                repository,
+                outcome: self.remove(&removal),
+                removal,
+            },
+            Work::DiffText {
+                parent,
+                edits,
+                reply,
+            } => {
+                let text = self.diff_text(&parent, &edits);
+                let _ = reply.send(text.map_err(|error| failure::chain(&error)));
+                return;
+            }
+            Work::Replay(replay) => return self.replay(replay),
+            Work::About { revision, reply } => {
+                let commit = self
+                    .ensure(&revision)
+                    .and_then(|()| self.repository.about(&revision));
+                let _ = reply.send(commit.map_err(|error| failure::chain(&error)));
+                return;
+            }
+            Work::Files {
+                revision,
+                application,
+                reply,
+            } => {
+                let files = self.read(&revision, &application);
+                let files = files.map(|(_, tree)| tree);
+                let _ = reply.send(files.map_err(|error| failure::chain(&error)));
+                return;
+            }
+        };
+        self.engine.tell_blocking(event);
+    }
+
+    fn counted<T>(
+        &mut self,
+        operation: GitOperation,
+        work: impl FnOnce(&mut Self) -> Result<T, Error>,
+    ) -> Result<T, String> {
+        let outcome = work(self);
+        self.metrics
+            .git(&self.name, operation, GitResult::from(&outcome));
+        // A folder that is missing is an application's problem, and told there.
+        if operation != GitOperation::Read {
+            self.note(operation, outcome.as_ref().err());
+        }
+        outcome.map_err(|error| format!("{} {}", sentence(&error), error.next_action()))
+    }
+
+    /// Tells once what stands in the way, and once that it is gone.
+    fn note(&self, operation: GitOperation, error: Option<&Error>) {
+        let mut obstacles = self
+            .obstacles
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let Some(error) = error else {
+            if obstacles.remove(&operation).is_some() {
+                tracing::info!(
+                    repository = %self.name,
+                    url = self.url,
+                    branch = %self.branch,
+                    "repository can be read again"
+                );
+            }
+            return;
+        };
+        let problem = ProblemDocument {
+            reason: error.reason().to_owned(),
+            message: failure::chain(error),
+            action: error.next_action().to_owned(),
+        };
+        if obstacles.get(&operation) != Some(&problem) {
+            tracing::warn!(
+                repository = %self.name,
+                url = self.url,
+                branch = %self.branch,
+                reason = problem.reason,
+                error = problem.message,
+                next = problem.action,
+                "repository cannot be read"
+            );
+            obstacles.insert(operation, problem);
+        }
+    }
+
+    fn fetch(&mut self, known: Option<&Revision>) -> Result<(Revision, Option<Relation>), Error> {
+        self.renew_credentials()?;
+        match (self.repository.fetch(known)?, known) {
+            (Fetched::Unchanged, Some(known)) => Ok((known.clone(), Some(Relation::Same))),
+            (Fetched::Head { revision }, Some(known)) => {
+                let relation = self.repository.relation(known, &revision)?;
+                Ok((revision, Some(relation)))
+            }
+            (Fetched::Head { revision }, None) => Ok((revision, None)),
+            // Only a known head can be unchanged.
+            (Fetched::Unchanged, None) => Err(Error::Request {
+                problem: "no head was known".to_owned(),
+            }),
+        }
+    }
+
+    /// Asks whether a push is still wanted.
+    fn permit(&self, incident: &IncidentId, lock: Option<Fence>) -> Permit {
+        let (gate, incident) = (Arc::clone(&self.gate), incident.clone());
+        Arc::new(move || gate.check(&incident, lock))
+    }
+
+    fn commit(&mut self, request: &CommitRequest, permit: &Permit) -> CommitOutcome {
+        let outcome = match self.renew_credentials() {
+            Ok(()) => self.repository.commit(request, clock::now(), permit),
+            Err(error) => CommitOutcome::Failed {
+                reason: failure::chain(&error),
+            },
+        };
+        let result = match outcome {
+            CommitOutcome::Committed(_) | CommitOutcome::AlreadyThere(_) => GitResult::Done,
+            _ => GitResult::Failed,
+        };
+        self.metrics.git(&self.name, GitOperation::Commit, result);
+        outcome
+    }
+
+    fn remove(&mut self, removal: &Removal) -> RemovalOutcome {
+        let outcome = match self.renew_credentials() {
+            Ok(()) => self.repository.remove(removal),
+            Err(error) => RemovalOutcome::Failed {
+                reason: failure::chain(&error),
+            },
+        };
+        let result = match outcome {
+            RemovalOutcome::Removed | RemovalOutcome::Kept { .. } => GitResult::Done,
+            _ => GitResult::Failed,
+        };
+        self.metrics.git(&self.name, GitOperation::Remove, result);
+        outcome
+    }
+
+    /// Tells which branches for proposals the remote has; nothing as long as there are none.
+    fn tell_proposals(&mut self) {
+        let tips = self.repository.proposals();
+        let has_proposals = !tips.is_empty();
+        if std::mem::replace(&mut self.has_proposals, has_proposals) || has_proposals {
+            let repository = self.name.clone();
+            self.engine
+                .tell_blocking(Event::Branches { repository, tips });
+        }
+    }
+
+    fn diff_text(&mut self, parent: &Revision, edits: &[Edit]) -> Result<String, Error> {
+        self.ensure(parent)?;
+        self.repository.diff_text(parent, edits, secret::may_be_in)
+    }
+
+    fn ensure(&mut self, revision: &Revision) -> Result<(), Error> {
+        if self.repository.has(revision)? {
+            return Ok(());
+        }
+        if self.role == Role::Reads {
+            return Err(Error::RevisionMissing {
+                repository: self.name.clone(),
+                revision: revision.clone(),
+            });
+        }
+        self.renew_credentials()?;
+        self.repository.ensure(revision)
+    }
+
+    /// Tokens are rotated under a running member, so they are read again for every talk with the remote.
+    fn renew_credentials(&mut self) -> Result<(), Error> {
+        if self.source == regraft_repo::CredentialsSource::None {
+            return Ok(());
+        }
+        self.repository
+            .replace_credentials(Credentials::load(&self.source)?)
+    }
+}
+
+/// The chain of causes as one sentence, before another one.
+fn sentence(error: &Error) -> String {
+    let chain = failure::chain(error);
+    format!("{}.", chain.trim_end_matches('.'))
+}
+
+/// Opens a repository's clone in a folder of clones.
+pub(super) fn open(config: &config::Repository, clones: &Path) -> Result<Repository, Error> {
+    let folder = clones.join(config.name.as_str());
+    let mut opened = regraft_repo::Config::new(
+        config.name.clone(),
+        config.url.clone(),
+        config.branch.clone(),
+        folder,
+    );
+    opened.credentials = Credentials::load(&config.credentials)?;
+    opened.verifier = config.trust.verify.clone().map(|keys| keys as _);
+    opened.signer = config.trust.sign.clone().map(|key| key as _);
+    opened.certificate_authority = config.ca.clone();
+    if let Some((name, mail)) = &config.author {
+        opened.author = Identity {
+            name: name.clone(),
+            mail: mail.clone(),
+        };
+    }
+    Repository::open(opened)
+}

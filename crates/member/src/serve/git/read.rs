@@ -1,0 +1,190 @@
+//! What is read of revisions that are here: configurations and applications. Folders of kustomize and Helm are built.
+
+use super::reload::Incomplete;
+use super::{Loaded, Worker};
+use regraft_build::Limits;
+use regraft_manifests::{Builds, Made, is_unfinished};
+use regraft_model::config::Application;
+use regraft_model::git::Snapshot;
+use regraft_model::problem::Severity;
+use regraft_model::source::{Revision, SourceTree, TreeId};
+use regraft_model::sources::is_unavailable;
+use regraft_process::failure;
+use regraft_render::configuration;
+use regraft_repo::{Error, Repository};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, PoisonError};
+
+/// Reads and builds applications at revisions that are in a clone.
+pub(in crate::serve) struct Reader<'a> {
+    pub(in crate::serve) repository: &'a Repository,
+    pub(in crate::serve) builds: &'a Builds,
+}
+
+/// What a member can apply: of a build that went wrong it knows nothing. An interrupted decryption fails the read too, so
+/// that the engine asks again. A missing key or helper stays a problem of that one file.
+pub(super) fn whole((id, tree): (TreeId, SourceTree)) -> Result<(TreeId, SourceTree), String> {
+    let problems = tree.built.iter().flat_map(|built| &built.problems);
+    let decrypted = tree.decrypted.values().flat_map(|built| &built.problems);
+    let interrupted = decrypted.filter(|it| is_unfinished(it) || it.reason == "BuilderBroken");
+    let errors = problems
+        .chain(interrupted)
+        .filter(|problem| problem.severity == Severity::Error);
+    let errors: Vec<_> = errors.map(ToString::to_string).collect();
+    match errors.is_empty() {
+        true => Ok((id, tree)),
+        false => Err(errors.join("; ")),
+    }
+}
+
+impl Worker {
+    pub(super) fn load(
+        &mut self,
+        revision: &Revision,
+        mut recorded: Vec<Application>,
+    ) -> Result<Snapshot, Error> {
+        self.ensure(revision)?;
+        let mut snapshot = self.repository.snapshot(revision)?;
+        let (fleet, problems) = configuration(&self.name, &snapshot.config);
+        recorded.retain(|it| !fleet.applications.contains_key(&it.name));
+        let (progress, mut lacks_source) = (self.builds.fetcher.progress(), false);
+        let applications: Vec<_> = fleet.applications.values().chain(&recorded).collect();
+        let reader = self.reader();
+        let built = side_by_side(&applications, |application| {
+            let (id, is_lacking) = match reader.build(revision, application).transpose()? {
+                Ok(made) => (made.id, made.built.problems.iter().any(is_unavailable)),
+                // Whoever reads it is told why; the others go on.
+                Err(_) => (TreeId(revision.0.clone()), false),
+            };
+            Some((application.name.clone(), id, is_lacking))
+        });
+        for (name, id, is_lacking) in built {
+            snapshot.built.insert(name, id);
+            lacks_source |= is_lacking;
+        }
+        *self.incomplete() = lacks_source.then(|| Incomplete {
+            revision: revision.clone(),
+            recorded,
+            progress,
+        });
+        if let Some(last) = &self.loaded {
+            let loaded = Arc::new(Loaded::of(&snapshot, &fleet, &problems));
+            *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(loaded);
+        }
+        Ok(snapshot)
+    }
+
+    pub(super) fn read(
+        &mut self,
+        revision: &Revision,
+        application: &Application,
+    ) -> Result<(TreeId, SourceTree), Error> {
+        self.ensure(revision)?;
+        self.reader().source(revision, application)
+    }
+
+    pub(super) fn reader(&self) -> Reader<'_> {
+        Reader {
+            repository: &self.repository,
+            builds: &self.builds,
+        }
+    }
+}
+
+impl Reader<'_> {
+    pub(in crate::serve) fn source(
+        &self,
+        revision: &Revision,
+        application: &Application,
+    ) -> Result<(TreeId, SourceTree), Error> {
+        let read = self.repository.read(revision, &application.path);
+        let Some(made) = self.build(revision, application)? else {
+            return read.map(|(id, tree)| (id, self.builds.decrypted(tree, application)));
+        };
+        let tree = match read {
+            // The folder is in a source or a submodule.
+            Err(Error::PathMissing { .. } | Error::NotAFolder { .. })
+                if !application.build.sources.is_nothing() =>
+            {
+                SourceTree {
+                    revision: revision.clone(),
+                    ..SourceTree::default()
+                }
+            }
+            read => read?.1,
+        };
+        let has_seed = !application.build.helm.seed_file.is_empty();
+        let tree = SourceTree {
+            seeded_chart: has_seed.then(|| Arc::new(application.clone())),
+            ..tree
+        };
+        Ok((made.id.clone(), made.of(tree, &application.path)))
+    }
+
+    /// What a tool makes of an application; nothing where its manifests are plain.
+    pub(in crate::serve) fn build(
+        &self,
+        revision: &Revision,
+        application: &Application,
+    ) -> Result<Option<Made>, Error> {
+        let tree = self.repository.tree(revision)?;
+        let release = application.name.as_str();
+        let made = self.builds.build(tree, application, release);
+        let made = made.map_err(|error| Error::Request {
+            problem: failure::chain(&error),
+        })?;
+        Ok(made.map(Made::for_clusters))
+    }
+}
+
+/// Works through the items on one thread for each helper. The results come in any order.
+fn side_by_side<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> Option<R> + Sync) -> Vec<R> {
+    let next = AtomicUsize::new(0);
+    let share = || -> Vec<R> {
+        let taken = std::iter::from_fn(|| items.get(next.fetch_add(1, Ordering::Relaxed)));
+        taken.filter_map(&work).collect()
+    };
+    std::thread::scope(|scope| {
+        let others: Vec<_> = (1..Limits::default().processes)
+            .map(|_| scope.spawn(share))
+            .collect();
+        let mut results = share();
+        for other in others {
+            results.extend(
+                other
+                    .join()
+                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+            );
+        }
+        results
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_model::source::{BlobId, Built};
+    use regraft_model::{Location, Problem};
+
+    #[test]
+    fn only_an_interrupted_decryption_fails_the_read() {
+        for (reason, fails) in [
+            ("TooSlow", true),
+            ("BuildFailed", true),
+            ("BuilderBroken", true),
+            ("BuilderMissing", false),
+            ("Undecryptable", false),
+        ] {
+            let (mut tree, mut built) = (SourceTree::default(), Built::default());
+            built.problems.push(Problem {
+                location: Location::default(),
+                severity: Severity::Error,
+                reason: reason.to_owned(),
+                message: String::new(),
+                action: String::new(),
+            });
+            tree.decrypted.insert(BlobId::default(), built.into());
+            assert_eq!(whole((TreeId::default(), tree)).is_err(), fails, "{reason}");
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! What every part of a running member shares.
+
+use super::alerts::Alerts;
+use super::clusters::Clusters;
+use super::engine::Engine;
+use super::git::Git;
+use super::live::Live;
+use super::metrics::Metrics;
+use super::propose::People;
+use regraft_config::{MemberConfig, Peer};
+use regraft_engine::Proof;
+use regraft_model::id::{MemberId, RepositoryName};
+use regraft_model::time::Timestamp;
+use regraft_replica::{Replica, seat_of};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::watch;
+
+/// A running member.
+pub(super) struct Member {
+    pub(super) config: MemberConfig,
+    pub(super) replica: Replica,
+    pub(super) metrics: Metrics,
+    pub(super) engine: Engine,
+    pub(super) git: BTreeMap<RepositoryName, Git>,
+    pub(super) clusters: Arc<Clusters>,
+    /// Commands of people, under their own session.
+    pub(super) people: People,
+    /// Writes of memos, under another session, so that they hold up no person.
+    pub(super) memos: People,
+    pub(super) live: Live,
+    /// Pages of the engine on their way to receivers.
+    pub(super) faults: super::notify::Faults,
+    pub(super) sessions: super::web::LocalSessions,
+    pub(super) alerts: Alerts,
+    /// When it last had proof that its state is the majority's.
+    pub(super) confirmed: watch::Sender<Option<Proof>>,
+    pub(super) started_at: Timestamp,
+}
+
+impl Member {
+    /// The configured members. A seat stands for the members that sit there now.
+    pub(super) fn peers(&self) -> Vec<Peer> {
+        let mut ids = self.replica.status().members;
+        ids.entry(self.config.member.0).or_default();
+        let at = |seat: &Peer| {
+            let sits = |id: &&u64| self.config.rejoin && seat_of(**id) == seat.id.0;
+            let sitting = ids.keys().filter(sits).map(|id| Peer {
+                id: MemberId(*id),
+                ..seat.clone()
+            });
+            let sitting: Vec<Peer> = sitting.collect();
+            match sitting.is_empty() {
+                true => vec![seat.clone()],
+                false => sitting,
+            }
+        };
+        self.config.members.iter().flat_map(at).collect()
+    }
+
+    /// Whether this member leads, and has fresh proof of it. Only that member tells people.
+    pub(super) fn leads(&self) -> bool {
+        let status = self.replica.status();
+        let is_fresh =
+            |at| regraft_process::clock::now().millis_since(at) <= regraft_engine::CONFIRMED_MS;
+        status.leader == Some(status.node_id) && self.confirmed_at().is_some_and(is_fresh)
+    }
+
+    /// When this member last had proof that its state is the majority's.
+    pub(super) fn confirmed_at(&self) -> Option<Timestamp> {
+        self.confirmed.borrow().map(|proof| proof.at)
+    }
+}

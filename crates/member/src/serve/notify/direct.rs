@@ -1,0 +1,147 @@
+//! Pages that a member sends by itself, because the state cannot carry them. Nothing records them, so nobody resolves them.
+
+use super::attempt::attempt;
+use regraft_config::MemberConfig;
+use regraft_model::time::Timestamp;
+use regraft_notify::{Due, Fault, Message, Receiver, Record, Topic, Words};
+use regraft_outbound::Retry;
+use regraft_process::clock;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+/// Time for all attempts. A member that has to end waits no longer.
+const DIRECT_BOUND: Duration = Duration::from_secs(10);
+/// Pause before each attempt.
+const PAUSES: [Duration; 3] = [
+    Duration::ZERO,
+    Duration::from_secs(1),
+    Duration::from_secs(3),
+];
+/// In the data folder: when the member last paged each receiver about its end. A supervisor may restart it in a loop.
+const PAGED_FILE: &str = "paged";
+
+/// Pages about the end of this member, at most once an hour.
+pub(in crate::serve) async fn last_words(config: &MemberConfig, why: &str, next: &str) {
+    let words = Words {
+        headline: format!("Member {} of regraft has stopped", config.member),
+        why: why.to_owned(),
+        next: format!("a person: {next}"),
+    };
+    let fault = Fault::new(&format!("{}/stopped", config.member), &words, clock::now());
+    let file = config.data_dir.join(PAGED_FILE);
+    send_hourly(&file, &config.cluster, &config.notifications, &fault).await;
+}
+
+/// Counts the hour for each receiver: a chat that takes the page must not silence a pager that missed it.
+async fn send_hourly(file: &Path, trio: &str, receivers: &[Receiver], fault: &Fault) {
+    let paged = std::fs::read(file)
+        .ok()
+        .and_then(|it| serde_json::from_slice(&it).ok());
+    let mut paged: BTreeMap<String, Timestamp> = paged.unwrap_or_default();
+    paged.retain(|_, at| (*at..at.plus(Fault::QUIET)).contains(&fault.seen_at));
+    let untold = receivers.iter().filter(|it| !paged.contains_key(&it.name));
+    let untold: Vec<&Receiver> = untold.collect();
+    let before = paged.len();
+    let told = send(trio, untold, fault)
+        .await
+        .into_iter()
+        .filter(|(_, is_told)| *is_told);
+    paged.extend(told.map(|(name, _)| (name, fault.seen_at)));
+    if paged.len() > before
+        && let Err(error) = std::fs::write(file, serde_json::json!(paged).to_string())
+    {
+        tracing::debug!(%error, "the next start may page again");
+    }
+}
+
+/// Sends a fault to those receivers whose routes take it now. Gives each of their names, and whether it may have the page.
+pub(super) async fn send(
+    trio: &str,
+    receivers: Vec<&Receiver>,
+    fault: &Fault,
+) -> Vec<(String, bool)> {
+    let (subject, now) = (fault.subject(), clock::now());
+    let topic = Topic {
+        about: &subject.about,
+        severity: subject.severity,
+        at: now,
+    };
+    let record = Record::claiming(None, &Due::of(&subject), fault.seen_at);
+    let Some(mut message) = Message::of(trio, &record, &fault.words, now) else {
+        return Vec::new();
+    };
+    // Nobody sends it to Alertmanager again.
+    message.lasts = Fault::QUIET;
+    let routed = receivers
+        .into_iter()
+        .filter(|it| it.routes.iter().any(|route| route.takes(topic)));
+    let sends: Vec<_> = routed
+        .map(|receiver| tell(receiver, message.clone()))
+        .collect();
+    futures::future::join_all(sends).await
+}
+
+async fn tell(receiver: &Receiver, mut message: Message) -> (String, bool) {
+    let name = receiver.name.clone();
+    let attempts = async {
+        for pause in PAUSES {
+            clock::pause(pause).await;
+            let Err(error) = attempt(&receiver.channel, &message).await else {
+                return true;
+            };
+            tracing::warn!(receiver = name, %error, next = error.next, "a receiver does not take a page");
+            message.is_repeat |= error.retry == Retry::InDoubt;
+            if error.retry == Retry::Useless {
+                break;
+            }
+        }
+        false
+    };
+    let is_told = tokio::time::timeout(DIRECT_BOUND, attempts).await == Ok(true);
+    (name, is_told)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use regraft_api::Severity;
+    use regraft_notify::channel::{Address, Teams};
+    use regraft_notify::{Channel, Route};
+    use regraft_testbed::{Inbox, Reply, TestDir};
+    use std::sync::atomic::{AtomicBool, Ordering};
+
+    #[tokio::test]
+    async fn a_member_that_ends_again_and_again_pages_each_receiver_once_an_hour() {
+        let has_refused = AtomicBool::new(false);
+        let inbox = Inbox::start(move |letter| {
+            let refuses = letter.path() == "/late" && !has_refused.swap(true, Ordering::SeqCst);
+            Reply::Status(if refuses { 403 } else { 202 }, String::new())
+        });
+        let (inbox, dir) = (inbox.unwrap(), TestDir::new("last-words").unwrap());
+        let receivers = ["/early", "/late"].map(|path| Receiver {
+            name: path.to_owned(),
+            channel: Channel::Teams(Teams {
+                url: Address::Plain(inbox.url(path).parse().unwrap()),
+                ca: None,
+            }),
+            routes: vec![Route::from_severity(Severity::Critical)],
+        });
+        for (minute, expected) in [(0, [1, 0]), (1, [1, 1]), (2, [1, 1]), (60, [2, 1])] {
+            let fault = Fault::new("1/stopped", &Words::default(), Timestamp(minute * 60_000));
+            send_hourly(&dir.path().join(PAGED_FILE), "prod", &receivers, &fault).await;
+            let accepted = |path| {
+                inbox
+                    .letters(path)
+                    .iter()
+                    .filter(|it| it.is_accepted)
+                    .count()
+            };
+            assert_eq!(
+                ["/early", "/late"].map(accepted),
+                expected,
+                "minute {minute}"
+            );
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! The member behind the dashboard: `regraft_web` has routes and sign-in, and asks this for everything else.
+//!
+//! ```text
+//! Question ─> read ─> viewers (one view, one board for all) ─> JSON        Action ─> admin (the CLI's rules)
+//! state changes ─> news ─> streams                                         sessions ─> memos
+//! ```
+//!
+//! Guarantees: reads of the state wait for no majority. A member without one shows what it has, and says that it is stale.
+
+mod audit;
+mod news;
+mod read;
+mod sessions;
+mod viewers;
+
+pub(super) use sessions::LocalSessions;
+
+use super::admin::dashboard as admin;
+use super::member::Member;
+use axum::Router;
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
+use regraft_model::id::MemberId;
+use regraft_process::{clock, failure};
+use regraft_repo::SecretSource;
+use regraft_state::store::ReadError;
+use regraft_web::{
+    Action, Backend, Beat, News, Oidc, Person, Question, Refusal, SecretLoader, Settings, Store,
+    Token,
+};
+use std::sync::{Arc, Weak};
+use tokio::sync::{Mutex, Semaphore, broadcast};
+use tokio_util::sync::CancellationToken;
+use viewers::Viewers;
+
+/// Comparisons with a cluster at the same time. Each sends a dry run for every object.
+const DRIFTS_MAX: usize = 2;
+
+struct Dashboard {
+    member: Arc<Member>,
+    stop: CancellationToken,
+    viewers: Mutex<Weak<Viewers>>,
+    drifts: Semaphore,
+}
+
+/// The routes of the dashboard. Its streams end at `stop`.
+pub(super) fn router(member: &Arc<Member>, stop: &CancellationToken) -> Router {
+    let settings = settings(member);
+    let url = member.config.dashboard.address(member.config.http);
+    match settings.is_open_on_loopback() {
+        true => tracing::info!(%url, "the dashboard is open to viewers on this machine"),
+        false => tracing::info!(%url, "the dashboard asks people to sign in"),
+    }
+    let dashboard = Dashboard {
+        member: Arc::clone(member),
+        stop: stop.clone(),
+        viewers: Mutex::default(),
+        drifts: Semaphore::new(DRIFTS_MAX),
+    };
+    regraft_web::router(settings, Arc::new(dashboard))
+}
+
+impl Backend for Dashboard {
+    fn beat(&self) -> Beat {
+        beat(&self.member)
+    }
+
+    fn installation(&self) -> String {
+        let key = regraft_state::table::INSTALLATION.as_bytes();
+        let id = self.member.replica.read(|read| read.get(key));
+        let id = id.ok().and_then(Result::ok).flatten().unwrap_or_default();
+        serde_json::from_slice(&id).unwrap_or_default()
+    }
+
+    fn store(&self) -> &dyn Store {
+        &*self.member
+    }
+
+    fn prepare(self: Arc<Self>) {
+        let stop = self.stop.clone();
+        clock::start(stop.run_until_cancelled_owned(async move {
+            // The question that follows reports a failure.
+            if let Ok(viewers) = self.viewers().await {
+                viewers.read(|_, _| ());
+            }
+        }));
+    }
+
+    fn read(&self, question: Question) -> BoxFuture<'_, Result<Vec<u8>, Refusal>> {
+        self.answer(question).boxed()
+    }
+
+    fn act(&self, person: Person, action: Action) -> BoxFuture<'_, Result<String, Refusal>> {
+        admin::act(&self.member, person, action).boxed()
+    }
+
+    fn news(&self) -> BoxFuture<'_, Result<broadcast::Receiver<News>, Refusal>> {
+        async { Ok(self.viewers().await?.news.subscribe()) }.boxed()
+    }
+}
+
+fn beat(member: &Member) -> Beat {
+    let now = clock::now();
+    let is_fresh = |at| now.millis_since(at) <= regraft_engine::CONFIRMED_MS;
+    Beat {
+        now,
+        stale: !member.confirmed_at().is_some_and(is_fresh),
+        leader: member.replica.status().leader.map(MemberId),
+        member: member.config.member,
+    }
+}
+
+fn settings(member: &Member) -> Settings {
+    let configured = &member.config.dashboard;
+    let tokens = configured.tokens.iter().map(|token| Token {
+        name: token.name.clone(),
+        role: token.role,
+        secret: loader(&token.secret),
+    });
+    let oidc = configured.oidc.clone().map(|oidc| Oidc {
+        issuer: oidc.issuer,
+        client_id: oidc.client_id,
+        client_secret: oidc.client_secret.as_ref().map(loader),
+        ca: oidc.ca,
+        scopes: oidc.scopes,
+        username_claim: oidc.username_claim,
+        groups_claim: oidc.groups_claim,
+        roles: oidc.roles,
+    });
+    Settings {
+        listen: member.config.http,
+        url: configured.url.clone(),
+        session_duration: configured.session_duration,
+        tokens: tokens.collect(),
+        oidc,
+    }
+}
+
+fn loader(source: &SecretSource) -> SecretLoader {
+    let source = source.clone();
+    Arc::new(move || source.load().map_err(|error| failure::chain(&error)))
+}
+
+fn unreadable(error: ReadError) -> Refusal {
+    Refusal::unavailable(error.to_string())
+}

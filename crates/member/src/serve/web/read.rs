@@ -1,0 +1,266 @@
+//! The answers to viewers' questions.
+
+use super::viewers::Viewers;
+use super::{Dashboard, admin, audit, beat};
+use crate::serve::documents::{self, Asked, GIT_BOUND};
+use axum::http::StatusCode;
+use regraft_api::{
+    ConnectionState, IncidentFilter, RevisionRow, Score, ScoreFilter, Search, Story, TargetFilter,
+    Window,
+};
+use regraft_model::id::{ApplicationName, ClusterName, IncidentId, RepositoryName, TargetKey};
+use regraft_model::text::printable;
+use regraft_process::clock;
+use regraft_state::view::View;
+use regraft_web::{Aspect, Question, Refusal};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+/// Targets on the page of an application or an incident.
+const TARGETS: Window = Window::first(50);
+/// Incidents on the page of an application.
+const INCIDENTS: Window = Window::first(20);
+/// Revisions on the page of an application.
+const REVISIONS_MAX: usize = 10;
+/// The list of clusters costs each member a read of the whole state, so viewers share it for this long.
+const CLUSTERS_AGE_MAX_MS: i64 = 3000;
+
+impl Dashboard {
+    pub(super) async fn answer(&self, question: Question) -> Result<Vec<u8>, Refusal> {
+        let (member, viewers) = (&*self.member, &*self.viewers().await?);
+        match question {
+            Question::Overview => written(&self.overview(viewers).await),
+            Question::Targets(filter, window) => {
+                let mut page = viewers.read(|view, board| board.targets(view, &filter, window));
+                let report = &viewers.troubles().await.report;
+                for row in &mut page.items {
+                    row.target.configuration = report.refused(&row.target.repository);
+                }
+                written(&page)
+            }
+            Question::Application(name) => written(&self.application(viewers, &name).await?),
+            Question::Target(name, cluster, aspect) => {
+                written(&self.target(viewers, &name, cluster, aspect).await?)
+            }
+            Question::Incidents(filter, window) => {
+                written(&viewers.read(|view, board| board.incidents(view, &filter, window)))
+            }
+            Question::Incident(id) => written(&self.incident(viewers, &id).await?),
+            Question::Score(application) => {
+                let filter = ScoreFilter {
+                    since: None,
+                    application,
+                };
+                let score = viewers.read(|view, _| Score::of(view.incidents.values(), &filter));
+                written(&json!({"period": score.period(), "score": score}))
+            }
+            Question::Audit {
+                filter,
+                before,
+                limit,
+            } => written(&audit::page(member, &filter, before, limit).await?),
+            Question::Clusters(search, window) => self.clusters(viewers, &search, window).await,
+            Question::Members => {
+                written(&json!({"items": documents::members(member, Asked::AsItIs)}))
+            }
+        }
+    }
+
+    async fn overview(&self, viewers: &Viewers) -> Value {
+        let (member, troubles) = (&*self.member, viewers.troubles().await);
+        let (overview, mut repositories) = viewers.read(|view, board| {
+            let repositories = documents::repositories(view, member, Some(&troubles.report));
+            (board.overview(view), repositories)
+        });
+        for own in repositories.iter_mut().filter(|it| it.problem.is_none()) {
+            if let Some(refused) = troubles.refused.iter().find(|it| it.name == own.name) {
+                own.problem.clone_from(&refused.problem);
+                own.message.clone_from(&refused.message);
+            }
+        }
+        let of_member = json!({
+            "name": member.config.cluster,
+            "version": env!("CARGO_PKG_VERSION"),
+            "confirmedAt": member.confirmed_at(),
+            "repositories": repositories,
+        });
+        let parts = [json!(overview), json!(beat(member)), of_member];
+        let fields = parts.into_iter().filter_map(|part| match part {
+            Value::Object(fields) => Some(fields),
+            _ => None,
+        });
+        Value::Object(fields.flatten().collect())
+    }
+
+    async fn application(
+        &self,
+        viewers: &Viewers,
+        name: &ApplicationName,
+    ) -> Result<Value, Refusal> {
+        let troubles = viewers.troubles().await;
+        let found = viewers.read(|view, board| {
+            let retiring = || Some(&view.retiring.get(name)?.application);
+            let application = view.application(name).or_else(retiring)?;
+            let targets = TargetFilter {
+                application: Some(name.clone()),
+                ..TargetFilter::default()
+            };
+            let incidents = IncidentFilter {
+                application: Some(name.clone()),
+                ..IncidentFilter::default()
+            };
+            let clusters = board.clusters_of(name);
+            let document = json!({
+                "name": name,
+                "repository": application.repository,
+                "path": application.path,
+                "mode": application.mode,
+                "suspended": regraft_api::suspended(view, application).map(|it| it.why),
+                "suspension": view.suspension_of(name),
+                "clusters": clusters,
+                "targets": board.targets(view, &targets, TARGETS),
+                "problems": troubles.report.problems_in(&application.repository, &application.path),
+                "incidents": board.incidents(view, &incidents, INCIDENTS).items,
+                "alerts": self.member.alerts.of(view, name),
+            });
+            let revisions = regraft_api::revisions(view, name, &clusters);
+            Some((document, application.repository.clone(), revisions))
+        });
+        let Some((mut document, repository, mut revisions)) = found else {
+            return Err(self.no_application(viewers, name).await);
+        };
+        revisions.truncate(REVISIONS_MAX);
+        // Commits that Git does not give in time are still named.
+        let _ = tokio::time::timeout(GIT_BOUND, self.explain(&repository, &mut revisions)).await;
+        document["revisions"] = json!(revisions);
+        Ok(document)
+    }
+
+    async fn explain(&self, repository: &RepositoryName, revisions: &mut [RevisionRow]) {
+        let Some(git) = self.member.git.get(repository) else {
+            return;
+        };
+        for row in revisions {
+            if let Ok(commit) = git.about(row.commit.revision.clone()).await {
+                row.commit = commit.into();
+            }
+        }
+    }
+
+    async fn target(
+        &self,
+        viewers: &Viewers,
+        name: &ApplicationName,
+        cluster: Option<ClusterName>,
+        aspect: Aspect,
+    ) -> Result<Value, Refusal> {
+        let member = &*self.member;
+        let clusters = viewers.read(|_, board| board.clusters_of(name));
+        let Some(worst) = clusters.first() else {
+            return Err(self.no_application(viewers, name).await);
+        };
+        let key = TargetKey::new(name, cluster.as_ref().unwrap_or(worst));
+        if !clusters.contains(&key.cluster) {
+            return Err(admin::no_target(&key, &clusters));
+        }
+        let holder = viewers.read(|view, _| view.assignments.get(&key).map(|it| it.member));
+        Ok(match aspect {
+            Aspect::Objects => json!(admin::objects(member, &key, holder).await),
+            Aspect::Services => json!(admin::services(member, &key, holder, None).await),
+            Aspect::Service(workload) => {
+                let told = admin::services(member, &key, holder, Some(&workload)).await;
+                let service = told.services.first();
+                let missing = || format!("{key} has no workload `{workload}`");
+                json!({
+                    "application": name,
+                    "cluster": key.cluster,
+                    "clusters": clusters,
+                    "message": told.message.or_else(|| service.is_none().then(missing)),
+                    "service": service,
+                })
+            }
+            Aspect::Drift => {
+                let _turn = self.drifts.try_acquire().map_err(|_| {
+                    let message = "other comparisons with clusters are under way";
+                    let status = StatusCode::TOO_MANY_REQUESTS;
+                    Refusal::new(status, "Busy", message, "try again in a few seconds")
+                })?;
+                let view = viewers.read(|view, _| configured(view));
+                json!(admin::drift(member, &view, &key, holder).await?)
+            }
+        })
+    }
+
+    async fn incident(&self, viewers: &Viewers, id: &IncidentId) -> Result<Value, Refusal> {
+        // The leader may have sent a link to it before this member has it.
+        if viewers.read(|view, _| !view.incidents.contains_key(id)) {
+            regraft_web::Store::catch_up(&*self.member).await;
+        }
+        let (told, mut document) = viewers.read(|view, board| {
+            let incident = admin::incident(view, id)?;
+            let clusters = incident.targets.keys().chain(incident.signals.keys());
+            let targets = TargetFilter {
+                application: Some(incident.application.clone()),
+                clusters: clusters.cloned().collect(),
+                ..TargetFilter::default()
+            };
+            let told = regraft_api::incident(view, incident, String::new());
+            let document = json!({
+                "mode": told.mode,
+                "suspension": view.suspension_of(&incident.application),
+                "targets": board.targets(view, &targets, TARGETS).items,
+                "alerts": self.member.alerts.of(view, &incident.application),
+            });
+            Ok::<_, Refusal>((told, document))
+        })?;
+        let told = documents::explained(&self.member, told, GIT_BOUND).await;
+        document["story"] = json!(Story::of(&told));
+        document["pullRequest"] = json!(told.pull_request);
+        Ok(document)
+    }
+
+    async fn clusters(
+        &self,
+        viewers: &Viewers,
+        search: &Search,
+        window: Window,
+    ) -> Result<Vec<u8>, Refusal> {
+        let mut known = viewers.clusters.lock().await;
+        let is_old = |at| clock::now().millis_since(at) > CLUSTERS_AGE_MAX_MS;
+        if known.as_ref().is_none_or(|(at, _)| is_old(*at)) {
+            let view = viewers.read(|view, _| view.clone());
+            let mut rows = admin::clusters(&self.member, &view).await;
+            rows.sort_by_key(|row| {
+                (
+                    row.connection != ConnectionState::Lost,
+                    row.message.is_empty(),
+                )
+            });
+            *known = Some((clock::now(), rows));
+        }
+        let rows = known.iter().flat_map(|(_, rows)| rows);
+        let rows = rows.filter(|row| search.finds(&[row.name.as_str(), row.connection.as_str()]));
+        written(&window.page(rows, Some))
+    }
+
+    async fn no_application(&self, viewers: &Viewers, name: &ApplicationName) -> Refusal {
+        let view = viewers.read(|view, _| configured(view));
+        admin::no_application(&self.member, &view, name).await
+    }
+}
+
+/// What Git says, without the statuses. It can be held while others are asked.
+fn configured(view: &View) -> View {
+    View {
+        installation: view.installation.clone(),
+        heads: view.heads.clone(),
+        configurations: view.configurations.clone(),
+        ..View::default()
+    }
+}
+
+fn written(document: &impl Serialize) -> Result<Vec<u8>, Refusal> {
+    let json = serde_json::to_string(document);
+    let json = json.map_err(|error| Refusal::unavailable(error.to_string()))?;
+    Ok(printable(&json).into_owned().into_bytes())
+}

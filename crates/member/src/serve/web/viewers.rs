@@ -1,0 +1,97 @@
+//! What all viewers share. It exists from the first request until a minute after the last.
+
+use super::{Dashboard, news, unreadable};
+use crate::serve::live::Follower;
+use futures::FutureExt as _;
+use regraft_api::{Board, ClusterDocument, ReportDocument, RepositoryDocument};
+use regraft_model::time::Timestamp;
+use regraft_process::clock;
+use regraft_state::view::View;
+use regraft_web::{News, Refusal};
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::{broadcast, watch};
+
+/// People move between pages; reading the whole state again for each would be slow.
+const KEPT_MS: i64 = 60_000;
+/// News that wait for the slowest stream. One that falls behind is told to read everything again.
+const NEWS_QUEUE: usize = 16;
+/// Time for the engine's first report. A busy engine must not hold the first page up.
+const REPORT_BOUND: Duration = Duration::from_millis(50);
+
+pub(super) struct Viewers {
+    sorted: Mutex<Sorted>,
+    asked_at_ms: AtomicI64,
+    pub(super) news: broadcast::Sender<News>,
+    pub(super) troubles: watch::Sender<Option<Arc<Troubles>>>,
+    /// With the time at which the members were asked.
+    pub(super) clusters: tokio::sync::Mutex<Option<(Timestamp, Vec<ClusterDocument>)>>,
+}
+
+struct Sorted {
+    follower: Follower,
+    /// Made when somebody asks, not at each change.
+    board: Option<Board>,
+}
+
+/// What the engine and the leader know of repositories, beyond the state.
+#[derive(Default)]
+pub(super) struct Troubles {
+    pub(super) report: ReportDocument,
+    /// The repositories whose newest commit the leader refuses.
+    pub(super) refused: Vec<RepositoryDocument>,
+}
+
+impl Dashboard {
+    /// The first caller reads the whole state. Others wait for it without blocking a thread.
+    pub(super) async fn viewers(&self) -> Result<Arc<Viewers>, Refusal> {
+        let mut known = self.viewers.lock().await;
+        let now_ms = clock::now().0;
+        if let Some(viewers) = known.upgrade() {
+            viewers.asked_at_ms.store(now_ms, Ordering::Relaxed);
+            return Ok(viewers);
+        }
+        let follower = self.member.follow().map_err(unreadable)?;
+        let viewers = Arc::new(Viewers {
+            sorted: Mutex::new(Sorted {
+                follower: follower.clone(),
+                board: None,
+            }),
+            asked_at_ms: AtomicI64::new(now_ms),
+            news: broadcast::Sender::new(NEWS_QUEUE),
+            troubles: watch::Sender::new(None),
+            clusters: tokio::sync::Mutex::default(),
+        });
+        *known = Arc::downgrade(&viewers);
+        let telling = news::tell(Arc::clone(&self.member), Arc::clone(&viewers), follower);
+        clock::start(self.stop.clone().run_until_cancelled_owned(telling));
+        Ok(viewers)
+    }
+}
+
+impl Viewers {
+    /// Reads the state and its order. Changes wait meanwhile, so `read` must not take long.
+    pub(super) fn read<T>(&self, read: impl FnOnce(&View, &Board) -> T) -> T {
+        let mut sorted = self.sorted.lock().unwrap_or_else(PoisonError::into_inner);
+        let Sorted { follower, board } = &mut *sorted;
+        // Unconstrained: a task that has used up its turn would otherwise miss the change.
+        let changed = tokio::task::unconstrained(follower.changed());
+        if changed.now_or_never().is_some() {
+            *board = None;
+        }
+        follower.read(|view| read(view, board.get_or_insert_with(|| Board::of(view))))
+    }
+
+    pub(super) async fn troubles(&self) -> Arc<Troubles> {
+        let mut troubles = self.troubles.subscribe();
+        let known = tokio::time::timeout(REPORT_BOUND, troubles.wait_for(Option::is_some)).await;
+        let known = known.ok().and_then(Result::ok);
+        known.and_then(|it| it.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn are_gone(&self, now: Timestamp) -> bool {
+        let asked_at = Timestamp(self.asked_at_ms.load(Ordering::Relaxed));
+        self.news.receiver_count() == 0 && now.millis_since(asked_at) > KEPT_MS
+    }
+}
