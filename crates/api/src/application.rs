@@ -6,7 +6,6 @@ use crate::operation::OperationDocument;
 use crate::status::{ReportDocument, StatusDocument};
 use crate::unresolved::newest_unresolved;
 use crate::waits;
-use regraft_model::SignalClass;
 use regraft_model::config::{Application, Mode};
 use regraft_model::finding::{PendingDeletion, SyncState, SyncStatus, TargetStatus};
 use regraft_model::health::Health;
@@ -17,6 +16,7 @@ use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::problem::Problem;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
+use regraft_model::{SignalClass, SyncReason};
 use regraft_state::view::View;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -180,7 +180,8 @@ fn documents(view: &View, is_wanted: impl Fn(&Application) -> bool) -> Vec<Appli
 /// Whether a target is blocked because another installation has its objects: the message names that installation.
 #[must_use]
 pub fn is_held_by(installation: &str, reason: &str, message: &str) -> bool {
-    reason == "ForeignInstallation" && message.contains(&format!("`{installation}`"))
+    reason == SyncReason::ForeignInstallation.as_str()
+        && message.contains(&format!("`{installation}`"))
 }
 
 /// Says of every application whose newest configuration was refused why.
@@ -223,11 +224,11 @@ fn is_quiet(incident: &Incident) -> bool {
 
 /// Whether a cluster still shows trouble that leaves the application Healthy, such as a node under pressure.
 fn goes_on(view: &View, incident: &Incident) -> bool {
-    // The classes before it count only by health: people's alert rules rely on that.
-    let class = incident
-        .class
-        .signal()
-        .filter(|it| *it >= SignalClass::HighMemory);
+    // Load, leaks and kills for memory count only by health: people's alert rules rely on that.
+    let class = incident.class.signal().filter(|class| {
+        use SignalClass::{AtMaximum, Leak, OutOfMemory, Surge, SurgeOver};
+        !class.is_ahead() && !matches!(class, Surge | AtMaximum | SurgeOver | Leak | OutOfMemory)
+    });
     incident.signals.keys().any(|cluster| {
         let status = view
             .statuses

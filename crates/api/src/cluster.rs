@@ -3,6 +3,7 @@
 use crate::application::{ApplicationDocument, target_names};
 use crate::incident::ListedIncident;
 use crate::status::StatusDocument;
+use regraft_model::SyncReason;
 use regraft_model::id::{ClusterName, MemberId, TargetKey};
 use regraft_model::time::Timestamp;
 use regraft_model::words;
@@ -136,7 +137,7 @@ pub fn clusters(
     for (application, cluster) in target_names(view) {
         *counts.entry(cluster).or_default() += 1;
         let status = view.statuses.get(&TargetKey::new(application, cluster));
-        if let Some(status) = status.filter(|it| it.sync.reason == "ClusterChanged") {
+        if let Some(status) = status.filter(|status| status.sync.is(SyncReason::ClusterChanged)) {
             changed.entry(cluster).or_insert(&status.sync.message);
         }
     }

@@ -1,5 +1,6 @@
 //! The decisions of an incident, made again from their records.
 
+use regraft_model::Outcome;
 use regraft_model::id::{IncidentId, MemberId};
 use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::plan::Plan;
@@ -102,7 +103,12 @@ impl ReplayDocument {
     #[must_use]
     pub fn is_incomplete(&self) -> bool {
         let mut all = self.decisions.iter();
-        all.any(|it| it.result < ReplayResult::Same)
+        all.any(|decision| {
+            matches!(
+                decision.result,
+                ReplayResult::NoRecord | ReplayResult::Failed
+            )
+        })
     }
 
     /// Takes from another member's answer what says more.
@@ -147,7 +153,7 @@ impl Replayed {
                     == (&plan.id, &plan.parent, &plan.diff_hash, &plan.message)
             }),
             Decided::Escalation { reason, .. } => {
-                (incident.outcome.iter()).any(|it| it.message.starts_with(reason))
+                (incident.outcome.iter()).any(|end| Outcome::has_reason(&end.message, reason))
             }
             Decided::Other(_) => false,
         };

@@ -108,7 +108,7 @@ fn after_end(document: &IncidentDocument) -> String {
     let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
     let mut targets = document.targets.iter();
     let open = targets.find_map(|target| target.incident.as_ref());
-    if outcome == Some(OutcomeKind::Vetoed) || is_vetoed(incident) {
+    if outcome == Some(OutcomeKind::Vetoed) || incident.is_vetoed() {
         let next = match document.unresolved {
             Some(_) => "a person: commit a fix. regraft never commits the same repair again.",
             None => "nothing: the same repair is never committed again. Fix it by a commit.",
@@ -184,12 +184,6 @@ pub fn after_colon(text: &str) -> String {
         "" => String::new(),
         text => format!(": {text}"),
     }
-}
-
-/// Whether a person vetoed an incident, during it or after its end.
-pub(crate) fn is_vetoed(incident: &Incident) -> bool {
-    let mut steps = incident.steps.iter();
-    steps.any(|it| it.reason == OutcomeKind::Vetoed.as_str())
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use regraft_model::inventory::{Doubt, Notes};
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
 use regraft_model::ownership::remove_fingerprints;
 use regraft_model::source::Revision;
-use regraft_model::{Application, Object, ObjectKey};
+use regraft_model::{Application, Object, ObjectKey, SyncReason};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -423,7 +423,7 @@ pub(crate) fn foreign_inventory(
 ) -> Option<Comparison> {
     let other = inventory.installation.as_str();
     let blocked = (!other.is_empty() && other != desired.installation).then(|| Blocked {
-        reason: "ForeignInstallation".to_owned(),
+        reason: SyncReason::ForeignInstallation.to_string(),
         message: format!(
             "{} is already reconciled by the installation `{other}`; remove the application from one of the two, or, if \
              that one is gone for good, `regraft take-over {other}`",
@@ -459,7 +459,7 @@ fn standing(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Standing {
         && other != desired.installation
     {
         return taken(
-            "ForeignInstallation",
+            SyncReason::ForeignInstallation.as_str(),
             format!("{key} belongs to the installation `{other}`; remove it from one of the two"),
         );
     }
@@ -470,13 +470,13 @@ fn standing(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Standing {
     match desired.neighbours.asks(other, key) {
         Claim::Nobody => Standing::Free,
         Claim::By(_) => taken(
-            "OtherApplication",
+            SyncReason::OtherApplication.as_str(),
             format!(
                 "{key} belongs to the application `{other}`, which asks for it as well; remove it from one of the two"
             ),
         ),
         Claim::Maybe { why, .. } => taken(
-            "OtherApplication",
+            SyncReason::OtherApplication.as_str(),
             format!("{key} belongs to the application `{other}`: {why}"),
         ),
         Claim::NotRead => Standing::NotKnown,

@@ -21,12 +21,12 @@ use regraft_model::inventory::Doubt;
 use regraft_model::object::{APPLICATION_LABEL, INSTALLATION_ANNOTATION};
 use regraft_model::source::Revision;
 use regraft_model::text::counted;
-use regraft_model::{Application, ApplicationName, Object, ObjectKey};
+use regraft_model::{Application, ApplicationName, Object, ObjectKey, SyncReason};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Reason of what waits for `regraft confirm-delete`.
-pub const NEEDS_CONFIRMATION: &str = "DeleteNeedsConfirmation";
+pub const NEEDS_CONFIRMATION: &str = SyncReason::DeleteNeedsConfirmation.as_str();
 
 /// Most objects named in a message; the whole list is in [`Blocked::objects`].
 const MAX_NAMED: usize = 10;

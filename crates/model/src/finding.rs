@@ -14,8 +14,11 @@ use crate::words;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+#[doc(hidden)]
+pub use crate::released::CORRECTING_DRIFT;
+
 words! {
-    /// How a workload fails.
+    /// How a workload fails. If it fails in several ways, its symptoms come in this order.
     pub enum FailureClass {
         /// A container restarts again and again.
         CrashLoopBackOff => "CrashLoopBackOff",
@@ -296,19 +299,52 @@ pub struct AppliedInputs {
     pub at: Timestamp,
 }
 
-/// Reason of a target in which a change that nobody committed is put back.
-pub const CORRECTING_DRIFT: &str = "CorrectingDrift";
-
 /// Whether a cluster is what Git says.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SyncStatus {
     /// The state.
     pub state: SyncState,
-    /// Stable word.
+    /// Stable word. Decisions read only those of [`SyncReason`] and [`Hold`].
     pub reason: String,
     /// For people: the whole story and the next action.
     pub message: String,
+}
+
+impl SyncStatus {
+    /// Whether the status has this reason.
+    #[must_use]
+    pub fn is(&self, reason: SyncReason) -> bool {
+        self.reason == reason.as_str()
+    }
+}
+
+words! {
+    /// The reasons of a [`SyncStatus`] that decisions read.
+    pub enum SyncReason {
+        /// Nothing is left to do.
+        Synced => "Synced",
+        /// A write is under way.
+        Applying => "Applying",
+        /// A write restores what somebody changed without a commit.
+        CorrectingDrift => "CorrectingDrift",
+        /// The member has not read the head's configuration yet.
+        RevisionNotRead => "RevisionNotRead",
+        /// The member has not read the application's files yet.
+        NotReadYet => "NotReadYet",
+        /// The API server does not show a kind.
+        KindUnseen => "KindUnseen",
+        /// Another cluster answers under the cluster's name.
+        ClusterChanged => "ClusterChanged",
+        /// A hook needs a person.
+        HookFailed => "HookFailed",
+        /// A deletion waits for `confirm-delete`.
+        DeleteNeedsConfirmation => "DeleteNeedsConfirmation",
+        /// An object belongs to another application.
+        OtherApplication => "OtherApplication",
+        /// An object belongs to another installation.
+        ForeignInstallation => "ForeignInstallation",
+    }
 }
 
 words! {

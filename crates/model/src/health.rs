@@ -23,6 +23,14 @@ words! {
     }
 }
 
+impl Health {
+    /// Whether there is nothing to wait for or to repair.
+    #[must_use]
+    pub const fn is_healthy_or_suspended(self) -> bool {
+        matches!(self, Self::Healthy | Self::Suspended)
+    }
+}
+
 /// A judgement of one object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

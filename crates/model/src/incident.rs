@@ -341,6 +341,25 @@ pub struct Approval {
 impl Approval {
     /// The actor of an approval that a policy's timeout gave, and no person.
     pub const TIMEOUT: &str = "timeout";
+    /// The actor of a merge is this, and its commit.
+    const MERGE: &str = "commit ";
+
+    /// The approval that a person gives by merging a proposal.
+    #[must_use]
+    pub fn by_merge(merge: &Revision, diff_hash: String, at: Timestamp) -> Self {
+        let actor = format!("{}{merge}", Self::MERGE);
+        Self {
+            actor,
+            diff_hash,
+            at,
+        }
+    }
+
+    /// Whether it comes from [`Approval::by_merge`].
+    #[must_use]
+    pub fn is_by_merge(&self) -> bool {
+        self.actor.starts_with(Self::MERGE)
+    }
 
     /// Whether a person gave it.
     #[must_use]

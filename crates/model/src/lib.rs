@@ -45,6 +45,8 @@ mod released;
 pub mod signal;
 pub mod source;
 pub mod sources;
+#[cfg(test)]
+mod tests;
 pub mod text;
 pub mod time;
 pub mod timeline;
@@ -54,7 +56,7 @@ pub mod workload;
 pub use config::{Application, ClusterSpec, Fleet, Mode, Policy};
 pub use diagnosis::{Cause, Clue, Diagnosis};
 pub use field::FieldPath;
-pub use finding::{Evidence, FailureClass, Finding, Symptom, Trouble};
+pub use finding::{Evidence, FailureClass, Finding, Symptom, SyncReason, Trouble};
 pub use health::{Health, Verdict};
 pub use health_check::HealthCheck;
 pub use id::{

@@ -33,3 +33,6 @@ impl Fact {
             .extend(value.map(|it| (self.as_str().to_owned(), it)));
     }
 }
+
+#[doc(hidden)]
+pub const CORRECTING_DRIFT: &str = crate::SyncReason::CorrectingDrift.as_str();

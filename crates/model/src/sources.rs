@@ -114,6 +114,12 @@ pub fn is_unavailable(problem: &Problem) -> bool {
     [FETCHING, UNAVAILABLE].contains(&problem.reason.as_str())
 }
 
+/// Whether a read failed because a download still runs. The engine gets the problems of a failed read only as text.
+#[must_use]
+pub fn is_fetching(problems: &str) -> bool {
+    problems.contains(&format!(": {FETCHING}: "))
+}
+
 /// Whether a text is a full commit id.
 #[must_use]
 pub fn is_commit_id(text: &str) -> bool {

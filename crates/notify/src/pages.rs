@@ -6,12 +6,12 @@
 use crate::message::{Words, plain};
 use crate::subject::{About, Kind, Known, Standing, Subject, Turn};
 use regraft_api::Severity;
-use regraft_model::TargetKey;
 use regraft_model::config::Mode;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::incident::{OutcomeKind, Phase};
 use regraft_model::text::quoted;
 use regraft_model::time::{Seconds, Timestamp};
+use regraft_model::{SyncReason, TargetKey};
 use regraft_state::command::RejectionReason;
 use regraft_state::view::View;
 use serde::{Deserialize, Serialize};
@@ -21,9 +21,6 @@ use std::collections::{BTreeMap, BTreeSet};
 const KEY_CHARS_MAX: usize = 160;
 /// The kinds that follow from statuses.
 const OF_TARGETS: [Kind; 3] = [Kind::ClusterChanged, Kind::HookFailed, Kind::HeldFailure];
-/// The engine's reasons in a status. The test `the_engine_gives_the_reasons_that_page` keeps them in step.
-const CLUSTER_CHANGED: &str = "ClusterChanged";
-const HOOK_FAILED: &str = "HookFailed";
 /// The first word of the engine's page for an incident that stays open.
 const BLOCKED: &str = "Blocked";
 
@@ -133,8 +130,8 @@ fn unsure_targets<'a>(view: &'a View, about: &About) -> Vec<&'a TargetStatus> {
 fn shown(view: &View, status: &TargetStatus, kind: Kind, now: Timestamp) -> Option<String> {
     let sync = &status.sync;
     match kind {
-        Kind::ClusterChanged if sync.reason == CLUSTER_CHANGED => Some(sync.message.clone()),
-        Kind::HookFailed if sync.reason == HOOK_FAILED => Some(sync.message.clone()),
+        Kind::ClusterChanged if sync.is(SyncReason::ClusterChanged) => Some(sync.message.clone()),
+        Kind::HookFailed if sync.is(SyncReason::HookFailed) => Some(sync.message.clone()),
         Kind::HeldFailure if !status.troubles.is_empty() && status.is_held() => {
             let confirm_for = view
                 .application(&status.key.application)?
@@ -155,7 +152,7 @@ fn is_unsure(status: &TargetStatus, kind: Kind) -> bool {
     let is_recovering =
         kind == Kind::HeldFailure && status.is_held() && !status.troubles.is_empty();
     is_recovering
-        || status.sync.reason == CLUSTER_CHANGED
+        || status.sync.is(SyncReason::ClusterChanged)
         || matches!(
             status.sync.state,
             SyncState::Unknown | SyncState::Unreachable | SyncState::Suspended

@@ -398,7 +398,10 @@ fn paper(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
             .filter(|one| one.guard == guard)
             .collect();
         // The guards since format 3 speak only about the plans that concern them.
-        let may_be_silent = guard >= Guard::Playbook;
+        let may_be_silent = matches!(
+            guard,
+            Guard::Playbook | Guard::Boundaries | Guard::HandsOff | Guard::Nodes | Guard::Admission
+        );
         // Among older members they speak in the name of guard Mode.
         let may_repeat = guard == Guard::Mode && !case.knows_troubles;
         if (answers.len() > 1 && !may_repeat) || (answers.is_empty() && !may_be_silent) {

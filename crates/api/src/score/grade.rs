@@ -58,9 +58,7 @@ fn newest(incident: &Incident) -> Option<Graded<'_>> {
         (None, Delivery::Propose | Delivery::Push) => Reach::Uncommitted,
     };
     // A veto after the end leaves the outcome as it is, and adds a step.
-    let vetoed = OutcomeKind::Vetoed.as_str();
-    let is_vetoed =
-        outcome.kind == OutcomeKind::Vetoed || incident.steps.iter().any(|it| it.reason == vetoed);
+    let is_vetoed = outcome.kind == OutcomeKind::Vetoed || incident.is_vetoed();
     let hindsight = match (reach, outcome.kind) {
         _ if is_vetoed => judged(Grade::Wrong, "a person vetoed it"),
         (Reach::Committed, _) if is_verified(incident) => {

@@ -5,13 +5,13 @@ use super::{Causes, Observation};
 use crate::incident::{CommitDocument, IncidentDocument};
 use crate::score::is_verified;
 use crate::unresolved::Unresolved;
-use crate::words::{is_vetoed, waiting};
+use crate::words::waiting;
 use regraft_engine::alerts::is_silenced;
-use regraft_model::Cause;
 use regraft_model::id::ClusterName;
 use regraft_model::incident::{Approval, Class, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Delivery, Plan};
 use regraft_model::text::quoted;
+use regraft_model::{Cause, Outcome};
 use std::collections::BTreeSet;
 
 /// Most names in a sentence.
@@ -36,11 +36,12 @@ pub(super) fn headline(incident: &Incident) -> String {
     let (to_do, done) = plan.map_or_else(unplanned, deed);
     let is_shadow = plan.is_some_and(|plan| plan.delivery == Delivery::Observe);
     let ending = incident.outcome.as_ref();
-    let is_victim = ending.is_some_and(|it| it.message.starts_with(regraft_remedy::ALREADY_PAGED));
+    let is_victim =
+        ending.is_some_and(|end| Outcome::has_reason(&end.message, regraft_remedy::ALREADY_PAGED));
     let has_tried = !incident.attempts.is_empty();
     let is_step_back = has_tried && plan.is_some_and(|it| it.action.remedy().is_none());
     match (incident.phase, outcome) {
-        (_, Some(OutcomeKind::Verified | OutcomeKind::Unverified)) if is_vetoed(incident) => {
+        (_, Some(OutcomeKind::Verified | OutcomeKind::Unverified)) if incident.is_vetoed() => {
             format!("regraft {done}, and a person vetoed that")
         }
         _ if is_verified(incident) => format!("regraft {done}, and verified it"),
@@ -165,10 +166,7 @@ pub(super) fn decided_by(document: &IncidentDocument, plan: &Plan) -> String {
         {
             "Nobody answered the proposal in time, and the policy lets it proceed.".to_owned()
         }
-        // The state records a merge as an approval by its commit.
-        (Some(approval), ..)
-            if incident.is_approved() && !approval.actor.starts_with("commit ") =>
-        {
+        (Some(approval), ..) if incident.is_approved() && !approval.is_by_merge() => {
             match incident.is_open() || incident.committed.is_some() {
                 true => format!("{} approved it.", quoted(&approval.actor)),
                 false => format!(

@@ -64,7 +64,12 @@ impl Alertmanager {
     /// Whether the message of a hold of the kind [`HoldKind::Silenced`] is about one of its silences.
     #[must_use]
     pub fn is_source_of(&self, message: &str) -> bool {
-        message.ends_with(&format!(" of Alertmanager {})", self.name))
+        message.ends_with(&self.signature())
+    }
+
+    /// The end of such a message. An incident stores the Alertmanager's name nowhere else, so this text must stay as it is.
+    fn signature(&self) -> String {
+        format!(" of Alertmanager {})", self.name)
     }
 }
 
@@ -75,7 +80,7 @@ fn silenced(
     cluster: &ClusterName,
 ) -> Hold {
     let Silence { id, author, .. } = silence;
-    let (application, name, until) = (&subject.application, &alertmanager.name, silence.span.end);
+    let (application, until) = (&subject.application, silence.span.end);
     let why = match silence.comment.as_str() {
         "" => String::new(),
         comment => format!(": {comment}"),
@@ -83,7 +88,8 @@ fn silenced(
     Hold {
         kind: HoldKind::Silenced,
         message: format!(
-            "{author} silenced {application} in {cluster} until {until}{why} (silence {id} of Alertmanager {name})"
+            "{author} silenced {application} in {cluster} until {until}{why} (silence {id}{}",
+            alertmanager.signature()
         ),
         until: Some(until),
     }

@@ -255,7 +255,7 @@ impl<'a> Waves<'a> {
         let awaited =
             live.filter(|it| self.order().are_followed() && !NOT_AWAITED.contains(&it.kind()));
         let health = awaited.map(self.progress.judge);
-        let health = health.filter(|it| *it > Health::Suspended);
+        let health = health.filter(|health| !health.is_healthy_or_suspended());
         health.map_or(Need::Nothing, Need::Health)
     }
 

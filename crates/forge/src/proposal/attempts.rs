@@ -1,11 +1,9 @@
 //! Each plan of an incident has its own branch, and so its own pull request.
 
+use regraft_model::StepReason::{NextRung, Proposed};
 use regraft_model::id::PlanId;
 use regraft_model::incident::{Incident, Phase};
 use std::borrow::Cow;
-
-/// The step that ends one attempt and begins the next.
-const NEXT_RUNG: &str = "NextRung";
 
 /// The plans of an incident, oldest first.
 pub fn plans(incident: &Incident) -> impl Iterator<Item = &PlanId> {
@@ -23,7 +21,7 @@ pub fn as_of<'a>(incident: &'a Incident, plan: &PlanId) -> Cow<'a, Incident> {
     let mut past = incident.clone();
     past.attempts.truncate(index + 1);
     for _ in index..incident.attempts.len() {
-        let end = past.steps.iter().rposition(|it| it.reason == NEXT_RUNG);
+        let end = past.steps.iter().rposition(|step| step.is(NextRung));
         past.steps.truncate(end.unwrap_or_default());
     }
     Cow::Owned(Incident {
@@ -41,7 +39,5 @@ pub fn as_of<'a>(incident: &'a Incident, plan: &PlanId) -> Cow<'a, Incident> {
 /// Whether its newest plan is a proposal, or was one.
 #[must_use]
 pub fn was_proposed(incident: &Incident) -> bool {
-    let steps = incident.steps.iter().rev();
-    let mut own = steps.take_while(|it| it.reason != NEXT_RUNG);
-    incident.phase == Phase::Proposed || own.any(|it| it.reason == Phase::Proposed.as_str())
+    incident.phase == Phase::Proposed || incident.step_in_force(Proposed, NextRung).is_some()
 }

@@ -230,25 +230,3 @@ fn a_pager_gets_the_end_after_an_outage_of_days() {
     world.pass(72 * HOUR_MS);
     assert_eq!(pager.hear(&world), PAGE_ENDS);
 }
-
-/// The engine keeps these words private, and an edge crate does not depend on it.
-#[test]
-fn the_engine_gives_the_reasons_that_page() {
-    let ours = include_str!("../../src/pages.rs");
-    for (name, theirs) in [
-        (
-            "CLUSTER_CHANGED",
-            include_str!("../../../engine/src/preconditions.rs"),
-        ),
-        (
-            "HOOK_FAILED",
-            include_str!("../../../engine/src/deployed.rs"),
-        ),
-    ] {
-        let value = |text: &'static str| {
-            let (_, rest) = text.split_once(&format!("const {name}: &str = ")).unwrap();
-            rest.lines().next()
-        };
-        assert_eq!(value(ours), value(theirs));
-    }
-}
