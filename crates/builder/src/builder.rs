@@ -8,7 +8,7 @@ use crate::process::{Process, Unanswered};
 use crate::program::Program;
 use crate::wire::{Answer, Request};
 use crate::{Built, BuiltObject};
-use regraft_model::build::Options;
+use regraft_model::build_options::Options;
 use regraft_model::{Location, Object, Problem, Severity};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -35,7 +35,7 @@ pub use error::Error;
 pub use files::{Digest, Entry, Failure, Files, Found, Input, Inputs, Tool, tool_of};
 pub use keys::{Decryption, Key};
 pub use program::Program;
-pub use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Target, Variables};
+pub use regraft_model::build_options::{Helm, Image, Kustomize, Options, Patch, Target, Variables};
 
 use regraft_model::release::ChartReads;
 use regraft_model::{Location, Object, Problem};

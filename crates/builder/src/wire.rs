@@ -3,7 +3,7 @@
 use crate::files::Tool;
 use crate::keys::Decryption;
 use data_encoding::BASE64;
-use regraft_model::build::Options;
+use regraft_model::build_options::Options;
 use regraft_model::problem::Severity;
 use regraft_model::release::ChartReads;
 use regraft_model::{Location, Problem};

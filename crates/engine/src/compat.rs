@@ -3,7 +3,7 @@
 
 use crate::MemberState;
 use regraft_model::boundary::Review;
-use regraft_model::build::Options;
+use regraft_model::build_options::Options;
 use regraft_model::config::{DeletionPolicy, Detector, HandsOff, MetricsSpec, Scaling};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::order::Order;

@@ -2,7 +2,7 @@
 
 use crate::access::Access;
 use crate::boundary::{Boundary, Duty, Review};
-use crate::build::Options;
+use crate::build_options::Options;
 use crate::field::FieldPath;
 use crate::health_check::HealthCheck;
 use crate::id::{ApplicationName, ClusterName, RepositoryName};

@@ -12,7 +12,7 @@ pub mod access;
 pub mod admission;
 pub mod apply;
 pub mod boundary;
-pub mod build;
+pub mod build_options;
 pub mod confidential;
 pub mod config;
 pub mod diagnosis;
@@ -53,6 +53,8 @@ pub mod timeline;
 mod words;
 pub mod workload;
 
+#[doc(hidden)]
+pub use build_options as build;
 pub use config::{Application, ClusterSpec, Fleet, Mode, Policy};
 pub use diagnosis::{Cause, Clue, Diagnosis};
 pub use field::FieldPath;

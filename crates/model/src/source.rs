@@ -3,7 +3,7 @@
 pub mod links;
 
 use self::links::Node;
-use crate::build::Options;
+use crate::build_options::Options;
 use crate::config::Application;
 use crate::object::Object;
 use crate::problem::{Location, Problem};

@@ -4,7 +4,9 @@ use crate::fields::{Fields, Reader};
 use crate::sources::sources;
 use crate::spec;
 use crate::yaml::Content;
-use regraft_model::build::{Helm, Image, Kustomize, Options, Patch, Reference, Target, Variables};
+use regraft_model::build_options::{
+    Helm, Image, Kustomize, Options, Patch, Reference, Target, Variables,
+};
 use std::collections::BTreeMap;
 
 pub(crate) fn options(reader: &mut Reader<'_>, fields: Fields<'_>) -> Options {

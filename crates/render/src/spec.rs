@@ -44,14 +44,14 @@ macro_rules! maps {
 }
 
 mod application;
-mod build;
+mod build_options;
 mod cluster;
 mod healing;
 mod operation;
 mod values;
 
 pub(crate) use application::*;
-pub(crate) use build::*;
+pub(crate) use build_options::*;
 pub(crate) use cluster::*;
 pub(crate) use healing::*;
 pub(crate) use operation::*;

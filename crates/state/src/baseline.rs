@@ -10,7 +10,7 @@ use crate::command::{RejectionReason, Response, SharedBaselines};
 use crate::machine::{Halt, rejected};
 use crate::record::Baseline;
 use crate::table::{self, prefix};
-use crate::target;
+use crate::targets;
 use crate::transaction::Transaction;
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::time::{Seconds, Timestamp};
@@ -34,7 +34,7 @@ pub(crate) fn share(
     transaction: &mut Transaction<'_>,
     shared: SharedBaselines,
 ) -> Result<Response, Halt> {
-    if let Some(refusal) = target::stale(transaction, &shared.target, shared.member, shared.fence)?
+    if let Some(refusal) = targets::stale(transaction, &shared.target, shared.member, shared.fence)?
     {
         return Ok(refusal);
     }

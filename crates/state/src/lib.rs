@@ -34,7 +34,7 @@ mod session;
 pub mod store;
 pub mod stored;
 pub mod table;
-mod target;
+mod targets;
 mod transaction;
 pub mod view;
 

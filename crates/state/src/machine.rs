@@ -9,7 +9,7 @@ use crate::table;
 use crate::transaction::Transaction;
 use crate::{
     audit, baseline, client, format, git, hold, incident, lock, memo, people, queue, records,
-    session, target,
+    session, targets,
 };
 use bytes::Bytes;
 use prost::Message;
@@ -183,14 +183,14 @@ fn execute(transaction: &mut Transaction<'_>, command: Command) -> Result<Respon
             fleet,
         } => git::record_configuration(transaction, repository, branch, revision, fleet),
         Command::ForgetRepository { repository } => git::forget(transaction, &repository),
-        Command::RegisterCluster { cluster, uid } => target::register(transaction, cluster, uid),
-        Command::ForgetCluster { cluster } => target::forget(transaction, &cluster),
+        Command::RegisterCluster { cluster, uid } => targets::register(transaction, cluster, uid),
+        Command::ForgetCluster { cluster } => targets::forget(transaction, &cluster),
         Command::Assign {
             after,
             grants,
             revoked,
-        } => target::assign(transaction, after, grants, revoked),
-        Command::Report { status } => target::report(transaction, &status),
+        } => targets::assign(transaction, after, grants, revoked),
+        Command::Report { status } => targets::report(transaction, &status),
         Command::ShareBaselines(shared) => baseline::share(transaction, shared),
         Command::OpenIncident(fault) => incident::open(transaction, fault),
         Command::AssignExecutor { incident, member } => {

@@ -4,7 +4,7 @@ use regraft_detect::selector;
 use regraft_diff::health::Rules;
 use regraft_diff::{Notice, stamp, waves};
 use regraft_model::apply::KindVersion;
-use regraft_model::build::UNSET_VARIABLE;
+use regraft_model::build_options::UNSET_VARIABLE;
 use regraft_model::git::Snapshot;
 use regraft_model::inventory::Doubt;
 use regraft_model::operation::Operation;

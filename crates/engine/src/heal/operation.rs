@@ -13,7 +13,7 @@ use super::{Remediation, Step, end};
 use crate::fleet::InGit;
 use crate::operate::is_only_tidying;
 use crate::{MemberState, Sources};
-use regraft_model::build::Options;
+use regraft_model::build_options::Options;
 use regraft_model::git::History;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{OPERATIONS_FOLDER, Operation, Progress, Stage};

@@ -8,7 +8,7 @@ use super::git::Git;
 use regraft_cluster::Cluster;
 use regraft_diff::{keep_generated, stamp};
 use regraft_model::apply::{ApplyFailure, KindVersion, Retry, StagedObject};
-use regraft_model::build::Existing;
+use regraft_model::build_options::Existing;
 use regraft_model::config::Application;
 use regraft_model::release::HOOK_ANNOTATIONS;
 use regraft_model::{Object, ObjectKey, Revision, Severity};

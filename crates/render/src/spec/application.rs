@@ -1,6 +1,6 @@
 //! `Application`, and when its commits reach a cluster.
 
-use super::build::{Chart, Git, Helm, Kustomize, PostBuild};
+use super::build_options::{Chart, Git, Helm, Kustomize, PostBuild};
 use super::values::{Count, Either, Map, OneOf};
 use regraft_model::Seconds;
 use regraft_model::config::{Conflicts, DeletionPolicy, Drift, Mode, WavesAndHooks};

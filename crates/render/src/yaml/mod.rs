@@ -7,7 +7,7 @@
 //! Guarantees: never panics; depth, bytes and nodes (aliases expanded) are bounded; one broken document of a file
 //! leaves the others readable.
 
-mod build;
+mod builder;
 mod hint;
 mod line;
 mod scalar;
@@ -15,8 +15,8 @@ mod spell;
 mod text;
 mod written;
 
-use build::Builder;
-pub(crate) use build::MAX_NODES;
+use builder::Builder;
+pub(crate) use builder::MAX_NODES;
 pub use hint::{Hint, hint};
 pub(crate) use hint::{OUTPUT_OF_HELM, is_template};
 use regraft_model::{Location, Problem, Severity};

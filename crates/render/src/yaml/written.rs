@@ -2,7 +2,7 @@
 //!
 //! Guarantees: every range lies within the file, its byte-order mark counted. What is not UTF-8 gives nothing.
 
-use super::build::events;
+use super::builder::events;
 use super::{Chunk, MAX_NODES, chunks, documents, is_json, needs_escape, text_of};
 use regraft_model::Location;
 use serde_json::Value;

@@ -15,7 +15,7 @@ use crate::lock;
 use crate::machine::{Halt, rejected};
 use crate::record::Closed;
 use crate::table::{self, prefix};
-use crate::target;
+use crate::targets;
 use crate::transaction::Transaction;
 use regraft_model::finding::{Finding, TargetStatus};
 use regraft_model::id::{Fence, IncidentId, MemberId, TargetKey};
@@ -34,7 +34,7 @@ pub(crate) const MAX_CLOSED: usize = 1000;
 
 pub(crate) fn open(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Response, Halt> {
     let target = TargetKey::new(&fault.application, &fault.cluster);
-    if let Some(refusal) = target::stale(transaction, &target, fault.member, fault.fence)? {
+    if let Some(refusal) = targets::stale(transaction, &target, fault.member, fault.fence)? {
         return Ok(refusal);
     }
     if fault.class.signal().is_some() {
