@@ -212,7 +212,7 @@ pub fn escalated(view: &View) -> BTreeSet<ApplicationName> {
             && (!is_healthy(name) || goes_on(view, incident))
     });
     let incidents = view.incidents.values();
-    let blocked = incidents.filter(|incident| regraft_engine::is_blocked(incident));
+    let blocked = incidents.filter(|incident| regraft_model::waiting::is_blocked(incident));
     let blocked = blocked.map(|incident| incident.application.clone());
     ended.map(|(name, _)| name.clone()).chain(blocked).collect()
 }

@@ -58,7 +58,7 @@ pub use member::{Contact, MemberDocument, MemberRole};
 pub use moment::for_people;
 pub use object::{ObjectDocument, ObjectsDocument};
 pub use operation::OperationDocument;
-pub use regraft_engine::is_blocked;
+pub use regraft_model::waiting::is_blocked;
 pub use replay::{Difference, ReplayDocument, ReplayResult, Replayed};
 pub use repository::{ProblemDocument, RepositoryDocument};
 pub use score::{Reach, Score, ScoreFilter, ScoreKey, ScoreRow, Sheet, Tally};

@@ -15,7 +15,7 @@ use regraft_state::view::View;
 pub(crate) fn told(view: &View, incident: &Incident) -> Incident {
     let mut told = incident.clone();
     if let Some(application) = view.application(&incident.application) {
-        told.deadline = regraft_engine::alerts::deadline(incident, &application.policy);
+        told.deadline = regraft_model::waiting::deadline(incident, &application.policy);
     }
     match told.phase {
         // What ended waits for nothing.

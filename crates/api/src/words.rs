@@ -69,7 +69,7 @@ pub fn next(document: &IncidentDocument) -> String {
             incident.application
         );
     }
-    if regraft_engine::alerts::is_silenced(incident) {
+    if regraft_model::waiting::is_silenced(incident) {
         return format!(
             "nothing while it is silenced: expire the silence in Alertmanager, or commit a fix; regraft gives up at {}",
             incident.deadline
@@ -77,7 +77,7 @@ pub fn next(document: &IncidentDocument) -> String {
     }
     match incident.phase {
         Phase::Ended => after_end(document),
-        _ if regraft_engine::is_held_by_storm(incident) => {
+        _ if regraft_model::waiting::is_held_by_storm(incident) => {
             "a person: look for what the failing workloads have in common. regraft decides again when the storm is over."
                 .to_owned()
         }

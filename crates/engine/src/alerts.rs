@@ -5,7 +5,8 @@ pub use regraft_detect::alerts::{
     WhenUnreachable,
 };
 
-pub use crate::heal::silence::{deadline, is_silenced};
+#[doc(hidden)]
+pub use regraft_model::waiting::{deadline, is_silenced};
 
 use regraft_detect::alerts::{Subject, Tie};
 use regraft_model::{

@@ -47,10 +47,10 @@ pub use assess::ObjectHealth;
 pub use effect::{BuildRequest, Effect, Level};
 pub use event::{Event, Proof, ProposalId, ProposeOutcome, Role};
 pub use fleet::SILENT_MS;
-pub use heal::is_blocked;
-pub use heal::storm::is_held as is_held_by_storm;
 pub use metrics::{LOOKS_AN_INTERVAL, SHARES_A_MINUTE, SURVEY_INTERVALS, Scope, ServiceMetrics};
-pub use query::Report;
+pub use regraft_model::report::Report;
+#[doc(hidden)]
+pub use regraft_model::waiting::{is_blocked, is_held_by_storm};
 pub use regraft_signals::monitor::Moment;
 pub use sync::Wanted;
 

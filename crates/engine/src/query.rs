@@ -7,28 +7,9 @@ use crate::experiments::drill_ground;
 use crate::metrics::{Scope, ServiceMetrics, services};
 use crate::sync::{Wanted, wanted};
 use regraft_model::drill::DrillGround;
-use regraft_model::{
-    Application, ClusterName, Object, Problem, RepositoryName, TargetKey, Timestamp,
-};
+use regraft_model::report::Report;
+use regraft_model::{Application, ClusterName, Object, TargetKey, Timestamp};
 use regraft_state::view::View;
-use serde::Serialize;
-use std::collections::BTreeMap;
-
-/// What one member knows that the replicated state does not say.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Report {
-    /// Why a repository's remote or newest revision cannot be read, by repository.
-    pub unreadable: BTreeMap<RepositoryName, String>,
-    /// Problems of configuration and manifests, by repository.
-    pub problems: BTreeMap<RepositoryName, Vec<Problem>>,
-    /// Clusters this member works on, and why one cannot be seen; absent text means it can.
-    pub clusters: BTreeMap<ClusterName, Option<String>>,
-    /// Number of targets this member works on.
-    pub targets: usize,
-    /// The log index this member has applied.
-    pub applied: u64,
-}
 
 impl Engine {
     /// The replicated state as this member knows it.

@@ -42,6 +42,7 @@ pub mod ratio;
 pub mod references;
 pub mod release;
 mod released;
+pub mod report;
 pub mod signal;
 pub mod source;
 pub mod sources;
@@ -50,6 +51,7 @@ mod tests;
 pub mod text;
 pub mod time;
 pub mod timeline;
+pub mod waiting;
 mod words;
 pub mod workload;
 

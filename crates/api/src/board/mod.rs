@@ -160,7 +160,10 @@ fn needs_person(view: &View, newest_first: &[&Incident]) -> BTreeSet<IncidentId>
             })
         };
         let is_proposal = incident.phase == Phase::Proposed && !incident.is_approved();
-        if is_proposal || regraft_engine::is_blocked(incident) || (is_unresolved && !is_covered()) {
+        if is_proposal
+            || regraft_model::waiting::is_blocked(incident)
+            || (is_unresolved && !is_covered())
+        {
             waiting.insert(incident.id.clone());
         }
         if is_unresolved || incident.is_open() {

@@ -185,7 +185,9 @@ pub fn severity(incident: &Incident, mode: Option<Mode>) -> Severity {
             Severity::Info
         }
         (_, Some(_)) => Severity::Warning,
-        (_, None) if regraft_engine::is_blocked(incident) && mode != Some(Mode::Observe) => {
+        (_, None)
+            if regraft_model::waiting::is_blocked(incident) && mode != Some(Mode::Observe) =>
+        {
             Severity::Critical
         }
         (_, None) if signal.is_some_and(SignalClass::is_routine) => Severity::Info,

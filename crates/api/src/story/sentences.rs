@@ -6,11 +6,11 @@ use crate::incident::{CommitDocument, IncidentDocument};
 use crate::score::is_verified;
 use crate::unresolved::Unresolved;
 use crate::words::waiting;
-use regraft_engine::alerts::is_silenced;
 use regraft_model::id::ClusterName;
 use regraft_model::incident::{Approval, Class, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Delivery, Plan};
 use regraft_model::text::quoted;
+use regraft_model::waiting::is_silenced;
 use regraft_model::{Cause, Outcome};
 use std::collections::BTreeSet;
 
@@ -67,7 +67,9 @@ pub(super) fn headline(incident: &Incident) -> String {
         (_, Some(OutcomeKind::Expired)) => format!("regraft found no repair for {name} in time"),
         (Phase::Committed, None) if is_step_back => format!("regraft {done}, which did not help"),
         (Phase::Committed, None) => format!("regraft {done}, and verifies it now"),
-        (_, None) if regraft_engine::is_held_by_storm(incident) && !is_silenced(incident) => {
+        (_, None)
+            if regraft_model::waiting::is_held_by_storm(incident) && !is_silenced(incident) =>
+        {
             format!("A storm holds the repair of {name}")
         }
         (Phase::Proposed, None) => format!("regraft proposes to {to_do}"),

@@ -1,9 +1,10 @@
 //! Proposes the next step of an incident, and notifies people about it.
 
 use super::review::proceeds;
-use super::{can_page, intent, is_blocked, ladder, operation, propose};
+use super::{intent, ladder, operation, propose};
 use crate::{Facts, Level, Outbox, Sources, compat};
 use regraft_model::incident::OutcomeKind;
+use regraft_model::waiting::{can_page, is_blocked};
 use regraft_model::{Incident, Mode, SignalClass, StepReason};
 use regraft_state::command::{Command, Transition};
 

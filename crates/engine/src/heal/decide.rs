@@ -1,9 +1,9 @@
 //! From evidence to a plan: what phase Open does.
 
 use super::propose::{as_allowed, proposal_branch};
-use super::review::{is_approval_pending, keep_approval};
+use super::review::keep_approval;
 use super::storm::is_storm_wait;
-use super::{DECIDE_AGAIN_MS, PUSH_DEADLINE, Remediation, Step, count_guards, end, wait};
+use super::{DECIDE_AGAIN_MS, Remediation, Step, count_guards, end, wait};
 use crate::assess::{has_likely_cause, recovered_since};
 use crate::deployed::Deployed;
 use crate::{Bug, Effect, Feature, MemberState, Sources, compat, planted};
@@ -12,6 +12,7 @@ use regraft_model::git::History;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Delivery;
 use regraft_model::text::counted;
+use regraft_model::waiting::{PUSH_DEADLINE, is_approval_pending};
 use regraft_model::{
     Application, ClusterName, Diagnosis, Incident, InvariantId, Outcome, Plan, Revision,
     StepReason, TargetKey, Timestamp,

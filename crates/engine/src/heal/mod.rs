@@ -22,8 +22,8 @@ mod propose;
 mod review;
 mod score;
 mod signals;
-pub(crate) mod silence;
-pub(crate) mod storm;
+mod silence;
+mod storm;
 mod trial;
 mod verify;
 
@@ -36,9 +36,10 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::git::{History, HistoryError};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery};
+use regraft_model::waiting::{self, open_timeout};
 use regraft_model::{
     Application, ApplicationName, ClusterName, Fleet, Guard, GuardResult, Incident, IncidentId,
-    InvariantId, Phase, Policy, Revision, Seconds, StepReason, TargetKey, Timestamp, TreeId,
+    InvariantId, Phase, Revision, StepReason, TargetKey, Timestamp, TreeId,
 };
 use regraft_state::command::{Rejection, RejectionReason, Transition};
 use std::collections::BTreeMap;
@@ -51,11 +52,6 @@ const TRY_AGAIN_MS: i64 = 1000;
 const COMMIT_FORGOTTEN_MS: i64 = crate::ASK_AGAIN_MS * 4;
 /// Pause before a decision that waits is taken again although nothing changed.
 const DECIDE_AGAIN_MS: i64 = 5000;
-/// How long a plan may take to get its lock and its commit onto the branch. What it waits for there is a lock that is
-/// free within seconds, or a remote that is down: one that stays down for this long needs a person.
-const PUSH_DEADLINE: Seconds = Seconds(900);
-/// An incident without a plan gives up after this many times the policy's rollout wait.
-const OPEN_DEADLINE_FACTOR: u64 = 6;
 
 /// Opens incidents, and advances those that this member executes.
 #[derive(Debug, Default)]
@@ -218,7 +214,7 @@ impl Remediation {
             return Some(end(OutcomeKind::Superseded, message, vec![]));
         }
 
-        if now > silence::deadline(incident, &application.policy) && !step.awaits_forge() {
+        if now > waiting::deadline(incident, &application.policy) && !step.awaits_forge() {
             let next = step.rung_timed_out();
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident)));
@@ -291,25 +287,6 @@ pub(crate) fn verify_deadline(
         .map(|it| it.policy.clone())
         .unwrap_or_default();
     now.plus(policy.verify_for).plus(policy.verify_deadline)
-}
-
-/// Whether an open incident needs a person: a storm keeps it from a decision, or regraft cannot carry out its approval.
-#[must_use]
-pub fn is_blocked(incident: &Incident) -> bool {
-    can_page(incident)
-        && !silence::is_silenced(incident)
-        && (storm::is_undecided(incident) || review::is_approval_blocked(incident))
-}
-
-/// Nothing is broken while a routine change or a clean-up waits.
-fn can_page(incident: &Incident) -> bool {
-    let signal = incident.class.signal();
-    !signal.is_some_and(|class| class.is_routine() || class.is_quiet())
-}
-
-/// How long an incident may be open without a plan.
-fn open_timeout(policy: &Policy) -> Seconds {
-    Seconds(policy.rollout_wait.0.saturating_mul(OPEN_DEADLINE_FACTOR))
 }
 
 /// The end of an incident whose deadline passed.

@@ -7,13 +7,14 @@
 
 use super::commit::{noted, refusal_of, replan};
 use super::propose::proposal_branch;
-use super::{PUSH_DEADLINE, Step, count_guards, end, waiting_step};
+use super::{Step, count_guards, end, waiting_step};
 use crate::{Feature, MemberState, Sources};
 use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
+use regraft_model::waiting::{PUSH_DEADLINE, is_approval_blocked, is_approval_pending};
 use regraft_model::{
-    Guard, GuardResult, Incident, Phase, Plan, Policy, Remedy, Seconds, StepReason, Timestamp,
+    Guard, GuardResult, Incident, Phase, Plan, Remedy, Seconds, StepReason, Timestamp,
 };
 use regraft_state::command::{Note, Transition};
 
@@ -88,31 +89,6 @@ pub(super) fn proceeds(
     application.is_some_and(|it| it.policy.review.on_timeout == OnTimeout::Proceed)
         && state.supports(Feature::Reviews)
         && needs_person(incident, plan).is_none()
-}
-
-/// Until when an approved plan may be pushed: an approval in the last second counts too.
-pub(super) fn grace(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
-    let approval = incident.approval.as_ref()?;
-    let approved_at = approval.at;
-    // The plan may have changed since the approval, and regraft has still to propose the new one.
-    let is_planned_again = incident.phase == Phase::Open && approval.is_by_person();
-    if is_approval_pending(incident) || is_planned_again {
-        return Some(approved_at.plus(policy.review.timeout.max(PUSH_DEADLINE)));
-    }
-    let is_due = incident.is_approved() || incident.has_timed_out();
-    (is_due && incident.committed.is_none()).then(|| approved_at.plus(PUSH_DEADLINE))
-}
-
-/// Whether a person approved the plan, and regraft has still to commit it.
-pub(super) fn is_approval_pending(incident: &Incident) -> bool {
-    incident.is_open() && incident.is_approved() && incident.committed.is_none()
-}
-
-/// Whether a pending approval has met a refusal, or has waited for long.
-pub(super) fn is_approval_blocked(incident: &Incident) -> bool {
-    let approved_at = incident.approval.as_ref().map(|approval| approval.at);
-    let blocked = incident.newest_step(StepReason::ApprovalBlocked);
-    is_approval_pending(incident) && blocked.is_some_and(|step| Some(step.at) >= approved_at)
 }
 
 /// The wait that takes the place of an escalation, which would remove the approved proposal.

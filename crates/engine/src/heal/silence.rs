@@ -2,45 +2,18 @@
 //!
 //! Expected flow: step `Silenced`, no plan and no deadline while it lasts, step `Unsilenced`, a new decision.
 //! Guarantees: the deadline follows from the replicated steps, so it holds on a member that takes over. It is paused only while
-//! people have silenced every failing cluster, and for [`SILENCED_MAX`] at most (I8). Any other hold keeps a repair back, but
+//! people have silenced every failing cluster, and for a week at most (I8). Any other hold keeps a repair back, but
 //! delays no page.
 
-use super::{Step, open_timeout, wait, waiting_step};
+use super::{Step, wait, waiting_step};
 use crate::alerts::{Alertmanager, Hold, HoldKind, repair_hold};
 use regraft_model::StepReason::{Silenced, Unsilenced};
 use regraft_model::plan::Answer;
-use regraft_model::{Guard, GuardResult, Incident, Phase, Plan, Policy, Seconds, Timestamp};
+use regraft_model::waiting::{deadline, is_silenced, was_silenced};
+use regraft_model::{Guard, GuardResult, Plan, Timestamp};
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
-
-/// How long silences can keep an incident from its deadline. People forget silences.
-const SILENCED_MAX: Seconds = Seconds(7 * 24 * 3600);
-
-/// When an incident gives up. That is later than [`Incident::deadline`] during and after a silence or a storm, and after an
-/// approval.
-#[must_use]
-pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {
-    let latest = incident.opened_at.plus(SILENCED_MAX);
-    let moved = match incident.phase {
-        _ if is_silenced(incident) => Some(latest),
-        Phase::Open | Phase::Planned | Phase::Locked => {
-            let unsilenced = incident.step_in_force(Unsilenced, Silenced);
-            unsilenced.map(|step| step.at.plus(open_timeout(policy)).min(latest))
-        }
-        Phase::Proposed | Phase::Committed | Phase::Ended => None,
-    };
-    let moved = moved
-        .max(super::review::grace(incident, policy))
-        .max(super::storm::deadline(incident, policy));
-    moved.unwrap_or_default().max(incident.deadline)
-}
-
-/// Whether an incident waits for the end of a silence.
-#[must_use]
-pub fn is_silenced(incident: &Incident) -> bool {
-    incident.phase == Phase::Open && was_silenced(incident)
-}
 
 impl Step<'_> {
     /// Why the Alertmanagers hold an incident's repair now.
@@ -112,10 +85,6 @@ impl Step<'_> {
         };
         self.incident.guards.iter().any(lasts) && self.alertmanagers.iter().any(is_unheard)
     }
-}
-
-fn was_silenced(incident: &Incident) -> bool {
-    incident.step_in_force(Silenced, Unsilenced).is_some()
 }
 
 fn waits_for(hold: &Hold) -> String {

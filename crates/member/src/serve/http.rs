@@ -7,7 +7,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Json, Router};
-use regraft_api::{ConnectionState, ReportDocument};
+use regraft_api::ConnectionState;
 use regraft_process::clock;
 use regraft_replica::seat_of;
 use serde_json::{Value, json};
@@ -58,7 +58,7 @@ pub(super) async fn serve_waiting(
 }
 
 async fn metrics(State(member): State<Arc<Member>>) -> Response {
-    let report = member.engine.report().await.map(ReportDocument::from);
+    let report = member.engine.report().await;
     // It tries each silence on each target, which can take seconds. Raft needs the async threads meanwhile.
     match tokio::task::block_in_place(|| member.metrics.scrape(&member, report.as_ref())) {
         Ok(text) => ([(header::CONTENT_TYPE, METRICS_TYPE)], text).into_response(),

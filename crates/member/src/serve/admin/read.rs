@@ -5,7 +5,6 @@ use super::{baselines, clusters, leader};
 use crate::serve::documents::{self, Asked};
 use crate::serve::member::Member;
 use crate::serve::state;
-use regraft_api::ReportDocument;
 use regraft_model::config::Application;
 use regraft_model::incident::Incident;
 use regraft_state::view::View;
@@ -21,7 +20,7 @@ pub(super) async fn status(
     request: wire::StatusRequest,
 ) -> Result<wire::Document, Refusal> {
     let view = fresh(member, request.consistency).await?;
-    let report = report(member).await;
+    let report = member.engine.report().await;
     let asked = asked(request.consistency);
     let mut status = documents::status(&view, member, asked, report);
     if request.consistency() == wire::Consistency::Linearizable {
@@ -43,7 +42,7 @@ pub(super) async fn list(
             if !name.is_empty() && rows.iter().all(|row| row.name.as_str() != name) {
                 return Err(no_application(member, &view, name).await);
             }
-            regraft_api::refused(&mut rows, report(member).await.as_ref());
+            regraft_api::refused(&mut rows, member.engine.report().await.as_ref());
             named(member, rows, name, "application", |it| it.name.to_string())
         }
         wire::Kind::Clusters => named(
@@ -176,7 +175,7 @@ fn meant<'a>(view: &'a View, id: &str) -> Option<&'a str> {
 
 /// There is no such application. Where a repository never gave a configuration, that is why.
 pub(super) async fn no_application(member: &Member, view: &View, name: &str) -> Refusal {
-    let report = report(member).await;
+    let report = member.engine.report().await;
     let unread = documents::repositories(view, member, report.as_ref())
         .into_iter()
         .find(|repository| !repository.configured);
@@ -195,11 +194,6 @@ pub(super) async fn no_application(member: &Member, view: &View, name: &str) -> 
             Refusal::unknown("application", name, known, "see `regraft get applications`")
         }
     }
-}
-
-/// What this member's engine knows; `None` when it ended.
-async fn report(member: &Member) -> Option<ReportDocument> {
-    member.engine.report().await.map(ReportDocument::from)
 }
 
 /// A document with the index it stands for.

@@ -90,7 +90,7 @@ async fn troubles(member: &Member, viewers: &Viewers) {
     let (mut told, mut ticker) = (None, clock::ticker(TROUBLES_PERIOD));
     loop {
         ticker.tick().await;
-        let report = member.engine.report().await.map(Into::into);
+        let report = member.engine.report().await;
         let report = report.unwrap_or_default();
         let mut refused = documents::repositories(&View::default(), member, Some(&report));
         admin::leader::add_refusals(member, &mut refused).await;

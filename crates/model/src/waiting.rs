@@ -1,0 +1,128 @@
+//! What holds an open incident, and when it gives up.
+//!
+//! Guarantees: every answer follows from the replicated incident, so the executor, a member that takes over and every view agree.
+//! Silences and storms keep an incident open for a week at most (I8).
+
+use crate::StepReason::{ApprovalBlocked, Silenced, StormHold, StormOver, Unsilenced};
+use crate::{Incident, Phase, Policy, Seconds, Step, Timestamp};
+
+/// How long a plan may take to get its lock and its commit onto the branch. What it waits for there is a lock that is
+/// free within seconds, or a remote that is down: one that stays down for this long needs a person.
+pub const PUSH_DEADLINE: Seconds = Seconds(900);
+/// An incident without a plan gives up after this many times the policy's rollout wait.
+const OPEN_DEADLINE_FACTOR: u64 = 6;
+/// How long silences can keep an incident from its deadline. People forget silences.
+const SILENCED_MAX: Seconds = Seconds(7 * 24 * 3600);
+/// How long storms can keep an incident from its deadline.
+const HELD_MAX: Seconds = Seconds(7 * 24 * 3600);
+
+/// When an incident gives up. That is later than [`Incident::deadline`] during and after a silence or a storm, and after an
+/// approval.
+#[must_use]
+pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {
+    let latest = incident.opened_at.plus(SILENCED_MAX);
+    let moved = match incident.phase {
+        _ if is_silenced(incident) => Some(latest),
+        Phase::Open | Phase::Planned | Phase::Locked => {
+            let unsilenced = incident.step_in_force(Unsilenced, Silenced);
+            unsilenced.map(|step| step.at.plus(open_timeout(policy)).min(latest))
+        }
+        Phase::Proposed | Phase::Committed | Phase::Ended => None,
+    };
+    let moved = moved
+        .max(approval_deadline(incident, policy))
+        .max(storm_deadline(incident, policy));
+    moved.unwrap_or_default().max(incident.deadline)
+}
+
+/// Whether an incident waits for the end of a silence.
+#[must_use]
+pub fn is_silenced(incident: &Incident) -> bool {
+    incident.phase == Phase::Open && was_silenced(incident)
+}
+
+/// Whether a silence began and has not ended, in any phase.
+#[must_use]
+pub fn was_silenced(incident: &Incident) -> bool {
+    incident.step_in_force(Silenced, Unsilenced).is_some()
+}
+
+/// Whether an open incident needs a person: a storm keeps it from a decision, or regraft cannot carry out its approval.
+#[must_use]
+pub fn is_blocked(incident: &Incident) -> bool {
+    can_page(incident)
+        && !is_silenced(incident)
+        && (is_undecided_after_storm(incident) || is_approval_blocked(incident))
+}
+
+/// Whether an incident may page. Nothing is broken while a routine change or a clean-up waits.
+#[must_use]
+pub fn can_page(incident: &Incident) -> bool {
+    let signal = incident.class.signal();
+    !signal.is_some_and(|class| class.is_routine() || class.is_quiet())
+}
+
+/// How long an incident may be open without a plan.
+#[must_use]
+pub fn open_timeout(policy: &Policy) -> Seconds {
+    Seconds(policy.rollout_wait.0.saturating_mul(OPEN_DEADLINE_FACTOR))
+}
+
+/// Whether an incident waits for the end of a storm.
+#[must_use]
+pub fn is_held_by_storm(incident: &Incident) -> bool {
+    matches!(incident.phase, Phase::Open | Phase::Proposed)
+        && incident.step_in_force(StormHold, StormOver).is_some()
+}
+
+/// Whether a storm holds an incident, or held it and no decision has moved it since.
+fn is_undecided_after_storm(incident: &Incident) -> bool {
+    let is_released = storm_step(incident).is_some_and(|step| step.at >= incident.phase_since);
+    is_held_by_storm(incident) || (incident.phase == Phase::Open && is_released)
+}
+
+/// The earliest deadline of an incident during and after a storm.
+fn storm_deadline(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
+    let latest = incident.opened_at.plus(HELD_MAX);
+    let step = storm_step(incident)?;
+    match incident.phase {
+        _ if is_held_by_storm(incident) => Some(latest),
+        Phase::Committed | Phase::Ended => None,
+        // A proposal that came after the storm has its own time.
+        Phase::Proposed if incident.approval.is_none() => None,
+        _ => Some(step.at.plus(open_timeout(policy)).min(latest)),
+    }
+}
+
+/// The newest step that began or ended a storm's hold.
+fn storm_step(incident: &Incident) -> Option<&Step> {
+    let hold = incident.step_in_force(StormHold, StormOver);
+    hold.or_else(|| incident.newest_step(StormOver))
+}
+
+/// Until when an approved plan may be pushed: an approval in the last second counts too.
+fn approval_deadline(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
+    let approval = incident.approval.as_ref()?;
+    let approved_at = approval.at;
+    // The plan may have changed since the approval, and regraft has still to propose the new one.
+    let is_planned_again = incident.phase == Phase::Open && approval.is_by_person();
+    if is_approval_pending(incident) || is_planned_again {
+        return Some(approved_at.plus(policy.review.timeout.max(PUSH_DEADLINE)));
+    }
+    let is_due = incident.is_approved() || incident.has_timed_out();
+    (is_due && incident.committed.is_none()).then(|| approved_at.plus(PUSH_DEADLINE))
+}
+
+/// Whether a person approved the plan, and regraft has still to commit it.
+#[must_use]
+pub fn is_approval_pending(incident: &Incident) -> bool {
+    incident.is_open() && incident.is_approved() && incident.committed.is_none()
+}
+
+/// Whether a pending approval has met a refusal, or has waited for long.
+#[must_use]
+pub fn is_approval_blocked(incident: &Incident) -> bool {
+    let approved_at = incident.approval.as_ref().map(|approval| approval.at);
+    let blocked = incident.newest_step(ApprovalBlocked);
+    is_approval_pending(incident) && blocked.is_some_and(|step| Some(step.at) >= approved_at)
+}
