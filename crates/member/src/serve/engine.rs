@@ -29,28 +29,9 @@ pub(super) type Kept = Vec<(ClusterName, Vec<u8>)>;
 
 enum Input {
     Event(Box<Event>),
-    Report(oneshot::Sender<Report>),
-    Wanted(Box<Question>, oneshot::Sender<Wanted>),
-    Objects(
-        TargetKey,
-        oneshot::Sender<Result<Vec<ObjectHealth>, String>>,
-    ),
-    Services(
-        TargetKey,
-        Scope,
-        oneshot::Sender<Result<Vec<ServiceMetrics>, String>>,
-    ),
-    DrillGround(TargetKey, oneshot::Sender<Result<DrillGround, String>>),
-    Kept(oneshot::Sender<Result<Kept, String>>),
-    Heard(Vec<Alertmanager>),
+    /// Runs between two batches of events.
+    Call(Box<dyn FnOnce(&mut regraft_engine::Engine) + Send>),
     End,
-}
-
-/// What a sync of an application to a cluster would ask for, were its objects these.
-pub(super) struct Question {
-    pub(super) application: Application,
-    pub(super) cluster: ClusterName,
-    pub(super) objects: Vec<Object>,
 }
 
 /// A channel to a loop that starts later.
@@ -96,7 +77,8 @@ impl Engine {
 
     /// Hands over what is known of the Alertmanagers, waiting for room.
     pub(super) async fn hear(&self, alertmanagers: Vec<Alertmanager>) {
-        let _ = self.0.send(Input::Heard(alertmanagers)).await;
+        let hear = |engine: &mut regraft_engine::Engine| engine.hear(alertmanagers);
+        let _ = self.0.send(Input::Call(Box::new(hear))).await;
     }
 
     /// Ends the loop, and with it everything that effects go to.
@@ -106,27 +88,32 @@ impl Engine {
 
     /// What the engine waits for.
     pub(super) async fn report(&self) -> Option<Report> {
-        let (reply, answer) = oneshot::channel();
-        self.0.send(Input::Report(reply)).await.ok()?;
-        answer.await.ok()
+        self.ask(|engine| engine.report()).await.ok()
     }
 
-    /// What a sync would ask a cluster for.
-    pub(super) async fn wanted(&self, question: Question) -> Option<Wanted> {
-        let (reply, answer) = oneshot::channel();
-        let input = Input::Wanted(Box::new(question), reply);
-        self.0.send(input).await.ok()?;
-        answer.await.ok()
+    /// What a sync would ask a cluster for, if the application had these objects.
+    pub(super) async fn wanted(
+        &self,
+        application: Application,
+        cluster: ClusterName,
+        objects: Vec<Object>,
+    ) -> Option<Wanted> {
+        let wanted = self.ask(move |engine| engine.wanted(&application, &cluster, &objects));
+        wanted.await.ok()
     }
 
     /// How the objects of a target are, or why this member does not know.
     pub(super) async fn objects(&self, target: TargetKey) -> Result<Vec<ObjectHealth>, String> {
-        self.ask(|reply| Input::Objects(target, reply)).await
+        self.ask(move |engine| engine.objects(clock::now(), &target))
+            .await?
     }
 
     /// The parts of a target's cluster that drills may use.
     pub(super) async fn drill_ground(&self, target: TargetKey) -> Result<DrillGround, String> {
-        self.ask(|reply| Input::DrillGround(target, reply)).await
+        let ground = self.ask(move |engine| engine.drill_ground(clock::now(), &target));
+        ground
+            .await?
+            .ok_or_else(|| "this member does not see it".to_owned())
     }
 
     /// The metrics of a target's workloads, or why this member does not know them.
@@ -135,24 +122,27 @@ impl Engine {
         target: TargetKey,
         scope: Scope,
     ) -> Result<Vec<ServiceMetrics>, String> {
-        self.ask(|reply| Input::Services(target, scope, reply))
-            .await
+        self.ask(move |engine| engine.services(clock::now(), &target, scope))
+            .await?
     }
 
     /// What it learned of each cluster's metrics, to be handed back after a restart.
     pub(super) async fn kept(&self) -> Result<Kept, String> {
-        self.ask(Input::Kept).await
+        self.ask(|engine| engine.kept()).await
     }
 
-    async fn ask<T>(
+    /// Runs a query on the engine's thread, after the events that wait before it.
+    async fn ask<T: Send + 'static>(
         &self,
-        question: impl FnOnce(oneshot::Sender<Result<T, String>>) -> Input,
+        query: impl FnOnce(&regraft_engine::Engine) -> T + Send + 'static,
     ) -> Result<T, String> {
         let (reply, answer) = oneshot::channel();
+        // The caller may have gone.
+        let call = |engine: &mut regraft_engine::Engine| drop(reply.send(query(engine)));
         let stopping = || "the answering member is stopping".to_owned();
-        let sent = self.0.send(question(reply)).await;
+        let sent = self.0.send(Input::Call(Box::new(call))).await;
         sent.map_err(|_| stopping())?;
-        answer.await.map_err(|_| stopping())?
+        answer.await.map_err(|_| stopping())
     }
 }
 
@@ -181,32 +171,7 @@ fn run(
             events.extend(effects.into_iter().filter_map(&mut perform));
         }
         match next {
-            Some(Input::Report(reply)) => {
-                // Who asked may have gone.
-                let _ = reply.send(engine.report());
-            }
-            Some(Input::Wanted(question, reply)) => {
-                let Question {
-                    application,
-                    cluster,
-                    objects,
-                } = *question;
-                let _ = reply.send(engine.wanted(&application, &cluster, &objects));
-            }
-            Some(Input::Objects(target, reply)) => {
-                let _ = reply.send(engine.objects(clock::now(), &target));
-            }
-            Some(Input::DrillGround(target, reply)) => {
-                let ground = engine.drill_ground(clock::now(), &target);
-                let _ = reply.send(ground.ok_or_else(|| "this member does not see it".to_owned()));
-            }
-            Some(Input::Services(target, scope, reply)) => {
-                let _ = reply.send(engine.services(clock::now(), &target, scope));
-            }
-            Some(Input::Kept(reply)) => {
-                let _ = reply.send(Ok(engine.kept()));
-            }
-            Some(Input::Heard(alertmanagers)) => engine.hear(alertmanagers),
+            Some(Input::Call(call)) => call(&mut engine),
             Some(Input::End) => return,
             Some(Input::Event(_)) | None => {}
         }

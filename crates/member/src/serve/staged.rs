@@ -1,6 +1,5 @@
 //! The objects of a dry run, as a sync would send them.
 
-use super::engine::Question;
 use super::member::Member;
 use regraft_model::apply::StagedObject;
 use regraft_model::config::Application;
@@ -20,12 +19,11 @@ pub(super) async fn staged(
     (application, cluster): (&Application, &ClusterName),
     objects: Vec<Object>,
 ) -> Option<Staged> {
-    let question = Question {
-        application: application.clone(),
-        cluster: cluster.clone(),
-        objects: regraft_diff::stamp(&application.name, installation, objects),
-    };
-    let wanted = member.engine.wanted(question).await?;
+    let objects = regraft_diff::stamp(&application.name, installation, objects);
+    let wanted = member
+        .engine
+        .wanted(application.clone(), cluster.clone(), objects)
+        .await?;
     let mut left = wanted.left;
     let objects = wanted.objects.into_iter().map(|object| StagedObject {
         leave: left.remove(&object.key()).unwrap_or_default(),

@@ -2,7 +2,7 @@
 
 use super::caller::Caller;
 use super::refusal::Refusal;
-use super::{Answer, answer, peers, read};
+use super::{Answer, authenticate, peers, read, respond};
 use crate::serve::admit::{ANSWER_BOUND, Question, here};
 use crate::serve::member::Member;
 use regraft_model::admission::{Ground, Objection};
@@ -29,7 +29,8 @@ pub(super) fn service(member: Arc<Member>) -> AdmissionServer<Service> {
 #[tonic::async_trait]
 impl Admission for Service {
     async fn dry_run(&self, request: Request<wire::DryRunRequest>) -> Answer<wire::Document> {
-        answer(request, |caller, request| dry_run(&self.0, caller, request)).await
+        let (caller, request) = authenticate(request)?;
+        respond(dry_run(&self.0, caller, request).await)
     }
 }
 

@@ -63,183 +63,138 @@ struct Service(Arc<Member>);
 #[tonic::async_trait]
 impl Admin for Service {
     async fn status(&self, request: Request<wire::StatusRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            read::status(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(read::status(&self.0, request).await)
     }
 
     async fn list(&self, request: Request<wire::ListRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            read::list(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(read::list(&self.0, request).await)
     }
 
     async fn describe(&self, request: Request<wire::DescribeRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            read::describe(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(read::describe(&self.0, request).await)
     }
 
     async fn replay(&self, request: Request<wire::ReplayRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            replay::replay(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(replay::replay(&self.0, request).await)
     }
 
     async fn diff(&self, request: Request<wire::DiffRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            diff::diff(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(diff::diff(&self.0, request).await)
     }
 
     async fn objects(&self, request: Request<wire::ObjectsRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            objects::objects(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(objects::objects(&self.0, request).await)
     }
 
     async fn services(&self, request: Request<wire::ServicesRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            services::services(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(services::services(&self.0, request).await)
     }
 
     async fn target(&self, request: Request<wire::TargetRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            deployment::target(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(deployment::target(&self.0, request).await)
     }
 
     async fn sign_in_link(
         &self,
         request: Request<wire::SignInLinkRequest>,
     ) -> Answer<wire::Document> {
-        answer(request, async |caller, _| {
-            dashboard::sign_in_link(&self.0, caller).await
-        })
-        .await
+        let (caller, _) = authenticate(request)?;
+        respond(dashboard::sign_in_link(&self.0, caller).await)
     }
 
     async fn audit(&self, request: Request<wire::AuditRequest>) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            read::audit(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(read::audit(&self.0, request).await)
     }
 
     async fn audit_chain(
         &self,
         request: Request<wire::AuditChainRequest>,
     ) -> Answer<wire::Document> {
-        answer(request, async |_, request| {
-            read::audit_chain(&self.0, request).await
-        })
-        .await
+        let (_, request) = authenticate(request)?;
+        respond(read::audit_chain(&self.0, request).await)
     }
 
     type BackupStream = backup::Parts;
 
     async fn backup(&self, request: Request<wire::BackupRequest>) -> Answer<backup::Parts> {
-        answer(request, async |caller, _| {
-            backup::backup(&self.0, &caller.admin()?).await
-        })
-        .await
+        let (caller, _) = authenticate(request)?;
+        respond(backup::backup(&self.0, &caller.admin()?).await)
     }
 
     async fn sync(&self, request: Request<wire::SyncRequest>) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::sync(&self.0, caller.operator()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::sync(&self.0, caller.operator()?, request).await)
     }
 
     async fn fetch(&self, request: Request<wire::FetchRequest>) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            leader::fetch(&self.0, caller, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(leader::fetch(&self.0, caller, request).await)
     }
 
     async fn suspend(&self, request: Request<wire::SuspendRequest>) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::suspend(&self.0, caller.operator()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::suspend(&self.0, caller.operator()?, request).await)
     }
 
     async fn resume(&self, request: Request<wire::ResumeRequest>) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::resume(&self.0, caller.operator()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::resume(&self.0, caller.operator()?, request).await)
     }
 
     async fn approve(&self, request: Request<wire::ApproveRequest>) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::approve(&self.0, caller.operator()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::approve(&self.0, caller.operator()?, request).await)
     }
 
     async fn veto(&self, request: Request<wire::VetoRequest>) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::veto(&self.0, caller.operator()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::veto(&self.0, caller.operator()?, request).await)
     }
 
     async fn confirm_delete(
         &self,
         request: Request<wire::ConfirmDeleteRequest>,
     ) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::confirm_delete(&self.0, caller.operator()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::confirm_delete(&self.0, caller.operator()?, request).await)
     }
 
     async fn forget_cluster(
         &self,
         request: Request<wire::ForgetClusterRequest>,
     ) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::forget_cluster(&self.0, caller.operator()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::forget_cluster(&self.0, caller.operator()?, request).await)
     }
 
     async fn take_over(&self, request: Request<wire::TakeOverRequest>) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            act::take_over(&self.0, caller.admin()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(act::take_over(&self.0, caller.admin()?, request).await)
     }
 
     async fn change_members(
         &self,
         request: Request<wire::ChangeMembersRequest>,
     ) -> Answer<wire::Accepted> {
-        answer(request, async |caller, request| {
-            members::change(&self.0, caller.admin()?, request).await
-        })
-        .await
+        let (caller, request) = authenticate(request)?;
+        respond(members::change(&self.0, caller.admin()?, request).await)
     }
 }
 
-/// Nobody is answered before it is known who asks.
-async fn answer<Q, A, F>(request: Request<Q>, work: F) -> Answer<A>
-where
-    F: AsyncFnOnce(Caller, Q) -> Result<A, Refusal>,
-{
-    let caller = caller::caller(request.extensions())?;
-    let answered = work(caller, request.into_inner()).await;
-    Ok(Response::new(answered?))
+/// Every call begins with this: nobody is answered before the member knows who asks.
+fn authenticate<Q>(request: Request<Q>) -> Result<(Caller, Q), Refusal> {
+    Ok((caller::caller(request.extensions())?, request.into_inner()))
+}
+
+fn respond<A>(answer: Result<A, Refusal>) -> Answer<A> {
+    Ok(Response::new(answer?))
 }

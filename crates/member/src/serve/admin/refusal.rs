@@ -13,6 +13,7 @@ use tonic::{Code, Status};
 
 /// An election takes a second; what lasts is a lost quorum.
 const NO_LEADER_ACTION: &str = "try again in a second; where it stays so, most members do not reach each other: look at each with `regraft get members --stale`, and start those that are missing";
+const AFTER_HALT_ACTION: &str = "ask another member, and look at this one's log";
 
 /// A question that is not answered.
 #[derive(Clone, Debug)]
@@ -143,7 +144,7 @@ impl From<BarrierError> for Refusal {
                 Code::Unavailable,
                 "Halted",
                 error.to_string(),
-                "ask another member, and look at this one's log",
+                AFTER_HALT_ACTION,
             ),
         }
     }
@@ -161,7 +162,7 @@ impl From<BackupError> for Refusal {
                 format!("nothing was taken: {NO_LEADER_ACTION}"),
             ),
             BackupError::NotFresh(BarrierError::Halted { .. }) => {
-                again("Halted", "ask another member, and look at this one's log")
+                again("Halted", AFTER_HALT_ACTION)
             }
             BackupError::Busy => again("Busy", "wait for its end, or ask another member"),
             BackupError::Empty => again("Empty", "try again when `regraft status` knows a leader"),
@@ -207,32 +208,25 @@ impl From<ReadError> for Refusal {
 
 impl From<Undecided> for Refusal {
     fn from(undecided: Undecided) -> Self {
-        match undecided.kind {
-            UndecidedKind::NotProposed => Self::new(
+        let (code, reason, action) = match undecided.kind {
+            UndecidedKind::NotProposed => (
                 Code::Unavailable,
                 "NotProposed",
-                undecided.reason,
                 "nothing was changed: try again in a second",
             ),
-            UndecidedKind::Invalid => Self::new(
+            UndecidedKind::Invalid => (
                 Code::InvalidArgument,
                 "Invalid",
-                undecided.reason,
                 "nothing was changed: ask for less at once",
             ),
-            UndecidedKind::Unknown => Self::new(
+            UndecidedKind::Unknown => (
                 Code::DeadlineExceeded,
                 "OutcomeUnknown",
-                undecided.reason,
                 "look whether it was done (`regraft audit`) before asking again",
             ),
-            UndecidedKind::Halted => Self::new(
-                Code::Unavailable,
-                "Halted",
-                undecided.reason,
-                "ask another member, and look at this one's log",
-            ),
-        }
+            UndecidedKind::Halted => (Code::Unavailable, "Halted", AFTER_HALT_ACTION),
+        };
+        Self::new(code, reason, undecided.reason, action)
     }
 }
 

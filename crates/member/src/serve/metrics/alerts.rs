@@ -1,8 +1,7 @@
 //! What holds repairs back: guards, silences, and Alertmanagers that do not answer.
 
-use super::catalog::Catalog;
+use super::catalog::{Catalog, labels, series};
 use super::series::ByApplication;
-use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use regraft_engine::alerts::{self, Alertmanager, HoldKind};
@@ -11,51 +10,25 @@ use regraft_model::plan::Answer;
 use regraft_process::clock;
 use regraft_state::view::View;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ByAlertmanager {
-    alertmanager: String,
+labels! {
+    ByAlertmanager { alertmanager: String }
+    ByIncident { application: String, class: String, phase: String, guard: String }
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ByIncident {
-    application: String,
-    class: String,
-    phase: String,
-    guard: String,
-}
-
-#[derive(Default)]
-pub(super) struct AlertSeries {
-    reachable: Family<ByAlertmanager, Gauge>,
-    silences: Family<ByAlertmanager, Gauge>,
-    silenced: Family<ByApplication, Gauge>,
-    open: Family<ByIncident, Gauge>,
+series! {
+    AlertSeries {
+        reachable: Family<ByAlertmanager, Gauge> => "alertmanager_reachable",
+            "Whether this member knows the current alerts and silences of an Alertmanager";
+        silences: Family<ByAlertmanager, Gauge> => "alertmanager_silences",
+            "Active and pending silences in the last answer of an Alertmanager";
+        silenced: Family<ByApplication, Gauge> => "application_silenced",
+            "1 for an application that regraft would not repair now because of a silence";
+        open: Family<ByIncident, Gauge> => "application_incident",
+            "1 for an open incident, with the first guard that makes it wait";
+    }
 }
 
 impl AlertSeries {
-    pub(super) fn register(&self, registry: &mut Catalog) {
-        registry.register(
-            "alertmanager_reachable",
-            "Whether this member knows the current alerts and silences of an Alertmanager",
-            self.reachable.clone(),
-        );
-        registry.register(
-            "alertmanager_silences",
-            "Active and pending silences in the last answer of an Alertmanager",
-            self.silences.clone(),
-        );
-        registry.register(
-            "application_silenced",
-            "1 for an application that regraft would not repair now because of a silence",
-            self.silenced.clone(),
-        );
-        registry.register(
-            "application_incident",
-            "1 for an open incident, with the first guard that makes it wait",
-            self.open.clone(),
-        );
-    }
-
     pub(super) fn copy(&self, alertmanagers: &[Alertmanager], view: &View) {
         let now = clock::now();
         for alertmanager in alertmanagers {

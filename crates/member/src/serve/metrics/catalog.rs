@@ -9,6 +9,44 @@ use prometheus_client::registry::{Metric, Registry, Unit};
 use std::fmt::Debug;
 use std::hash::Hash;
 
+/// Declares sets of labels.
+macro_rules! labels {
+    ($($set:ident { $($label:ident: $kind:ty),+ })+) => {$(
+        #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, prometheus_client::encoding::EncodeLabelSet)]
+        pub(super) struct $set {
+            $(pub(super) $label: $kind,)+
+        }
+    )+};
+}
+
+/// Declares a group of metrics and its method `register`. A field has a name, perhaps a unit, and a help text; a field without
+/// them is another group.
+macro_rules! series {
+    ($group:ident { $($field:ident: $kind:ty $(=> $($about:expr),+)?;)+ }) => {
+        #[derive(Default)]
+        pub(super) struct $group {
+            $(pub(super) $field: $kind,)+
+        }
+
+        impl $group {
+            pub(super) fn register(&self, catalog: &mut Catalog) {
+                $(series!(@add catalog, self.$field $($(, $about)+)?);)+
+            }
+        }
+    };
+    (@add $catalog:ident, $group:expr) => {
+        $group.register($catalog)
+    };
+    (@add $catalog:ident, $metric:expr, $name:expr, $help:expr) => {
+        $catalog.register($name, $help, $metric.clone())
+    };
+    (@add $catalog:ident, $metric:expr, $name:expr, $unit:expr, $help:expr) => {
+        $catalog.register_with_unit($name, $help, $unit, $metric.clone())
+    };
+}
+
+pub(super) use {labels, series};
+
 /// All metrics of a member.
 #[derive(Default)]
 pub(super) struct Catalog {

@@ -1,21 +1,15 @@
 //! The series of notifications. They exist only where receivers are configured.
 
 use super::Metrics;
-use prometheus_client::encoding::EncodeLabelSet;
+use super::catalog::labels;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use regraft_notify::Error;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ByReceiver {
-    receiver: String,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct ByReceiverAndOutcome {
-    receiver: String,
-    outcome: String,
+labels! {
+    ByReceiver { receiver: String }
+    ByReceiverAndOutcome { receiver: String, outcome: String }
 }
 
 /// The series of all receivers.
