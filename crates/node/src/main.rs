@@ -1,11 +1,5 @@
 //! `regraft`: one binary for members and for the people who talk to them.
 //!
-//! ```text
-//! cli ─┬─ serve, agent ─────────────────> regraft-member
-//!      ├─ validate, render, lock, import ─> regraft-manifests, regraft-import: a working copy
-//!      └─ everything else ─ gRPC ─────────> the admin service of any member
-//! ```
-//!
 //! This crate parses arguments and prints answers. It never decides what is applied, planned or committed.
 
 mod cli;

@@ -1,7 +1,7 @@
 //! The commands of `regraft`: arguments in, words or documents out.
 //!
 //! ```text
-//! arguments ─┬─ serve, agent ───────────> regraft_member::serve, regraft_member::agent
+//! arguments ─┬─ serve, agent ───────────> regraft_member
 //!            ├─ certs, health, validate, render, lock, import, restore, completion  on this machine alone
 //!            └─ everything else ─ gRPC ──> any member ─> Document (JSON) ─> table, json, yaml
 //! ```
