@@ -8,12 +8,12 @@ use super::cache;
 use crate::workspace::Workspace;
 
 const VARIABLE: &str = "RUSTC_WRAPPER";
-/// The unit tests of a library stay optimised, because the library is compiled into them.
+/// The unit tests of a library stay optimised, because the library is compiled into them. Those of the shell compute little.
 const SCRIPT: &str = r#"#!/bin/bash
-case " $* " in
-*"/src/lib.rs "*) ;;
-*" --test "*) set -- "${@/#opt-level=1/opt-level=0}" ;;
-esac
+shell=' crates/(config|import|member|mirror)/src/'
+if [[ " $* " == *" --test "* && (" $* " != *"/src/lib.rs "* || " $* " =~ $shell) ]]; then
+    set -- "${@/#opt-level=1/opt-level=0}"
+fi
 exec "$@"
 "#;
 
