@@ -51,8 +51,6 @@ pub enum Stored {
     Watch,
     /// An entry of a [`crate::metrics::Summary`].
     Summary,
-    /// A [`crate::forecast::Forecaster`].
-    Forecaster,
     /// A [`crate::leak::Detector`].
     LeakDetector,
     /// What a [`crate::monitor::Monitor`] keeps.
@@ -87,7 +85,6 @@ impl fmt::Display for Stored {
         f.write_str(match self {
             Self::Watch => "watch",
             Self::Summary => "summary",
-            Self::Forecaster => "forecaster",
             Self::LeakDetector => "leak detector",
             Self::Monitor => "monitor",
         })

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use regraft_signals::leak::{Detector, Options, Verdict};
+use regraft_signals::leak::{Detector, Verdict};
 
 use crate::alarms::{Alarm, Predictions};
 use crate::{parallel, suite};
@@ -25,11 +25,10 @@ fn walk(folder: &Path, out: &Path) -> Result<()> {
         .first()
         .with_context(|| format!("{} has no column of values", folder.display()))?;
     let mut predictions = Predictions::create(&place)?;
-    let options = Options::default();
     let mut detector = Detector::new(None);
     let mut leaked = false;
     for (row, (&time, &value)) in table.times.iter().zip(values).enumerate() {
-        let verdict = detector.observe(&options, table.at(row), value);
+        let verdict = detector.observe(table.at(row), value);
         let leaks = matches!(verdict, Verdict::Leak(_));
         // As with anomalies, somebody is told once, when it begins.
         let alarm = if leaks && !leaked {

@@ -20,6 +20,7 @@
 mod ad;
 mod ahead;
 mod alarms;
+mod chart;
 mod cold;
 mod effort;
 mod fc;

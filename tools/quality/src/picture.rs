@@ -5,7 +5,9 @@ mod axis;
 use std::fmt::Write as _;
 
 use regraft_model::Timestamp;
-use regraft_signals::metrics::{Chart, Grade, Point};
+use regraft_signals::metrics::Grade;
+
+use crate::chart::{Chart, Point};
 
 const WIDTH: f64 = 900.0;
 const HEIGHT: f64 = 290.0;

@@ -3,8 +3,9 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
-use regraft_signals::metrics::{Chart, Learning, Verdict};
+use regraft_signals::metrics::{Learning, Verdict};
 
+use crate::chart::Chart;
 use crate::suite::{self, Table};
 use crate::{ad, picture};
 

@@ -1,9 +1,6 @@
 //! One forecast of several, and its band, both by what came true.
 
-use serde::{Deserialize, Serialize};
-
 use super::answer::LEVELS;
-use super::bits;
 
 /// Forecasts that are blended.
 pub(super) const EXPERTS: usize = 7;
@@ -29,27 +26,19 @@ const BOUND_MIN: f64 = 0.3;
 const SCORE_MAX: f64 = 1e3;
 /// Largest number that is blended: a forecast far beyond all values is as wrong as any, and sums of it have to be numbers.
 const NUMBER_MAX: f64 = 1e110;
-/// More than any error of what is blended.
-pub(super) const ERROR_MAX: f64 = 2.0 * NUMBER_MAX;
-/// More than any scale: a quarter of three errors and of how far forecasts are apart.
-const SCALE_MAX: f64 = 3.0 * NUMBER_MAX;
 /// Bounds at the beginning, in mean absolute errors: those of normal errors (a standard deviation is 1.25 of them).
 const FIRST_SCORES: [f64; LEVELS.len()] = [-2.9, -2.05, -1.6, -0.84, 0.0, 0.84, 1.6, 2.05, 2.9];
 
 /// Weights and band of forecasts so far ahead.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Blend {
     /// Absolute errors of each, fading.
-    #[serde(with = "bits::many")]
     losses: Vec<f64>,
     /// Absolute error of the blend, of late.
-    #[serde(with = "bits::one")]
     fast: f64,
     /// Absolute error of the blend, usually.
-    #[serde(with = "bits::one")]
     slow: f64,
     /// For each level, its distance from the point in scales.
-    #[serde(with = "bits::many")]
     scores: Vec<f64>,
     /// Forecasts that came true or not.
     scored: u64,
@@ -63,15 +52,6 @@ pub(super) struct Told {
     pub(super) scale: f64,
 }
 
-impl Told {
-    /// Whether one that was read back can be.
-    pub(super) fn is_sound(&self) -> bool {
-        let numbers = self.experts.iter().chain([&self.point]);
-        numbers.into_iter().all(|number| number.abs() <= NUMBER_MAX)
-            && (0.0..=SCALE_MAX).contains(&self.scale)
-    }
-}
-
 impl Blend {
     pub(super) fn new() -> Self {
         Self {
@@ -81,23 +61,6 @@ impl Blend {
             scores: FIRST_SCORES.to_vec(),
             scored: 0,
         }
-    }
-
-    pub(super) fn is_sound(&self) -> bool {
-        self.losses.len() == EXPERTS
-            && self.scores.len() == LEVELS.len()
-            && self
-                .losses
-                .iter()
-                .all(|loss| (0.0..=ERROR_MAX / (1.0 - KEEP)).contains(loss))
-            && self.scores.iter().all(|score| score.abs() <= SCORE_MAX)
-            && (0.0..=ERROR_MAX).contains(&self.fast)
-            && (0.0..=ERROR_MAX).contains(&self.slow)
-    }
-
-    /// Bytes it takes beyond its own size.
-    pub(super) fn heap_bytes(&self) -> usize {
-        (EXPERTS + LEVELS.len()) * size_of::<f64>()
     }
 
     /// Forecasts that came true or not.

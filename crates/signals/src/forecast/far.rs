@@ -1,12 +1,10 @@
 //! Hours and days ahead: the level of late, and the season if one was found.
 
-use serde::{Deserialize, Serialize};
-
-use super::Season;
 use super::answer::LEVELS;
 use super::blend::{Blend, EXPERTS, Told};
 use super::history::{History, Space};
 use super::near::{NEAR_STEPS, Near};
+use super::season::Season;
 use super::waiting::Waiting;
 
 /// How far ahead bands are watched and how often one is told for that, both in hours, and how many must have come true
@@ -28,13 +26,13 @@ const REACHES: [(usize, usize, u64); 8] = [
 const HALVES_A_DAY: f64 = 6.0;
 
 /// Forecasts beyond the near ones.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Far {
     reaches: Vec<Reach>,
 }
 
 /// Forecasts so far ahead.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 struct Reach {
     /// Slots ahead.
     ahead: usize,
@@ -55,28 +53,6 @@ impl Far {
         Self {
             reaches: reaches(day).map(reach).collect(),
         }
-    }
-
-    pub(super) fn fits(&self, day: usize) -> bool {
-        self.reaches.len() == reaches(day).count()
-            && self
-                .reaches
-                .iter()
-                .zip(reaches(day))
-                .all(|(reach, (ahead, every, scored_min))| {
-                    reach.ahead == ahead
-                        && reach.scored_min == scored_min
-                        && reach.blend.is_sound()
-                        && reach.waiting.fits(ahead, every)
-                })
-    }
-
-    /// Bytes it takes beyond its own size.
-    pub(super) fn heap_bytes(&self) -> usize {
-        let bytes = |reach: &Reach| {
-            size_of::<Reach>() + reach.blend.heap_bytes() + reach.waiting.heap_bytes()
-        };
-        self.reaches.iter().map(bytes).sum()
     }
 
     /// Steps ahead whose bands were checked; near ones are not asked about.
@@ -113,11 +89,6 @@ impl Far {
         }
     }
 
-    /// A way to ask for many steps after the newest value.
-    pub(super) fn view<'a>(history: &'a History, season: Season, near: &Near) -> View<'a> {
-        View::new(history, season, near)
-    }
-
     /// Point and bounds so many steps after the newest value.
     pub(super) fn ahead(
         &self,
@@ -144,7 +115,7 @@ pub(super) struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    fn new(history: &'a History, season: Season, near: &Near) -> Self {
+    pub(super) fn new(history: &'a History, season: Season, near: &Near) -> Self {
         let day = history.day();
         let mean = |slot| history.mean(Space::Plain, slot, day);
         let level = mean(history.last());

@@ -1,8 +1,6 @@
 //! What the series was: a little more than a week of values, and the usual day.
 
-use serde::{Deserialize, Serialize};
-
-use super::{VALUE_LIMIT, bits};
+use super::VALUE_LIMIT;
 
 /// Days of a week.
 pub(super) const WEEK_DAYS: usize = 7;
@@ -29,7 +27,7 @@ pub(super) enum Space {
 }
 
 /// Values by slot (time divided by the step), without holes: what was missing was filled in before.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct History {
     /// Slots of a day.
     day: usize,
@@ -38,16 +36,12 @@ pub(super) struct History {
     /// Slots since the beginning.
     count: u64,
     /// By slot modulo its length.
-    #[serde(with = "bits::many")]
     values: Vec<f64>,
     /// Size of a value at which ratios begin to count.
-    #[serde(with = "bits::one")]
     unit: f64,
     /// Usual value by time of day.
-    #[serde(with = "bits::many")]
     plain: Vec<f64>,
     /// The same as ratio.
-    #[serde(with = "bits::many")]
     ratio: Vec<f64>,
     /// When a value was last below zero.
     negative: Option<i64>,
@@ -72,22 +66,6 @@ impl History {
         history
     }
 
-    /// Whether the lengths are those of a history with so many slots a day.
-    pub(super) fn fits(&self, day: usize) -> bool {
-        self.day == day
-            && self.count > 0
-            && self.values.len() == capacity(day)
-            && self.plain.len() == day
-            && self.ratio.len() == day
-            && self.unit > 0.0
-            && self.unit <= VALUE_LIMIT
-            && self.negative.is_none_or(|slot| slot <= self.last)
-            && [&self.values, &self.plain, &self.ratio]
-                .into_iter()
-                .flatten()
-                .all(|value| value.abs() <= VALUE_LIMIT)
-    }
-
     /// Slots of a day.
     pub(super) fn day(&self) -> usize {
         self.day
@@ -106,11 +84,6 @@ impl History {
     /// The newest slot.
     pub(super) fn last(&self) -> i64 {
         self.last
-    }
-
-    /// Bytes it takes beyond its own size.
-    pub(super) fn heap_bytes(&self) -> usize {
-        (self.values.len() + self.plain.len() + self.ratio.len()) * size_of::<f64>()
     }
 
     /// Takes the value of the next slot.

@@ -10,16 +10,15 @@
 //! Expected flow: one [`Forecaster`] a series, [`Forecaster::observe`] for each sample in order,
 //! [`Forecaster::forecast`] whenever one is wanted. Nothing is tuned by hand.
 //!
-//! Guarantees: a forecast uses nothing after its origin. Memory is bounded ([`Forecaster::bytes`]). The same samples
-//! give the same bits on every platform, also when it was stored and loaded in between. No input panics: see
-//! [`Observed`]. A season is found, never assumed ([`Season`]). What was not yet checked against what came true is not
+//! Guarantees: a forecast uses nothing after its origin. Memory does not grow after the first sample. The same samples
+//! give the same bits on every platform. No input panics: see
+//! [`Observed`]. A season is found, never assumed. What was not yet checked against what came true is not
 //! told ([`Withheld`]).
 //!
 //! Assumptions: one sample a step; finer ones are averaged before. Days are those of UTC; a clock that is changed twice
 //! a year shifts a day's pattern by an hour, and a few days later it is learned.
 
 mod answer;
-mod bits;
 mod blend;
 mod far;
 mod hint;
@@ -34,15 +33,13 @@ mod tests;
 
 pub use answer::{Ahead, Forecast, LEVELS, Observed, Withheld};
 pub use hint::{HINT_REPLICAS_MAX, ScaleHint, scale_hint};
-pub use season::Season;
 
-use crate::{Error, Stored};
-use far::Far;
+use crate::Error;
+use far::{Far, View};
 use history::{History, WEEK_DAYS};
 use near::{NEAR_STEPS, Near};
 use regraft_model::Timestamp;
 use season::Repeats;
-use serde::{Deserialize, Serialize};
 
 /// Shortest step, in seconds. A week of it is what takes most memory; finer samples say little about the next hour.
 pub const STEP_MIN_S: u32 = 300;
@@ -58,28 +55,16 @@ const MISPLACED_MAX: u32 = 36;
 /// Real samples wanted after a gap longer than these steps.
 const AFTER_GAP: usize = 12;
 const DAY_S: u32 = 86_400;
-/// What the stored form is; a newer one is refused.
-const FORMAT: u32 = 1;
 
-/// Forecasts one series. Takes about 60 KiB at a step of five minutes, less at longer ones: see
-/// [`Forecaster::bytes`].
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(try_from = "Form", into = "Form")]
+/// Forecasts one series. Takes about 60 KiB at a step of five minutes, less at longer ones.
+#[derive(Clone, Debug, PartialEq)]
 pub struct Forecaster {
     step_s: u32,
     learned: Option<Learned>,
 }
 
-/// The stored form.
-#[derive(Serialize, Deserialize)]
-struct Form {
-    format: u32,
-    step_s: u32,
-    learned: Option<Learned>,
-}
-
 /// What is known since the first sample.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 struct Learned {
     /// Time of the newest sample.
     last: Timestamp,
@@ -168,8 +153,6 @@ impl Forecaster {
         let at = |ahead: i64| Timestamp(last.0.saturating_add(ahead * step_ms));
         Ok(Forecast {
             origin: last,
-            step_s: self.step_s,
-            season: self.season(),
             steps: (1..)
                 .zip(told)
                 .map(|(ahead, (point, bounds))| Ahead {
@@ -200,21 +183,6 @@ impl Forecaster {
         known.map(value).collect()
     }
 
-    /// What repeats in the series, as far as was found. It takes three days to find a day, and nine to find a week.
-    #[must_use]
-    pub fn season(&self) -> Season {
-        self.learned
-            .as_ref()
-            .map_or(Season::None, |learned| learned.repeats.found())
-    }
-
-    /// Bytes of memory it takes, all of them. It does not grow after the first sample.
-    #[must_use]
-    pub fn bytes(&self) -> usize {
-        let learned = self.learned.as_ref().map_or(0, Learned::heap_bytes);
-        size_of::<Self>() + learned
-    }
-
     fn step_ms(&self) -> i64 {
         i64::from(self.step_s) * 1000
     }
@@ -237,17 +205,6 @@ impl Learned {
             near: Near::new(day),
             far: Far::new(day),
         }
-    }
-
-    fn fits(&self, day: usize) -> bool {
-        self.history.fits(day)
-            && self.near.fits(day)
-            && self.far.fits(day)
-            && self.repeats.is_sound()
-    }
-
-    fn heap_bytes(&self) -> usize {
-        self.history.heap_bytes() + self.near.heap_bytes() + self.far.heap_bytes()
     }
 
     /// Takes the next sample, after filling in what is missing before it. Nothing is learned from what was filled in.
@@ -281,7 +238,7 @@ impl Learned {
 
     /// Point and bounds of the next steps.
     fn ahead(&self, steps: usize) -> Option<Vec<(f64, [f64; LEVELS.len()])>> {
-        let view = Far::view(&self.history, self.repeats.found(), &self.near);
+        let view = View::new(&self.history, self.repeats.found(), &self.near);
         (1..=steps)
             .map(|ahead| {
                 let (point, bounds) = if ahead <= NEAR_STEPS {
@@ -293,32 +250,5 @@ impl Learned {
                 Some((point, bounds))
             })
             .collect()
-    }
-}
-
-impl From<Forecaster> for Form {
-    fn from(forecaster: Forecaster) -> Self {
-        Self {
-            format: FORMAT,
-            step_s: forecaster.step_s,
-            learned: forecaster.learned,
-        }
-    }
-}
-
-impl TryFrom<Form> for Forecaster {
-    type Error = Error;
-
-    fn try_from(stored: Form) -> Result<Self, Error> {
-        Stored::Forecaster.check_format(stored.format, FORMAT)?;
-        let mut forecaster = Self::new(stored.step_s)?;
-        let day = (DAY_S / stored.step_s) as usize;
-        if stored.learned.as_ref().is_some_and(|learned| {
-            forecaster.slot(learned.last) != learned.history.last() || !learned.fits(day)
-        }) {
-            return Err(Stored::Forecaster.broken("no samples lead to its numbers"));
-        }
-        forecaster.learned = stored.learned;
-        Ok(forecaster)
     }
 }

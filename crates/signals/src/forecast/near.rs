@@ -1,13 +1,10 @@
 //! The next twelve steps, each told by models of its own.
 
-use serde::{Deserialize, Serialize};
-
 use super::answer::LEVELS;
-use super::blend::{Blend, ERROR_MAX, EXPERTS};
+use super::blend::{Blend, EXPERTS};
 use super::history::{History, Space};
 use super::regression::Regression;
 use super::waiting::Waiting;
-use super::{VALUE_LIMIT, bits};
 
 /// Steps that are told this way: an hour at five minutes.
 pub(super) const NEAR_STEPS: usize = 12;
@@ -20,8 +17,6 @@ const COLUMNS: usize = BASE + 2;
 const SPACES: [Space; 2] = [Space::Plain, Space::Ratio];
 /// Numbers of a base in all spaces.
 const ORIGIN: usize = BASE * SPACES.len();
-/// More than any column: the difference of two differences of values.
-const COLUMN_MAX: f64 = 5.0 * VALUE_LIMIT;
 /// What the deviation from a week ago keeps a step later.
 const WEEK_KEEP: f64 = 0.9;
 /// How far a usual error moves to a new one of its time of day.
@@ -30,19 +25,17 @@ const UNREST_RATE: f64 = 0.3;
 const UNREST_REACH: i64 = 4;
 
 /// Forecasts of the next steps.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Near {
     /// The columns of the last origins, by slot.
-    #[serde(with = "bits::many")]
     origins: Vec<f64>,
     steps: Vec<Step>,
     /// Absolute error of the furthest step by time of day; zero where none is known.
-    #[serde(with = "bits::many")]
     unrest: Vec<f64>,
 }
 
 /// Forecasts so many steps ahead.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 struct Step {
     models: Vec<Regression>,
     blend: Blend,
@@ -61,36 +54,6 @@ impl Near {
             steps: (1..=NEAR_STEPS).map(step).collect(),
             unrest: vec![0.0; day],
         }
-    }
-
-    pub(super) fn fits(&self, day: usize) -> bool {
-        self.origins.len() == ORIGIN * NEAR_STEPS
-            && self.unrest.len() == day
-            && self.origins.iter().all(|it| it.abs() <= COLUMN_MAX)
-            && self.unrest.iter().all(|it| (0.0..=ERROR_MAX).contains(it))
-            && self.steps.len() == NEAR_STEPS
-            && self.steps.iter().zip(1..).all(|(step, ahead)| {
-                step.models.len() == SPACES.len()
-                    && step.models.iter().all(|model| model.fits(COLUMNS))
-                    && step.blend.is_sound()
-                    && step.waiting.fits(ahead, 1)
-            })
-    }
-
-    /// Bytes it takes beyond its own size.
-    pub(super) fn heap_bytes(&self) -> usize {
-        let step = |step: &Step| {
-            let models = step
-                .models
-                .iter()
-                .map(|model| size_of::<Regression>() + model.heap_bytes());
-            size_of::<Step>()
-                + models.sum::<usize>()
-                + step.blend.heap_bytes()
-                + step.waiting.heap_bytes()
-        };
-        (self.origins.len() + self.unrest.len()) * size_of::<f64>()
-            + self.steps.iter().map(step).sum::<usize>()
     }
 
     /// Steps ahead whose bands were checked.

@@ -1,33 +1,23 @@
 //! A linear model that learns row by row and forgets.
 
-use serde::{Deserialize, Serialize};
-
-use super::{VALUE_LIMIT, bits};
-
 /// What one row of the past weighs a step later: half of it after 346 steps, a little over a day at five minutes.
 const KEEP: f64 = 0.998;
 /// Share of a column's own weight, and of the mean one, that pulls its coefficient to zero: columns say nearly the same.
 const RIDGE: f64 = 0.01;
 /// Rate of the usual error.
 const RATE: f64 = 0.01;
-/// More than any sum of products: five hundred of two differences of values each.
-const PRODUCTS_MAX: f64 = 1e5 * VALUE_LIMIT * VALUE_LIMIT;
 
 /// Weighted least squares with ridge and forgetting. A row weighs less the more it errs (Huber's weight with the mean
 /// absolute error as its threshold), so that it leans to the median.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Regression {
     /// Lower triangle of the weighted products of columns.
-    #[serde(with = "bits::many")]
     products: Vec<f64>,
     /// Weighted products of columns with what was to be told.
-    #[serde(with = "bits::many")]
     targets: Vec<f64>,
     /// As last solved.
-    #[serde(with = "bits::many")]
     coefficients: Vec<f64>,
     /// Mean absolute error.
-    #[serde(with = "bits::one")]
     error: f64,
 }
 
@@ -39,24 +29,6 @@ impl Regression {
             coefficients: vec![0.0; columns],
             error: 0.0,
         }
-    }
-
-    /// Whether it is one of so many columns.
-    pub(super) fn fits(&self, columns: usize) -> bool {
-        self.products.len() == triangle(columns)
-            && (0.0..=f64::MAX).contains(&self.error)
-            && self.targets.len() == columns
-            && self.coefficients.len() == columns
-            && self.coefficients.iter().all(|value| value.is_finite())
-            && [&self.products, &self.targets]
-                .into_iter()
-                .flatten()
-                .all(|sum| sum.abs() <= PRODUCTS_MAX)
-    }
-
-    /// Bytes it takes beyond its own size.
-    pub(super) fn heap_bytes(&self) -> usize {
-        (self.products.len() + 2 * self.targets.len()) * size_of::<f64>()
     }
 
     pub(super) fn predict(&self, row: &[f64]) -> f64 {

@@ -1,9 +1,5 @@
 //! Whether a series has a day or a week: whether the past one tells how the present one goes.
 
-use serde::{Deserialize, Serialize};
-use std::fmt;
-
-use super::bits;
 use super::history::{History, Space};
 
 /// Rate of the means: a week of hours.
@@ -28,8 +24,8 @@ const DAY_HOURS: i64 = 24;
 const CHANGE_HOURS: i64 = 3;
 
 /// What repeats in a series.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Season {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Season {
     /// Nothing that was found.
     None,
     /// Days are alike.
@@ -38,30 +34,17 @@ pub enum Season {
     Week,
 }
 
-impl fmt::Display for Season {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::None => "nothing repeats",
-            Self::Day => "days repeat",
-            Self::Week => "weeks repeat",
-        })
-    }
-}
-
 /// How well the changes of a day ago and of a week ago foretold those of now.
 ///
 /// Limits: a season weaker than the noise of an hour's mean is not found, and growth from nothing without any noise
 /// bends so that it passes for one.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq)]
 pub(super) struct Repeats {
     /// Difference of a change from those of other hours.
-    #[serde(with = "bits::one")]
     other: f64,
     /// Its difference from that of a day ago.
-    #[serde(with = "bits::one")]
     day: f64,
     /// Its difference from that of a week ago.
-    #[serde(with = "bits::one")]
     week: f64,
     days_compared: u64,
     weeks_compared: u64,
@@ -78,12 +61,6 @@ impl Repeats {
             weeks_compared: 0,
             found: Season::None,
         }
-    }
-
-    pub(super) fn is_sound(&self) -> bool {
-        [self.other, self.day, self.week]
-            .into_iter()
-            .all(|mean| (0.0..=f64::MAX).contains(&mean))
     }
 
     pub(super) fn found(&self) -> Season {

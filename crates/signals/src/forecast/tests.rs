@@ -1,9 +1,7 @@
 //! Forecasts of made-up series, driven through the public functions.
 
-use super::{
-    Ahead, Forecast, Forecaster, LEVELS, Observed, STALE_STEPS, Season, Withheld, scale_hint,
-};
-use crate::tests::json::numbers;
+use super::season::Season;
+use super::{Ahead, Forecast, Forecaster, LEVELS, Observed, STALE_STEPS, Withheld, scale_hint};
 use crate::tests::noise::Noise;
 use proptest::prelude::*;
 use regraft_model::Timestamp;
@@ -53,7 +51,7 @@ fn noisy(hours: i64, seed: u64) -> Vec<f64> {
 
 #[track_caller]
 fn check_season(values: impl IntoIterator<Item = f64>, expected: Season) {
-    assert_eq!(seen(values).season(), expected);
+    assert_eq!(seen(values).learned.unwrap().repeats.found(), expected);
 }
 
 #[test]
@@ -184,59 +182,15 @@ fn one_glitch_is_forgotten_within_a_day() {
 }
 
 #[test]
-fn what_was_stored_goes_on_as_if_it_had_not_been() {
-    let values = noisy(3 * WEEK, 8);
-    let mut forecaster = new();
-    let mut loaded = forecaster.clone();
-    for (hour, &value) in (0..).zip(&values) {
-        forecaster.observe(time(hour), value);
-        loaded.observe(time(hour), value);
-        if hour % 50 == 0 {
-            let text = serde_json::to_string(&loaded).expect("it serialises");
-            loaded = serde_json::from_str(&text).expect("it was just stored");
-            assert_eq!(serde_json::to_string(&loaded).expect("it serialises"), text);
-        }
-    }
-    let now = time(3 * WEEK - 1);
-    assert!(forecaster.forecast(now, 48).is_ok());
-    assert_eq!(loaded.forecast(now, 48), forecaster.forecast(now, 48));
-    assert_eq!(loaded, forecaster);
-}
-
-#[test]
-fn a_changed_or_newer_stored_form_is_refused() {
-    let stored = serde_json::to_value(seen(noisy(100, 9))).expect("it serialises");
-    let check = |change: &dyn Fn(&mut serde_json::Value), expected: &str| {
-        let mut stored = stored.clone();
-        change(&mut stored);
-        let error = serde_json::from_value::<Forecaster>(stored).expect_err("it was changed");
-        assert!(error.to_string().contains(expected), "{error}");
-    };
-    check(&|stored| stored["format"] = 2.into(), "format 2");
-    check(&|stored| stored["step_s"] = 1_800.into(), "no samples lead");
-    check(&|stored| stored["step_s"] = 7.into(), "a step of 7 s");
-    let infinite = f64::INFINITY.to_bits();
-    check(
-        &|stored| stored["learned"]["history"]["values"][3] = infinite.into(),
-        "no samples lead",
-    );
-    check(
-        &|stored| stored["learned"]["history"]["last"] = i64::MAX.into(),
-        "no samples lead",
-    );
-    check(
-        &|stored| stored["learned"]["near"]["steps"] = serde_json::json!([]),
-        "no samples lead",
-    );
-}
-
-#[test]
 fn memory_does_not_grow() {
-    let first = seen([1.0]).bytes();
-    assert_eq!(seen(noisy(5 * WEEK, 10)).bytes(), first);
+    let numbers = |forecaster: &Forecaster| format!("{forecaster:?}").matches(',').count();
+    let after_weeks = |weeks| numbers(&seen(noisy(weeks * WEEK, 10)));
+    assert_eq!(after_weeks(10), after_weeks(5));
     let mut finest = Forecaster::new(300).expect("five minutes are a step");
-    finest.observe(time(0), 1.0);
-    assert!(finest.bytes() <= 64 << 10, "{}", finest.bytes());
+    for step in 0..WEEK * 12 {
+        finest.observe(Timestamp(step * 300_000), 1.0);
+    }
+    assert!(numbers(&finest) * size_of::<f64>() <= 64 << 10);
 }
 
 #[test]
@@ -370,8 +324,6 @@ fn check_hint(steps: usize, level: f64, load_per_replica: f64, expected: Option<
     let calm = [10.0, 20.0, 30.0, 40.0, 50.0, 60.0, 70.0, 80.0, 90.0];
     let forecast = Forecast {
         origin: time(0),
-        step_s: STEP_S,
-        season: Season::None,
         steps: vec![
             ahead(time(1), calm),
             ahead(time(2), calm.map(|bound| 3.0 * bound)),
@@ -410,20 +362,6 @@ fn odd_value() -> impl Strategy<Value = f64> {
     ]
 }
 
-/// What is stored of what was learned; small parts that much depends on are named beside the large ones.
-const STORED_PARTS: [&str; 10] = [
-    "",
-    "/history",
-    "/history/unit",
-    "/history/negative",
-    "/repeats",
-    "/near/origins",
-    "/near/unrest",
-    "/near/steps/3/blend",
-    "/near/steps/3/waiting",
-    "/far/reaches/0/waiting",
-];
-
 fn odd_pause() -> impl Strategy<Value = i64> {
     prop_oneof![
         40 => Just(STEP_MS),
@@ -456,62 +394,5 @@ proptest! {
                 }
             }
         }
-        let text = serde_json::to_string(&forecaster).expect("it serialises");
-        let loaded: Forecaster = serde_json::from_str(&text).expect("it was just stored");
-        prop_assert_eq!(loaded, forecaster);
     }
-}
-
-proptest! {
-    #![proptest_config(ProptestConfig::with_cases(256))]
-
-    #[test]
-    fn any_changed_numbers_are_refused_or_lead_to_numbers(
-        changes in proptest::collection::vec(
-            (any::<proptest::sample::Index>(), odd_number()), 1..4,
-        ),
-        part in proptest::sample::select(STORED_PARTS.to_vec()),
-    ) {
-        let mut stored = serde_json::to_value(seen(noisy(2 * WEEK, 17))).expect("it serialises");
-        let part = stored.pointer_mut(&format!("/learned{part}")).expect("it has this part");
-        let mut numbers = numbers(part);
-        for (place, number) in changes {
-            let place = place.index(numbers.len());
-            *numbers[place] = number;
-        }
-        let Ok(mut forecaster) = serde_json::from_value::<Forecaster>(stored) else {
-            return Ok(());
-        };
-        for hour in 2 * WEEK..2 * WEEK + 60 {
-            forecaster.observe(time(hour), daily(hour));
-            let Ok(forecast) = forecaster.forecast(time(hour), 40) else { continue };
-            for ahead in forecast.steps {
-                prop_assert!(ahead.bounds.iter().all(|bound| bound.is_finite()), "{:?}", ahead);
-                prop_assert!(ahead.bounds.is_sorted());
-            }
-        }
-        let text = serde_json::to_string(&forecaster).expect("it serialises");
-        prop_assert!(serde_json::from_str::<Forecaster>(&text).is_ok());
-    }
-}
-
-/// Bits of finite numbers at all ends, and whole numbers.
-fn odd_number() -> impl Strategy<Value = serde_json::Value> {
-    let ends = vec![f64::MAX, f64::MIN, 1e300, -1e150, 5e-324, -1.0];
-    prop_oneof![
-        3 => proptest::sample::select(ends).prop_map(|number| number.to_bits().into()),
-        1 => any::<f64>().prop_map(|number| number.to_bits().into()),
-        1 => any::<i64>().prop_map(serde_json::Value::from),
-        1 => (-2..3_i64).prop_map(serde_json::Value::from),
-        1 => proptest::sample::select(vec![i64::MIN, i64::MAX]).prop_map(serde_json::Value::from),
-    ]
-}
-
-#[test]
-fn a_series_of_hardly_anything_that_was_and_becomes_huge_is_stored_whole() {
-    let hardly = std::iter::once(1e100).chain(std::iter::repeat_n(1e-280, 72));
-    let forecaster = seen(hardly.chain([1e100, 1e-280, -1e100, 1e100]));
-    let text = serde_json::to_string(&forecaster).expect("it serialises");
-    let loaded: Forecaster = serde_json::from_str(&text).expect("it was just stored");
-    assert_eq!(loaded, forecaster);
 }

@@ -1,7 +1,7 @@
 //! Memory that is higher each hour than a day before, with a limit near: such a leak cannot wait for a whole window.
 
 use super::hours::Hour;
-use super::options::Options;
+use super::thresholds::EVENNESS;
 use super::trend::median;
 use std::collections::VecDeque;
 
@@ -14,11 +14,7 @@ const STILL: f64 = 0.5;
 
 /// The hours, from the oldest that was compared, if each of the newest is higher than the same hour of the day before, and by
 /// about as much, and higher than all that was before that day, and if they still grow.
-pub(super) fn rising(
-    window: &VecDeque<Hour>,
-    highest_before: f32,
-    options: &Options,
-) -> Option<usize> {
+pub(super) fn rising(window: &VecDeque<Hour>, highest_before: f32) -> Option<usize> {
     let newest = window.iter().rev().take(COMPARED);
     let pairs: Option<Vec<(&Hour, &Hour)>> = newest
         .map(|hour| {
@@ -34,7 +30,7 @@ pub(super) fn rising(
         .collect();
     rises.sort_unstable_by(f64::total_cmp);
     let usual = rises[COMPARED / 2];
-    let is_even = usual > 0.0 && rises[0] >= options.evenness * usual;
+    let is_even = usual > 0.0 && rises[0] >= EVENNESS * usual;
     let (newer, older) = pairs.split_at(COMPARED / 2);
     let half_as_part_of_day = (COMPARED / 2) as f64 / f64::from(DAY_HOURS);
     let grows = level(newer) - level(older) >= STILL * usual * half_as_part_of_day;

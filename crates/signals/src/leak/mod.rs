@@ -23,7 +23,7 @@
 //! lead to, is refused.
 //!
 //! What it makes of odd input: constants and noise are no leak. Hours without samples are left out; with less than
-//! [`Options::least_part`] of the window there is too little data. A clock that jumps ahead leaves a gap. One
+//! three quarters of the window there is too little data. A clock that jumps ahead leaves a gap. One
 //! that goes back is waited out, and after [`OLD_SAMPLES_MAX`] older samples in a row it is taken for right: all starts
 //! anew. A new life begins when all of an hour lies below half the lowest floor of the day before; a garbage collector
 //! never falls below its own floor.
@@ -35,9 +35,9 @@
 
 mod daily;
 mod hours;
-mod options;
 mod steps;
 mod stored;
+mod thresholds;
 mod track;
 mod trend;
 mod verdict;
@@ -45,7 +45,6 @@ mod verdict;
 #[cfg(test)]
 mod tests;
 
-pub use options::Options;
 pub use verdict::{Exhaustion, Leak, Sight, Verdict};
 
 use hours::{Closed, Collector, HOUR_MS, Hour};
@@ -53,13 +52,14 @@ use regraft_model::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use stored::{Form, is_limit};
+use thresholds::{HOURS_MIN, NEAR_HOURS, WINDOW_HOURS};
 use track::Track;
 use trend::Trend;
 use verdict::start_of;
 
 /// The most that counts as an amount of memory: an exbibyte is more than any machine has.
 pub const MEMORY_MAX: f64 = 1.2e18;
-/// Memory of one detector in bytes at most, with all it points to. An hour more of window than the default takes 12 more.
+/// Memory of one detector in bytes at most, with all it points to.
 pub const STATE_BYTES: usize = 2048;
 /// Samples older than the last one in a row, after which it was the clock of the last one that was wrong.
 pub const OLD_SAMPLES_MAX: u8 = 60;
@@ -104,47 +104,37 @@ impl Detector {
 
     /// Takes a sample and says what is known now. What is no amount of memory, and what is not newer than the last
     /// sample, changes nothing.
-    pub fn observe(&mut self, options: &Options, at: Timestamp, value: f64) -> Verdict {
+    pub fn observe(&mut self, at: Timestamp, value: f64) -> Verdict {
         if (0.0..=MEMORY_MAX).contains(&value) && self.is_newer(at) {
-            #[expect(
-                clippy::cast_possible_truncation,
-                reason = "within f32, and seven figures are enough"
-            )]
             let value = value as f32;
             self.last = Some((at, value));
             if let Some(closed) = self.collector.take(at, value) {
-                self.close(options, closed);
+                self.close(closed);
             }
         }
-        self.last.map_or(
-            Verdict::TooLittleData {
-                hours: 0,
-                needed: options.least_hours(),
-            },
-            |(last, _)| self.verdict(options, last),
-        )
+        self.verdict(self.last.map_or(at, |(last, _)| last))
     }
 
     /// What is known at a moment.
-    pub fn verdict(&self, options: &Options, now: Timestamp) -> Verdict {
+    pub fn verdict(&self, now: Timestamp) -> Verdict {
         let Some((last, observed)) = self.last else {
             return Verdict::TooLittleData {
                 hours: 0,
-                needed: options.least_hours(),
+                needed: HOURS_MIN,
             };
         };
         if now.millis_since(last) > STALE_MS {
             return Verdict::Stale { last };
         }
         let hours = u32::try_from(self.window.len()).unwrap_or(u32::MAX);
-        if hours < options.least_hours() {
+        if hours < HOURS_MIN {
             return Verdict::TooLittleData {
                 hours,
-                needed: options.least_hours(),
+                needed: HOURS_MIN,
             };
         }
         let observed = f64::from(observed);
-        match self.leak(observed).or_else(|| self.soon(options, observed)) {
+        match self.leak(observed).or_else(|| self.soon(observed)) {
             Some(leak) => Verdict::Leak(leak),
             None => Verdict::Nothing,
         }
@@ -165,8 +155,8 @@ impl Detector {
     }
 
     /// How fast it grows by its window, in its unit an hour; none while too little is known.
-    pub fn pace(&self, options: &Options) -> Option<f64> {
-        let is_known = self.window.len() >= options.least_hours() as usize;
+    pub fn pace(&self) -> Option<f64> {
+        let is_known = self.window.len() >= HOURS_MIN as usize;
         let trend = is_known.then(|| Trend::fit(&points(&self.window, Sight::Middle)));
         trend.flatten().map(|trend| trend.slope)
     }
@@ -187,7 +177,7 @@ impl Detector {
     }
 
     /// Takes an hour that is over.
-    fn close(&mut self, options: &Options, closed: Closed) {
+    fn close(&mut self, closed: Closed) {
         if self.is_another_life(&closed) {
             let (at, value) = (self.last, closed.low);
             self.restarted();
@@ -200,23 +190,19 @@ impl Detector {
             });
             return;
         }
-        let hours = options.window_hours();
         // A queue that grows by itself doubles, which would be more than it may take.
-        let room = (hours as usize + 1).saturating_sub(self.window.len());
+        let room = (WINDOW_HOURS as usize + 1).saturating_sub(self.window.len());
         self.window.reserve_exact(room);
         self.window.push_back(closed.hour);
-        let first = closed
-            .hour
-            .number
-            .saturating_sub(i32::try_from(hours).unwrap_or(i32::MAX) - 1);
+        let first = closed.hour.number.saturating_sub(WINDOW_HOURS as i32 - 1);
         while let Some(old) = self.window.front().filter(|old| old.number < first) {
             self.middle.leave(old.middle);
             self.floor.leave(old.floor);
             self.window.pop_front();
         }
-        if self.window.len() >= options.least_hours() as usize {
+        if self.window.len() >= HOURS_MIN as usize {
             for sight in [Sight::Middle, Sight::Floor] {
-                self.judge(options, sight);
+                self.judge(sight);
             }
         } else {
             for track in [&mut self.middle, &mut self.floor] {
@@ -231,7 +217,7 @@ impl Detector {
         self.window.len() >= LIFE_HOURS_LEAST && closed.high < LIFE_PART * lowest
     }
 
-    fn judge(&mut self, options: &Options, sight: Sight) {
+    fn judge(&mut self, sight: Sight) {
         let points = points(&self.window, sight);
         let Some(trend) = Trend::fit(&points) else {
             return;
@@ -239,7 +225,7 @@ impl Detector {
         let is_near = self
             .exhaustion(&trend)
             .and_then(|exhaustion| exhaustion.latest_hours)
-            .is_some_and(|hours| hours <= options.near_days * 24.0);
+            .is_some_and(|hours| hours <= NEAR_HOURS);
         let (Some(first), Some(last)) = (self.window.front(), self.window.back()) else {
             return;
         };
@@ -249,25 +235,29 @@ impl Detector {
             Sight::Floor => &mut self.floor,
         };
         let since = (!trend.stands_still(&points)).then_some(since);
-        let strength = track.ask(options, &trend, &points, is_near);
-        track.conclude(options, &trend, strength, since);
+        let strength = track.ask(&trend, &points, is_near);
+        track.conclude(&trend, strength, since);
         track.remember(hour, trend.slope);
     }
 
     fn exhaustion(&self, trend: &Trend) -> Option<Exhaustion> {
-        let interval = (trend.slope_low, trend.slope_high);
-        Exhaustion::new(self.limit?, trend.level, trend.slope, interval)
+        let room = (self.limit? - trend.level).max(0.0);
+        let hours = |slope: f64| (slope > 0.0).then(|| room / slope);
+        Some(Exhaustion {
+            hours: hours(trend.slope)?,
+            latest_hours: hours(trend.slope_low),
+        })
     }
 
     /// A leak that reaches its limit before a whole window shows it.
-    fn soon(&self, options: &Options, observed: f64) -> Option<Leak> {
+    fn soon(&self, observed: f64) -> Option<Leak> {
         self.limit?;
-        let from = daily::rising(&self.window, self.middle.highest_before, options)?;
+        let from = daily::rising(&self.window, self.middle.highest_before)?;
         let window: VecDeque<Hour> = self.window.iter().skip(from).copied().collect();
         let trend = Trend::fit(&points(&window, Sight::Middle))?;
         let leak = self.along(&trend, &window, Sight::Middle, observed)?;
         let latest_hours = leak.exhaustion?.latest_hours?;
-        (latest_hours <= options.near_days * 24.0).then_some(leak)
+        (latest_hours <= NEAR_HOURS).then_some(leak)
     }
 
     /// The leak, if it leaks, as it looks now.
@@ -281,7 +271,6 @@ impl Detector {
         };
         Some(Leak {
             since,
-            times_usual: track.usual().map(|usual| trend.slope / usual),
             ..self.along(&trend, &self.window, sight, observed)?
         })
     }
@@ -294,17 +283,12 @@ impl Detector {
         sight: Sight,
         observed: f64,
     ) -> Option<Leak> {
-        let (first, last) = (window.front()?, window.back()?);
         Some(Leak {
-            since: start_of(first.number),
+            since: start_of(window.front()?.number),
             sight,
             slope: trend.slope,
             slope_interval: (trend.slope_low, trend.slope_high),
-            r_squared: trend.r_squared,
             level: trend.level,
-            growth: trend.rise,
-            hours: last.number.abs_diff(first.number) + 1,
-            times_usual: None,
             observed,
             exhaustion: self.exhaustion(trend),
         })

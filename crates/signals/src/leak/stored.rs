@@ -3,7 +3,7 @@
 
 use super::hours::{Collector, Hour, hour_of, is_amount};
 use super::track::Track;
-use super::{Detector, MEMORY_MAX, OLD_SAMPLES_MAX, Options};
+use super::{Detector, MEMORY_MAX, OLD_SAMPLES_MAX};
 use crate::{Error, Stored};
 use regraft_model::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -11,6 +11,8 @@ use std::collections::VecDeque;
 
 /// Version of what is written. A newer one is refused.
 const FORMAT: u32 = 1;
+/// The longest window that a stored form may have: a week.
+pub(super) const WINDOW_HOURS_MAX: u32 = 168;
 
 /// The stored form.
 #[derive(Serialize, Deserialize)]
@@ -97,7 +99,7 @@ impl Form {
         let mut hours = self.window.iter();
         let numbers = self.window.iter().map(|hour| hour.number);
         numbers.is_sorted_by(|one, next| one < next)
-            && last.number.abs_diff(first.number) < Options::WINDOW_HOURS_MAX
+            && last.number.abs_diff(first.number) < WINDOW_HOURS_MAX
             && self.collector.is_after(last.number)
             && hours.all(|hour| is_amount(hour.middle) && is_amount(hour.floor))
     }

@@ -5,7 +5,6 @@ mod growth;
 use super::*;
 use crate::tests::json::numbers;
 use proptest::prelude::*;
-use std::fmt::Write as _;
 
 const MINUTES_5: i64 = 300_000;
 const DAY_HOURS: f64 = 24.0;
@@ -36,7 +35,7 @@ fn watch(limit: Option<f64>, samples: &[(Timestamp, f64)]) -> Seen {
     let mut detector = Detector::new(limit);
     let (mut first, mut last) = (None, Verdict::Nothing);
     for (at, value) in samples {
-        last = detector.observe(&Options::default(), *at, *value);
+        last = detector.observe(*at, *value);
         if matches!(last, Verdict::Leak(_)) && first.is_none() {
             first = Some(at.0 as f64 / HOUR_MS as f64);
         }
@@ -96,8 +95,6 @@ fn steady_growth_is_a_leak_whatever_the_step() {
         let leak = check_leak(step_ms, |hour| 100.0 + growth(hour, 5.0));
         let (low, high) = leak.slope_interval;
         assert!(low <= 5.0 / 24.0 && 5.0 / 24.0 <= high, "{leak:?}");
-        assert!(leak.r_squared > 0.9, "{leak:?}");
-        assert!(leak.times_usual.unwrap() > 1.4, "{leak:?}");
     }
 }
 
@@ -123,7 +120,7 @@ fn the_time_to_the_limit_is_what_is_left_over_the_pace() {
     assert!((exhaustion.hours - (400.0 - leak.level) / leak.slope).abs() < 1e-9);
     assert!((exhaustion.hours - 204.0).abs() < 5.0, "{exhaustion:?}");
     let latest = exhaustion.latest_hours.unwrap();
-    assert!(exhaustion.soonest_hours <= exhaustion.hours && exhaustion.hours <= latest);
+    assert!(exhaustion.hours <= latest);
 }
 
 #[test]
@@ -166,7 +163,7 @@ fn a_restart_begins_a_new_life_whether_told_or_seen() {
     let mut told = watch(None, &series(10, MINUTES_5, leaky)).detector;
     told.restarted();
     let at = Timestamp(10 * 86_400_000);
-    let after = told.observe(&Options::default(), at, 100.0);
+    let after = told.observe(at, 100.0);
     assert!(matches!(after, Verdict::TooLittleData { .. }), "{after:?}");
 
     let falls = |hour: f64| if hour < 238.0 { leaky(hour) } else { 20.0 };
@@ -192,14 +189,10 @@ fn an_old_sample_is_stale_and_a_long_gap_is_too_little_data() {
     );
     let (last, _) = seen.detector.last.unwrap();
     let now = Timestamp(last.0 + 3 * HOUR_MS);
-    let options = Options::default();
-    assert_eq!(
-        seen.detector.verdict(&options, now),
-        Verdict::Stale { last }
-    );
+    assert_eq!(seen.detector.verdict(now), Verdict::Stale { last });
     for minute in 0..120 {
         let at = Timestamp(last.0 + 40 * HOUR_MS + minute * 60_000);
-        let verdict = seen.detector.observe(&options, at, 150.0);
+        let verdict = seen.detector.observe(at, 150.0);
         assert!(!matches!(verdict, Verdict::Stale { .. }));
         if minute >= 60 {
             assert!(
@@ -223,12 +216,12 @@ fn what_is_no_amount_of_memory_or_not_newer_changes_nothing() {
         -1.0,
         MEMORY_MAX * 2.0,
     ] {
-        detector.observe(&Options::default(), later, value);
+        detector.observe(later, value);
         assert_eq!(detector, before, "{value}");
     }
     let (last, _) = detector.last.unwrap();
     for at in [last, Timestamp(last.0 - 1)] {
-        detector.observe(&Options::default(), at, 1e9);
+        detector.observe(at, 1e9);
         assert_eq!(
             (detector.last, &detector.window),
             (before.last, &before.window)
@@ -241,7 +234,7 @@ fn a_clock_that_went_back_for_good_starts_anew() {
     let mut detector = watch(None, &series(4, MINUTES_5, |_| 100.0)).detector;
     let mut last = Verdict::Nothing;
     for minute in 0..120 {
-        last = detector.observe(&Options::default(), Timestamp(minute * 60_000), 100.0);
+        last = detector.observe(Timestamp(minute * 60_000), 100.0);
     }
     assert!(matches!(last, Verdict::TooLittleData { .. }), "{last:?}");
     assert_eq!(detector.last.unwrap().0, Timestamp(119 * 60_000));
@@ -255,12 +248,12 @@ fn it_goes_on_from_its_serde_form_to_the_same_bytes() {
     let mut whole = Detector::new(Some(300.0));
     let mut parts = whole.clone();
     for (index, (at, value)) in samples.iter().enumerate() {
-        let said = whole.observe(&Options::default(), *at, *value);
+        let said = whole.observe(*at, *value);
         if index % 97 == 0 {
             let text = serde_json::to_string(&parts).unwrap();
             parts = serde_json::from_str(&text).unwrap();
         }
-        assert_eq!(parts.observe(&Options::default(), *at, *value), said);
+        assert_eq!(parts.observe(*at, *value), said);
     }
     let text = |detector: &Detector| serde_json::to_string(detector).unwrap();
     assert_eq!(text(&whole), text(&parts));
@@ -315,23 +308,7 @@ fn a_time_before_all_hours_that_are_counted_does_not_stay_in_the_window() {
     samples.insert(0, (Timestamp(i64::MIN), 100.0));
     let seen = watch(None, &samples);
     assert_eq!(seen.last, Verdict::Nothing);
-    assert_eq!(
-        seen.detector.window.len(),
-        Options::default().window_hours as usize
-    );
-}
-
-#[test]
-fn without_hours_that_it_has_to_last_a_constant_is_no_leak_either() {
-    let options = Options {
-        lasting_hours: 0,
-        ..Options::default()
-    };
-    let mut detector = Detector::new(None);
-    for (at, value) in series(10, 1_800_000, |_| 100.0) {
-        let said = detector.observe(&options, at, value);
-        assert!(!matches!(said, Verdict::Leak(_)), "{said:?}");
-    }
+    assert_eq!(seen.detector.window.len(), WINDOW_HOURS as usize);
 }
 
 #[test]
@@ -363,19 +340,6 @@ fn it_takes_no_more_than_it_says() {
     assert!(bytes <= STATE_BYTES, "{bytes}");
 }
 
-#[test]
-fn the_evidence_reads_as_a_person_would_say_it() {
-    let mut text = String::new();
-    for (limit, per_day) in [(None, 5e6), (Some(400e6), 24e6)] {
-        let samples = series(10, MINUTES_5, |hour| 100e6 + growth(hour, per_day));
-        let Verdict::Leak(leak) = watch(limit, &samples).last else {
-            panic!("no leak");
-        };
-        writeln!(text, "{leak}\n").unwrap();
-    }
-    insta::assert_snapshot!(text);
-}
-
 fn any_sample() -> impl Strategy<Value = (i64, f64)> {
     let step = prop_oneof![8 => 0..7_200_000i64, 1 => -7_200_000..0i64, 1 => any::<i64>()];
     let value = prop_oneof![
@@ -400,7 +364,7 @@ proptest! {
         let mut at = 0i64;
         for (step, value) in samples {
             at = at.saturating_add(step);
-            if let Verdict::Leak(leak) = detector.observe(&Options::default(), Timestamp(at), value) {
+            if let Verdict::Leak(leak) = detector.observe(Timestamp(at), value) {
                 prop_assert!(leak.slope.is_finite() && leak.level.is_finite());
                 prop_assert!(leak.slope > 0.0);
             }
@@ -428,11 +392,11 @@ proptest! {
             let last = detector.last.unwrap().0;
             for hours in 1..200 {
                 let at = Timestamp(last.0.saturating_add(hours * 3_600_000));
-                if let Verdict::Leak(leak) = detector.observe(&Options::default(), at, 300.0) {
+                if let Verdict::Leak(leak) = detector.observe(at, 300.0) {
                     prop_assert!(leak.slope.is_finite() && leak.level.is_finite());
                 }
             }
-            prop_assert!(detector.window.len() <= Options::WINDOW_HOURS_MAX as usize);
+            prop_assert!(detector.window.len() <= stored::WINDOW_HOURS_MAX as usize);
             let text = serde_json::to_string(&detector).unwrap();
             prop_assert!(serde_json::from_str::<Detector>(&text).is_ok(), "{}", text);
         }

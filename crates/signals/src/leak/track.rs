@@ -1,8 +1,10 @@
 //! What is remembered of one sight of memory, and whether it leaks by it.
 
 use super::hours::{hour_of, is_amount};
-use super::options::Options;
 use super::steps;
+use super::thresholds::{
+    EVENNESS, GROWTH_PER_DAY, GROWTH_TO_NOISE, LASTING_HOURS, TAU, TIMES_USUAL,
+};
 use super::trend::{Trend, median};
 use regraft_model::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -60,24 +62,18 @@ impl Track {
     }
 
     /// How far it is from a leak: the least of what was reached of each thing that is asked, 1 when all is reached.
-    pub(super) fn ask(
-        &self,
-        options: &Options,
-        trend: &Trend,
-        points: &[(f64, f64)],
-        is_near: bool,
-    ) -> f64 {
+    pub(super) fn ask(&self, trend: &Trend, points: &[(f64, f64)], is_near: bool) -> f64 {
         let (first, newest) = ends(points);
         let is_new = self.is_higher_than_ever(newest);
         // Where the interval of the pace holds 0, a few steps up may be all there is, unless each day grows alike.
-        let is_sure = trend.slope_low > 0.0 || trend.daily >= options.evenness;
+        let is_sure = trend.slope_low > 0.0 || trend.daily >= EVENNESS;
         if trend.slope <= 0.0 || !is_sure || !(is_new || is_near) {
             return 0.0;
         }
         let reached = |what: f64, asked: f64| if what > 0.0 { what / asked } else { 0.0 };
         let unusual = match self.usual() {
             _ if is_near => 1.0,
-            Some(usual) => reached(trend.slope / usual, options.times_usual),
+            Some(usual) => reached(trend.slope / usual, TIMES_USUAL),
             None => 0.0,
         };
         // Steps that go on for longer than a window are a leak.
@@ -90,11 +86,11 @@ impl Track {
         let growth_to_noise = (trend.rise / trend.noise).min(f64::from(f32::MAX));
         let start = (trend.level - trend.rise).abs().max(f64::MIN_POSITIVE);
         [
-            reached(trend.tau, options.tau),
-            reached(growth_to_noise, options.growth_to_noise),
-            reached(trend.evenness, options.evenness),
-            reached(trend.newest, options.evenness),
-            reached(trend.slope * 24.0 / start, options.growth_per_day),
+            reached(trend.tau, TAU),
+            reached(growth_to_noise, GROWTH_TO_NOISE),
+            reached(trend.evenness, EVENNESS),
+            reached(trend.newest, EVENNESS),
+            reached(trend.slope * 24.0 / start, GROWTH_PER_DAY),
             unusual,
             reached(1.0 - by_steps, 1.0 - BY_STEPS_MOST),
         ]
@@ -109,20 +105,9 @@ impl Track {
 
     /// Begins a leak after it lasted, ends it when it is over as long. `since` is when one that is told now
     /// began; none while memory stands still.
-    pub(super) fn conclude(
-        &mut self,
-        options: &Options,
-        trend: &Trend,
-        strength: f64,
-        since: Option<Timestamp>,
-    ) {
-        #[expect(clippy::cast_possible_truncation, reason = "a ratio for a person")]
-        {
-            self.strength = strength as f32;
-        }
-        let goes_on = trend.tau > options.tau / 2.0
-            && trend.recent > 0.0
-            && trend.newest > options.evenness / 2.0;
+    pub(super) fn conclude(&mut self, trend: &Trend, strength: f64, since: Option<Timestamp>) {
+        self.strength = strength as f32;
+        let goes_on = trend.tau > TAU / 2.0 && trend.recent > 0.0 && trend.newest > EVENNESS / 2.0;
         let counts = match self.since {
             None => strength >= 1.0,
             Some(_) => !goes_on,
@@ -132,7 +117,7 @@ impl Track {
         } else {
             0
         };
-        let lasted = self.lasting > 0 && u32::from(self.lasting) >= options.lasting_hours;
+        let lasted = self.lasting >= LASTING_HOURS;
         let next = since.filter(|_| self.since.is_none());
         if lasted && next != self.since {
             (self.lasting, self.since) = (0, next);
@@ -153,10 +138,6 @@ impl Track {
             self.slopes.pop_front();
         }
         self.slopes.reserve_exact(SLOPES - self.slopes.len());
-        #[expect(
-            clippy::cast_possible_truncation,
-            reason = "within f32, and seven figures are enough"
-        )]
         self.slopes.push_back(slope.abs() as f32);
     }
 
@@ -169,11 +150,6 @@ impl Track {
         }
         let mut slopes: Vec<f32> = self.slopes.iter().take(known).copied().collect();
         slopes.sort_unstable_by(f32::total_cmp);
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "a place in a short list"
-        )]
         let place = (USUAL_SHARE * (known - 1) as f64) as usize;
         let below = f64::from(slopes[place]);
         let above = f64::from(slopes[(place + 1).min(known - 1)]);

@@ -17,8 +17,6 @@ pub(super) struct Trend {
     pub(super) rise: f64,
     /// 1.4826 times the median distance from the line: a standard deviation, if the noise is normal.
     pub(super) noise: f64,
-    /// Part of the variance that the line explains, 0 to 1.
-    pub(super) r_squared: f64,
     /// The lower of the slopes of both halves, as a part of `slope`; or the growth within the newest day as a part of the
     /// most within a day, if that is less. What fills up grows less and less.
     pub(super) evenness: f64,
@@ -63,7 +61,6 @@ impl Trend {
         for residual in &mut residuals {
             *residual = (*residual - offset).abs();
         }
-        let squares: f64 = residuals.iter().map(|residual| residual * residual).sum();
         let noise = MAD_TO_SIGMA * median(&mut residuals);
 
         let rising = slopes.iter().filter(|slope| **slope > 0.0).count();
@@ -84,7 +81,6 @@ impl Trend {
             level: offset + slope * last,
             rise: slope * (last - first),
             noise,
-            r_squared: explained(points, squares),
             evenness: part(&points[..half]).min(recent).min(undiminished),
             recent,
             newest: day.map_or(recent, |day| relative(day.newest, DAY_HOURS * slope)),
@@ -177,11 +173,6 @@ fn interval(sorted: &[f64], points: usize, correlation: f64) -> (f64, f64) {
         n * (n - 1.0) * (2.0 * n + 5.0) / 18.0 * (1.0 + correlation) / (1.0 - correlation);
     let reach = Z_95 * libm::sqrt(variance);
     let last = sorted.len() - 1;
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "clamped to the places in a list"
-    )]
     let place = |place: f64| place.clamp(0.0, last as f64) as usize;
     let pairs = sorted.len() as f64;
     (
@@ -201,16 +192,6 @@ fn neighbour_correlation(residuals: &[f64]) -> f64 {
         .sum();
     if variance > 0.0 {
         (shared / variance).clamp(0.0, CORRELATION_MAX)
-    } else {
-        0.0
-    }
-}
-
-fn explained(points: &[(f64, f64)], squares: f64) -> f64 {
-    let mean = points.iter().map(|(_, y)| y).sum::<f64>() / points.len() as f64;
-    let total: f64 = points.iter().map(|(_, y)| (y - mean) * (y - mean)).sum();
-    if total > 0.0 {
-        (1.0 - squares / total).clamp(0.0, 1.0)
     } else {
         0.0
     }
@@ -244,7 +225,7 @@ mod tests {
     #[test]
     fn a_straight_line_is_found_exactly() {
         let trend = Trend::fit(&line(2.0, |_| 0.0)).unwrap();
-        assert_eq!((trend.slope, trend.tau, trend.r_squared), (2.0, 1.0, 1.0));
+        assert_eq!((trend.slope, trend.tau), (2.0, 1.0));
         assert_eq!((trend.level, trend.rise), (218.0, 118.0));
         assert_eq!((trend.slope_low, trend.slope_high), (2.0, 2.0));
     }

@@ -17,7 +17,6 @@ pub(super) const HIGH_MAX: f64 = 2.0 * RESIDUAL_MAX;
 pub(super) const STARTED_MAX: f64 = 1e30;
 
 /// A number kept at half the size.
-#[expect(clippy::cast_possible_truncation, reason = "what is lost is noise")]
 pub(super) fn halved(number: f64) -> f32 {
     number as f32
 }

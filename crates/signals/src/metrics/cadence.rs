@@ -10,13 +10,13 @@ const KNOWN_MIN: u8 = 3;
 /// A distance of more steps than this is a gap: two missed scrapes happen, three are an outage of the source.
 const GAP_STEPS: i64 = 3;
 /// So many samples in a row that are older than the newest one mean that the clock was set back.
-pub(super) const LATE_MAX: u8 = 10;
+const LATE_MAX: u8 = 10;
 /// Step before anything is known, milliseconds: Prometheus scrapes once a minute by default.
 const STEP_MS: u32 = 60_000;
 
 /// What a sample's time says about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Arrival {
+pub enum Arrival {
     /// The next one.
     Next,
     /// The first one, or the first after a gap or a clock that was set back.
@@ -25,9 +25,9 @@ pub(crate) enum Arrival {
     Late,
 }
 
-/// Times of samples.
+/// Follows the times of samples, and tells gaps and late samples from the usual step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Cadence {
+pub struct Cadence {
     last_ms: Option<i64>,
     step_ms: u32,
     recent_ms: [u32; REMEMBERED],
@@ -49,7 +49,7 @@ impl Default for Cadence {
 
 impl Cadence {
     /// Takes note of a sample's time.
-    pub(crate) fn arrive(&mut self, at_ms: i64) -> Arrival {
+    pub fn arrive(&mut self, at_ms: i64) -> Arrival {
         let Some(last_ms) = self.last_ms else {
             self.last_ms = Some(at_ms);
             return Arrival::AfterGap;
@@ -99,13 +99,6 @@ impl Cadence {
     /// Time of the newest sample, milliseconds since 1970.
     pub(crate) fn last_ms(&self) -> Option<i64> {
         self.last_ms
-    }
-
-    /// Whether no sample came for longer than a gap.
-    pub(crate) fn is_stale(&self, now_ms: i64) -> bool {
-        self.last_ms.is_none_or(|last_ms| {
-            now_ms.saturating_sub(last_ms) > GAP_STEPS * i64::from(self.step_ms())
-        })
     }
 
     /// Whether what was read back can be.

@@ -9,8 +9,6 @@
 //! account; beyond that both groups are samples of something that stays as it is.
 
 use super::ranks::{Ranks, inflation};
-use super::verdict::figure;
-use std::fmt;
 
 /// Values of a group below which nothing is said: with fewer, even groups that do not overlap could be chance.
 pub const VALUES_MIN: usize = 8;
@@ -118,39 +116,6 @@ impl Comparison {
             Self::Different(difference) => Some(difference),
             Self::TooLittleData { .. } | Self::NoDifference(_) => None,
         }
-    }
-}
-
-impl fmt::Display for Comparison {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::TooLittleData {
-                have: [old, new],
-                need,
-            } => write!(
-                f,
-                "too little data: {old} values of the old group and {new} of the new one, {need} needed of each"
-            ),
-            Self::NoDifference(difference) => {
-                write!(f, "no difference that matters: {difference}")
-            }
-            Self::Different(difference) => write!(f, "different: {difference}"),
-        }
-    }
-}
-
-impl fmt::Display for Difference {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [old, new] = self.medians.map(figure);
-        let higher = (50.0 * (1.0 + self.effect)).round();
-        let chance = match self.probability < 1e-6 {
-            true => "less than 1 in a million".to_owned(),
-            false => figure(self.probability),
-        };
-        write!(
-            f,
-            "median {new}, was {old}; above it in {higher} of 100 pairs; by chance: {chance}"
-        )
     }
 }
 

@@ -7,7 +7,7 @@
 //! Verdict + evidence <─ alarm policy <─ surprise: how rare is that? <─ Tail: distribution of the service's strangeness
 //!  suspicion, or alarm       └─ no alarm of what recurs each day, nor soon after a rollout
 //!
-//! Rate: a counter ─> values a second         compare: old against new         change_point: since when
+//! compare: old against new         change_point: since when
 //! ```
 //!
 //! One pass, nothing after the sample, bounded memory; the threshold comes from how many false alarms are bearable.
@@ -17,7 +17,6 @@ mod baseline;
 mod bounds;
 mod cadence;
 pub mod change_point;
-mod chart;
 pub mod compare;
 mod forest;
 mod grain;
@@ -26,7 +25,6 @@ mod pace;
 mod period;
 mod prior;
 mod ranks;
-mod rate;
 mod recurrence;
 mod scale;
 mod season;
@@ -40,10 +38,9 @@ mod watch;
 #[cfg(test)]
 mod tests;
 
-pub use baseline::{Band, Feature};
-pub use chart::{CHART_POINTS_MAX, CHART_TOLD_MAX, Chart, Point, Told};
+pub use baseline::{Band, Feature, is_number};
+pub use cadence::{Arrival, Cadence};
 pub use forest::{FOREST_BYTES_MAX, ForestWatch};
-pub use rate::Rate;
 pub use settings::{Settings, Threshold};
 pub use stored::FORMAT;
 pub(crate) use summary::{CARRIED_DAYS_MAX, CarriedDay, CarriedShape};

@@ -237,7 +237,6 @@ impl ProfileShape {
         let unit = sizes.fold(0.0, f32::max) / f32::from(i16::MAX);
         let step = |bucket: f32| {
             let steps = if unit > 0.0 { bucket / unit } else { 0.0 };
-            #[expect(clippy::cast_possible_truncation, reason = "a cast saturates")]
             let steps = steps.round() as i16;
             steps.max(-i16::MAX)
         };

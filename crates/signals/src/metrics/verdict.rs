@@ -2,7 +2,6 @@
 
 use super::baseline::{Band, Feature, RECENT_SAMPLES, USUAL_SAMPLES};
 use regraft_model::Timestamp;
-use serde::Serialize;
 use std::fmt;
 
 /// Features of a metric that its line names: the others say the same, less clearly.
@@ -39,11 +38,6 @@ pub enum Unknown {
         /// Samples until there is a verdict again.
         settling: u32,
     },
-    /// No sample came for too long.
-    Stale {
-        /// Time of the last one; none when there never was one.
-        last: Option<Timestamp>,
-    },
     /// A sample that is doubled, or older than the newest one. It was left out.
     OutOfOrder,
     /// No metric has a number at this time.
@@ -64,8 +58,7 @@ pub enum Episode {
 }
 
 /// What an anomaly is good for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Grade {
     /// Evidence among others, too weak to call anybody.
     Suspicion,
@@ -186,10 +179,6 @@ impl fmt::Display for Unknown {
                     "samples came back after a gap; settling for {settling} more"
                 )
             }
-            Self::Stale { last: Some(last) } => {
-                write!(f, "stale: no sample since {}", last.to_rfc3339())
-            }
-            Self::Stale { last: None } => f.write_str("stale: there never was a sample"),
             Self::OutOfOrder => f.write_str("a doubled or late sample; it was left out"),
             Self::NoNumbers => f.write_str("no metric has a number"),
             Self::NeverChanged => f.write_str("no metric has ever changed enough to have a scale"),

@@ -1,7 +1,6 @@
 //! Watches the metrics of one service.
 //!
 //! Expected flow: [`Watch::observe`] for each scrape, in the order of time, with one value for each metric.
-//! [`Watch::stale`] whenever somebody asks without a new sample.
 //!
 //! Guarantees: a verdict uses nothing after its sample; the same samples give the same bytes and verdicts on every
 //! platform, also when it was stored and read back in between; memory is bounded by [`BYTES_PER_METRIC_MAX`] and
@@ -148,14 +147,6 @@ impl Watch {
     /// rollout that makes things worse shows in a [comparison](super::compare) of new pods with old ones.
     pub fn rolled_out(&mut self, at: Timestamp) {
         self.rolled_out_ms = Some(at.0);
-    }
-
-    /// That nothing can be said because nothing came; none while samples come.
-    #[must_use]
-    pub fn stale(&self, now: Timestamp) -> Option<Unknown> {
-        self.cadence.is_stale(now.0).then(|| Unknown::Stale {
-            last: self.cadence.last_ms().map(Timestamp),
-        })
     }
 
     /// What other clusters can start from, without metrics that too little is known of. It changes with what is learned

@@ -2,7 +2,7 @@
 
 use super::is_fresh;
 use super::newest::Newest;
-use crate::leak::{Detector, Leak, Options, Verdict};
+use crate::leak::{Detector, Leak, Verdict};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{Cause, Clue, ObjectKey, Ratio, Signal, SignalClass};
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,6 @@ pub(super) const HOUR_MS: f64 = 3_600_000.0;
 #[derive(Clone, Debug)]
 pub(super) struct Memory {
     detector: Detector,
-    options: Options,
     leak: Option<Signal>,
     /// When `leak` was told: once an hour is often enough.
     told_at: Timestamp,
@@ -73,7 +72,6 @@ impl Memory {
     pub(super) fn new() -> Self {
         Self {
             detector: Detector::new(Some(1.0)),
-            options: Options::default(),
             leak: None,
             told_at: Timestamp(0),
             told: 0.0,
@@ -123,7 +121,7 @@ impl Memory {
 
     /// New pods of a version begin with little.
     pub(super) fn restarted(&mut self, at: Timestamp, version: &str) {
-        let pace = self.detector.pace(&self.options);
+        let pace = self.detector.pace();
         match pace.filter(|_| self.leak.is_none()) {
             Some(pace) => self.newest = Some(Newest::after(pace, at, version)),
             // It grew already, or nobody knows: what grows from now on may have come with either version.
@@ -134,7 +132,7 @@ impl Memory {
     }
 
     pub(super) fn take(&mut self, key: &ObjectKey, at: Timestamp, share: f64) {
-        let verdict = self.detector.observe(&self.options, at, share);
+        let verdict = self.detector.observe(at, share);
         self.is_flat = verdict == Verdict::Nothing;
         self.calm_at = match verdict {
             Verdict::Nothing => Some(at),

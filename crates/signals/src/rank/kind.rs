@@ -1,7 +1,5 @@
 //! What a metric means, by the words of its name.
 
-use std::fmt;
-
 /// What a metric is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
@@ -59,23 +57,6 @@ impl Kind {
     /// Whether it follows the load, so that a change is seldom a cause.
     pub(super) fn follows_load(self) -> bool {
         matches!(self, Self::Network | Self::Io | Self::Traffic)
-    }
-}
-
-impl fmt::Display for Kind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Latency => "latency",
-            Self::ClientLatency => "latency of calls",
-            Self::Failure => "failures",
-            Self::Cpu => "cpu",
-            Self::Memory => "memory",
-            Self::PacketRatio => "packets sent per received",
-            Self::Network => "network",
-            Self::Io => "io",
-            Self::Traffic => "traffic",
-            Self::Other => "other",
-        })
     }
 }
 

@@ -96,7 +96,6 @@ fn rank_by(input: &Input, shifts: &[Shift]) -> Ranking {
 
 /// The logarithm of the shift in units of what is usual, between 0 and that of the full shift.
 fn weigh(shift: &Shift) -> f64 {
-    #[expect(clippy::cast_precision_loss, reason = "samples of a window")]
     let fewer = STEADY_SAMPLES / shift.samples as f64;
     let usual = USUAL_SHIFT * fewer.max(1.0).sqrt();
     let times = (shift.own.abs() / usual).clamp(1.0, FULL_SHIFT / USUAL_SHIFT);

@@ -101,10 +101,5 @@ fn tells_incidents(kind: Kind) -> bool {
 fn at_share(mut samples: Vec<f64>, share: f64) -> Option<f64> {
     samples.sort_by(f64::total_cmp);
     let place = share * count(samples.len().checked_sub(1)?);
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        reason = "a place in a list"
-    )]
     samples.get(libm::ceil(place) as usize).copied()
 }

@@ -261,16 +261,8 @@ fn before(input: &Input) -> Vec<bool> {
     if times.len() < 2 || last <= first {
         return Vec::new();
     }
-    #[expect(
-        clippy::cast_precision_loss,
-        reason = "seconds between samples of one incident"
-    )]
     let step = last.saturating_sub(first) as f64 / count(times.len() - 1);
     let length = (STEPS_BEFORE.max(count(times.len())) + 0.5) * step;
-    #[expect(
-        clippy::cast_precision_loss,
-        reason = "only times near the incident matter"
-    )]
     input
         .normal_times_s
         .iter()
@@ -384,7 +376,6 @@ pub(super) fn median(mut samples: Vec<f64>) -> Option<f64> {
     Some(lower / 2.0 + upper / 2.0)
 }
 
-#[expect(clippy::cast_precision_loss, reason = "samples of a window")]
 pub(super) fn count(samples: usize) -> f64 {
     samples as f64
 }

@@ -121,7 +121,6 @@ fn load(strengths: &[Strengths], graph: &Graph, outcomes: &mut [Outcome]) {
             outcomes[service].score += load;
             continue;
         }
-        #[expect(clippy::cast_precision_loss, reason = "callers of a service")]
         let part = load / callers.len() as f64;
         for &caller in callers {
             outcomes[caller].score += part;

@@ -69,8 +69,8 @@ fn first(ranking: &Ranking) -> &str {
 #[track_caller]
 fn check(rows: &[Row<'_>], calls: &[(&str, &str)], expected: &str) {
     let ranking = rank(&input(rows, calls));
-    assert_eq!(first(&ranking), expected, "{ranking}");
-    assert_eq!(ranking.verdict, Verdict::Named, "{ranking}");
+    assert_eq!(first(&ranking), expected, "{ranking:?}");
+    assert_eq!(ranking.verdict, Verdict::Named, "{ranking:?}");
     assert_eq!(ranking.suspects.len(), rows.len());
 }
 
@@ -154,7 +154,7 @@ fn a_slow_callee_explains_its_slow_callers_also_around_a_cycle() {
             by: "orders".to_owned(),
             share: 1.0
         }],
-        "{ranking}"
+        "{ranking:?}"
     );
 }
 
@@ -211,12 +211,12 @@ fn less_load_for_everybody_accuses_nobody() {
                 why: Why::NothingStandsOut { .. }
             }
         ),
-        "{ranking}"
+        "{ranking:?}"
     );
     let excuses = &ranking.suspects[0].against;
     assert!(
         matches!(excuses.as_slice(), [Against::HappensToMost { .. }, ..]),
-        "{ranking}"
+        "{ranking:?}"
     );
 }
 
@@ -237,8 +237,8 @@ fn what_was_so_right_before_is_no_onset() {
         *sample = 4e8;
     }
     let ranking = rank(&drifted);
-    assert_eq!(first(&ranking), "new", "{ranking}");
-    assert_eq!(ranking.suspects[1].score, 0.0, "{ranking}");
+    assert_eq!(first(&ranking), "new", "{ranking:?}");
+    assert_eq!(ranking.suspects[1].score, 0.0, "{ranking:?}");
     drifted.normal_times_s.clear();
     assert_eq!(
         first(&rank(&drifted)),
@@ -272,7 +272,7 @@ fn the_symptom_tells_which_samples_belong_to_the_incident() {
     let ranking = rank(&late);
     assert!(
         ranking.suspects.iter().all(|one| one.score > 1.0),
-        "{ranking}"
+        "{ranking:?}"
     );
 }
 
@@ -295,9 +295,9 @@ fn a_recent_change_decides_between_equals_and_accuses_nobody_alone() {
     };
     equals.changes = vec![change("b", 300.0), change("c", 10.0), change("a", f64::NAN)];
     let ranking = rank(&equals);
-    assert_eq!(first(&ranking), "b", "{ranking}");
+    assert_eq!(first(&ranking), "b", "{ranking:?}");
     assert_eq!(ranking.verdict, Verdict::Named);
-    assert_eq!(ranking.suspects[2].score, 0.0, "{ranking}");
+    assert_eq!(ranking.suspects[2].score, 0.0, "{ranking:?}");
     assert_eq!(ranking.suspects[2].changed_ago_s, Some(10.0));
 }
 
@@ -345,7 +345,7 @@ fn more_packets_out_for_each_in_are_evidence_though_each_count_is_not() {
     };
     let ranking = packets(10.7);
     let evidence = &ranking.suspects[0].evidence;
-    assert_eq!(evidence.len(), 1, "{ranking}");
+    assert_eq!(evidence.len(), 1, "{ranking:?}");
     assert_eq!(evidence[0].kind, Kind::PacketRatio);
     assert_eq!(packets(10.0).suspects[0].score, 0.0);
 }
@@ -363,7 +363,7 @@ fn windows_that_are_too_short_make_it_unknown_but_everybody_is_listed() {
 }
 
 #[test]
-fn a_ranking_reads_like_a_report() {
+fn a_ranking_has_the_evidence_for_and_against_each_suspect() {
     let mut input = input(
         &[
             (
@@ -386,26 +386,36 @@ fn a_ranking_reads_like_a_report() {
         service: "store".to_owned(),
         ago_s: 420.0,
     });
-    insta::assert_snapshot!(rank(&input), @r"
-    The first is the likeliest cause.
-    1. store, score 18.34
-       for: latency_p99 0.0500 -> 2.70, +706.7 times its unrest, strength 3.51 (latency)
-       for: memory_rss 5.00e8 -> 2.10e9, +64.0 times its unrest, strength 3.51 (memory)
-       for: explains orders
-       for: changed 7 min before
-    2. orders, score 2.89
-       for: latency_p99 0.1000 -> 2.80, +540.0 times its unrest, strength 3.51 (latency)
-       for: availability (failing share) 0 -> 0.3000, +8.5 times its unrest, strength 1.73 (failures)
-       for: explains front
-       against: store explains 67 % of it
-    and 2 more with less or no evidence
-    ");
-    input.services.truncate(1);
-    input.services[0].metrics.truncate(0);
-    insta::assert_snapshot!(rank(&input), @r"
-    The cause is unknown: no metric has 5 samples from normal times and one from the incident.
-    and 1 more with less or no evidence
-    ");
+    let ranking = rank(&input);
+    assert_eq!(ranking.verdict, Verdict::Named);
+    let [store, orders, ..] = &ranking.suspects[..] else {
+        panic!("{ranking:?}");
+    };
+    assert_eq!(
+        format!(
+            "{} {:.2}, {} {:.2}",
+            store.service, store.score, orders.service, orders.score
+        ),
+        "store 18.34, orders 2.89"
+    );
+    let evidence = store.evidence.iter().chain(&orders.evidence);
+    let evidence: Vec<_> = evidence
+        .map(|one| format!("{} {:+.1} {:.2}", one.metric, one.shift, one.strength))
+        .collect();
+    assert_eq!(
+        evidence,
+        [
+            "latency_p99 +706.7 3.51",
+            "memory_rss +64.0 3.51",
+            "latency_p99 +540.0 3.51",
+            "availability +8.5 1.73"
+        ]
+    );
+    assert_eq!(store.explains, ["orders"]);
+    assert_eq!(store.changed_ago_s, Some(420.0));
+    assert!(
+        matches!(&orders.against[..], [Against::Explained { by, share }] if by == "store" && (share - 0.67).abs() < 0.01)
+    );
 }
 
 fn absurd() -> impl Strategy<Value = f64> {
@@ -481,7 +491,7 @@ proptest! {
         prop_assert_eq!(ranking.suspects.len(), input.services.len());
         prop_assert!(ranking.suspects.iter().all(|one| one.score.is_finite() && one.score >= 0.0));
         prop_assert!(ranking.suspects.windows(2).all(|pair| pair[0].score >= pair[1].score));
-        prop_assert_eq!(ranking.to_string(), rank(&input).to_string());
+        prop_assert_eq!(format!("{ranking:?}"), format!("{:?}", rank(&input)));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Growth that ends by itself, beside leaks. Seeds were looked at while the detector was made, or held back until it was done.
 //! `--nocapture` prints what was told.
 
-use crate::leak::{Detector, Options, Verdict};
+use crate::leak::{Detector, Verdict};
 use crate::tests::memory::{Growth, SAMPLES, memory};
 use regraft_model::Timestamp;
 
@@ -26,7 +26,7 @@ fn told(growth: Growth, half: u64, limit: fn(&[f64]) -> Option<f64>) -> (u32, u3
         let (mut leaked, mut times) = (false, 0);
         for (at, value) in values.into_iter().enumerate() {
             let at = Timestamp(at as i64 * 3_600_000 / SAMPLES as i64);
-            let verdict = detector.observe(&Options::default(), at, value);
+            let verdict = detector.observe(at, value);
             let leaks = matches!(verdict, Verdict::Leak(_));
             times += u32::from(leaks && !leaked);
             leaked = leaks;

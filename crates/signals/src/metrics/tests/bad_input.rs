@@ -12,12 +12,11 @@
 //! | a metric that vanishes and returns | nothing; the others are judged |
 //! | a metric that never changes | nothing strange; `NeverChanged` once that is sure, at 0 from the first |
 //! | another unit (times 1000) | that is another value: one alarm, then it is learned |
-//! | a counter | no level, so nothing to watch: to be given as [`crate::metrics::Rate`], which makes a reset missing |
 
 use super::series::{
     MINUTE_MS, Noise, is_finite, letter, letters, minute, noisy, observe_all, watch,
 };
-use crate::metrics::{Learning, Rate, Verdict};
+use crate::metrics::{Learning, Verdict};
 use proptest::prelude::*;
 use regraft_model::Timestamp;
 
@@ -167,7 +166,6 @@ fn times_at_the_ends_of_time_are_times() {
     let times = [i64::MIN, i64::MAX, i64::MAX, i64::MIN, 0, i64::MAX];
     for at in times.into_iter().cycle().take(1000) {
         watch.observe(Timestamp(at), &[at as f64], Learning::On);
-        let _ = watch.stale(Timestamp(at.wrapping_add(1)));
         assert!(watch.is_sound());
     }
 }
@@ -249,26 +247,6 @@ fn another_unit_is_told_once_and_then_learned() {
     let said = letters(&observe_all(&mut watch(1), &rows));
     assert_eq!(said.matches('B').count(), 1, "{said}");
     assert!(said.starts_with("t200.124"), "{said}");
-}
-
-#[test]
-fn a_counter_is_watched_as_a_rate_which_a_reset_does_not_disturb() {
-    for seed in SEEDS {
-        let mut noise = Noise::new(seed);
-        let (mut rate, mut total) = (Rate::default(), 0.0);
-        let rows: Rows = (0..ROWS)
-            .map(|index| {
-                total += noise.around_100().max(0.0) * 60.0;
-                if index % 400 == 399 {
-                    total = 0.0;
-                }
-                let value = rate.per_second(minute(index), total);
-                (minute(index), vec![value.unwrap_or(f64::NAN)])
-            })
-            .collect();
-        let said = letters(&observe_all(&mut watch(1), &rows));
-        assert_eq!(said, "n1t200.198n1.399n1.399n1.240", "seed {seed}");
-    }
 }
 
 /// Numbers of every kind: all bits, all sizes, and the few that code trips over.

@@ -1,7 +1,7 @@
 //! What the detector does with plain series.
 
-use super::series::{DAY_MS, NOON_MS, Noise, letter, letters, minute, noisy, observe_all, watch};
-use crate::metrics::{Feature, Learning, Settings, Threshold, Unknown, Verdict, Watch};
+use super::series::{DAY_MS, NOON_MS, Noise, letter, letters, noisy, observe_all, watch};
+use crate::metrics::{Feature, Learning, Settings, Threshold, Verdict, Watch};
 use regraft_model::Timestamp;
 
 type Rows = Vec<(Timestamp, Vec<f64>)>;
@@ -112,17 +112,6 @@ fn an_incident_that_is_not_frozen_becomes_normal_and_a_frozen_one_does_not() {
     };
     assert_eq!(lasts(Learning::Frozen), 739);
     assert!(lasts(Learning::On) < 400, "{}", lasts(Learning::On));
-}
-
-#[test]
-fn silence_is_stale() {
-    let mut watch = watch(4);
-    let rows = noisy(4, 600, 1);
-    assert_eq!(watch.stale(minute(0)), Some(Unknown::Stale { last: None }));
-    observe_all(&mut watch, &rows);
-    assert_eq!(watch.stale(minute(602)), None);
-    let last = Some(minute(599));
-    assert_eq!(watch.stale(minute(603)), Some(Unknown::Stale { last }));
 }
 
 /// A daily wave under noise, every five minutes.

@@ -211,19 +211,6 @@ fn one_bad_metric_among_many_is_found_and_keeps_its_place() {
     assert_eq!(several(&[], &Limits::default()), []);
 }
 
-#[test]
-fn a_difference_reads_well() {
-    let (old, new) = (noise(60, 100.0, 1), noise(60, 115.0, 2));
-    let said = one(
-        Groups {
-            old: &old,
-            new: &new,
-        },
-        &Limits::default(),
-    );
-    insta::assert_snapshot!(said.different().unwrap());
-}
-
 fn group() -> impl Strategy<Value = Vec<f64>> {
     // Few different values, so that there are ties.
     prop::collection::vec((-20_i32..20).prop_map(|it| f64::from(it) / 2.0), 8..60)

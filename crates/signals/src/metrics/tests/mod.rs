@@ -3,7 +3,6 @@
 mod bad_input;
 mod behaviour;
 mod change_point;
-mod chart;
 mod compare;
 mod forest;
 mod grades;
@@ -11,6 +10,5 @@ mod jobs;
 mod machine;
 mod odd_peers;
 mod peers;
-mod rate;
 mod series;
 mod stored;

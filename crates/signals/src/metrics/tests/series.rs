@@ -63,7 +63,6 @@ pub(super) fn letter(verdict: &Verdict) -> char {
         Verdict::Unknown(unknown) => match unknown {
             Unknown::TooLittleData { .. } => 't',
             Unknown::Gap { .. } => 'g',
-            Unknown::Stale { .. } => 'x',
             Unknown::OutOfOrder => 'o',
             Unknown::NoNumbers => 'n',
             Unknown::NeverChanged => 'c',
