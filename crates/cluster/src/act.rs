@@ -57,70 +57,74 @@ async fn carry_out(
         found => found.map_err(plain)?,
     };
     let path = request::object_path(&resource, &key).map_err(plain)?;
-    let live = match connection.get(&path, &key.to_string()).await {
-        Ok(live) => Some(Object(live)),
-        Err(error) if error.is_not_found() => None,
-        Err(error) => return Err(told(&key, &resource, ("get", ""), &error)),
-    };
+    let live = connection.find(&path, &key.to_string()).await;
+    let live = live
+        .map_err(|error| told(&key, &resource, ("get", ""), &error))?
+        .map(Object);
     let write = request.write(act, live.as_ref());
     let write = write.map_err(|why| failed(Some(key.clone()), Retry::Stalled, NOT_OURS, why))?;
     let Some(write) = write else {
         return Ok(());
     };
-    let right = match write {
-        Write::Patch(_) => ("patch", ""),
-        Write::Evict(_) => ("create", "/eviction"),
-        Write::Create(_) => ("create", ""),
-        Write::Delete(_) => ("delete", ""),
-    };
-    match send(connection, &path, &key, &write).await {
+    match send(connection, (&path, &key), &write, Effect::Write).await {
         Ok(()) => {
             tracing::info!(operation = request.operation, target = %request.target, "{} {key}", act.verb());
             Ok(())
         }
         Err(error) if error.is_not_found() && live.is_some() => Ok(()),
-        Err(error) => Err(told(&key, &resource, right, &error)),
+        Err(error) => Err(told(&key, &resource, right(&write), &error)),
     }
 }
 
-async fn send(
+/// The verb and the subresource that RBAC must allow for a write.
+pub(crate) fn right(write: &Write) -> (&'static str, &'static str) {
+    match write {
+        Write::Patch(_) => ("patch", ""),
+        Write::Evict(_) => ("create", "/eviction"),
+        Write::Create(_) => ("create", ""),
+        Write::Delete(_) => ("delete", ""),
+    }
+}
+
+/// Sends a write to the object at a path.
+pub(crate) async fn send(
     connection: &Connection,
-    path: &str,
-    key: &ObjectKey,
+    (path, key): (&str, &ObjectKey),
     write: &Write,
+    effect: Effect,
 ) -> Result<(), Error> {
+    let create = |path: &str, object: &_| request::create(path, FIELD_MANAGER, object, effect);
     let (verb, request) = match write {
         Write::Patch(patch) => (
             Verb::Patch,
-            request::merge(path, FIELD_MANAGER, patch, Effect::Write),
+            request::merge(path, FIELD_MANAGER, patch, effect),
         ),
         Write::Evict(uid) => {
-            let eviction = json!({
+            let mut eviction = json!({
                 "apiVersion": "policy/v1",
                 "kind": "Eviction",
                 "metadata": {"namespace": key.namespace, "name": key.name},
                 "deleteOptions": {"preconditions": {"uid": uid}},
             });
-            (
-                Verb::Create,
-                request::create(&format!("{path}/eviction"), FIELD_MANAGER, &eviction),
-            )
+            if effect == Effect::DryRun {
+                eviction["deleteOptions"]["dryRun"] = json!(["All"]);
+            }
+            (Verb::Create, create(&format!("{path}/eviction"), &eviction))
         }
         Write::Create(object) => {
-            let collection = path
-                .rsplit_once('/')
-                .map_or(path, |(collection, _)| collection);
-            (
-                Verb::Create,
-                request::create(collection, FIELD_MANAGER, &object.0),
-            )
+            let (collection, _) = path.rsplit_once('/').unwrap_or_default();
+            (Verb::Create, create(collection, &object.0))
         }
+        // Only an undo deletes, and no policy keeps regraft from trying one.
+        Write::Delete(_) if effect == Effect::DryRun => return Ok(()),
         Write::Delete(uid) => (Verb::Delete, request::delete(path, &json!({"uid": uid}))),
     };
-    connection
-        .call(verb, &key.to_string(), request?)
-        .await
-        .map(drop)
+    let verb = match effect {
+        Effect::DryRun => Verb::DryRun,
+        Effect::Write => verb,
+    };
+    let answer = connection.call(verb, &key.to_string(), request?).await;
+    answer.map(drop)
 }
 
 /// The failure, with the budget that refuses or the rule that is missing.

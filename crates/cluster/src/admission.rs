@@ -11,15 +11,12 @@ use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
 use crate::{Cluster, access, act, attempt, siblings};
 use futures::future::{join, join_all};
 use futures::{StreamExt, stream};
-use kube::client::Body;
+use regraft_model::Object;
 use regraft_model::admission::{Ground, Objection};
 use regraft_model::apply::{
     Act, ActRequest, ApplyFailure, DISRUPTION_BUDGET, KindVersion, Retry, StagedObject, Write,
 };
-use regraft_model::config::Conflicts;
 use regraft_model::object::FIELD_MANAGER;
-use regraft_model::{Object, ObjectKey};
-use serde_json::json;
 
 /// Reasons why an act has nothing left to do: its object has gone, or another has its name.
 const OBSOLETE_ACT: [&str; 2] = ["NotFound", "Changed"];
@@ -30,16 +27,6 @@ const NO_ANSWER: [&str; 2] = ["Credentials", "Unauthorized"];
 type Miss = Option<(Ground, String)>;
 
 impl Cluster {
-    /// As [`Cluster::admit_staged`], for objects that take their fields from any other manager.
-    pub async fn admit(&self, objects: &[Object], acts: &ActRequest) -> Vec<Objection> {
-        let staged = objects.iter().map(|object| StagedObject {
-            object: object.clone(),
-            conflicts: Conflicts::Force,
-            leave: Vec::new(),
-        });
-        self.admit_staged(&staged.collect::<Vec<_>>(), acts).await
-    }
-
     /// The objections to applying these objects, and to these acts. Both run within the limits of `acts`. Nothing is written.
     pub async fn admit_staged(
         &self,
@@ -118,7 +105,9 @@ async fn force(connection: &Connection, object: &Object) -> Result<(), Error> {
     let path = request::object_path(&resource, &key)?;
     let body = attempt::body(&resource, object);
     let request = request::apply(&path, FIELD_MANAGER, body, Effect::DryRun, Ownership::Take);
-    send(connection, &key, request).await
+    let subject = key.to_string();
+    let answer = connection.call(Verb::DryRun, &subject, request?).await;
+    answer.map(drop)
 }
 
 /// Sends the write that the act would make now.
@@ -129,52 +118,20 @@ async fn rehearse(connection: &Connection, acts: &ActRequest, act: &Act) -> Resu
     let resource = resource.map_err(plain)?;
     let told = |right, error: Error| missed(&error, &act::told(&key, &resource, right, &error));
     let path = request::object_path(&resource, &key).map_err(plain)?;
-    let live = match connection.get(&path, &key.to_string()).await {
-        Ok(live) => Some(Object(live)),
-        Err(error) if error.is_not_found() => None,
-        Err(error) => return Err(told(("get", ""), error)),
-    };
+    let live = connection.find(&path, &key.to_string()).await;
+    let live = live.map_err(|error| told(("get", ""), error))?.map(Object);
     let write = acts.write(act, live.as_ref());
-    let (right, request) = match write.map_err(|why| Some((Ground::Unfit, why)))? {
-        Some(Write::Patch(mut patch)) => {
-            // A heartbeat of the node must not end the dry run before its admission.
-            if let Some(metadata) = patch["metadata"].as_object_mut() {
-                metadata.remove("resourceVersion");
-            }
-            let request = request::merge(&path, FIELD_MANAGER, &patch, Effect::DryRun);
-            (("patch", ""), request)
-        }
-        Some(Write::Evict(uid)) => {
-            let eviction = json!({
-                "apiVersion": "policy/v1",
-                "kind": "Eviction",
-                "metadata": {"namespace": key.namespace, "name": key.name},
-                "deleteOptions": {"dryRun": ["All"], "preconditions": {"uid": uid}},
-            });
-            let path = format!("{path}/eviction");
-            let request = request::create_dry(&path, FIELD_MANAGER, &eviction);
-            (("create", "/eviction"), request)
-        }
-        Some(Write::Create(object)) => {
-            let (collection, _) = path.rsplit_once('/').unwrap_or_default();
-            let request = request::create_dry(collection, FIELD_MANAGER, &object.0);
-            (("create", ""), request)
-        }
-        // Only an undo deletes, and no policy keeps regraft from trying one.
-        Some(Write::Delete(_)) | None => return Ok(()),
+    let Some(mut write) = write.map_err(|why| Some((Ground::Unfit, why)))? else {
+        return Ok(());
     };
-    let sent = send(connection, &key, request).await;
-    sent.map_err(|error| told(right, error))
-}
-
-async fn send(
-    connection: &Connection,
-    key: &ObjectKey,
-    request: Result<http::Request<Body>, Error>,
-) -> Result<(), Error> {
-    let subject = key.to_string();
-    let answer = connection.call(Verb::DryRun, &subject, request?).await;
-    answer.map(drop)
+    // A heartbeat of the node must not end the dry run before its admission.
+    if let Write::Patch(patch) = &mut write
+        && let Some(metadata) = patch["metadata"].as_object_mut()
+    {
+        metadata.remove("resourceVersion");
+    }
+    let sent = act::send(connection, (&path, &key), &write, Effect::DryRun).await;
+    sent.map_err(|error| told(act::right(&write), error))
 }
 
 /// What the failure of an act means for a plan.

@@ -41,12 +41,6 @@ pub(crate) async fn settle(
     staged: &StagedObject,
 ) -> Result<Settled, Error> {
     let subject = &staged.object.key().to_string();
-    let read = move || async move {
-        match connection.get(path, subject).await {
-            Err(error) if error.is_not_found() => Ok(None),
-            other => other.map(|live| Some(Object(live))),
-        }
-    };
     let dry_run = move |object: &Object, ownership: Ownership| {
         let body = body(resource, object);
         async move {
@@ -57,13 +51,13 @@ pub(crate) async fn settle(
     let mut live = None;
     if staged.object.annotation(LEFT_FIELDS_ANNOTATION).is_some() {
         // regraft may be the only owner of these fields, so no conflict would show them.
-        live = read().await?;
+        live = connection.find(path, subject).await?.map(Object);
     }
     let mut object = merged(staged, live.as_ref());
     let mut answer = dry_run(&object, Ownership::Respect).await;
     let has_conflict = |error: &Error| contenders(error) != Contenders::None;
     if live.is_none() && answer.as_ref().is_err_and(has_conflict) {
-        live = read().await?;
+        live = connection.find(path, subject).await?.map(Object);
         let unmerged = std::mem::replace(&mut object, merged(staged, live.as_ref()));
         if object != unmerged {
             answer = dry_run(&object, Ownership::Respect).await;

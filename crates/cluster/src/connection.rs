@@ -18,7 +18,7 @@ use crate::reach::Reach;
 use crate::route::Source;
 use crate::stuck::Stuck;
 use crate::task::pause;
-use crate::traffic::{Breaker, Meter, Traffic, Verb};
+use crate::traffic::{Breaker, Traffic, Verb};
 use http::header::RETRY_AFTER;
 use kube::Client;
 use kube::client::Body;
@@ -109,11 +109,7 @@ impl Connection {
         traffic: &Arc<Traffic>,
     ) -> Result<(Connection, Identity), Error> {
         let breaker = Arc::new(Breaker::default());
-        let meter = Meter {
-            traffic: Arc::clone(traffic),
-            breaker: Arc::clone(&breaker),
-        };
-        let (client, credentials) = credentials::client(source, &meter).await?;
+        let (client, credentials) = credentials::client(source, traffic, &breaker).await?;
         let mut connection = Connection {
             client,
             credentials,
@@ -261,6 +257,14 @@ impl Connection {
     pub(crate) async fn get(&self, path: &str, subject: &str) -> Result<Value, Error> {
         let request = crate::request::get(path, subject)?;
         self.call(Verb::Get, subject, request).await
+    }
+
+    /// Reads a path; none if nothing is there.
+    pub(crate) async fn find(&self, path: &str, subject: &str) -> Result<Option<Value>, Error> {
+        match self.get(path, subject).await {
+            Err(error) if error.is_not_found() => Ok(None),
+            answer => answer.map(Some),
+        }
     }
 
     /// One small read that shows whether the server is there, and still is who it was. A connection to another one, or

@@ -11,11 +11,11 @@
 use crate::error::{Error, chain};
 use crate::route::{Reception, Route, Source};
 use crate::task::{locked, pause};
-use crate::traffic::{Breaker, Meter};
+use crate::traffic::{Breaker, Traffic, Verb};
 use http::StatusCode;
 use k8s_openapi::jiff::Timestamp;
 use kube::Client;
-use kube::client::{Body, ClientBuilder};
+use kube::client::Body;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -38,10 +38,11 @@ pub(crate) struct Credentials {
     is_kept: AtomicBool,
 }
 
-/// A client that always uses the newest credentials, and they.
+/// A client that always uses the newest credentials, counts its requests and reports them to the breaker.
 pub(crate) async fn client(
     source: &Source,
-    meter: &Meter,
+    traffic: &Arc<Traffic>,
+    breaker: &Arc<Breaker>,
 ) -> Result<(Client, Arc<Credentials>), Error> {
     let credentials = Arc::new(Credentials {
         source: source.clone(),
@@ -51,15 +52,20 @@ pub(crate) async fn client(
         judged: watch::channel(0).0,
         is_kept: AtomicBool::new(false),
     });
-    let sending = Arc::clone(&credentials);
+    let (sending, traffic, breaker) = (credentials.clone(), traffic.clone(), breaker.clone());
     let service = tower::service_fn(move |request| {
-        let credentials = Arc::clone(&sending);
-        async move { credentials.send(request).await }
+        traffic.count(Verb::of(&request));
+        let (credentials, breaker) = (Arc::clone(&sending), Arc::clone(&breaker));
+        async move {
+            let answer = credentials.send(request).await;
+            match &answer {
+                Ok(_) => breaker.answered(),
+                Err(error) => breaker.failed(|| chain(error.as_ref())),
+            }
+            answer
+        }
     });
-    let client = ClientBuilder::new(service, "default")
-        .with_layer(meter)
-        .build();
-    Ok((client, credentials))
+    Ok((Client::new(service, "default"), credentials))
 }
 
 impl Credentials {

@@ -31,23 +31,13 @@ pub(crate) struct Resource {
 type Kinds = HashMap<KindVersion, Arc<Resource>>;
 
 /// The kinds of one server.
+#[derive(Default)]
 pub(crate) struct Discovery {
     kinds: RwLock<Arc<Kinds>>,
     /// All that the server lists, also kinds that cannot be applied.
     apis: RwLock<Arc<Apis>>,
     refreshed: Mutex<Option<Instant>>,
     changes: watch::Sender<u64>,
-}
-
-impl Default for Discovery {
-    fn default() -> Self {
-        Self {
-            kinds: RwLock::default(),
-            apis: RwLock::default(),
-            refreshed: Mutex::default(),
-            changes: watch::channel(0).0,
-        }
-    }
 }
 
 impl Discovery {

@@ -168,7 +168,7 @@ impl Mirror {
     ) -> Result<Value, Error> {
         let (_, subject) = kind.place(metadata);
         let object = kind.object(metadata, status);
-        let request = request::create(&kind.collection(), FIELD_MANAGER, &object)?;
+        let request = request::create(&kind.collection(), FIELD_MANAGER, &object, Effect::Write)?;
         self.connection.call(Verb::Create, &subject, request).await
     }
 
@@ -206,7 +206,7 @@ impl Mirror {
         let name = event["metadata"]["name"].as_str().unwrap_or_default();
         let subject = format!("Event {namespace}/{name}");
         let path = format!("{events}/{}", escaped(name));
-        if self.find(&path, &subject).await?.is_some() {
+        if self.connection.find(&path, &subject).await?.is_some() {
             return Ok(false);
         }
         let Some(reference) = self.reference(on).await? else {
@@ -215,7 +215,7 @@ impl Mirror {
         event["involvedObject"] = reference;
         event["source"] = json!({"component": EVENT_SOURCE});
         event["reportingComponent"] = EVENT_SOURCE.into();
-        let request = request::create(&events, FIELD_MANAGER, &event)?;
+        let request = request::create(&events, FIELD_MANAGER, &event, Effect::Write)?;
         match self.connection.call(Verb::Create, &subject, request).await {
             Err(error) if error.is_conflict() || error.is_not_found() => Ok(false),
             answer => answer.map(|_| true),
@@ -228,7 +228,7 @@ impl Mirror {
             return Ok(None);
         };
         let path = request::object_path(&resource, key)?;
-        let found = self.find(&path, &key.to_string()).await?;
+        let found = self.connection.find(&path, &key.to_string()).await?;
         Ok(found.map(|object| {
             json!({
                 "apiVersion": resource.api.api_version,
@@ -246,13 +246,6 @@ impl Mirror {
             discovery.refresh(&self.connection).await?;
         }
         Ok(discovery.in_any_version(&key.group, &key.kind))
-    }
-
-    async fn find(&self, path: &str, subject: &str) -> Result<Option<Value>, Error> {
-        match self.connection.get(path, subject).await {
-            Err(error) if error.is_not_found() => Ok(None),
-            answer => answer.map(Some),
-        }
     }
 }
 

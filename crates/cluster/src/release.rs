@@ -108,14 +108,8 @@ async fn prune(
         let Some((path, object)) = find(connection, key, version).await.map_err(told)? else {
             return Ok(Prune::Deleted(None));
         };
-        match holder(owner, &object) {
-            Holder::Us if object.is_kept() => return Ok(Prune::Kept),
-            Holder::Us => {}
-            Holder::NotUs => return Ok(Prune::Kept),
-            Holder::Stranger {
-                installation,
-                application,
-            } => return Err(not_ours(key, &installation, &application)),
+        if !is_ours(owner, &object).map_err(|why| not_ours(key, why))? || object.is_kept() {
+            return Ok(Prune::Kept);
         }
         if is_leaving(&object) {
             return Ok(Prune::Deleted(Some(trimmed(object))));
@@ -151,13 +145,8 @@ async fn orphan(
         let Some((path, object)) = find(connection, key, version).await.map_err(told)? else {
             return Ok(());
         };
-        match holder(owner, &object) {
-            Holder::Us => {}
-            Holder::NotUs => return Ok(()),
-            Holder::Stranger {
-                installation,
-                application,
-            } => return Err(not_ours(key, &installation, &application)),
+        if !is_ours(owner, &object).map_err(|why| not_ours(key, why))? {
+            return Ok(());
         }
         let label = release.map(|release| former::label(&release.name));
         let revision = release.map(|release| release.context.release.revision.to_string());
@@ -215,10 +204,8 @@ pub(crate) async fn find(
         return Ok(None);
     }
     let path = request::object_path(&resource, key)?;
-    match connection.get(&path, &key.to_string()).await {
-        Err(error) if error.is_not_found() => Ok(None),
-        other => Ok(Some((path, Object(other?)))),
-    }
+    let live = connection.find(&path, &key.to_string()).await?;
+    Ok(live.map(|live| (path, Object(live))))
 }
 
 /// Whether the server surely lacks a kind in every version. An aggregated API that is down leaves discovery too, but
@@ -238,10 +225,8 @@ async fn is_gone(connection: &Connection, group: &str, kind: &KindVersion) -> Re
 
 /// The versions of a group, served or not.
 async fn versions_of(connection: &Connection, group: &str) -> Result<Vec<String>, Error> {
-    let answer = match connection.get(&format!("/apis/{group}"), group).await {
-        Err(error) if error.is_not_found() => return Ok(Vec::new()),
-        other => other?,
-    };
+    let answer = connection.find(&format!("/apis/{group}"), group).await?;
+    let answer = answer.unwrap_or_default();
     let versions = answer["versions"].as_array().into_iter().flatten();
     Ok(versions
         .filter_map(|version| version["groupVersion"].as_str())
@@ -255,50 +240,28 @@ async fn is_absent(connection: &Connection, kind: &KindVersion) -> Result<bool, 
         true => format!("/apis/{}", kind.api_version),
         false => format!("/api/{}", kind.api_version),
     };
-    match connection.get(&path, &kind.api_version).await {
-        Err(error) if error.is_not_found() => Ok(true),
-        Err(error) => Err(error),
-        Ok(list) => Ok(!list["resources"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .any(|resource| resource["kind"] == kind.kind.as_str())),
-    }
+    let list = connection.find(&path, &kind.api_version).await?;
+    let list = list.unwrap_or_default();
+    let mut resources = list["resources"].as_array().into_iter().flatten();
+    Ok(!resources.any(|resource| resource["kind"] == kind.kind.as_str()))
 }
 
-/// Whose marks an object carries.
-#[derive(Debug, PartialEq, Eq)]
-enum Holder {
-    /// This application's, of this installation.
-    Us,
-    /// Another application's of this installation, or nobody's: not ours any more.
-    NotUs,
-    /// Another installation's.
-    Stranger {
-        installation: String,
-        application: String,
-    },
-}
-
-fn holder(owner: &Owner<'_>, object: &Object) -> Holder {
+/// Whether this application of this installation holds the object. An object of another installation is an error that names its owner.
+fn is_ours(owner: &Owner<'_>, object: &Object) -> Result<bool, String> {
     let application = object.label(APPLICATION_LABEL);
     match object.annotation(INSTALLATION_ANNOTATION) {
-        Some(installation) if installation != owner.installation => Holder::Stranger {
-            installation: installation.to_owned(),
-            application: application.unwrap_or("(none)").to_owned(),
-        },
-        Some(_) if application == Some(owner.application) => Holder::Us,
-        _ => Holder::NotUs,
+        Some(installation) if installation != owner.installation => {
+            let application = application.unwrap_or("(none)");
+            Err(format!(
+                "it belongs to application {application} of installation {installation}"
+            ))
+        }
+        installation => Ok(installation.is_some() && application == Some(owner.application)),
     }
 }
 
-fn not_ours(key: &ObjectKey, installation: &str, application: &str) -> ApplyFailure {
-    failed(
-        Some(key.clone()),
-        Retry::Stalled,
-        "NotOurs",
-        format!("it belongs to application {application} of installation {installation}"),
-    )
+fn not_ours(key: &ObjectKey, message: String) -> ApplyFailure {
+    failed(Some(key.clone()), Retry::Stalled, "NotOurs", message)
 }
 
 #[cfg(test)]
@@ -308,7 +271,7 @@ mod tests {
     use regraft_model::apply::Inventory;
     use regraft_model::id::TargetKey;
 
-    fn held(label: Option<&str>, installation: Option<&str>) -> Holder {
+    fn held(label: Option<&str>, installation: Option<&str>) -> Result<bool, String> {
         let object = Object(json!({"metadata": {
             "labels": {(APPLICATION_LABEL): label},
             "annotations": {(INSTALLATION_ANNOTATION): installation},
@@ -317,20 +280,17 @@ mod tests {
             application: "shop",
             installation: "one",
         };
-        holder(&owner, &object)
+        is_ours(&owner, &object)
     }
 
     #[test]
     fn only_our_own_marks_make_an_object_ours_to_delete() {
-        assert_eq!(held(Some("shop"), Some("one")), Holder::Us);
-        assert_eq!(held(Some("till"), Some("one")), Holder::NotUs);
-        assert_eq!(held(None, Some("one")), Holder::NotUs);
-        assert_eq!(held(Some("shop"), None), Holder::NotUs);
-        assert_eq!(held(None, None), Holder::NotUs);
-        let stranger = Holder::Stranger {
-            installation: "two".to_owned(),
-            application: "shop".to_owned(),
-        };
+        assert_eq!(held(Some("shop"), Some("one")), Ok(true));
+        assert_eq!(held(Some("till"), Some("one")), Ok(false));
+        assert_eq!(held(None, Some("one")), Ok(false));
+        assert_eq!(held(Some("shop"), None), Ok(false));
+        assert_eq!(held(None, None), Ok(false));
+        let stranger = Err("it belongs to application shop of installation two".to_owned());
         assert_eq!(held(Some("shop"), Some("two")), stranger);
     }
 

@@ -85,8 +85,7 @@ pub(crate) fn apply(
     effect: Effect,
     ownership: Ownership,
 ) -> Result<http::Request<Body>, Error> {
-    let mut uri = managed(path, manager);
-    uri.push_str("&fieldValidation=Strict");
+    let mut uri = format!("{path}?fieldManager={manager}&fieldValidation=Strict");
     if effect == Effect::DryRun {
         uri.push_str("&dryRun=All");
     }
@@ -104,11 +103,7 @@ pub(crate) fn merge(
     patch: &serde_json::Value,
     effect: Effect,
 ) -> Result<http::Request<Body>, Error> {
-    let mut uri = managed(path, manager);
-    if effect == Effect::DryRun {
-        uri.push_str("&dryRun=All");
-    }
-    let builder = http::Request::patch(uri);
+    let builder = http::Request::patch(managed(path, manager, effect));
     written(builder, MERGE_TYPE, patch, path)
 }
 
@@ -117,18 +112,9 @@ pub(crate) fn create(
     path: &str,
     manager: &str,
     object: &serde_json::Value,
+    effect: Effect,
 ) -> Result<http::Request<Body>, Error> {
-    let builder = http::Request::post(managed(path, manager));
-    written(builder, JSON_TYPE, object, path)
-}
-
-/// The same as a dry run.
-pub(crate) fn create_dry(
-    path: &str,
-    manager: &str,
-    object: &serde_json::Value,
-) -> Result<http::Request<Body>, Error> {
-    let builder = http::Request::post(managed(path, manager) + "&dryRun=All");
+    let builder = http::Request::post(managed(path, manager, effect));
     written(builder, JSON_TYPE, object, path)
 }
 
@@ -139,11 +125,7 @@ pub(crate) fn replace(
     object: &serde_json::Value,
     effect: Effect,
 ) -> Result<http::Request<Body>, Error> {
-    let mut uri = managed(path, manager);
-    if effect == Effect::DryRun {
-        uri.push_str("&dryRun=All");
-    }
-    let builder = http::Request::put(uri);
+    let builder = http::Request::put(managed(path, manager, effect));
     written(builder, JSON_TYPE, object, path)
 }
 
@@ -161,8 +143,11 @@ pub(crate) fn delete(
     written(http::Request::delete(path), JSON_TYPE, &options, path)
 }
 
-fn managed(path: &str, manager: &str) -> String {
-    format!("{path}?fieldManager={manager}")
+fn managed(path: &str, manager: &str, effect: Effect) -> String {
+    match effect {
+        Effect::DryRun => format!("{path}?fieldManager={manager}&dryRun=All"),
+        Effect::Write => format!("{path}?fieldManager={manager}"),
+    }
 }
 
 fn written(

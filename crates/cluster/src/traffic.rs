@@ -1,23 +1,18 @@
 //! Counts what goes over the wire and notices when nothing comes back.
 //!
-//! Expected flow: every request of a connection passes [`Meter`]; its counters live as long as the cluster, its breaker
-//! as long as the connection.
+//! Expected flow: every request of a connection passes [`Traffic`] and [`Breaker`]. The counters live as long as the cluster,
+//! the breaker as long as the connection.
 //! Guarantees: any answer of the server, also a refusal, closes the streak of failures; the breaker trips once.
 //! Errors: none of its own; those of the client pass through.
 
-use crate::error::chain;
 use crate::task::locked;
-use futures::FutureExt;
-use futures::future::BoxFuture;
 use kube::client::Body;
 use std::collections::BTreeMap;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
-use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-use tower::{BoxError, Layer, Service};
 
 /// Connection failures in a row before a cluster counts as lost...
 const LOST_AFTER_FAILURES: u32 = 3;
@@ -113,7 +108,8 @@ pub(crate) struct Traffic {
 }
 
 impl Traffic {
-    fn count(&self, verb: Verb) {
+    /// Counts a request.
+    pub(crate) fn count(&self, verb: Verb) {
         self.requests[verb as usize].fetch_add(1, Ordering::Relaxed);
     }
 
@@ -247,60 +243,6 @@ impl Breaker {
     /// The last failure.
     pub(crate) fn reason(&self) -> String {
         locked(&self.streak).reason.clone()
-    }
-}
-
-/// Puts the counters and the breaker around a client.
-#[derive(Clone)]
-pub(crate) struct Meter {
-    pub(crate) traffic: Arc<Traffic>,
-    pub(crate) breaker: Arc<Breaker>,
-}
-
-impl<S> Layer<S> for Meter {
-    type Service = Metered<S>;
-
-    fn layer(&self, inner: S) -> Metered<S> {
-        Metered {
-            inner,
-            meter: self.clone(),
-        }
-    }
-}
-
-/// A client with a [`Meter`].
-pub(crate) struct Metered<S> {
-    inner: S,
-    meter: Meter,
-}
-
-impl<S> Service<http::Request<Body>> for Metered<S>
-where
-    S: Service<http::Request<Body>, Error = BoxError>,
-    S::Response: Send + 'static,
-    S::Future: Send + 'static,
-{
-    type Response = S::Response;
-    type Error = BoxError;
-    type Future = BoxFuture<'static, Result<S::Response, BoxError>>;
-
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
-        self.inner.poll_ready(context)
-    }
-
-    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
-        self.meter.traffic.count(Verb::of(&request));
-        let breaker = Arc::clone(&self.meter.breaker);
-        self.inner
-            .call(request)
-            .map(move |answer| {
-                match &answer {
-                    Ok(_) => breaker.answered(),
-                    Err(error) => breaker.failed(|| chain(error.as_ref())),
-                }
-                answer
-            })
-            .boxed()
     }
 }
 

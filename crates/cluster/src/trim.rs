@@ -198,12 +198,8 @@ fn keeps_any(value: &mut Value, names: &[&str]) -> bool {
 
 fn replica_set(object: &mut Value) {
     metadata(object);
-    if let Some(spec) = fields(object, "/spec") {
-        keep(spec, REPLICA_SET_SPEC);
-    }
-    if let Some(template) = fields(object, "/spec/template") {
-        keep(template, &["spec"]);
-    }
+    keep_at(object, "/spec", REPLICA_SET_SPEC);
+    keep_at(object, "/spec/template", &["spec"]);
     if let Some(spec) = fields(object, "/spec/template/spec") {
         // Pods that find no node speak against a commit only where it asks for more than before.
         // The same holds for lookups that fail.
@@ -216,20 +212,12 @@ fn replica_set(object: &mut Value) {
 
 /// Nodes say how they are every few minutes even if nothing changes: the heartbeats are left out, too.
 fn node(object: &mut Value) {
-    if let Some(node) = object.as_object_mut() {
-        keep(node, NODE);
-    }
+    keep_at(object, "", NODE);
     let annotations = [NODE_ANNOTATIONS, OPERATION_MARKS].concat();
-    for (part, names) in [
-        ("/metadata", NODE_METADATA),
-        ("/metadata/annotations", &annotations[..]),
-        ("/spec", NODE_SPEC),
-        ("/status", NODE_STATUS),
-    ] {
-        if let Some(fields) = fields(object, part) {
-            keep(fields, names);
-        }
-    }
+    keep_at(object, "/metadata", NODE_METADATA);
+    keep_at(object, "/metadata/annotations", &annotations);
+    keep_at(object, "/spec", NODE_SPEC);
+    keep_at(object, "/status", NODE_STATUS);
     for condition in items(object, "/status/conditions") {
         if let Some(condition) = condition.as_object_mut() {
             condition.remove("lastHeartbeatTime");
@@ -251,9 +239,7 @@ fn event(object: &mut Value) {
 }
 
 fn metadata(object: &mut Value) {
-    if let Some(metadata) = fields(object, "/metadata") {
-        keep(metadata, METADATA);
-    }
+    keep_at(object, "/metadata", METADATA);
     if let Some(annotations) = fields(object, "/metadata/annotations") {
         let mut kept = [ANNOTATIONS, OPERATION_MARKS].concat();
         kept.extend(KINDS.iter().filter_map(|kind| match kind.revision {
@@ -267,9 +253,7 @@ fn metadata(object: &mut Value) {
 fn containers(object: &mut Value, spec: &str, kept: &[&str]) {
     for list in ["containers", "initContainers"] {
         for container in items(object, &format!("{spec}/{list}")) {
-            if let Some(container) = container.as_object_mut() {
-                keep(container, kept);
-            }
+            keep_at(container, "", kept);
         }
     }
 }
@@ -288,6 +272,12 @@ fn items<'a>(object: &'a mut Value, pointer: &str) -> impl Iterator<Item = &'a m
 
 fn keep(fields: &mut Map<String, Value>, names: &[&str]) {
     fields.retain(|name, _| names.contains(&name.as_str()));
+}
+
+fn keep_at(object: &mut Value, pointer: &str, names: &[&str]) {
+    if let Some(fields) = fields(object, pointer) {
+        keep(fields, names);
+    }
 }
 
 fn drop_all(fields: &mut Map<String, Value>, names: &[&str]) {

@@ -234,7 +234,12 @@ async fn store(
             (Verb::Delete, request)
         }
         (Some(object), None) => {
-            let request = request::create(&collection(connection), FIELD_MANAGER, object)?;
+            let request = request::create(
+                &collection(connection),
+                FIELD_MANAGER,
+                object,
+                Effect::Write,
+            )?;
             (Verb::Create, request)
         }
         (Some(object), Some(version)) => {
@@ -299,12 +304,9 @@ async fn agree(
 
 /// The list as the server has it now.
 async fn read(connection: &Connection, name: &str) -> Result<Option<(List, Inventory)>, Error> {
-    let object = match connection
-        .get(&path(connection, name), &subject(connection, name))
-        .await
-    {
-        Err(error) if error.is_not_found() => return Ok(None),
-        other => other?,
+    let (path, subject) = (path(connection, name), subject(connection, name));
+    let Some(object) = connection.find(&path, &subject).await? else {
+        return Ok(None);
     };
     let (_, inventory) = decode(&object)?;
     if object["metadata"]["labels"][LABEL.0] != LABEL.1 {
@@ -346,9 +348,8 @@ async fn make_namespace(connection: &Connection) -> Result<(), Error> {
     let home = connection.reach.home();
     let subject = format!("namespace {home}");
     let path = format!("/api/v1/namespaces/{home}");
-    match connection.get(&path, &subject).await {
-        Err(error) if error.is_not_found() => {}
-        other => return other.map(|_| ()),
+    if connection.find(&path, &subject).await?.is_some() {
+        return Ok(());
     }
     let object = json!({
         "apiVersion": "v1",
@@ -358,7 +359,7 @@ async fn make_namespace(connection: &Connection) -> Result<(), Error> {
             "labels": {(LABEL.0): LABEL.1},
         },
     });
-    let request = request::create("/api/v1/namespaces", FIELD_MANAGER, &object)?;
+    let request = request::create("/api/v1/namespaces", FIELD_MANAGER, &object, Effect::Write)?;
     match connection.call(Verb::Create, &subject, request).await {
         // Another member was faster.
         Err(error) if error.is_conflict() => Ok(()),
