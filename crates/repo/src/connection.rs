@@ -119,16 +119,7 @@ impl Connection {
                 .map(|name| format!("+refs/heads/{name}:{}", store::tracking(name)))
                 .collect(),
         };
-        let mut options = FetchOptions::new();
-        options
-            .remote_callbacks(self.callbacks(beat, &notes))
-            .proxy_options(self.proxy())
-            .follow_redirects(self.redirects())
-            .download_tags(AutotagOption::None)
-            .update_fetchhead(false);
-        if let Some(header) = self.bearer() {
-            options.custom_headers(&[header.expose_secret()]);
-        }
+        let mut options = self.fetch_options(self.callbacks(beat, &notes));
         remote
             .fetch(&refspecs, Some(&mut options), None)
             .map_err(|error| self.failure(&error, &notes))?;
@@ -154,6 +145,21 @@ impl Connection {
             }
         }
         Ok(listed)
+    }
+
+    /// Options of a fetch without tags.
+    pub(crate) fn fetch_options<'a>(&'a self, callbacks: RemoteCallbacks<'a>) -> FetchOptions<'a> {
+        let mut options = FetchOptions::new();
+        options
+            .remote_callbacks(callbacks)
+            .proxy_options(self.proxy())
+            .follow_redirects(self.redirects())
+            .download_tags(AutotagOption::None)
+            .update_fetchhead(false);
+        if let Some(header) = self.bearer() {
+            options.custom_headers(&[header.expose_secret()]);
+        }
+        options
     }
 
     /// Options of a push, with callbacks that the caller completed.
@@ -330,7 +336,7 @@ impl Connection {
         }
     }
 
-    pub(crate) fn proxy(&self) -> ProxyOptions<'_> {
+    fn proxy(&self) -> ProxyOptions<'_> {
         let mut options = ProxyOptions::new();
         match &self.config.proxy {
             Proxy::Environment => {
@@ -341,7 +347,7 @@ impl Connection {
         options
     }
 
-    pub(crate) fn bearer(&self) -> Option<SecretString> {
+    fn bearer(&self) -> Option<SecretString> {
         match &self.config.credentials {
             Credentials::Bearer { token } => Some(SecretString::from(format!(
                 "Authorization: Bearer {}",

@@ -46,8 +46,6 @@ pub enum Error {
     },
     #[error("{what} is beyond the bound of {limit}")]
     TooLarge { what: String, limit: String },
-    #[error("`{path}` is no UTF-8 text")]
-    NameNotText { path: String },
     #[error("the local clone {} cannot be used", folder.display())]
     Folder {
         folder: PathBuf,
@@ -140,7 +138,6 @@ impl Error {
             Self::PathMissing { .. } => "PathMissing",
             Self::NotAFolder { .. } => "NotAFolder",
             Self::TooLarge { .. } => "TooLarge",
-            Self::NameNotText { .. } => "NameNotText",
             Self::Folder { .. } => "FolderUnusable",
             Self::Corrupt { .. } => "Corrupt",
             Self::WorkingCopy { .. } => "Unreadable",
@@ -171,7 +168,6 @@ impl Error {
                 "Correct the Application's path, or add the folder."
             }
             Self::TooLarge { .. } => "Move large files out of the application's folder.",
-            Self::NameNotText { .. } => "Rename the file.",
             Self::Folder { .. } => "Check space and permissions of the data folder.",
             Self::Corrupt { .. } => "Nothing: it is cloned again at the next fetch.",
             Self::WorkingCopy { .. } => "Correct the path, or the permissions of the file.",

@@ -14,9 +14,8 @@ use crate::store::{self, Store};
 use crate::tree::Tree;
 use crate::view::View;
 use crate::watch::{Abandoned, Beat, Wanted};
-use git2::{AutotagOption, FetchOptions, RemoteRedirect};
+use git2::RemoteRedirect;
 use regraft_model::{RepositoryName, Revision};
-use secrecy::ExposeSecret as _;
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -156,22 +155,13 @@ fn fetch(
         is_too_large.set(progress.received_bytes() > MAX_DOWNLOAD_BYTES);
         beat.mark() == Wanted::Yes && !is_too_large.get()
     });
-    let mut options = FetchOptions::new();
-    options
-        .remote_callbacks(callbacks)
-        .proxy_options(connection.proxy())
-        .follow_redirects(match connection.config.credentials {
-            Credentials::None => RemoteRedirect::Initial,
-            _ => RemoteRedirect::None,
-        })
-        .download_tags(AutotagOption::None)
-        .update_fetchhead(false);
+    let mut options = connection.fetch_options(callbacks);
+    if !matches!(connection.config.credentials, Credentials::None) {
+        options.follow_redirects(RemoteRedirect::None);
+    }
     // libgit2 makes no shallow copy of a folder.
     if depth == Depth::OneCommit && !matches!(connection.address, Address::File { .. }) {
         options.depth(1);
-    }
-    if let Some(header) = connection.bearer() {
-        options.custom_headers(&[header.expose_secret()]);
     }
     let failed = |error| match is_too_large.get() {
         true => Failure::Local(format!("it exceeds {} MiB", MAX_DOWNLOAD_BYTES >> 20)),

@@ -167,7 +167,7 @@ impl Repository {
     /// The configuration files and the ids of all folders. Submodules and names that are no UTF-8 are left out.
     ///
     /// # Errors
-    /// [`Error::RevisionMissing`], [`Error::TooLarge`], [`Error::NameNotText`] within `.regraft`, [`Error::Corrupt`].
+    /// [`Error::RevisionMissing`], [`Error::TooLarge`],  [`Error::Corrupt`].
     pub fn snapshot(&self, at: &Revision) -> Result<Snapshot, Error> {
         self.with_view(|view| view.snapshot(at))
     }
@@ -176,7 +176,7 @@ impl Repository {
     ///
     /// # Errors
     /// [`Error::PathMissing`] (never an empty tree), [`Error::RevisionMissing`], [`Error::TooLarge`],
-    /// [`Error::NameNotText`], [`Error::Corrupt`].
+    /// [`Error::Corrupt`].
     pub fn read(&self, at: &Revision, path: &str) -> Result<(TreeId, SourceTree), Error> {
         self.with_view(|view| view.read(at, path))
     }

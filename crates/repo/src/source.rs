@@ -211,7 +211,7 @@ impl Reading<'_, '_> {
     }
 }
 
-fn mode(bits: i32) -> FileMode {
+pub(crate) fn mode(bits: i32) -> FileMode {
     match bits {
         MODE_LINK => FileMode::Link,
         MODE_EXECUTABLE => FileMode::Executable,

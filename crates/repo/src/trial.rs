@@ -3,11 +3,9 @@
 //! Guarantees: no reference names a trial revision, so no push sends it. It goes when the clone is made anew.
 
 use crate::error::Error;
-use crate::links::MODE_LINK;
 use crate::repository::{Repository, revision};
-use crate::source::MODE_EXECUTABLE;
+use crate::source;
 use git2::{ErrorCode, ObjectType, Signature, Time};
-use regraft_model::source::FileMode;
 use regraft_model::{BlobId, Edit, Revision, SourceFile};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -48,11 +46,7 @@ impl Repository {
                     }
                     _ => continue,
                 };
-                let mode = match entry.filemode() {
-                    MODE_LINK => FileMode::Link,
-                    MODE_EXECUTABLE => FileMode::Executable,
-                    _ => FileMode::Regular,
-                };
+                let mode = source::mode(entry.filemode());
                 let (blob, bytes) = (BlobId(entry.id().to_string()), Vec::new());
                 files.insert(path.clone(), SourceFile { blob, mode, bytes });
             }
