@@ -100,7 +100,7 @@ pub use operation::{
 pub use reader::{READ_ENTRIES_MAX, Reader};
 pub use recover::{Recovered, Torn};
 pub use upkeep::Upkeep;
-pub use writer::{NotDeleted, Space, Writer};
+pub use writer::{Space, Writer};
 
 use std::sync::Arc;
 

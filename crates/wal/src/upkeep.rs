@@ -63,7 +63,7 @@ struct State {
     /// It has.
     ended: bool,
     no_spare: Option<io::Error>,
-    not_deleted: Option<io::Error>,
+    has_undeleted: bool,
 }
 
 impl Keeper {
@@ -165,11 +165,9 @@ impl Keeper {
         state.no_spare.as_ref().map(ToString::to_string)
     }
 
-    /// How many purged segments could not be deleted, and why.
-    pub(crate) fn not_deleted(&self) -> Option<(usize, String)> {
-        let state = self.shared.lock();
-        let reason = state.not_deleted.as_ref()?.to_string();
-        Some((state.purged.len(), reason))
+    /// Whether deleting the purged segments failed.
+    pub(crate) fn has_undeleted(&self) -> bool {
+        self.shared.lock().has_undeleted
     }
 
     fn go(&self, mut state: MutexGuard<'_, State>) {
@@ -237,7 +235,7 @@ impl Inner {
         for number in deleted {
             state.purged.remove(&number);
         }
-        state.not_deleted = deleting.err();
+        state.has_undeleted = deleting.is_err();
         match prepared {
             None => {}
             Some(Ok(spare)) => {

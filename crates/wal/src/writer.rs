@@ -47,15 +47,6 @@ pub enum Space {
     },
 }
 
-/// Purged segments that could not be deleted.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NotDeleted {
-    /// How many.
-    pub segments: usize,
-    /// What the disk said.
-    pub reason: String,
-}
-
 /// Writes the log.
 pub struct Writer {
     shared: Shared,
@@ -136,7 +127,7 @@ impl Writer {
     /// How much room there is. Tries again what failed, unless a batch waits for its sync: called from time to time, it
     /// notices when room has returned.
     pub fn space(&mut self) -> Space {
-        let failed = self.keeper.no_spare().is_some() || self.keeper.not_deleted().is_some();
+        let failed = self.keeper.no_spare().is_some() || self.keeper.has_undeleted();
         if failed && self.all_synced() {
             self.keeper.ask_again(self.next_segment());
         }
@@ -152,12 +143,6 @@ impl Writer {
             _ if self.refused => Space::None { reason },
             _ => Space::Low { free_bytes, reason },
         }
-    }
-
-    /// Purged segments that are still there because deleting failed; [`Self::space`] and the next purge try again.
-    pub fn not_deleted(&self) -> Option<NotDeleted> {
-        let (segments, reason) = self.keeper.not_deleted()?;
-        Some(NotDeleted { segments, reason })
     }
 
     /// One that reads beside this, and also after it is gone.

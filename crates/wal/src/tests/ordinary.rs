@@ -3,8 +3,8 @@
 use super::{OPTIONS, SEGMENT_BYTES, append, entry, open_on, read_all};
 use crate::testing::MemoryDisk;
 use crate::{
-    Bounds, Durability, ENTRY_BYTES_MAX, Error, Folder, KEY_BYTES_MAX, NotDeleted, Operation,
-    Options, Space, Upkeep, VALUES_BYTES_MAX, open,
+    Bounds, Durability, ENTRY_BYTES_MAX, Error, Folder, KEY_BYTES_MAX, Operation, Options, Space,
+    Upkeep, VALUES_BYTES_MAX, open,
 };
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -149,7 +149,6 @@ fn purged_segments_are_deleted_and_one_spare_is_kept() {
     writer.write(&[purge], Durability::Synced).unwrap();
     assert_eq!(read_all(&reader), [50]);
     assert_eq!(disk.files().len(), 2, "{:?}", disk.files());
-    assert_eq!(writer.not_deleted(), None);
     drop(writer);
     let (_, reader, _) = open_on(&disk).unwrap();
     assert_eq!(read_all(&reader), [50]);
@@ -184,14 +183,9 @@ fn a_segment_that_cannot_be_deleted_is_told_and_tried_again_before_the_ones_behi
     disk.fail_delete(3);
     let purge = Operation::PurgeTo { index: 49 };
     writer.write(&[purge], Durability::Synced).unwrap();
-    let left = NotDeleted {
-        segments: before - 4,
-        reason: "a deletion that was to fail".to_owned(),
-    };
-    assert_eq!(writer.not_deleted(), Some(left));
+    assert_eq!(disk.files().len(), before - 2);
     assert_eq!(disk.files()[0].0, "0000000003.log");
     assert_eq!(writer.space(), Space::Ample);
-    assert_eq!(writer.not_deleted(), None);
     assert_eq!(disk.files().len(), 2);
 }
 
