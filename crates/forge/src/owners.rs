@@ -12,7 +12,6 @@ use crate::Kind;
 use globset::GlobBuilder;
 use regex::RegexBuilder;
 use std::collections::BTreeMap;
-use std::fmt;
 
 /// Most reviewers of a pull request; GitHub takes 15.
 pub const REVIEWERS_MAX: usize = 10;
@@ -51,12 +50,6 @@ impl Owner {
     /// The name of a team, without its organisation.
     pub(crate) fn team(&self) -> Option<&str> {
         self.0.rsplit_once('/').map(|(_, team)| team)
-    }
-}
-
-impl fmt::Display for Owner {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
     }
 }
 

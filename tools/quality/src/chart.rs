@@ -1,7 +1,7 @@
 //! A stretch of one metric as data for a picture: what was seen, what was expected, when somebody was told.
 
 use regraft_model::Timestamp;
-use regraft_signals::metrics::{Arrival, Band, Cadence, Grade, Verdict, is_number};
+use regraft_signals::metrics::{Arrival, Band, Cadence, Episode, Grade, Verdict, is_number};
 
 #[cfg(test)]
 mod tests;
@@ -95,7 +95,7 @@ impl Chart {
                 after_gap,
             });
         }
-        if let Some(grade) = verdict.told() {
+        if let Some(grade) = announced(verdict) {
             self.tell(Told { at, grade });
         }
     }
@@ -188,4 +188,12 @@ fn extremes(stretch: &[Point], was_gap: &mut bool) -> [Option<Point>; PAIR] {
         }
     }
     kept
+}
+
+/// The grade of an episode that begins or rises.
+pub(crate) fn announced(verdict: &Verdict) -> Option<Grade> {
+    match verdict {
+        Verdict::Strange(anomaly) if anomaly.episode != Episode::GoesOn => Some(anomaly.grade),
+        Verdict::Strange(_) | Verdict::Usual { .. } | Verdict::Unknown(_) => None,
+    }
 }

@@ -8,7 +8,7 @@ fn of(kind: Kind, file: &str, path: &str) -> String {
     let found = owners(kind, file.as_bytes(), &[path.to_owned()]);
     found
         .iter()
-        .map(ToString::to_string)
+        .map(|owner| owner.as_str().to_owned())
         .collect::<Vec<_>>()
         .join(" ")
 }

@@ -53,7 +53,7 @@ struct Step {
 }
 
 /// What a forest says of the metrics of one service.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ForestWatch {
     /// Steps that are over, oldest first.
     steps: VecDeque<Step>,
@@ -90,13 +90,7 @@ impl ForestWatch {
     /// One that knows nothing.
     #[must_use]
     pub fn new() -> Self {
-        Self {
-            steps: VecDeque::new(),
-            open: None,
-            grown: None,
-            policy: Policy::default(),
-            verdict: None,
-        }
+        Self::default()
     }
 
     /// Takes in the values of one moment, in the order of the watch's names, and says what the last step that is over was like.
@@ -242,12 +236,6 @@ impl ForestWatch {
             threshold: settings().limits(1.0).alarm,
             metrics: evidence.collect(),
         }))
-    }
-}
-
-impl Default for ForestWatch {
-    fn default() -> Self {
-        Self::new()
     }
 }
 

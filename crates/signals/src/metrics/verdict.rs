@@ -114,18 +114,6 @@ pub struct MetricEvidence {
     pub features: Vec<(Feature, f64)>,
 }
 
-impl Verdict {
-    /// The grade that somebody is told with this sample, once when an episode begins and once when it rises; none while
-    /// nothing is news.
-    #[must_use]
-    pub fn told(&self) -> Option<Grade> {
-        match self {
-            Self::Strange(anomaly) if anomaly.episode != Episode::GoesOn => Some(anomaly.grade),
-            Self::Strange(_) | Self::Usual { .. } | Self::Unknown(_) => None,
-        }
-    }
-}
-
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

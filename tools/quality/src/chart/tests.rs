@@ -1,7 +1,7 @@
 //! A stretch of a metric as data for a picture.
 
 use super::*;
-use regraft_signals::metrics::{Anomaly, Episode};
+use regraft_signals::metrics::Anomaly;
 
 const USUAL: Verdict = Verdict::Usual { surprise: 1.0 };
 
