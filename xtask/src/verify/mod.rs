@@ -4,10 +4,12 @@ mod architecture;
 mod clippy;
 mod deny;
 mod go;
+mod kinds;
 mod licence;
 mod links;
 mod lints;
 mod locks;
+mod product;
 mod purity;
 mod python;
 mod threats;
@@ -48,6 +50,9 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     };
     check("the pure crates are pure", &mut || {
         purity::problems(&metadata)
+    })?;
+    check("only the table of workload kinds spells them", &mut || {
+        kinds::problems(workspace, &metadata)
     })?;
     check("every package inherits the workspace's lints", &mut || {
         lints::problems(&metadata)
