@@ -114,7 +114,7 @@ pub fn of_node(node: &ObjectKey, roster: &Roster, rebooting: &[String]) -> Optio
 pub fn kured_lock(daemon_set: &Object) -> Vec<String> {
     let text = daemon_set.annotation("weave.works/kured-node-lock");
     let lock: Value = text
-        .and_then(|it| serde_json::from_str(it).ok())
+        .and_then(|text| serde_json::from_str(text).ok())
         .unwrap_or_default();
     let locks = lock["locks"]
         .as_array()
@@ -122,7 +122,7 @@ pub fn kured_lock(daemon_set: &Object) -> Vec<String> {
         .flatten()
         .chain([&lock]);
     locks
-        .filter_map(|it| Some(it["nodeID"].as_str()?.to_owned()))
+        .filter_map(|lock| Some(lock["nodeID"].as_str()?.to_owned()))
         .collect()
 }
 

@@ -52,7 +52,7 @@ impl<'a> ContainerStatus<'a> {
         self.status["state"]["waiting"]["reason"].as_str()
     }
 
-    /// Its last end: the state itself while nothing came after it.
+    /// Its last termination, which may be its current state.
     pub(crate) fn last_end(&self) -> Option<&'a Value> {
         [
             &self.status["state"]["terminated"],
@@ -101,10 +101,10 @@ impl<'a> ContainerStatus<'a> {
     /// Whether it lacks its image or its configuration.
     pub(crate) fn cannot_start(&self) -> bool {
         self.waiting_failure()
-            .is_some_and(|it| it != FailureClass::CrashLoopBackOff)
+            .is_some_and(|class| class != FailureClass::CrashLoopBackOff)
     }
 
-    /// Whether its last end may belong to its present trouble.
+    /// Whether its last termination may belong to its current failure.
     pub(crate) fn ended_lately(&self, now: Timestamp) -> bool {
         let finished = self.last_end().and_then(|end| time(&end["finishedAt"]));
         finished.is_some_and(|at| now.millis_since(at) <= 2 * LONGEST_CRASHING_RUN.as_millis())

@@ -5,13 +5,13 @@
 //! [`Dwell::keep_only`] when other workloads are wanted.
 //!
 //! Guarantees: nothing is confirmed before it was seen at two moments at least `confirm_for` apart, without a break in
-//! between ([`CRASH_LOOP_GRACE`] is no break of a crash loop) and on the same template. While it cannot be told which
-//! template fails, nothing is confirmed and nothing starts again. A clock that goes back delays,
-//! never hastens. What is confirmed stays so while it holds.
+//! between ([`CRASH_LOOP_GRACE`] is no break of a crash loop) and on the same template. While the failing template
+//! is unknown, nothing is confirmed and no timer restarts. A clock that goes back only delays. A confirmed symptom stays
+//! confirmed while it holds.
 //!
 //! Assumptions: between `Ready` and `Lost` the caller's objects are complete (no news means no change).
 
-use crate::symptom::{bears_crash_marks, symptoms};
+use crate::symptom::{shows_past_crash, symptoms};
 use crate::{CRASH_LOOP_GRACE, WorkloadView};
 use regraft_model::{FailureClass, ObjectKey, Seconds, Symptom, Timestamp};
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 /// A symptom and since when it holds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Held {
-    /// What was seen last.
+    /// The latest observation.
     pub symptom: Symptom,
     /// Since when, without a break.
     pub since: Timestamp,
@@ -45,7 +45,7 @@ pub struct Dwell {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Entry {
     symptom: Symptom,
-    /// The template it was last told of.
+    /// The last known failing template.
     template: Option<ObjectKey>,
     since: Timestamp,
     last_seen: Timestamp,
@@ -55,7 +55,7 @@ struct Entry {
 }
 
 impl Dwell {
-    /// Looks at a workload and records what fails. Ends a crash loop at once when no pod bears marks of a crash.
+    /// Records the failures of a workload. Ends a crash loop at once if no pod shows a past crash.
     pub fn observe_view(
         &mut self,
         view: &WorkloadView<'_>,
@@ -63,14 +63,14 @@ impl Dwell {
         confirm_for: Seconds,
     ) -> Vec<Held> {
         let workload = view.workload.key();
-        if !bears_crash_marks(view) {
+        if !shows_past_crash(view) {
             self.entries
                 .remove(&(workload.clone(), FailureClass::CrashLoopBackOff));
         }
         self.observe(&workload, symptoms(view, now), now, confirm_for)
     }
 
-    /// Records what is seen of a workload now; what is not among `symptoms` is not seen.
+    /// Records the complete list of a workload's current symptoms.
     pub fn observe(
         &mut self,
         workload: &ObjectKey,
@@ -97,7 +97,7 @@ impl Dwell {
         self.held(workload)
     }
 
-    /// What holds of a workload, as it was last observed.
+    /// The symptoms of a workload at its last observation.
     pub(crate) fn held(&self, workload: &ObjectKey) -> Vec<Held> {
         let first = (workload.clone(), FailureClass::CrashLoopBackOff);
         self.entries
@@ -106,12 +106,12 @@ impl Dwell {
             .map(|(_, entry)| Held {
                 symptom: entry.symptom.clone(),
                 since: entry.since,
-                confirmation: entry.told(),
+                confirmation: entry.reported(),
             })
             .collect()
     }
 
-    /// When to look again though nothing changed: a symptom may count by then, or a crash loop may be over.
+    /// When to observe again without a change: a symptom may count by then, or a crash loop may be over.
     pub fn next_deadline(&self) -> Option<Timestamp> {
         self.entries.values().filter_map(Entry::deadline).min()
     }
@@ -121,7 +121,7 @@ impl Dwell {
         self.entries.retain(|(key, _), _| key != workload);
     }
 
-    /// Forgets every workload but those that are wanted: nobody looks at the others again.
+    /// Forgets all workloads but the wanted ones, because the others are never observed again.
     pub fn keep_only(&mut self, is_wanted: impl Fn(&ObjectKey) -> bool) {
         self.entries.retain(|(key, _), _| is_wanted(key));
     }
@@ -146,9 +146,9 @@ impl Entry {
         entry
     }
 
-    /// Whether a new sight of the symptom is the same failure: the same template, within the grace.
+    /// Whether a new observation of the symptom is the same failure: the same template, within the grace.
     fn continues(&self, symptom: &Symptom, now: Timestamp) -> bool {
-        // Where either cannot be told, it may be the same.
+        // An unknown template may be the same.
         let same_template = match (&self.template, &symptom.newest_template) {
             (Some(known), Some(newest)) => known == newest,
             _ => true,
@@ -188,16 +188,17 @@ impl Entry {
         }
     }
 
-    /// Whether it cannot be told which template fails.
+    /// Whether the failing template is unknown.
     fn is_unsettled(&self) -> bool {
         self.symptom.newest_template.is_none()
     }
 
-    /// What is told of it: while its template cannot be told, it does not count.
-    fn told(&self) -> Confirmation {
-        match self.is_unsettled() {
-            true => Confirmation::Pending(self.last_seen.plus(CRASH_LOOP_GRACE)),
-            false => self.confirmation,
+    /// The confirmation to report. A symptom stays pending while its template is unknown.
+    fn reported(&self) -> Confirmation {
+        if self.is_unsettled() {
+            Confirmation::Pending(self.last_seen.plus(CRASH_LOOP_GRACE))
+        } else {
+            self.confirmation
         }
     }
 
@@ -213,7 +214,7 @@ impl Entry {
         }
         let may_look_over = (self.symptom.class == FailureClass::CrashLoopBackOff)
             .then(|| self.last_seen.plus(CRASH_LOOP_GRACE));
-        let counts = match self.told() {
+        let counts = match self.reported() {
             Confirmation::Pending(at) => Some(at),
             Confirmation::Confirmed => None,
         };

@@ -5,7 +5,7 @@ use regraft_model::finding::Template;
 use regraft_model::{FailureClass, Object, Symptom, Timestamp};
 use serde_json::Value;
 
-/// Most pods whose labels are told.
+/// Most pods whose labels the evidence lists.
 const MAX_PODS: usize = 3;
 
 /// The labels that a Service asks of its pods; none for one whose endpoints somebody else writes.
@@ -15,10 +15,10 @@ pub fn selector(service: &Object) -> Option<Vec<(&str, &str)>> {
     let labels = labels.map(|(key, value)| Some((key.as_str(), value.as_str()?)));
     labels
         .collect::<Option<Vec<_>>>()
-        .filter(|it| !it.is_empty())
+        .filter(|labels| !labels.is_empty())
 }
 
-/// What fails in a Service whose selector matches none of the application's pods that are there now.
+/// The symptom of a Service whose selector matches none of the application's current pods.
 pub fn selects_nothing(service: &Object, pods: &[&Object], now: Timestamp) -> Option<Symptom> {
     let wanted = selector(service)?;
     let matches = |pod: &&Object| {

@@ -1,4 +1,4 @@
-//! What supports a symptom: the templates, the failing pods, the condition, the warnings.
+//! The evidence for a symptom: the templates, the failing pods, the condition, the warnings.
 
 use crate::container::{ContainerStatus, time};
 use crate::view::{Age, WorkloadView, condition, is_ready};
@@ -30,7 +30,7 @@ pub(crate) struct Failing<'a> {
     pub(crate) container: ContainerStatus<'a>,
 }
 
-/// All evidence, most telling first, redacted and bounded. A time that no object names is `now`.
+/// All evidence, most relevant first, redacted and bounded. A time that no object names is `now`.
 pub(crate) fn gather(
     view: &WorkloadView<'_>,
     failing: &[Failing<'_>],
@@ -60,7 +60,7 @@ pub(crate) fn gather(
     gathered
 }
 
-/// What supports that pods lost their readiness: the template, their conditions, the probes that fail.
+/// The evidence that pods lost their readiness: the template, their conditions, the probes that fail.
 pub(crate) fn of_unready(
     view: &WorkloadView<'_>,
     pods: &[&Object],
@@ -97,9 +97,10 @@ fn newest_template(view: &WorkloadView<'_>, now: Timestamp) -> Evidence {
         .collect();
     let ready = pods.iter().filter(|pod| is_ready(pod)).count();
     let text = format!("{}; {ready} of {} pods ready", images(holder), pods.len());
-    let field = match view.is_observed() {
-        true => NEWEST_TEMPLATE,
-        false => UNSETTLED_TEMPLATE,
+    let field = if view.is_observed() {
+        NEWEST_TEMPLATE
+    } else {
+        UNSETTLED_TEMPLATE
     };
     item(object, at, field, &text)
 }
@@ -146,9 +147,10 @@ fn container_evidence(failing: &Failing<'_>, now: Timestamp) -> Vec<Evidence> {
         ));
     }
     if let Some(end) = container.last_end() {
-        let which = match container.status["state"]["terminated"].is_object() {
-            true => "state",
-            false => "lastState",
+        let which = if container.status["state"]["terminated"].is_object() {
+            "state"
+        } else {
+            "lastState"
         };
         let text = format!(
             "exit code {} after {} restarts: {}",

@@ -55,13 +55,14 @@ impl Experiment {
             && self
                 .namespaces
                 .as_ref()
-                .is_none_or(|it| it.contains(namespace))
+                .is_none_or(|targets| targets.contains(namespace))
     }
 }
 
 fn chaos_mesh(object: &Object) -> Option<Experiment> {
     let mut conditions = object.list("/status/conditions").iter();
-    let recovers = conditions.any(|it| it["type"] == "AllRecovered" && it["status"] == "False");
+    let recovers = conditions
+        .any(|condition| condition["type"] == "AllRecovered" && condition["status"] == "False");
     let has_targets = !object
         .list("/status/experiment/containerRecords")
         .is_empty();
@@ -90,16 +91,17 @@ fn chaos_mesh(object: &Object) -> Option<Experiment> {
 }
 
 fn litmus(object: &Object) -> Option<Experiment> {
-    let states = ["/spec/engineState", "/status/engineStatus"].map(|it| object.text(it));
+    let states = ["/spec/engineState", "/status/engineStatus"].map(|pointer| object.text(pointer));
     if states != ["active", "initialized"] {
         return None;
     }
     let spec = &object.0["spec"];
-    let mut names = items(&spec["experiments"]).filter_map(|it| it["name"].as_str());
-    let is_on_nodes = names.any(|name| ON_NODES.iter().any(|it| name.starts_with(it)));
+    let mut names =
+        items(&spec["experiments"]).filter_map(|experiment| experiment["name"].as_str());
+    let is_on_nodes = names.any(|name| ON_NODES.iter().any(|prefix| name.starts_with(prefix)));
     let selected = ["workloads", "pods"].into_iter();
-    let selected = selected.flat_map(|it| items(&spec["selectors"][it]));
-    let named = selected.map(|it| &it["namespace"]);
+    let selected = selected.flat_map(|field| items(&spec["selectors"][field]));
+    let named = selected.map(|selector| &selector["namespace"]);
     let named = named.chain([&spec["appinfo"]["appns"]]);
     Some(Experiment {
         name: name("Litmus", object),
@@ -115,7 +117,9 @@ fn name(tool: &str, object: &Object) -> String {
 
 /// An experiment that names no namespace targets its own.
 fn or_own<'a>(object: &Object, named: impl Iterator<Item = &'a str>) -> BTreeSet<String> {
-    let named = named.filter(|it| !it.is_empty()).map(str::to_owned);
+    let named = named
+        .filter(|namespace| !namespace.is_empty())
+        .map(str::to_owned);
     let mut all: BTreeSet<String> = named.collect();
     if all.is_empty() {
         all.insert(object.namespace().to_owned());

@@ -10,7 +10,7 @@
 //! ```
 //!
 //! It says what fails, since when, and what points to a cause, but never what to do. It reads no clock, and a failure that was
-//! not watched without a break is not confirmed: unknown is not sick (I7).
+//! not watched without a break is not confirmed: unknown is not unhealthy (I7).
 
 pub mod alerts;
 mod census;
@@ -39,7 +39,7 @@ pub use census::{Census, Outage};
 pub use dwell::{Confirmation, Dwell, Held};
 pub use endpoints::{selector, selects_nothing};
 pub use memory::{Killed, killed_for_memory};
-/// Metrics are judged by a crate of their own; these names were here first.
+/// `regraft_signals` judges metrics. These paths stay for compatibility.
 pub use regraft_signals::{Error, Stored, forecast, leak, metrics};
 pub use runs::Runs;
 pub use thrash::Swings;

@@ -9,7 +9,7 @@ const RECENT: Seconds = Seconds(3600);
 /// One kill may be chance.
 const KILLS_MIN: usize = 2;
 
-/// A container that is killed again and again for what it holds.
+/// A container that is repeatedly killed at its memory limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Killed<'a> {
     /// Its name.
@@ -40,7 +40,7 @@ pub fn killed_for_memory<'a>(view: &WorkloadView<'a>, now: Timestamp) -> Option<
             let times = usize::try_from(status.restarts())
                 .unwrap_or_default()
                 .max(1);
-            // It was started again not long before: that it ended the same way then is likely.
+            // It restarted shortly before, so the previous run probably ended the same way.
             let is_again = times > 1 && last.millis_since(began) <= RECENT.as_millis();
             let kills = if is_again { KILLS_MIN } else { 1 };
             let one = Killed {
@@ -51,7 +51,7 @@ pub fn killed_for_memory<'a>(view: &WorkloadView<'a>, now: Timestamp) -> Option<
                 is_soon: is_again,
             };
             let known = found.iter_mut();
-            let mut known = known.filter(|(it, _)| it.container == one.container);
+            let mut known = known.filter(|(killed, _)| killed.container == one.container);
             match known.next() {
                 None => found.push((one, kills)),
                 Some((known, all)) => {
@@ -65,7 +65,9 @@ pub fn killed_for_memory<'a>(view: &WorkloadView<'a>, now: Timestamp) -> Option<
         }
     }
     let again = found.into_iter().filter(|(_, kills)| *kills >= KILLS_MIN);
-    again.max_by_key(|(_, kills)| *kills).map(|(it, _)| it)
+    again
+        .max_by_key(|(_, kills)| *kills)
+        .map(|(killed, _)| killed)
 }
 
 /// When its last run began and ended, if it was killed for its memory.

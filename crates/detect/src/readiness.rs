@@ -17,10 +17,7 @@ pub(crate) fn lost_readiness<'a>(view: &WorkloadView<'a>) -> Vec<&'a Object> {
         .collect();
     let enough =
         i64::try_from(lost.len()).is_ok_and(|lost| lost * 2 >= view.workload.desired_pods().max(1));
-    match enough {
-        true => lost,
-        false => Vec::new(),
-    }
+    if enough { lost } else { Vec::new() }
 }
 
 /// Whether every pod was made from the newest template once.
@@ -40,7 +37,7 @@ pub(crate) fn is_rolled_out(workload: &Object) -> bool {
     }
 }
 
-/// Whether a pod stopped being ready after its containers had started: kubelet's own times tell.
+/// Whether a pod stopped being ready after its containers had started, by the kubelet's own times.
 pub(crate) fn has_lost_readiness(pod: &Object) -> bool {
     if is_ready(pod) {
         return false;

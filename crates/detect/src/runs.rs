@@ -1,7 +1,7 @@
-//! Which containers had been started when something changed, so that old failures do not speak against what is new.
+//! The restart counts at the time of a change, so that older failures are no evidence against it.
 //!
 //! A container reads its environment when it starts, and kubelet waits up to five minutes before it starts a crashing one
-//! again. What fails after a change may therefore still be the run of before. Runs are counted, not timed: the clocks of
+//! again. A failure after a change may therefore belong to an earlier run. Runs are counted, not timed: the clocks of
 //! nodes and members differ.
 
 use crate::clues::refused_creation;
@@ -21,11 +21,12 @@ pub struct Runs {
 }
 
 impl Runs {
-    /// As a workload's pods are now.
+    /// The current counts of a workload's pods.
     pub fn of(view: &WorkloadView<'_>) -> Self {
         let restarts = view.pods.iter().map(|pod| {
             let containers = ContainerStatus::of(pod);
-            let counts = containers.map(|it| (it.name().to_owned(), it.restarts()));
+            let counts =
+                containers.map(|container| (container.name().to_owned(), container.restarts()));
             (pod.uid().to_owned(), counts.collect())
         });
         Self {
@@ -34,13 +35,14 @@ impl Runs {
         }
     }
 
-    /// Whether a pod of the newest template fails in a run that began since. Of a template that came since every pod that
-    /// is not ready counts: a rollout may be stuck without a crash.
+    /// Whether a pod of the newest template fails in a run that began since. If the template is newer than the counts,
+    /// every unready pod counts: a rollout may be stuck without a crash.
     pub fn show_failure_since(&self, view: &WorkloadView<'_>, now: Timestamp) -> bool {
         let is_rolled_out = self.is_replaced(view);
         let mut newest = view.live_pods().filter(|pod| view.age(pod) == Age::Newest);
         // A quota may keep the new template from having any pod.
-        let is_refused = refused_creation(view).is_some_and(|it| it.contains("exceeded quota"));
+        let is_refused =
+            refused_creation(view).is_some_and(|message| message.contains("exceeded quota"));
         (is_rolled_out && is_refused)
             || newest
                 .any(|pod| (is_rolled_out && !is_ready(pod)) || self.failed_since(view, pod, now))
@@ -60,15 +62,15 @@ impl Runs {
         both.is_some_and(|(then, now)| then.kind == now.kind && then != now)
     }
 
-    /// The pods of then that still are not ready and that no controller replaces: those whose template is the newest one,
-    /// and those that a StatefulSet waits for in vain before it goes on with its rollout.
+    /// The recorded pods that are still not ready and that no controller replaces: those with the newest template, and those
+    /// that block the rollout of a StatefulSet.
     pub fn left_behind<'a>(&self, view: &WorkloadView<'a>, now: Timestamp) -> Vec<&'a Object> {
         if !view.replaces_older_pods() {
             return Vec::new();
         }
         let is_stuck = |pod: &&'a Object| {
-            let waits_in_vain = view.kind().pods == Pods::Ordinal;
-            waits_in_vain || view.age(pod) == Age::Newest
+            let blocks_rollout = view.kind().pods == Pods::Ordinal;
+            blocks_rollout || view.age(pod) == Age::Newest
         };
         view.live_pods()
             .filter(|pod| !is_ready(pod) && self.restarts.contains_key(pod.uid()))
@@ -80,9 +82,10 @@ impl Runs {
     fn failed_since(&self, view: &WorkloadView<'_>, pod: &Object, now: Timestamp) -> bool {
         let lost = has_lost_readiness(pod);
         ContainerStatus::of(pod).any(|container| {
-            let over = match container.is_running() {
-                true => container.restarts() - 1,
-                false => container.restarts(),
+            let over = if container.is_running() {
+                container.restarts() - 1
+            } else {
+                container.restarts()
             };
             let before = self.before(pod, container);
             (lost && container.restarts() > before)
@@ -90,14 +93,14 @@ impl Runs {
         })
     }
 
-    /// Whether a container runs that was started since: it has to show what it does.
+    /// Whether a running container has started since the counts. It may still succeed.
     fn has_started_since(&self, pod: &Object) -> bool {
         ContainerStatus::of(pod).any(|container| {
             container.is_running() && container.restarts() > self.before(pod, container)
         })
     }
 
-    /// The last run of then; a pod that was not there had none.
+    /// The recorded restart count; -1 for a pod that did not exist yet.
     fn before(&self, pod: &Object, container: ContainerStatus<'_>) -> i64 {
         let known = self.restarts.get(pod.uid());
         let run = known.and_then(|containers| containers.get(container.name()));

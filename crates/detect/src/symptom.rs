@@ -1,4 +1,4 @@
-//! What fails in one workload now.
+//! The current failures of one workload.
 
 use crate::container::ContainerStatus;
 use crate::evidence::{self, Failing};
@@ -58,9 +58,8 @@ pub(crate) fn symptoms(view: &WorkloadView<'_>, now: Timestamp) -> Vec<Symptom> 
         .collect()
 }
 
-/// Whether any live pod still bears the marks of a crash: until then a crash loop that does not show may only pause.
-/// Pods on their way out do not count.
-pub(crate) fn bears_crash_marks(view: &WorkloadView<'_>) -> bool {
+/// Whether a live pod has crashed before, so that its crash loop may only be pausing. Pods that are being replaced do not count.
+pub(crate) fn shows_past_crash(view: &WorkloadView<'_>) -> bool {
     let older_count = !view.replaces_older_pods();
     let mut pods = view
         .live_pods()
@@ -71,7 +70,7 @@ pub(crate) fn bears_crash_marks(view: &WorkloadView<'_>) -> bool {
     })
 }
 
-/// The loss of readiness, where nothing else tells what is wrong.
+/// The loss of readiness, if no container shows a failure.
 fn unready(view: &WorkloadView<'_>, now: Timestamp) -> Option<Symptom> {
     let pods = lost_readiness(view);
     if pods.is_empty() {
@@ -103,7 +102,7 @@ fn failing_containers<'a>(
         }
     }
     if view.replaces_older_pods() {
-        // Pods that are on their way out say nothing about the newest template: their successors may be the fix.
+        // Pods that are being replaced say nothing about the newest template: their successors may be the fix.
         by_class.retain(|_, failing| failing.iter().any(|f| f.age == Age::Newest));
     }
     for failing in by_class.values_mut() {

@@ -10,7 +10,7 @@ const WITHIN: Seconds = Seconds(1800);
 const LASTS: usize = 3;
 /// A smaller change, as a share of the larger number of replicas, is a wobble that harms nobody; in percent.
 const SWING_PERCENT: i64 = 25;
-/// Where an autoscaler has its window.
+/// JSON pointer to an autoscaler's stabilisation window.
 const WINDOW: &str = "/spec/behavior/scaleDown/stabilizationWindowSeconds";
 
 /// The reversals of one HorizontalPodAutoscaler.
@@ -28,7 +28,7 @@ impl Swings {
     /// Thrash takes up to this long to show, also after a new window.
     pub const SHOWS_WITHIN: Seconds = WITHIN;
 
-    /// Takes in a state of the autoscaler.
+    /// Records a state of the autoscaler.
     pub fn see(&mut self, autoscaler: &Object) {
         let window_s = autoscaler.number(WINDOW);
         if window_s != self.window_s {
@@ -40,7 +40,7 @@ impl Swings {
         let at = Timestamp::parse_rfc3339(autoscaler.text("/status/lastScaleTime"));
         let wanted = autoscaler
             .number("/status/desiredReplicas")
-            .filter(|it| *it > 0);
+            .filter(|replicas| *replicas > 0);
         let (Some(at), Some(wanted)) = (at, wanted) else {
             return;
         };

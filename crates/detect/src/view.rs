@@ -1,4 +1,4 @@
-//! What is live of one workload, and which of its pods have its newest template.
+//! The live objects of one workload, and which of its pods have its newest template.
 
 use crate::container::ContainerStatus;
 use regraft_model::workload::{CurrentRevision, REPLICA_SET, WorkloadKind};
@@ -37,8 +37,8 @@ impl<'a> WorkloadView<'a> {
         self.workload.workload_kind()
     }
 
-    /// Whether the workload's controller has seen its latest specification, and we what it made of it. Before that
-    /// its status and its newest ReplicaSet speak of an older one.
+    /// Whether the controller has observed the latest spec, and the watches show the result. Until then, the status and the
+    /// newest ReplicaSet describe an older spec.
     pub(crate) fn is_observed(&self) -> bool {
         let status_is_current = match (
             self.workload.number("/metadata/generation"),
@@ -47,15 +47,14 @@ impl<'a> WorkloadView<'a> {
             (Some(generation), Some(observed)) => observed >= generation,
             _ => true,
         };
-        // Kinds are watched apart: the Deployment may name a revision whose ReplicaSet was not told yet.
+        // Each kind has its own watch, so the workload may name a revision whose ReplicaSet has not arrived yet.
         let sets_are_current = self
             .newest_replica_set()
             .is_none_or(|set| self.revision(set) >= self.revision(self.workload));
         status_is_current && sets_are_current
     }
 
-    /// Whether pods of older templates go by themselves. Until the controller has seen the latest specification it
-    /// cannot be told which those are.
+    /// Whether the controller replaces pods of older templates. They are unknown until it has observed the latest spec.
     pub(crate) fn replaces_older_pods(&self) -> bool {
         self.is_observed() && self.workload.text("/spec/updateStrategy/type") != "OnDelete"
     }
@@ -86,16 +85,16 @@ impl<'a> WorkloadView<'a> {
         older
     }
 
-    /// Pods that are neither finished nor on their way out.
+    /// Pods that are neither finished nor terminating.
     pub(crate) fn live_pods(&self) -> impl Iterator<Item = &'a Object> + '_ {
         self.pods.iter().copied().filter(|pod| is_live(pod))
     }
 
-    /// How often the containers of its pods were started again, as `kubectl get pods` counts.
+    /// How often the containers of its pods have restarted, as `kubectl get pods` counts.
     #[must_use]
     pub fn restarts(&self) -> u64 {
         let containers = self.live_pods().flat_map(ContainerStatus::of);
-        let restarts = containers.filter_map(|it| u64::try_from(it.restarts()).ok());
+        let restarts = containers.filter_map(|container| u64::try_from(container.restarts()).ok());
         restarts.sum()
     }
 
@@ -103,12 +102,12 @@ impl<'a> WorkloadView<'a> {
     #[must_use]
     pub fn mounts_settings(&self) -> bool {
         let volumes = self.workload.pod_list("volumes").iter();
-        let mut sources =
-            volumes.flat_map(|it| ["configMap", "secret", "projected"].map(|kind| &it[kind]));
-        sources.any(|it| !it.is_null())
+        let mut sources = volumes
+            .flat_map(|volume| ["configMap", "secret", "projected"].map(|kind| &volume[kind]));
+        sources.any(|source| !source.is_null())
     }
 
-    /// Whether a pod has the newest template. A pod whose template cannot be told counts as older: it is no evidence
+    /// Whether a pod has the newest template. A pod whose template is unknown counts as older: it is no evidence
     /// against the newest one.
     pub(crate) fn age(&self, pod: &Object) -> Age {
         let newest = self.is_observed()
@@ -195,7 +194,7 @@ impl<'a> WorkloadView<'a> {
     }
 }
 
-/// Whether a pod is neither finished nor on its way out.
+/// Whether a pod is neither finished nor terminating.
 pub(crate) fn is_live(pod: &Object) -> bool {
     pod.text("/metadata/deletionTimestamp").is_empty()
         && !matches!(pod.text("/status/phase"), "Succeeded" | "Failed")

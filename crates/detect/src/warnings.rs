@@ -42,23 +42,26 @@ impl<'a> WorkloadView<'a> {
         })
     }
 
-    /// The kubelet's words about a failed probe that kills containers.
+    /// The kubelet's message about a failed probe that kills containers.
     pub(crate) fn failed_probe(&self, pod: &Object) -> Option<&'a str> {
-        let mut said = self
+        let mut messages = self
             .events_of(pod, "Unhealthy")
-            .map(|it| it.text("/message"));
-        said.find(|it| it.contains("Liveness probe failed") || it.contains("Startup probe failed"))
+            .map(|event| event.text("/message"));
+        messages.find(|message| {
+            message.contains("Liveness probe failed") || message.contains("Startup probe failed")
+        })
     }
 
     /// Whether a pod waits for a ConfigMap, a Secret or a key that does not exist.
     pub(crate) fn lacks_configuration(&self, pod: &Object, now: Timestamp) -> bool {
-        self.failed_mounts(pod, now).any(|said| {
-            let is_named = said.contains("configmap \"") || said.contains("secret \"");
-            (is_named && said.contains("\" not found")) || said.contains("references non-existent")
+        self.failed_mounts(pod, now).any(|message| {
+            let is_named = message.contains("configmap \"") || message.contains("secret \"");
+            (is_named && message.contains("\" not found"))
+                || message.contains("references non-existent")
         })
     }
 
-    /// The kubelet's words about a volume that a pod still waits for.
+    /// The kubelet's message about a volume that a pod still waits for.
     pub(crate) fn failed_mount(&self, pod: &Object, now: Timestamp) -> Option<&'a str> {
         self.failed_mounts(pod, now).next()
     }
@@ -70,18 +73,20 @@ impl<'a> WorkloadView<'a> {
         pod: &'v Object,
         now: Timestamp,
     ) -> impl Iterator<Item = &'a str> + 'v {
-        let has_sandbox =
-            condition(pod, "PodReadyToStartContainers").is_some_and(|it| it["status"] == "True");
+        let has_sandbox = condition(pod, "PodReadyToStartContainers")
+            .is_some_and(|condition| condition["status"] == "True");
         let waits = pod.text("/status/phase") == "Pending" && !has_sandbox;
         let events = self
             .events_of(pod, "FailedMount")
             .chain(self.events_of(pod, "FailedAttachVolume"));
-        let goes_on = move |event: &&Object| {
+        let is_ongoing = move |event: &&Object| {
             let last = event_time(event).unwrap_or(now);
             let lasted_ms =
                 time(&event.0["firstTimestamp"]).map_or(0, |first| last.millis_since(first));
             waits && now.millis_since(last) <= lasted_ms + RETRY_SLACK.as_millis()
         };
-        events.filter(goes_on).map(|it| it.text("/message"))
+        events
+            .filter(is_ongoing)
+            .map(|event| event.text("/message"))
     }
 }

@@ -22,7 +22,7 @@ pub struct Alert {
     pub name: String,
     /// Its `severity`; may be empty.
     pub severity: String,
-    /// What it says; may be empty.
+    /// Its summary; may be empty.
     pub summary: String,
     /// When it began.
     pub since: Timestamp,
@@ -31,7 +31,7 @@ pub struct Alert {
     pub(super) place: Place,
 }
 
-/// What the labels of an alert name. Missing ones are empty.
+/// The objects that the labels of an alert name. Missing ones are empty.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Place {
     pub(super) cluster: String,
@@ -98,17 +98,24 @@ impl Alert {
         let mut workloads = subject.workloads.keys();
         let is_here = |namespace: &str| place.namespace.is_empty() || place.namespace == namespace;
         if let Some((label, value)) = &place.owner
-            && let Some(workload) =
-                workloads.find(|it| is_here(&it.namespace) && labels::names(label, value, it))
+            && let Some(workload) = workloads.find(|workload| {
+                is_here(&workload.namespace) && labels::names(label, value, workload)
+            })
         {
             return Some(Tie::Workload(workload));
         }
         if !place.application.is_empty() {
             return (place.application == subject.application.as_str()).then_some(Tie::Application);
         }
-        let is_in_namespace = || match subject.workloads.is_empty() {
-            true => is_here(&subject.namespace),
-            false => subject.workloads.keys().any(|it| is_here(&it.namespace)),
+        let is_in_namespace = || {
+            if subject.workloads.is_empty() {
+                is_here(&subject.namespace)
+            } else {
+                subject
+                    .workloads
+                    .keys()
+                    .any(|workload| is_here(&workload.namespace))
+            }
         };
         (place.owner.is_none() && is_in_namespace()).then_some(Tie::Namespace)
     }
@@ -121,7 +128,9 @@ impl Alert {
 
     /// Smaller is worse.
     pub(super) fn rank(&self) -> usize {
-        let known = SEVERITIES.iter().position(|it| *it == self.severity);
+        let known = SEVERITIES
+            .iter()
+            .position(|severity| *severity == self.severity);
         known.unwrap_or(SEVERITIES.len() + usize::from(self.severity == INFO))
     }
 }

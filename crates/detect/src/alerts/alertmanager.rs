@@ -20,13 +20,13 @@ const MUTED_MAX: usize = 20_000;
 pub struct Alertmanager {
     /// Its name in the configuration.
     pub name: String,
-    /// What people say about it.
+    /// Its configuration.
     pub coverage: Coverage,
     reach: Reach,
     known: Arc<Known>,
 }
 
-/// What an Alertmanager speaks for, and how much depends on it.
+/// The clusters that an Alertmanager covers, and how long regraft trusts its answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Coverage {
     /// Empty for all clusters.
@@ -64,7 +64,7 @@ pub enum Reach {
     Failed(String),
 }
 
-/// What one poll brought.
+/// The result of one poll.
 #[derive(Clone, Debug, Default)]
 pub struct Answer {
     /// When the poll began.
@@ -157,7 +157,11 @@ impl Alertmanager {
             return Vec::new();
         }
         let value = self.value_of(cluster);
-        let here = self.answer().alerts.iter().filter(|it| is_in(it, value));
+        let here = self
+            .answer()
+            .alerts
+            .iter()
+            .filter(|alert| is_in(alert, value));
         let tied = here.filter_map(|alert| Some((alert.tie(subject)?, alert)));
         let mut tied: Vec<(Tie<'s>, &Alert)> = tied.collect();
         tied.sort_by_key(|(tie, alert)| (*tie, alert.rank(), alert.since));
@@ -174,18 +178,20 @@ impl Alertmanager {
         let (silences, value) = (&self.answer().silences, self.value_of(cluster));
         let label = (self.coverage.cluster_label.as_str(), value);
         let direct = silences.iter();
-        let direct =
-            direct.filter(move |it| it.covers(subject, label) || it.claims(subject, cluster));
-        let muted = self.known.muted.iter().filter(move |it| {
-            let is_close = |tie: Tie<'_>| tie != Tie::Namespace;
-            is_in(&it.alert, value) && it.alert.tie(subject).is_some_and(is_close)
+        let direct = direct.filter(move |silence| {
+            silence.covers(subject, label) || silence.claims(subject, cluster)
         });
-        let by_alerts = muted.flat_map(|it| &it.silences);
+        let muted = self.known.muted.iter().filter(move |muted| {
+            let is_close = |tie: Tie<'_>| tie != Tie::Namespace;
+            is_in(&muted.alert, value) && muted.alert.tie(subject).is_some_and(is_close)
+        });
+        let by_alerts = muted.flat_map(|muted| &muted.silences);
         let by_alerts = by_alerts.filter_map(move |place| silences.get(*place));
         // While it answers, Alertmanager's clock ends a silence.
         let is_fresh = self.problem(now).is_none();
-        let is_active =
-            move |it: &&Silence| it.span.start <= now && (is_fresh || now < it.span.end);
+        let is_active = move |silence: &&Silence| {
+            silence.span.start <= now && (is_fresh || now < silence.span.end)
+        };
         let all = self.speaks_for(cluster).then(|| direct.chain(by_alerts));
         all.into_iter().flatten().filter(is_active)
     }
@@ -203,10 +209,12 @@ fn is_in(alert: &Alert, cluster: &str) -> bool {
 /// The silenced alerts of an answer, and those of earlier answers whose silences go on.
 fn muted(answer: &Answer, before: &[Muted]) -> Vec<Muted> {
     let silences = answer.silences.iter().enumerate();
-    let silences = silences.filter(|(_, it)| it.is_positive());
-    let places: BTreeMap<&str, usize> = silences.map(|(at, it)| (it.id.as_str(), at)).collect();
+    let silences = silences.filter(|(_, silence)| silence.is_positive());
+    let places: BTreeMap<&str, usize> = silences
+        .map(|(at, silence)| (silence.id.as_str(), at))
+        .collect();
     let firing = answer.alerts.iter().map(|alert| (alert, answer.at));
-    let lingering = before.iter().map(|it| (&it.alert, it.seen_at));
+    let lingering = before.iter().map(|muted| (&muted.alert, muted.seen_at));
     let lingering = lingering.filter(|(_, seen_at)| answer.at < seen_at.plus(LINGERS));
     let mut met = BTreeSet::new();
     let muted = firing.chain(lingering).filter_map(|(alert, seen_at)| {

@@ -38,14 +38,15 @@ pub fn hold(alertmanagers: &[Alertmanager], now: Timestamp, subject: &Subject) -
             let silences = alertmanager.silences_of(now, subject, cluster);
             silences.map(move |silence| (alertmanager, silence))
         });
-        let (alertmanager, silence) = all.max_by_key(|(_, it)| (it.span.end, &it.id))?;
+        let (alertmanager, silence) =
+            all.max_by_key(|(_, silence)| (silence.span.end, &silence.id))?;
         Some(silenced(alertmanager, silence, subject, cluster))
     };
     // A member that has just started cannot tell yet whether a silence covers the rest.
     let doubt = doubt(alertmanagers, now, subject);
     if doubt
         .as_ref()
-        .is_some_and(|it| it.kind == HoldKind::Starting)
+        .is_some_and(|hold| hold.kind == HoldKind::Starting)
     {
         return doubt;
     }
@@ -53,7 +54,11 @@ pub fn hold(alertmanagers: &[Alertmanager], now: Timestamp, subject: &Subject) -
     let Some(mut hold) = clusters.find_map(longest) else {
         return doubt;
     };
-    if let Some(cluster) = subject.failing.iter().find(|it| longest(it).is_none()) {
+    if let Some(cluster) = subject
+        .failing
+        .iter()
+        .find(|cluster| longest(cluster).is_none())
+    {
         hold.kind = HoldKind::PartlySilenced;
         hold.message += &format!("; nobody silenced {cluster}, but one commit changes both");
     }
@@ -96,9 +101,9 @@ fn silenced(
 }
 
 fn doubt(alertmanagers: &[Alertmanager], now: Timestamp, subject: &Subject) -> Option<Hold> {
-    let doubts = alertmanagers.iter().filter_map(|it| {
-        let problem = it.problem(now)?;
-        let (kind, next) = match (it.reach(), it.coverage.when_unreachable) {
+    let doubts = alertmanagers.iter().filter_map(|alertmanager| {
+        let problem = alertmanager.problem(now)?;
+        let (kind, next) = match (alertmanager.reach(), alertmanager.coverage.when_unreachable) {
             (Reach::Starting, _) => (HoldKind::Starting, ""),
             (_, WhenUnreachable::Wait) => (
                 HoldKind::Unknown,
@@ -106,16 +111,16 @@ fn doubt(alertmanagers: &[Alertmanager], now: Timestamp, subject: &Subject) -> O
             ),
             (_, WhenUnreachable::Repair) => return None,
         };
-        let name = &it.name;
+        let name = &alertmanager.name;
         let matters = subject
             .clusters
             .iter()
-            .any(|cluster| it.speaks_for(cluster));
+            .any(|cluster| alertmanager.speaks_for(cluster));
         matters.then(|| Hold {
             kind,
             message: format!("the silences of Alertmanager {name} are not known: {problem}{next}"),
             until: None,
         })
     });
-    doubts.min_by_key(|it| it.kind != HoldKind::Starting)
+    doubts.min_by_key(|hold| hold.kind != HoldKind::Starting)
 }

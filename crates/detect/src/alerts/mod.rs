@@ -1,4 +1,4 @@
-//! What Alertmanagers say about applications: alerts are evidence, and silences mean hands off.
+//! Alerts and silences of applications: alerts are evidence, and silences hold repairs.
 //!
 //! ```text
 //! Answer { alerts, silences } ─> Alertmanager ─┬─ alerts_of(Subject, cluster) ─> alerts, the closest first
@@ -42,7 +42,7 @@ pub struct Subject {
     pub namespace: String,
     /// The clusters that a commit to it reaches.
     pub clusters: BTreeSet<ClusterName>,
-    /// Those of them in which something is wrong.
+    /// The failing ones among them.
     pub failing: BTreeSet<ClusterName>,
     /// The workloads concerned, each with the names of some of its pods.
     pub workloads: BTreeMap<ObjectKey, BTreeSet<String>>,

@@ -17,7 +17,7 @@ use std::ops::Range;
 pub struct Silence {
     /// Its id in Alertmanager.
     pub id: String,
-    /// Who made it, by their own word.
+    /// Its author; Alertmanager does not verify the name.
     pub author: String,
     /// Why.
     pub comment: String,
@@ -62,7 +62,7 @@ impl Silence {
 
     /// Whether it asks for any label. If not, it mutes everything but a few alerts.
     pub(super) fn is_positive(&self) -> bool {
-        self.matchers.iter().any(|it| it.is_positive)
+        self.matchers.iter().any(|matcher| matcher.is_positive)
     }
 
     /// Whether it mutes every alert that a workload of the subject could have in a cluster, and mentions one of its labels.
@@ -73,16 +73,19 @@ impl Silence {
                 subject,
                 workload,
             };
-            let mut others = self.matchers.iter().filter(|it| !is_on_pods(it));
-            let is_ours = |it: &Matcher| match is_on_pods(it) {
-                true => workload.is_some(),
-                false => labels.value(&it.label).is_some(),
+            let mut others = self.matchers.iter().filter(|matcher| !is_on_pods(matcher));
+            let names_subject = |matcher: &Matcher| {
+                if is_on_pods(matcher) {
+                    workload.is_some()
+                } else {
+                    labels.value(&matcher.label).is_some()
+                }
             };
-            others.all(|it| it.matches(labels.value(&it.label).unwrap_or_default()))
-                && self.matchers.iter().any(is_ours)
+            others.all(|matcher| matcher.matches(labels.value(&matcher.label).unwrap_or_default()))
+                && self.matchers.iter().any(names_subject)
         };
         if subject.workloads.is_empty() {
-            return covers(None) && self.on_pods().all(|it| !it.is_positive);
+            return covers(None) && self.on_pods().all(|matcher| !matcher.is_positive);
         }
         let mut workloads = subject.workloads.iter();
         workloads.any(|(workload, pods)| covers(Some(workload)) && self.covers_pod(workload, pods))
@@ -92,24 +95,28 @@ impl Silence {
     /// and incident change while the same person works on the same fault.
     pub(super) fn claims(&self, subject: &Subject, cluster: &ClusterName) -> bool {
         let application = subject.application.as_str();
-        let is_own = |it: &Matcher| match it.label.as_str() {
-            SOURCE => it.matches(OWN_SOURCE),
-            ALERT_NAME => it
+        let is_own = |matcher: &Matcher| match matcher.label.as_str() {
+            SOURCE => matcher.matches(OWN_SOURCE),
+            ALERT_NAME => matcher
                 .value
                 .trim_start_matches(['^', '('])
                 .starts_with(OWN_NAMES),
             _ => false,
         };
         // The id of an incident is the name of its application and a number.
-        let is_incident = |it: &Matcher| {
-            let id = it.value.rsplit_once('-');
+        let is_incident = |matcher: &Matcher| {
+            let id = matcher.value.rsplit_once('-');
             let id = id.filter(|(_, number)| number.parse::<u64>().is_ok());
-            it.label == INCIDENT && id.is_some_and(|(name, _)| name == application)
+            matcher.label == INCIDENT && id.is_some_and(|(name, _)| name == application)
         };
-        let positive = || self.matchers.iter().filter(|it| it.is_positive);
-        let mut on_applications = self.matchers.iter().filter(|it| it.label == APPLICATION);
-        let is_named = || positive().any(|it| it.label == APPLICATION) && positive().any(is_own);
-        on_applications.all(|it| it.matches(application))
+        let positive = || self.matchers.iter().filter(|matcher| matcher.is_positive);
+        let mut on_applications = self
+            .matchers
+            .iter()
+            .filter(|matcher| matcher.label == APPLICATION);
+        let is_named =
+            || positive().any(|matcher| matcher.label == APPLICATION) && positive().any(is_own);
+        on_applications.all(|matcher| matcher.matches(application))
             && (positive().any(is_incident) || is_named())
             && self.claims_cluster(subject, cluster)
     }
@@ -118,26 +125,32 @@ impl Silence {
     /// and are then about the whole application.
     fn claims_cluster(&self, subject: &Subject, cluster: &ClusterName) -> bool {
         let fits = |cluster: &ClusterName| {
-            let mut on_clusters = self.matchers.iter().filter(|it| it.label == OWN_CLUSTER);
-            on_clusters.all(|it| it.matches(cluster.as_str()))
+            let mut on_clusters = self
+                .matchers
+                .iter()
+                .filter(|matcher| matcher.label == OWN_CLUSTER);
+            on_clusters.all(|matcher| matcher.matches(cluster.as_str()))
         };
-        let is_on_sent =
-            |it: &Matcher| it.is_positive && matches!(it.label.as_str(), SOURCE | INCIDENT);
+        let is_on_sent = |matcher: &Matcher| {
+            matcher.is_positive && matches!(matcher.label.as_str(), SOURCE | INCIDENT)
+        };
         fits(cluster)
             || !(self.matchers.iter().any(is_on_sent) || subject.clusters.iter().any(fits))
     }
 
     fn covers_pod(&self, workload: &ObjectKey, known: &BTreeSet<String>) -> bool {
-        let named = self.on_pods().filter(|it| it.operator == Operator::Equal);
-        let named = named.map(|it| &it.value);
+        let named = self
+            .on_pods()
+            .filter(|matcher| matcher.operator == Operator::Equal);
+        let named = named.map(|matcher| &matcher.value);
         let named = named.filter(|pod| labels::is_pod_of(pod, workload));
         let some_pod = labels::some_pod(workload);
         let mut pods = known.iter().chain(named).chain([&some_pod]);
-        pods.any(|pod| self.on_pods().all(|it| it.matches(pod)))
+        pods.any(|pod| self.on_pods().all(|matcher| matcher.matches(pod)))
     }
 
     fn on_pods(&self) -> impl Iterator<Item = &Matcher> {
-        self.matchers.iter().filter(|it| is_on_pods(it))
+        self.matchers.iter().filter(|matcher| is_on_pods(matcher))
     }
 }
 

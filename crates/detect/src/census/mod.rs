@@ -8,7 +8,7 @@ mod services;
 
 pub use services::Outage;
 
-use crate::clues::{Complaint, complaint_of};
+use crate::clues::{OutsideError, outside_error_of};
 use crate::container::{ContainerStatus, time};
 use crate::nodes::{News, Roster};
 use crate::readiness::has_lost_readiness;
@@ -39,12 +39,12 @@ pub struct Census {
     empty: VecDeque<GroupKey>,
     /// The groups with failing pods, by node.
     failing: BTreeMap<String, BTreeSet<GroupKey>>,
-    /// The number of pods that are not ready, have finished or are on their way out, by workload.
-    unwell: BTreeMap<Box<str>, u32>,
-    /// What failing pods complain of, by the pod's UID.
-    complaints: BTreeMap<String, Complaint>,
-    /// The number of pods with a complaint, by workload.
-    complainers: BTreeMap<Complaint, BTreeMap<Box<str>, u32>>,
+    /// The number of pods that are not ready, have finished or are terminating, by workload.
+    unready: BTreeMap<Box<str>, u32>,
+    /// The error that each failing pod reports, by the pod's UID.
+    errors_by_pod: BTreeMap<String, OutsideError>,
+    /// The number of pods that report an error, by workload.
+    workloads_by_error: BTreeMap<OutsideError, BTreeMap<Box<str>, u32>>,
 }
 
 /// Names the pods of one workload that have the same labels, and so the same template.
@@ -75,15 +75,15 @@ impl Census {
         self.now = now;
     }
 
-    /// Takes in a change of one object. `before` must be the last `after` of the same key.
+    /// Records a change of one object. `before` must be the last `after` of the same key.
     pub fn replace(&mut self, before: Option<&Object>, after: Option<&Object>) -> News {
-        let Some(object) = after.or(before).filter(|it| it.group().is_empty()) else {
+        let Some(object) = after.or(before).filter(|object| object.group().is_empty()) else {
             return News::Nothing;
         };
         match object.kind() {
             "Service" => self.replace_service(object, after),
             "Pod" => {
-                self.replace_unwell(before, after);
+                self.replace_unready(before, after);
                 let (before, after) = (before.filter(is_alive), after.filter(is_alive));
                 // The new state comes first, so that a pod that stays ready leaves no gap.
                 if let Some(pod) = after {
@@ -92,23 +92,23 @@ impl Census {
                 if let Some(pod) = before {
                     self.remove(pod);
                 }
-                self.replace_complaint(before, after);
+                self.replace_error(before, after);
             }
             _ => {}
         }
         self.roster.tell(before, after)
     }
 
-    /// Whether all pods of a Deployment, StatefulSet or DaemonSet are ready, and none has finished or is on its way out.
+    /// Whether all pods of a long-running workload are ready, and none has finished or is terminating.
     #[must_use]
     pub fn has_only_ready_pods(&self, workload: &ObjectKey) -> bool {
         let name = format!("{}/{}", workload.namespace, workload.name);
-        !self.unwell.contains_key(name.as_str())
+        !self.unready.contains_key(name.as_str())
     }
 
-    /// Whether a workload other than this one has a complaint.
-    pub(crate) fn is_shared(&self, complaint: &Complaint, workload: &str) -> bool {
-        let mut all = self.complainers.get(complaint).into_iter().flatten();
+    /// Whether a workload other than this one reports an error.
+    pub(crate) fn is_shared(&self, error: &OutsideError, workload: &str) -> bool {
+        let mut all = self.workloads_by_error.get(error).into_iter().flatten();
         all.any(|(other, _)| **other != *workload)
     }
 
@@ -117,7 +117,7 @@ impl Census {
             return;
         };
         let node = pod.text("/spec/nodeName");
-        let since = condition(pod, "Ready").and_then(|it| time(&it["lastTransitionTime"]));
+        let since = condition(pod, "Ready").and_then(|ready| time(&ready["lastTransitionTime"]));
         let group = self.groups.entry(key.clone()).or_insert_with(|| Group {
             since: since.unwrap_or(self.now),
             ..Group::default()
@@ -151,7 +151,7 @@ impl Census {
             }
         } else if fails(pod) {
             take_one(&mut group.failing_on, node);
-            let is_last = !group.failing_on.iter().any(|it| **it == *node);
+            let is_last = !group.failing_on.iter().any(|name| **name == *node);
             if let Some(there) = self.failing.get_mut(node).filter(|_| is_last) {
                 there.remove(&key);
                 if there.is_empty() {
@@ -165,47 +165,50 @@ impl Census {
     }
 
     fn remember(&mut self, empty: GroupKey) {
-        self.empty.retain(|it| *it != empty);
+        self.empty.retain(|key| *key != empty);
         self.empty.push_back(empty);
         if self.empty.len() > MAX_EMPTY_GROUPS
             && let Some(oldest) = self.empty.pop_front()
-            && self.groups.get(&oldest).is_some_and(|it| it.pods == 0)
+            && self
+                .groups
+                .get(&oldest)
+                .is_some_and(|group| group.pods == 0)
         {
             self.groups.remove(&oldest);
         }
     }
 
-    fn replace_unwell(&mut self, before: Option<&Object>, after: Option<&Object>) {
-        let is_unwell = |pod: &&Object| !is_of_job(pod) && (!is_alive(pod) || !is_ready(pod));
-        if let Some(pod) = before.filter(is_unwell) {
-            count_down(&mut self.unwell, &workload_of(pod));
+    fn replace_unready(&mut self, before: Option<&Object>, after: Option<&Object>) {
+        let is_unready = |pod: &&Object| !is_of_job(pod) && (!is_alive(pod) || !is_ready(pod));
+        if let Some(pod) = before.filter(is_unready) {
+            count_down(&mut self.unready, &workload_of(pod));
         }
-        if let Some(pod) = after.filter(is_unwell) {
-            *self.unwell.entry(workload_of(pod)).or_default() += 1;
+        if let Some(pod) = after.filter(is_unready) {
+            *self.unready.entry(workload_of(pod)).or_default() += 1;
         }
     }
 
-    fn replace_complaint(&mut self, before: Option<&Object>, after: Option<&Object>) {
-        let known = before.and_then(|pod| Some((pod, self.complaints.remove(pod.uid())?)));
-        if let Some((pod, complaint)) = &known
-            && let Some(workloads) = self.complainers.get_mut(complaint)
+    fn replace_error(&mut self, before: Option<&Object>, after: Option<&Object>) {
+        let known = before.and_then(|pod| Some((pod, self.errors_by_pod.remove(pod.uid())?)));
+        if let Some((pod, error)) = &known
+            && let Some(workloads) = self.workloads_by_error.get_mut(error)
         {
             count_down(workloads, &workload_of(pod));
             if workloads.is_empty() {
-                self.complainers.remove(complaint);
+                self.workloads_by_error.remove(error);
             }
         }
-        let Some(pod) = after.filter(|it| !is_ready(it)) else {
+        let Some(pod) = after.filter(|pod| !is_ready(pod)) else {
             return;
         };
-        // Older kubelets drop the registry's words while they back off.
-        let backs_off =
-            ContainerStatus::of(pod).any(|it| it.waiting_reason() == Some("ImagePullBackOff"));
-        let kept = known.map(|(_, it)| it).filter(|_| backs_off);
-        if let Some(complaint) = complaint_of(pod, self.now).or(kept) {
-            let workloads = self.complainers.entry(complaint.clone()).or_default();
+        // Older kubelets drop the registry's error while they back off.
+        let backs_off = ContainerStatus::of(pod)
+            .any(|container| container.waiting_reason() == Some("ImagePullBackOff"));
+        let kept = known.map(|(_, error)| error).filter(|_| backs_off);
+        if let Some(error) = outside_error_of(pod, self.now).or(kept) {
+            let workloads = self.workloads_by_error.entry(error.clone()).or_default();
             *workloads.entry(workload_of(pod)).or_default() += 1;
-            self.complaints.insert(pod.uid().to_owned(), complaint);
+            self.errors_by_pod.insert(pod.uid().to_owned(), error);
         }
     }
 }
@@ -255,9 +258,9 @@ fn is_alive(pod: &&Object) -> bool {
 
 /// Whether a pod that is not ready has failed. One that only starts has not.
 fn fails(pod: &Object) -> bool {
-    let is_broken = |it: ContainerStatus<'_>| {
-        let is_restarted = it.restarts() > 0 && it.status["ready"] != true;
-        is_restarted || it.waiting_failure().is_some()
+    let is_broken = |container: ContainerStatus<'_>| {
+        let is_restarted = container.restarts() > 0 && container.status["ready"] != true;
+        is_restarted || container.waiting_failure().is_some()
     };
     has_lost_readiness(pod) || ContainerStatus::of(pod).any(is_broken)
 }
@@ -270,7 +273,7 @@ fn count_down(pods: &mut BTreeMap<Box<str>, u32>, workload: &str) {
 }
 
 fn take_one(nodes: &mut Vec<Box<str>>, node: &str) {
-    if let Some(at) = nodes.iter().position(|it| **it == *node) {
+    if let Some(at) = nodes.iter().position(|name| **name == *node) {
         nodes.swap_remove(at);
     }
 }

@@ -35,7 +35,9 @@ impl Census {
         let (namespace, name) = (known.namespace(), known.name());
         let all = self.services.entry(namespace.to_owned()).or_default();
         all.remove(name);
-        if let Some((service, wanted)) = service.and_then(|it| Some((it, selector(it)?))) {
+        if let Some((service, wanted)) =
+            service.and_then(|service| Some((service, selector(service)?)))
+        {
             let wanted = wanted.iter().filter(|(key, _)| !OWN_LABELS.contains(key));
             let service = Service {
                 selector: wanted.map(|(key, value)| label(key, value)).collect(),
@@ -55,7 +57,7 @@ impl Census {
     /// The name of the Service with this cluster IP.
     pub(crate) fn service_at(&self, namespace: &str, address: &str) -> Option<&str> {
         let mut all = self.services.get(namespace)?.iter();
-        let (name, _) = all.find(|(_, it)| it.address == address)?;
+        let (name, _) = all.find(|(_, service)| service.address == address)?;
         Some(name)
     }
 
@@ -72,14 +74,19 @@ impl Census {
         let Some(service) = self.service(namespace, name) else {
             let labels = NAME_LABELS.map(|key| label(key, name));
             let is_named = |key: &GroupKey| {
-                *key.workload == own || labels.iter().any(|it| key.labels.contains(it))
+                *key.workload == own || labels.iter().any(|label| key.labels.contains(label))
             };
             return self
                 .outage_of(namespace, is_named, caller, at)
                 .ok()
                 .flatten();
         };
-        let selects = |key: &GroupKey| service.selector.iter().all(|it| key.labels.contains(it));
+        let selects = |key: &GroupKey| {
+            service
+                .selector
+                .iter()
+                .all(|label| key.labels.contains(label))
+        };
         let never = Outage {
             callee: own,
             since: None,
@@ -119,18 +126,18 @@ impl Census {
         let groups: Vec<(&GroupKey, &Group)> = groups.filter(|(key, _)| selects(key)).collect();
         let newest = groups
             .iter()
-            .max_by_key(|(_, it)| (it.pods > 0, it.lost_at));
+            .max_by_key(|(_, group)| (group.pods > 0, group.lost_at));
         let (callee, _) = newest.ok_or(NoPods)?;
         let all = || groups.iter().map(|(_, group)| group);
-        let lost_at = all().filter_map(|it| it.lost_at).max();
-        let is_over = all().any(|it| !it.ready_on.is_empty());
-        let is_down_at = |at| !all().any(|it| it.was_ready(at));
+        let lost_at = all().filter_map(|group| group.lost_at).max();
+        let is_over = all().any(|group| !group.ready_on.is_empty());
+        let is_down_at = |at| !all().any(|group| group.was_ready(at));
         let just_before = Timestamp(at.0 - PROPAGATION.as_millis());
         let was_down = lost_at.is_some() && (is_down_at(at) || is_down_at(just_before));
         let is_own = groups.iter().any(|(key, _)| *key.workload == *caller);
         Ok((!is_own && (!is_over || was_down)).then(|| Outage {
             callee: callee.workload.to_string(),
-            since: lost_at.or_else(|| all().map(|it| it.since).min()),
+            since: lost_at.or_else(|| all().map(|group| group.since).min()),
             is_over,
         }))
     }

@@ -1,6 +1,6 @@
-//! The Services that a workload names: in its environment, arguments and ConfigMaps, or in its last words.
+//! The Services that a workload names: in its environment, arguments and ConfigMaps, or in its termination messages.
 
-use super::complaint::is_in_name;
+use super::outside_error::is_in_name;
 use super::{Scene, containers};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ pub(super) type Callee = (String, String);
 pub(super) fn in_settings(scene: &Scene<'_>) -> BTreeSet<Callee> {
     let all = containers(scene.view.workload.pod_spec());
     let own = all.flat_map(|container| {
-        let variables = items(&container["env"]).map(|it| &it["value"]);
+        let variables = items(&container["env"]).map(|variable| &variable["value"]);
         variables
             .chain(items(&container["command"]))
             .chain(items(&container["args"]))
@@ -25,9 +25,9 @@ pub(super) fn in_settings(scene: &Scene<'_>) -> BTreeSet<Callee> {
     let maps = scene
         .config_maps
         .iter()
-        .filter_map(|it| it.0["data"].as_object());
+        .filter_map(|map| map.0["data"].as_object());
     let texts = own
-        .chain(maps.flat_map(|it| it.values()))
+        .chain(maps.flat_map(|data| data.values()))
         .filter_map(Value::as_str);
     let mut left = MAX_SETTINGS_BYTES;
     let fitting = texts.filter(|text| {
@@ -59,7 +59,7 @@ fn callee(scene: &Scene<'_>, word: &str) -> Option<Callee> {
     let (census, own) = (scene.census, scene.view.workload.namespace());
     let mut parts = word.trim_matches(':').split(':');
     let host = parts.next()?.trim_end_matches('.');
-    let has_port = parts.next().is_some_and(|it| it.parse::<u16>().is_ok());
+    let has_port = parts.next().is_some_and(|port| port.parse::<u16>().is_ok());
     if let Some(name) = host.strip_suffix("_SERVICE_HOST") {
         return Some((own.to_owned(), name.to_lowercase().replace('_', "-")));
     }

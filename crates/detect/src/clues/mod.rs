@@ -5,16 +5,19 @@
 //! counts or times, so they stay the same while the failure does.
 
 mod callees;
-mod complaint;
 mod dependency;
-mod excuses;
+
+mod outside_error;
 mod placement;
 mod pods;
+mod recovery;
 mod registry;
 
-pub(crate) use complaint::{Complaint, complaint_of};
-pub use excuses::Excuses;
-pub(crate) use placement::{refused_creation, sick_node};
+pub(crate) use outside_error::{OutsideError, outside_error_of};
+pub(crate) use placement::{refused_creation, unhealthy_node};
+pub use recovery::RecoveryGrace;
+#[doc(hidden)]
+pub use recovery::RecoveryGrace as Excuses;
 
 use crate::census::Census;
 use crate::container::ContainerStatus;
@@ -69,20 +72,20 @@ pub fn clues(scene: &Scene<'_>) -> Vec<Clue> {
     let mut clues = placement::clues(scene, &pods);
     clues.extend(dependency::clues(scene, &pods));
     clues.extend(pods::clues(scene, &pods));
-    tidy(clues)
+    normalize(clues)
 }
 
 /// The clue that explains a failure without any commit.
 #[must_use]
 pub fn decisive(clues: &[Clue]) -> Option<&Clue> {
-    clues.iter().find(|it| {
-        let is_outside = matches!(it.cause.layer(), Some(Layer::Node | Layer::Dependency));
-        is_outside && !it.against && it.weight >= Ratio::percent(DECISIVE)
+    clues.iter().find(|clue| {
+        let is_outside = matches!(clue.cause.layer(), Some(Layer::Node | Layer::Dependency));
+        is_outside && !clue.against && clue.weight >= Ratio::percent(DECISIVE)
     })
 }
 
 /// Sorts clues, drops repetitions, and makes them fit for replication.
-pub(crate) fn tidy(mut clues: Vec<Clue>) -> Vec<Clue> {
+pub(crate) fn normalize(mut clues: Vec<Clue>) -> Vec<Clue> {
     clues.sort_by(|one, other| order(one).cmp(&order(other)));
     clues.dedup_by(|one, other| order(one) == order(other));
     clues.truncate(Clue::MAX_EACH);
@@ -109,14 +112,15 @@ impl<'a> Scene<'a> {
         callees::in_settings(self)
     }
 
-    /// The pods of the newest template that are not well; without any, those of older templates.
+    /// The pods of the newest template that fail; without any, those of older templates.
     fn failing_pods(&self) -> Vec<&'a Object> {
         let view = self.view;
-        let is_sick = |pod: &&Object| {
+        let is_failing = |pod: &&Object| {
             !is_ready(pod)
-                || ContainerStatus::of(pod).any(|it| view.failure(pod, it, self.now).is_some())
+                || ContainerStatus::of(pod)
+                    .any(|container| view.failure(pod, container, self.now).is_some())
         };
-        let mut pods: Vec<&Object> = view.live_pods().filter(is_sick).collect();
+        let mut pods: Vec<&Object> = view.live_pods().filter(is_failing).collect();
         if pods.iter().any(|pod| view.age(pod) == Age::Newest) {
             pods.retain(|pod| view.age(pod) == Age::Newest);
         }
@@ -142,8 +146,8 @@ impl<'a> Scene<'a> {
 }
 
 /// The weight of a clue that a commit may have brought.
-fn weight(percent: u32, is_commits: bool) -> u32 {
-    if is_commits { POSSIBLE } else { percent }
+fn weight(percent: u32, may_be_commit: bool) -> u32 {
+    if may_be_commit { POSSIBLE } else { percent }
 }
 
 /// The containers of a pod's spec.
@@ -152,7 +156,7 @@ fn containers(spec: &Value) -> impl Iterator<Item = &Value> {
     lists.into_iter().filter_map(Value::as_array).flatten()
 }
 
-fn says(text: &str, any_of: &[&str]) -> bool {
+fn contains_any(text: &str, any_of: &[&str]) -> bool {
     let text = text.to_lowercase();
     any_of.iter().any(|words| text.contains(words))
 }

@@ -1,14 +1,14 @@
-//! What keeps pods from being created, scheduled or started: quotas, capacity, nodes, volumes and registries.
+//! Clues about pods that cannot be created, scheduled or started: quotas, capacity, nodes, volumes and registries.
 
-use super::{DECISIVE, POSSIBLE, Scene, containers, registry, says, weight};
+use super::{DECISIVE, POSSIBLE, Scene, containers, contains_any, registry, weight};
 use crate::census::Census;
-use crate::nodes::Sickness;
+use crate::nodes::NodeProblem;
 use crate::view::{WorkloadView, condition, is_ready};
 use regraft_model::object::{CONTAINER_PLACEMENT, PLACEMENT};
 use regraft_model::{Cause, Clue, Object, Ratio};
 use serde_json::Value;
 
-/// The scheduler's words for a claim that keeps a pod off every node.
+/// The scheduler's messages for a claim that keeps a pod off every node.
 const UNBOUND: &[&str] = &["persistentvolumeclaim", "volume node affinity conflict"];
 
 /// A clue is decisive only if every failing pod has a decisive one: a pod that fails on a good node needs another cause.
@@ -20,12 +20,12 @@ pub(super) fn clues(scene: &Scene<'_>, pods: &[&Object]) -> Vec<Clue> {
             volume(scene, pod),
             registry::clue(scene, pod),
         ];
-        all.into_iter().flatten().max_by_key(|it| it.weight)
+        all.into_iter().flatten().max_by_key(|clue| clue.weight)
     };
     let mut clues: Vec<Clue> = pods.iter().filter_map(of_pod).collect();
     let decisive = clues
         .iter()
-        .filter(|it| it.weight >= Ratio::percent(DECISIVE));
+        .filter(|clue| clue.weight >= Ratio::percent(DECISIVE));
     if decisive.count() < pods.len() {
         for clue in &mut clues {
             clue.weight = clue.weight.min(Ratio::percent(POSSIBLE));
@@ -36,8 +36,8 @@ pub(super) fn clues(scene: &Scene<'_>, pods: &[&Object]) -> Vec<Clue> {
 }
 
 /// The clue of a node that is not ready, or of its zone.
-pub(crate) fn sick_node(census: &Census, name: &str) -> Option<Clue> {
-    if census.roster.sickness(name) != Some(Sickness::NotReady) {
+pub(crate) fn unhealthy_node(census: &Census, name: &str) -> Option<Clue> {
+    if census.roster.problem(name) != Some(NodeProblem::NotReady) {
         return None;
     }
     let text = format!("node {name} is not ready");
@@ -60,19 +60,19 @@ pub(crate) fn sick_node(census: &Census, name: &str) -> Option<Clue> {
 
 fn node(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
     let (name, view, census) = (pod.text("/spec/nodeName"), scene.view, scene.census);
-    if let Some(clue) = sick_node(census, name) {
+    if let Some(clue) = unhealthy_node(census, name) {
         return Some(clue);
     }
     if census.is_bad_node(name) {
         let text = format!("several workloads fail only on node {name}, and work on other nodes");
         return Some(Clue::of(Cause::Node, name, 93, text));
     }
-    let Sickness::Pressure(pressure) = census.roster.sickness(name)? else {
+    let NodeProblem::Pressure(pressure) = census.roster.problem(name)? else {
         return None;
     };
     // A release may cause the pressure itself. Then its pods fail wherever they run.
-    let works_elsewhere = view.live_pods().any(|it| {
-        is_ready(it) && view.age(it) == view.age(pod) && it.text("/spec/nodeName") != name
+    let works_elsewhere = view.live_pods().any(|other| {
+        is_ready(other) && view.age(other) == view.age(pod) && other.text("/spec/nodeName") != name
     });
     let text = format!("node {name} reports {pressure}");
     Some(Clue::of(
@@ -84,18 +84,21 @@ fn node(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
 }
 
 fn unscheduled(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
-    let scheduled = condition(pod, "PodScheduled").filter(|it| it["status"] == "False")?;
-    let said = scheduled["message"].as_str().unwrap_or_default();
-    let said = said.split(" preemption:").next().unwrap_or_default();
+    let scheduled =
+        condition(pod, "PodScheduled").filter(|scheduled| scheduled["status"] == "False")?;
+    let message = scheduled["message"].as_str().unwrap_or_default();
+    let message = message.split(" preemption:").next().unwrap_or_default();
     let asks_more = scene.commit_changed(demand) != Some(false);
-    let text = match asks_more {
-        true => format!("pods find no node: {said}"),
-        false => format!("pods find no node, and ask for no more than before: {said}"),
+    let text = if asks_more {
+        format!("pods find no node: {message}")
+    } else {
+        format!("pods find no node, and ask for no more than before: {message}")
     };
-    let is_tainted = says(said, &["untolerated taint"]) && !says(said, &["insufficient"]);
+    let is_tainted =
+        contains_any(message, &["untolerated taint"]) && !contains_any(message, &["insufficient"]);
     let roster = &scene.census.roster;
-    let (cause, subject, text) = match roster.sick_node() {
-        _ if says(said, UNBOUND) => (Cause::Volume, scene.workload(), text),
+    let (cause, subject, text) = match roster.unhealthy_node() {
+        _ if contains_any(message, UNBOUND) => (Cause::Volume, scene.workload(), text),
         Some(node) if is_tainted => match roster.lost_zone_of(node) {
             Some(zone) => (Cause::Zone, zone.to_owned(), text),
             None => (
@@ -114,49 +117,55 @@ fn unscheduled(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
     Some(Clue::of(cause, &subject, weight(90, asks_more), text))
 }
 
-/// What a template asks of the scheduler.
+/// The fields of a pod spec that affect scheduling.
 fn demand(spec: &Value) -> Vec<Value> {
     let own = PLACEMENT.iter().map(|field| spec[field].clone());
-    let of_containers =
-        containers(spec).flat_map(|it| CONTAINER_PLACEMENT.iter().map(|field| it[field].clone()));
+    let of_containers = containers(spec).flat_map(|container| {
+        CONTAINER_PLACEMENT
+            .iter()
+            .map(|field| container[field].clone())
+    });
     own.chain(of_containers).collect()
 }
 
 fn volume(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
-    let said = scene.view.failed_mount(pod, scene.now)?;
+    let message = scene.view.failed_mount(pod, scene.now)?;
     // A commit can remove a ConfigMap without touching the template, or roll out two pods with one claim.
-    let is_commits =
-        match scene.view.lacks_configuration(pod, scene.now) || says(said, &["multi-attach"]) {
-            true => scene.suspect == super::Suspect::Unverified,
-            false => scene.commit_changed(|spec| spec["volumes"].clone()) != Some(false),
-        };
+    let may_be_commit = if scene.view.lacks_configuration(pod, scene.now)
+        || contains_any(message, &["multi-attach"])
+    {
+        scene.suspect == super::Suspect::Unverified
+    } else {
+        scene.commit_changed(|spec| spec["volumes"].clone()) != Some(false)
+    };
     Some(Clue::of(
         Cause::Volume,
         &scene.workload(),
-        weight(90, is_commits),
-        said,
+        weight(90, may_be_commit),
+        message,
     ))
 }
 
 fn quota(scene: &Scene<'_>, pods: &[&Object]) -> Option<Clue> {
-    let said = refused_creation(scene.view)?;
-    let (_, rest) = said.split_once("exceeded quota: ")?;
+    let message = refused_creation(scene.view)?;
+    let (_, rest) = message.split_once("exceeded quota: ")?;
     let name = rest.split(',').next().unwrap_or_default();
     let subject = format!("{}/{name}", scene.view.workload.namespace());
-    let resources =
-        |spec: &Value| Vec::from_iter(containers(spec).map(|it| it["resources"].clone()));
+    let resources = |spec: &Value| {
+        Vec::from_iter(containers(spec).map(|container| container["resources"].clone()))
+    };
     // The quota does not explain pods that exist and fail.
-    let is_commits = scene.commit_changed(resources) != Some(false) || !pods.is_empty();
+    let may_be_commit = scene.commit_changed(resources) != Some(false) || !pods.is_empty();
     let text = format!("the API server refuses new pods: exceeded quota: {rest}");
     Some(Clue::of(
         Cause::Quota,
         &subject,
-        weight(95, is_commits),
+        weight(95, may_be_commit),
         text,
     ))
 }
 
-/// The API server's words, while it refuses to create the pods that a workload lacks.
+/// The API server's message, while it refuses to create the pods that a workload lacks.
 pub(crate) fn refused_creation<'a>(view: &WorkloadView<'a>) -> Option<&'a str> {
     if let Some(set) = view.newest_replica_set() {
         let failure = condition(set, "ReplicaFailure")?;
@@ -165,9 +174,9 @@ pub(crate) fn refused_creation<'a>(view: &WorkloadView<'a>) -> Option<&'a str> {
     }
     // Other controllers write only events, which outlive their reason.
     let pods = view.live_pods();
-    let is_waiting = pods.filter(|it| is_ready(it)).count() < view.pods.len();
+    let is_waiting = pods.filter(|pod| is_ready(pod)).count() < view.pods.len();
     let lacks_pods =
-        i64::try_from(view.pods.len()).is_ok_and(|it| it < view.workload.desired_pods());
+        i64::try_from(view.pods.len()).is_ok_and(|count| count < view.workload.desired_pods());
     let event = view.events_of(view.workload, "FailedCreate").last()?;
     (lacks_pods && !is_waiting).then(|| event.text("/message"))
 }

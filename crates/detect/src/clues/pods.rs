@@ -1,4 +1,4 @@
-//! What the pods say of themselves: how their containers ended, and whether older ones work.
+//! Clues from the pods: how their containers ended, and whether older ones work.
 
 use super::{Scene, Suspect};
 use crate::container::ContainerStatus;
@@ -6,9 +6,9 @@ use crate::view::{Age, is_ready};
 use regraft_model::{Cause, Clue, FailureClass, Object};
 
 pub(super) fn clues(scene: &Scene<'_>, pods: &[&Object]) -> Vec<Clue> {
-    let ends = pods
-        .iter()
-        .flat_map(|pod| ContainerStatus::of(pod).filter_map(|it| end(scene, pod, it)));
+    let ends = pods.iter().flat_map(|pod| {
+        ContainerStatus::of(pod).filter_map(|container| end(scene, pod, container))
+    });
     ends.chain(older_pods(scene)).collect()
 }
 
@@ -34,11 +34,11 @@ fn end(scene: &Scene<'_>, pod: &Object, container: ContainerStatus<'_>) -> Optio
     // Go ends with 2 after a panic, and after a SIGTERM that it does not handle.
     let panicked = end["message"]
         .as_str()
-        .is_some_and(|it| it.contains("goroutine "));
+        .is_some_and(|message| message.contains("goroutine "));
     let (percent, text) = match view.failed_probe(pod) {
-        Some(said) if is_signal || code == 0 || (code == 2 && !panicked) => (
+        Some(message) if is_signal || code == 0 || (code == 2 && !panicked) => (
             percent(78),
-            format!("the kubelet kills container {name}: {said}"),
+            format!("the kubelet kills container {name}: {message}"),
         ),
         None if is_signal => (
             50,
@@ -53,7 +53,7 @@ fn older_pods(scene: &Scene<'_>) -> Option<Clue> {
     let view = scene.view;
     let mut older = view
         .live_pods()
-        .filter(|it| view.age(it) == Age::Older)
+        .filter(|pod| view.age(pod) == Age::Older)
         .peekable();
     let work =
         scene.suspect == Suspect::Unverified && older.peek().is_some() && older.all(is_ready);

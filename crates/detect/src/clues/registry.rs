@@ -1,7 +1,7 @@
 //! Images that cannot be pulled: is the registry down, or is the name wrong?
 
-use super::complaint::{Complaint, complaint};
-use super::{POSSIBLE, Scene, Suspect, containers, says, weight};
+use super::outside_error::{OutsideError, parse_error};
+use super::{POSSIBLE, Scene, Suspect, containers, contains_any, weight};
 use crate::container::ContainerStatus;
 use crate::view::Age;
 use regraft_model::{Cause, Clue, FailureClass, Object};
@@ -37,54 +37,58 @@ pub(super) fn clue(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
     let events = scene
         .view
         .events_of(pod, "Failed")
-        .map(|it| it.text("/message"));
+        .map(|event| event.text("/message"));
     let newest = || {
         events
-            .filter(|it| it.contains("Failed to pull image"))
+            .filter(|message| message.contains("Failed to pull image"))
             .last()
     };
-    let told = message(container)
-        .filter(|it| it.contains(": "))
+    let reported = message(container)
+        .filter(|message| message.contains(": "))
         .or_else(newest);
     let is_released = scene.suspect == Suspect::Unverified;
-    let Some(said) = told.filter(|it| says(it, OUTAGE) || says(it, TROUBLE)) else {
+    let Some(error) =
+        reported.filter(|message| contains_any(message, OUTAGE) || contains_any(message, TROUBLE))
+    else {
         let text =
             format!("registry {registry} no longer serves {image}, or refuses the credentials");
         return (!is_released).then(|| Clue::of(Cause::Registry, registry, POSSIBLE, text));
     };
     let before = images_before(scene);
-    let is_shared = scene
-        .census
-        .is_shared(&Complaint::Registry(registry.to_owned()), &scene.workload());
-    let is_down = is_shared || !says(said, TROUBLE) || before.contains(&image);
-    let is_known = before.iter().any(|it| registry_of(it) == registry);
-    let cause = match complaint(said) {
-        Some(Complaint::Certificate) => Cause::Certificate,
+    let is_shared = scene.census.is_shared(
+        &OutsideError::Registry(registry.to_owned()),
+        &scene.workload(),
+    );
+    let is_down = is_shared || !contains_any(error, TROUBLE) || before.contains(&image);
+    let is_known = before.iter().any(|older| registry_of(older) == registry);
+    let cause = match parse_error(error) {
+        Some(OutsideError::Certificate) => Cause::Certificate,
         _ => Cause::Registry,
     };
     // The runtime nests its errors, and the innermost comes last.
-    let mut parts: Vec<&str> = said.rsplit(": ").take(2).collect();
+    let mut parts: Vec<&str> = error.rsplit(": ").take(2).collect();
     parts.reverse();
-    let whom = if is_shared {
+    let others = if is_shared {
         " for other workloads too"
     } else {
         ""
     };
-    let text = format!("registry {registry} fails{whom}: {}", parts.join(": "));
+    let text = format!("registry {registry} fails{others}: {}", parts.join(": "));
     let percent = weight(90, is_released && !(is_known && is_down));
     Some(Clue::of(cause, registry, percent, text))
 }
 
-/// The registry that a pod waits for, if its runtime speaks of trouble and not of a missing image.
+/// The registry that a pod waits for, if its runtime reports an outage and not a missing image.
 pub(super) fn troubled(pod: &Object) -> Option<&str> {
     let container = pulling(pod)?;
-    let said = message(container)?;
+    let error = message(container)?;
     let image = container.status["image"].as_str()?;
-    (says(said, OUTAGE) || says(said, TROUBLE)).then(|| registry_of(image))
+    (contains_any(error, OUTAGE) || contains_any(error, TROUBLE)).then(|| registry_of(image))
 }
 
 fn pulling(pod: &Object) -> Option<ContainerStatus<'_>> {
-    ContainerStatus::of(pod).find(|it| it.waiting_failure() == Some(FailureClass::ImagePull))
+    ContainerStatus::of(pod)
+        .find(|container| container.waiting_failure() == Some(FailureClass::ImagePull))
 }
 
 fn message(container: ContainerStatus<'_>) -> Option<&str> {
@@ -95,10 +99,10 @@ fn message(container: ContainerStatus<'_>) -> Option<&str> {
 fn images_before<'a>(scene: &Scene<'a>) -> Vec<&'a str> {
     let view = scene.view;
     let sets = view.older_replica_sets().into_iter();
-
     let pods = view.live_pods().filter(|pod| view.age(pod) == Age::Older);
     let all = sets.chain(pods).map(Object::pod_spec).flat_map(containers);
-    all.filter_map(|it| it["image"].as_str()).collect()
+    all.filter_map(|container| container["image"].as_str())
+        .collect()
 }
 
 /// The host of an image's name, as container runtimes read it.

@@ -57,7 +57,7 @@ pub fn shortages(now: Timestamp, roster: &Roster, bounds: Pools<'_>) -> Vec<Sign
     }
     let mut pools: BTreeMap<&ObjectKey, Pool<'_>> = BTreeMap::new();
     let workers = roster.nodes.values();
-    for node in workers.filter(|it| !it.is_control_plane || it.taints.is_empty()) {
+    for node in workers.filter(|node| !node.is_control_plane || node.taints.is_empty()) {
         let pool = pools.entry(&node.pool).or_default();
         pool.size += 1;
         pool.has_joining |= node.is_joining;
@@ -66,13 +66,13 @@ pub fn shortages(now: Timestamp, roster: &Roster, bounds: Pools<'_>) -> Vec<Sign
             Some(Holder::AutoscalerPlans | Holder::Autoscaler)
         );
         pool.nodes
-            .extend(Some(node).filter(|it| it.is_in_service()));
+            .extend(Some(node).filter(|node| node.is_in_service()));
     }
     let pending = roster.pending.values();
     let mut waiting: Vec<_> = pending
         .filter(|(pod, _)| pod.moves && !pod.is_placeholder())
         .collect();
-    waiting.sort_by_key(|(it, _)| Reverse(it.priority));
+    waiting.sort_by_key(|(pod, _)| Reverse(pod.priority));
     waiting.truncate(MAX_WAITING);
     // The pods of one workload ask for the same.
     for alike in
@@ -81,9 +81,9 @@ pub fn shortages(now: Timestamp, roster: &Roster, bounds: Pools<'_>) -> Vec<Sign
         let pod = &alike[0].0;
         // More nodes do not help a pod that is too large for an empty one.
         let suits = |node: &&Node| node.allocatable.holds(pod.requests) && admits(node, pod);
-        if let Some(pool) = pools.values_mut().find(|it| it.nodes.iter().any(suits)) {
+        if let Some(pool) = pools.values_mut().find(|pool| pool.nodes.iter().any(suits)) {
             pool.waiting
-                .extend(alike.iter().map(|(pod, said)| (pod, said.as_str())));
+                .extend(alike.iter().map(|(pod, message)| (pod, message.as_str())));
         }
     }
     let pools = pools.iter();
@@ -101,14 +101,15 @@ impl Pool<'_> {
         bounds: Pools<'_>,
     ) -> Option<Signal> {
         let mut reported = bounds.reported.iter();
-        let is_reported =
-            reported.any(|it| it.class == SignalClass::NoCapacity && it.workload == *key);
+        let is_reported = reported
+            .any(|signal| signal.class == SignalClass::NoCapacity && signal.workload == *key);
         let floor = if is_reported { ROOMY } else { NEARLY_FULL };
         let is_karpenter = key.kind == NODE_POOL.1;
         // Karpenter fills its nodes on purpose. Only its limits bound a pool.
-        let (shares, bound) = match is_karpenter {
-            true => (used_limits(key, bounds), "limit"),
-            false => (self.requested_shares(roster), "allocatable"),
+        let (shares, bound) = if is_karpenter {
+            (used_limits(key, bounds), "limit")
+        } else {
+            (self.requested_shares(roster), "allocatable")
         };
         let fullest = shares.iter().max_by_key(|(_, share)| *share).copied();
         let share = fullest.map(|(_, share)| share).unwrap_or_default();
@@ -116,20 +117,18 @@ impl Pool<'_> {
         if self.waiting.is_empty() && (share < floor || growth.is_some()) {
             return None;
         }
-        let mut told = vec![format!(
+        let mut parts = vec![format!(
             "{key} has {} in service",
             counted(self.nodes.len(), "node")
         )];
-        told.extend(
+        parts.extend(
             fullest.map(|(name, share)| format!("{name} is at {} % of its {bound}", share.0 / 10)),
         );
         let count = self.waiting.len();
-        told.extend(
-            self.waiting
-                .first()
-                .map(|(_, said)| format!("{} cannot be scheduled: {said}", counted(count, "pod"))),
-        );
-        let evidence = told.join("; ");
+        parts.extend(self.waiting.first().map(|(_, message)| {
+            format!("{} cannot be scheduled: {message}", counted(count, "pod"))
+        }));
+        let evidence = parts.join("; ");
         let mut signal = Signal {
             severity: Some(match self.waiting.is_empty() {
                 true if share < FULL_AHEAD => NEARLY_FULL,
@@ -143,7 +142,7 @@ impl Pool<'_> {
         if is_karpenter {
             let short = shares
                 .iter()
-                .filter(|(_, it)| *it >= ROOMY)
+                .filter(|(_, share)| *share >= ROOMY)
                 .map(|(name, _)| (*name).to_owned());
             facts::LIMITS.set(&mut signal, Vec::from_iter(short));
         } else {
@@ -153,7 +152,7 @@ impl Pool<'_> {
         if let Some((node, (key, pod))) = self
             .waiting
             .first()
-            .and_then(|(it, _)| room_for(roster, it))
+            .and_then(|(pod, _)| room_for(roster, pod))
         {
             signal.node = Some(node.incarnation.clone());
             signal.pods = vec![pod.incarnation(key)];
@@ -189,11 +188,11 @@ impl Pool<'_> {
 
     /// The share of each resource that running and waiting pods request. Placeholders leave their room to others.
     fn requested_shares(&self, roster: &Roster) -> Vec<(&'static str, Ratio)> {
-        let running = self.nodes.iter().map(|it| roster.needed(it));
+        let running = self.nodes.iter().map(|node| roster.needed(node));
         let requested: Resources = running
-            .chain(self.waiting.iter().map(|(it, _)| it.requests))
+            .chain(self.waiting.iter().map(|(pod, _)| pod.requests))
             .sum();
-        let allocatable: Resources = self.nodes.iter().map(|it| it.allocatable).sum();
+        let allocatable: Resources = self.nodes.iter().map(|node| node.allocatable).sum();
         let pairs = requested.named().into_iter().zip(allocatable.named());
         let known = pairs.filter(|(_, (_, has))| *has > 0);
         known
@@ -213,9 +212,9 @@ impl Pool<'_> {
 
 /// The share of each limit of a NodePool that its nodes take.
 fn used_limits(key: &ObjectKey, bounds: Pools<'_>) -> Vec<(&'static str, Ratio)> {
-    let live = bounds.karpenter.iter().find(|it| it.name() == key.name);
+    let live = bounds.karpenter.iter().find(|pool| pool.name() == key.name);
     let shares = ["cpu", "memory"].into_iter().filter_map(|name| {
-        let limit = quantity::of(&live?.0["spec"]["limits"][name]).filter(|it| *it > 0.0)?;
+        let limit = quantity::of(&live?.0["spec"]["limits"][name]).filter(|limit| *limit > 0.0)?;
         let used = quantity::of(&live?.0["status"]["resources"][name])?;
         Some((name, Ratio::from(used / limit)))
     });

@@ -22,9 +22,9 @@ const REPORT_DELAY: Seconds = Seconds(60);
 
 pub(super) type Entry<'a> = (&'a ObjectKey, &'a Pod);
 
-/// The workload that wrote most to the disk of a node, for people. The kubelet tells when it evicts a pod.
+/// The workload that wrote most to the disk of a node, for people. The kubelet reports that when it evicts a pod.
 pub(super) fn writer(roster: &Roster, node: &Node) -> Option<String> {
-    let most = evictions(roster, node, DISK).max_by_key(|it| it.used_bytes)?;
+    let most = evictions(roster, node, DISK).max_by_key(|eviction| eviction.used_bytes)?;
     let (workload, used) = (&most.workload, mebibytes(most.used_bytes));
     (most.used_bytes > 0)
         .then(|| format!("a pod of {workload} had written {used} when the kubelet evicted it"))
@@ -35,13 +35,17 @@ pub(super) fn neighbour<'a>(survey: &Survey<'a>, node: &Node) -> Option<(Entry<'
     let roster = survey.roster;
     let pods: Vec<Entry<'a>> = roster
         .pods_on(node.name())
-        .filter(|(_, it)| it.moves)
+        .filter(|(_, pod)| pod.moves)
         .collect();
     let mut noisy = pods.iter().filter_map(|&(key, pod)| {
         let workload = pod.workload(key);
-        let evicted = evictions(roster, node, MEMORY).filter(|it| it.workload == workload);
-        let measured = (survey.memory_bytes)(&workload).map(|it| it as i64);
-        let used = evicted.map(|it| it.used_bytes).chain(measured).max()?;
+        let evicted =
+            evictions(roster, node, MEMORY).filter(|eviction| eviction.workload == workload);
+        let measured = (survey.memory_bytes)(&workload).map(|bytes| bytes as i64);
+        let used = evicted
+            .map(|eviction| eviction.used_bytes)
+            .chain(measured)
+            .max()?;
         let is_noisy = used >= pod.requests.memory_bytes.saturating_mul(NOISY_TIMES)
             && used >= node.allocatable.memory_bytes / 100 * NOISY_PERCENT;
         let (used, requested) = (mebibytes(used), mebibytes(pod.requests.memory_bytes));
@@ -53,17 +57,20 @@ pub(super) fn neighbour<'a>(survey: &Survey<'a>, node: &Node) -> Option<(Entry<'
         })
     });
     let (found, evidence) = noisy.next()?;
-    let is_lowest = pods.iter().all(|(_, it)| it.priority >= found.1.priority);
-    let is_it = noisy.next().is_none() && pods.len() > 1 && is_lowest && found.1.is_expendable();
-    is_it.then_some((found, evidence))
+    let is_lowest = pods.iter().all(|(_, pod)| pod.priority >= found.1.priority);
+    let is_culprit =
+        noisy.next().is_none() && pods.len() > 1 && is_lowest && found.1.is_expendable();
+    is_culprit.then_some((found, evidence))
 }
 
 /// The pods with the lowest priority on a node, if others there have a higher one.
 pub(super) fn lowest<'a>(roster: &'a Roster, node: &Node) -> Vec<Entry<'a>> {
-    let pods = roster.pods_on(node.name()).map(|(_, it)| it);
-    let suffering = pods.filter(|it| it.moves && !it.is_critical());
-    let highest = suffering.map(|it| it.priority).max();
-    let pods = highest.into_iter().flat_map(|it| below(roster, node, it));
+    let pods = roster.pods_on(node.name()).map(|(_, pod)| pod);
+    let suffering = pods.filter(|pod| pod.moves && !pod.is_critical());
+    let highest = suffering.map(|pod| pod.priority).max();
+    let pods = highest
+        .into_iter()
+        .flat_map(|priority| below(roster, node, priority));
     pods.take(MAX_EVICTED).collect()
 }
 
@@ -77,11 +84,11 @@ pub(super) fn room_for<'a>(roster: &'a Roster, waiting: &Pod) -> Option<(&'a Nod
         return None;
     }
     let nodes = roster.nodes.values();
-    let nodes =
-        nodes.filter(|it| it.is_in_service() && !it.is_control_plane && admits(it, waiting));
+    let nodes = nodes
+        .filter(|node| node.is_in_service() && !node.is_control_plane && admits(node, waiting));
     nodes.take(MAX_TRIED).find_map(|node| {
         let free = roster.free(node);
-        // Something else than room keeps it from this node.
+        // Something other than room keeps it from this node.
         if free.holds(waiting.requests) {
             return None;
         }
@@ -97,9 +104,9 @@ pub(super) fn room_for<'a>(roster: &'a Roster, waiting: &Pod) -> Option<(&'a Nod
 fn below<'a>(roster: &'a Roster, node: &Node, priority: i64) -> Vec<Entry<'a>> {
     let pods = roster.pods_on(node.name());
     let mut pods: Vec<_> = pods
-        .filter(|(_, it)| it.is_expendable() && it.priority < priority)
+        .filter(|(_, pod)| pod.is_expendable() && pod.priority < priority)
         .collect();
-    pods.sort_by_key(|(_, it)| (it.priority, Reverse(it.requests)));
+    pods.sort_by_key(|(_, pod)| (pod.priority, Reverse(pod.requests)));
     pods
 }
 
@@ -109,9 +116,10 @@ fn evictions<'a>(
     node: &Node,
     resource: &'static str,
 ) -> impl Iterator<Item = &'a Eviction> + use<'a> {
-    let pressure = node.pressures.iter().find(|(it, _)| *it == resource);
-    let since = pressure.map(|(_, it)| it.since);
-    roster.evictions_on(node.name()).filter(move |it| {
-        it.resource == resource && since.is_some_and(|since| it.at.plus(REPORT_DELAY) >= since)
+    let pressure = node.pressures.iter().find(|(name, _)| *name == resource);
+    let since = pressure.map(|(_, condition)| condition.since);
+    roster.evictions_on(node.name()).filter(move |eviction| {
+        eviction.resource == resource
+            && since.is_some_and(|since| eviction.at.plus(REPORT_DELAY) >= since)
     })
 }

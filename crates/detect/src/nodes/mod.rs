@@ -22,7 +22,7 @@ mod trouble;
 
 pub use autoscaler::Autoscaler;
 pub use capacity::{Pools, shortages};
-pub(crate) use node::{Holder, Sickness};
+pub(crate) use node::{Holder, NodeProblem};
 pub use pod::Pod;
 pub use roster::{Depth, News, Outage, Roster};
 pub use trouble::{Survey, troubles};

@@ -42,7 +42,7 @@ pub(crate) struct Node {
     pub(super) taints: Vec<Taint>,
     pub(super) is_control_plane: bool,
     /// Whether regraft has cordoned it.
-    pub(super) is_ours: bool,
+    pub(super) is_cordoned_by_regraft: bool,
     /// Whether it has `karpenter.sh/do-not-disrupt`.
     pub(super) is_protected: bool,
     pub(super) holder: Option<Holder>,
@@ -51,12 +51,12 @@ pub(crate) struct Node {
     pub(super) is_joining: bool,
     /// Disk comes first.
     pub(super) pressures: Vec<(&'static str, Condition)>,
-    pub(super) sickness: Option<Sickness>,
+    pub(super) problem: Option<NodeProblem>,
 }
 
 /// The worst thing that a node reports of itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sickness {
+pub(crate) enum NodeProblem {
     NotReady,
     /// The type of a pressure's condition, or `NetworkUnavailable`.
     Pressure(&'static str),
@@ -66,7 +66,7 @@ pub(crate) enum Sickness {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Condition {
     pub(super) since: Timestamp,
-    /// The words of the kubelet or the node controller.
+    /// The message of the kubelet or the node controller.
     pub(super) message: String,
 }
 
@@ -77,7 +77,7 @@ pub(super) struct Taint {
     pub(super) effect: String,
 }
 
-/// Somebody else who is at work on a node.
+/// Another actor that works on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Holder {
     /// Kured has marked it for a reboot.
@@ -106,7 +106,7 @@ impl Holder {
 
     fn of(node: &Object) -> Option<Self> {
         let taints = node.list("/spec/taints");
-        let has_taint = |key: &str| taints.iter().any(|it| it["key"] == key);
+        let has_taint = |key: &str| taints.iter().any(|taint| taint["key"] == key);
         let is_deleted = !node.text("/metadata/deletionTimestamp").is_empty();
         let is_cordoned = is_unschedulable(node) && cordoned_for(node).next().is_none();
         let reboots = node
@@ -133,7 +133,10 @@ impl Holder {
                 Self::AutoscalerPlans,
             ),
         ];
-        holders.into_iter().find(|it| it.0).map(|it| it.1)
+        holders
+            .into_iter()
+            .find(|entry| entry.0)
+            .map(|entry| entry.1)
     }
 }
 
@@ -142,20 +145,21 @@ impl Node {
         let ready = condition(node, "Ready").unwrap_or(&Value::Null);
         let not_ready = (ready["status"] != "True").then(|| Condition::of(ready));
         let created = time(&node.0["metadata"]["creationTimestamp"]);
-        let is_joining = not_ready.as_ref().is_some_and(|it| {
-            ready.is_null() || created.is_some_and(|at| it.since <= at.plus(REGISTRATION))
+        let is_joining = not_ready.as_ref().is_some_and(|condition| {
+            ready.is_null() || created.is_some_and(|at| condition.since <= at.plus(REGISTRATION))
         });
-        let holding = |kind| condition(node, kind).filter(|it| it["status"] == "True");
+        let holding =
+            |kind| condition(node, kind).filter(|condition| condition["status"] == "True");
         let pressures = PRESSURES
             .into_iter()
             .filter_map(|(kind, word)| Some((word, Condition::of(holding(kind)?))));
         let kinds = PRESSURES.into_iter().map(|(kind, _)| kind);
-        let sickness = match not_ready {
-            Some(_) => Some(Sickness::NotReady),
+        let problem = match not_ready {
+            Some(_) => Some(NodeProblem::NotReady),
             None => kinds
                 .chain(["NetworkUnavailable"])
-                .find(|it| holding(it).is_some())
-                .map(Sickness::Pressure),
+                .find(|kind| holding(kind).is_some())
+                .map(NodeProblem::Pressure),
         };
         let labels = node.0["metadata"]["labels"].as_object();
         let labels = labels.into_iter().flatten();
@@ -181,13 +185,13 @@ impl Node {
             is_control_plane: ["control-plane", "master", "etcd"]
                 .into_iter()
                 .any(has_role),
-            is_ours: cordoned_for(node).next().is_some(),
+            is_cordoned_by_regraft: cordoned_for(node).next().is_some(),
             is_protected: node.annotation("karpenter.sh/do-not-disrupt") == Some("true"),
             holder: Holder::of(node),
             not_ready,
             is_joining,
             pressures: pressures.collect(),
-            sickness,
+            problem,
         }
     }
 
@@ -201,16 +205,20 @@ impl Node {
 
     pub(super) fn label(&self, name: &str) -> Option<&str> {
         let mut lines = self.labels.lines();
-        lines.find_map(|it| it.strip_prefix(name)?.strip_prefix('='))
+        lines.find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
     }
 
     /// Since when it fails. A node that joins, or that somebody takes out of service, does not fail.
     pub(super) fn fails_since(&self) -> Option<Timestamp> {
         let is_planned = self
             .holder
-            .is_some_and(|it| it.drains() || it == Holder::Cordon);
-        let pressures = self.pressures.iter().map(|(_, it)| it);
-        let since = self.not_ready.iter().chain(pressures).map(|it| it.since);
+            .is_some_and(|holder| holder.drains() || holder == Holder::Cordon);
+        let pressures = self.pressures.iter().map(|(_, condition)| condition);
+        let since = self
+            .not_ready
+            .iter()
+            .chain(pressures)
+            .map(|condition| condition.since);
         since.min().filter(|_| !self.is_joining && !is_planned)
     }
 
@@ -221,26 +229,27 @@ impl Node {
 
     /// Whether it is healthy and takes new pods. A candidate for scale-down does: it stays once pods need it.
     pub(super) fn is_in_service(&self) -> bool {
-        self.sickness.is_none()
-            && !self.is_ours
+        self.problem.is_none()
+            && !self.is_cordoned_by_regraft
             && matches!(self.holder, None | Some(Holder::AutoscalerPlans))
     }
 }
 
 impl Condition {
     fn of(condition: &Value) -> Self {
-        let said = [&condition["message"], &condition["reason"]].map(text);
-        let said = said.into_iter().find(|it| !it.is_empty());
+        let texts = [&condition["message"], &condition["reason"]].map(text);
+        let message = texts.into_iter().find(|message| !message.is_empty());
         Self {
             since: time(&condition["lastTransitionTime"]).unwrap_or_default(),
-            message: quote(said.unwrap_or("no kubelet reports on it")),
+            message: quote(message.unwrap_or("no kubelet reports on it")),
         }
     }
 }
 
 impl Taint {
     fn of(taint: &Value) -> Option<Self> {
-        let [key, value, effect] = ["key", "value", "effect"].map(|it| text(&taint[it]).to_owned());
+        let [key, value, effect] =
+            ["key", "value", "effect"].map(|field| text(&taint[field]).to_owned());
         let counts = effect != "PreferNoSchedule" && !key.starts_with("node.kubernetes.io/");
         counts.then_some(Self { key, value, effect })
     }
@@ -261,7 +270,7 @@ fn pool_of(node: &Object) -> ObjectKey {
             ..key(MACHINE_DEPLOYMENT.0, MACHINE_DEPLOYMENT.1, name)
         };
     }
-    let name = GROUP_LABELS.into_iter().find_map(|it| node.label(it));
+    let name = GROUP_LABELS.into_iter().find_map(|label| node.label(label));
     key("", NODE_GROUP.0, name.unwrap_or(NODE_GROUP.1))
 }
 
@@ -278,7 +287,7 @@ pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Somebody else's words, fit to be replicated.
-pub(super) fn quote(said: &str) -> String {
-    truncate(&one_line(&redact(said)), MAX_QUOTE_BYTES)
+/// A foreign message, redacted and bounded for replication.
+pub(super) fn quote(message: &str) -> String {
+    truncate(&one_line(&redact(message)), MAX_QUOTE_BYTES)
 }

@@ -24,7 +24,7 @@ pub struct Pod {
     pub(super) requests: Resources,
     /// Its selector, affinities and tolerations; none for most pods.
     pub(super) placement: Option<Box<Value>>,
-    /// Whether a drain would move it: it does not belong to its node, and is not on its way out.
+    /// Whether a drain would move it: it does not belong to its node, and is not terminating.
     pub(super) moves: bool,
     /// Why regraft never evicts it.
     pub(super) protection: Option<&'static str>,
@@ -50,14 +50,15 @@ impl Pod {
     pub(super) fn of(pod: &Object) -> Self {
         let spec = &pod.0["spec"];
         let volumes = pod.list("/spec/volumes");
-        let has_volume = |kind: &str| volumes.iter().any(|it| it.get(kind).is_some());
+        let has_volume = |kind: &str| volumes.iter().any(|volume| volume.get(kind).is_some());
         let has_claims = has_volume("persistentVolumeClaim");
         let workload = workload_of(pod);
         let is_placed = ["nodeSelector", "affinity", "tolerations"]
             .iter()
-            .any(|it| !spec[it].is_null());
+            .any(|field| !spec[field].is_null());
         let placement = || json!({"selector": spec["nodeSelector"], "affinity": spec["affinity"], "tolerations": spec["tolerations"]});
-        let mut waiting = ContainerStatus::of(pod).filter_map(|it| it.waiting_reason());
+        let mut waiting =
+            ContainerStatus::of(pod).filter_map(|container| container.waiting_reason());
         Self {
             uid: pod.uid().into(),
             priority: pod.number("/spec/priority").unwrap_or_default(),
@@ -70,7 +71,10 @@ impl Pod {
             is_stateless: workload.workload_kind().pods == Pods::Interchangeable
                 && !has_claims
                 && !has_volume("hostPath"),
-            state: (is_ready(pod), waiting.any(|it| it != "ContainerCreating")),
+            state: (
+                is_ready(pod),
+                waiting.any(|reason| reason != "ContainerCreating"),
+            ),
             owner: (workload.kind.into(), workload.name.into()),
         }
     }
@@ -104,7 +108,7 @@ impl Pod {
 }
 
 impl Eviction {
-    /// From the kubelet's words: `The node was low on resource: memory. ... Container web was using 2Gi, request is 0, ...`.
+    /// From the kubelet's message: `The node was low on resource: memory. ... Container web was using 2Gi, request is 0, ...`.
     pub(super) fn of(pod: &Object) -> Option<Self> {
         let message = pod.text("/status/message");
         let (_, short) = message.split_once("low on resource: ")?;
@@ -114,12 +118,12 @@ impl Eviction {
             _ => return None,
         };
         let amounts = message.split("was using ").skip(1);
-        let amounts = amounts.filter_map(|it| quantity::parse(it.split([',', ' ']).next()?));
+        let amounts = amounts.filter_map(|rest| quantity::parse(rest.split([',', ' ']).next()?));
         let conditions = pod.list("/status/conditions").iter();
         Some(Self {
             workload: workload_of(pod),
             at: conditions
-                .filter_map(|it| time(&it["lastTransitionTime"]))
+                .filter_map(|condition| time(&condition["lastTransitionTime"]))
                 .max()?,
             resource,
             used_bytes: amounts.sum::<f64>() as i64,
@@ -127,13 +131,14 @@ impl Eviction {
     }
 }
 
-/// The scheduler's words, if a pod waits because the nodes are full. A pod for which it preempts others needs no help.
+/// The scheduler's message, if a pod waits because the nodes are full. A pod for which it preempts others needs no help.
 pub(super) fn lack_of_room(pod: &Object) -> Option<String> {
-    let scheduled = condition(pod, "PodScheduled").filter(|it| it["status"] == "False")?;
-    let said = text(&scheduled["message"]);
+    let scheduled =
+        condition(pod, "PodScheduled").filter(|scheduled| scheduled["status"] == "False")?;
+    let message = text(&scheduled["message"]);
     let is_full = ["Insufficient cpu", "Insufficient memory", "Too many pods"];
-    let is_full = is_full.iter().any(|it| said.contains(it));
-    (is_full && pod.text("/status/nominatedNodeName").is_empty()).then(|| quote(said))
+    let is_full = is_full.iter().any(|phrase| message.contains(phrase));
+    (is_full && pod.text("/status/nominatedNodeName").is_empty()).then(|| quote(message))
 }
 
 /// Whether a pod claims a device by dynamic resource allocation, or requests a resource that regraft does not count.
@@ -178,7 +183,7 @@ fn workload_of(pod: &Object) -> ObjectKey {
     let hash = pod
         .label("pod-template-hash")
         .filter(|_| pod.replica_set().is_some());
-    match hash.and_then(|it| name.strip_suffix(it)?.strip_suffix('-')) {
+    match hash.and_then(|hash| name.strip_suffix(hash)?.strip_suffix('-')) {
         Some(name) => DEPLOYMENT.key(pod.namespace(), name),
         None => workload(kind, pod.namespace(), name),
     }

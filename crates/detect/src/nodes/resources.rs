@@ -17,7 +17,7 @@ impl Resources {
     /// From a map such as `requests` or `allocatable`.
     pub(super) fn of(map: &Value) -> Self {
         let amount = |name: &str, times: f64| {
-            quantity::of(&map[name]).map_or(0, |it| (it * times).round() as i64)
+            quantity::of(&map[name]).map_or(0, |value| (value * times).round() as i64)
         };
         Self {
             memory_bytes: amount("memory", 1.0),

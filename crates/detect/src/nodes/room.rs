@@ -25,8 +25,8 @@ struct Place<'a> {
 /// The nodes in service with their free resources, the most memory first. `bad` names nodes that must get no pods.
 pub(super) fn roomiest<'a>(roster: &'a Roster, bad: &[&str]) -> Vec<(&'a Node, Resources)> {
     let nodes = roster.nodes.values();
-    let nodes = nodes.filter(|it| it.is_in_service() && !bad.contains(&it.name()));
-    let mut nodes: Vec<_> = nodes.map(|it| (it, roster.free(it))).collect();
+    let nodes = nodes.filter(|node| node.is_in_service() && !bad.contains(&node.name()));
+    let mut nodes: Vec<_> = nodes.map(|node| (node, roster.free(node))).collect();
     nodes.sort_by_key(|(_, free)| Reverse(*free));
     nodes
 }
@@ -38,8 +38,8 @@ pub(super) fn no_room<'a>(
     roomiest: &[(&Node, Resources)],
     pods: impl Iterator<Item = (&'a ObjectKey, &'a Pod)>,
 ) -> Option<String> {
-    let alike = roomiest.iter().filter(|(it, _)| it.pool == from.pool);
-    let others = roomiest.iter().filter(|(it, _)| it.pool != from.pool);
+    let alike = roomiest.iter().filter(|(node, _)| node.pool == from.pool);
+    let others = roomiest.iter().filter(|(node, _)| node.pool != from.pool);
     let place = |&(node, free)| Place {
         node,
         free,
@@ -56,7 +56,7 @@ pub(super) fn no_room<'a>(
                 "regraft cannot tell whether {workload} fits on another node: it asks for a device or for other pods beside it"
             ));
         }
-        let takes = |it: &&mut Place<'_>| it.takes(roster, from, pod, &workload);
+        let takes = |place: &&mut Place<'_>| place.takes(roster, from, pod, &workload);
         let Some(place) = places.iter_mut().find(takes) else {
             return Some(format!("no other node has room for a pod of {workload}"));
         };
@@ -70,7 +70,8 @@ impl Place<'_> {
     fn takes(&self, roster: &Roster, from: &Node, pod: &Pod, workload: &ObjectKey) -> bool {
         let has_sibling = || {
             let mut there = roster.pods_on(self.node.name());
-            self.taken.contains(workload) || there.any(|(key, it)| it.workload(key) == *workload)
+            self.taken.contains(workload)
+                || there.any(|(key, other)| other.workload(key) == *workload)
         };
         // The pod's own zone or rack is free of its siblings, once it has left.
         let keeps_apart = |term: &Value| match text(&term["topologyKey"]) {
@@ -90,11 +91,13 @@ pub(super) fn admits(node: &Node, pod: &Pod) -> bool {
         return node.taints.is_empty();
     };
     let mut selector = placement["selector"].as_object().into_iter().flatten();
-    let is_tolerated = |taint| items(&placement["tolerations"]).any(|it| tolerates(it, taint));
+    let is_tolerated =
+        |taint| items(&placement["tolerations"]).any(|toleration| tolerates(toleration, taint));
     let terms = &required(pod, "nodeAffinity")["nodeSelectorTerms"];
     let holds = |term: &Value| {
-        items(&term["matchExpressions"]).all(|it| matches(it, node.label(text(&it["key"]))))
-            && items(&term["matchFields"]).all(|it| matches(it, Some(node.name())))
+        items(&term["matchExpressions"])
+            .all(|expression| matches(expression, node.label(text(&expression["key"]))))
+            && items(&term["matchFields"]).all(|expression| matches(expression, Some(node.name())))
     };
     selector.all(|(name, value)| node.label(name) == value.as_str())
         && node.taints.iter().all(is_tolerated)
@@ -114,8 +117,9 @@ fn tolerates(toleration: &Value, taint: &Taint) -> bool {
 }
 
 fn matches(expression: &Value, label: Option<&str>) -> bool {
-    let is_listed = label.is_some_and(|label| items(&expression["values"]).any(|it| it == label));
-    let number = |it: &str| it.parse::<i64>().ok();
+    let is_listed =
+        label.is_some_and(|label| items(&expression["values"]).any(|value| value == label));
+    let number = |value: &str| value.parse::<i64>().ok();
     let numbers = label
         .and_then(number)
         .zip(number(text(&expression["values"][0])));

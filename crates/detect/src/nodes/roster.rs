@@ -1,6 +1,6 @@
 //! The nodes of one cluster and the pods on them, kept up to date one object at a time.
 
-use super::node::{Holder, Node, Sickness};
+use super::node::{Holder, Node, NodeProblem};
 use super::pod::{Eviction, Pod, lack_of_room};
 use super::resources::Resources;
 use regraft_model::{Object, ObjectKey, Timestamp};
@@ -19,9 +19,9 @@ pub struct Roster {
     /// Nodes without a zone have the empty name.
     zones: BTreeMap<String, Zone>,
     /// The nodes that are not in service.
-    irregular: BTreeSet<String>,
+    out_of_service: BTreeSet<String>,
     loads: BTreeMap<String, Load>,
-    /// The pods that find no room, with the scheduler's words.
+    /// The pods that find no room, with the scheduler's message.
     pub(super) pending: BTreeMap<ObjectKey, (Pod, String)>,
 }
 
@@ -84,25 +84,26 @@ impl Roster {
         self.depth
     }
 
-    /// Forgets all pods. At [`Depth::Pods`] the caller has to tell each one again.
+    /// Forgets all pods. At [`Depth::Pods`] the caller has to report each one again.
     pub fn set_depth(&mut self, depth: Depth) {
         self.depth = depth;
         self.loads.clear();
         self.pending.clear();
     }
 
-    /// Takes in the change of an object. Either side is absent if the object came or went.
+    /// Records the change of an object. One side is absent if the object was created or deleted.
     pub fn tell(&mut self, before: Option<&Object>, now: Option<&Object>) -> News {
-        let Some(object) = now.or(before).filter(|it| it.group().is_empty()) else {
+        let Some(object) = now.or(before).filter(|object| object.group().is_empty()) else {
             return News::Nothing;
         };
         match (object.kind(), self.depth) {
-            ("Node", _) => self.tell_node(object.name(), now.map(Node::of)),
+            ("Node", _) => self.update_node(object.name(), now.map(Node::of)),
             ("Pod", Depth::Pods) => {
-                let before = before.and_then(|it| self.remove_pod(it));
-                match before == now.and_then(|it| self.add_pod(it)) {
-                    true => News::Nothing,
-                    false => News::Pod,
+                let before = before.and_then(|pod| self.remove_pod(pod));
+                if before == now.and_then(|pod| self.add_pod(pod)) {
+                    News::Nothing
+                } else {
+                    News::Pod
                 }
             }
             _ => News::Nothing,
@@ -116,22 +117,24 @@ impl Roster {
 
     /// The pods on a node that have not finished.
     pub fn pods_on(&self, node: &str) -> impl Iterator<Item = (&ObjectKey, &Pod)> + use<'_> {
-        self.loads.get(node).into_iter().flat_map(|it| &it.pods)
+        self.loads.get(node).into_iter().flat_map(|load| &load.pods)
     }
 
     /// The outage among the nodes that turned not ready at `since` or later. Pressure does not count here: a release may
     /// cause it, and then needs its rollback.
     #[must_use]
     pub fn outage(&self, since: Timestamp) -> Option<Outage> {
-        self.outage_by(|_, zone| zone.down.len() - zone.down.partition_point(|it| *it < since))
+        self.outage_by(|_, zone| zone.down.len() - zone.down.partition_point(|at| *at < since))
     }
 
     /// The outage among the nodes that are not ready, have pressure, or are `bad`. No node leaves service during one.
     pub(super) fn outage_with(&self, bad: &[&str]) -> Option<Outage> {
-        let failing = self.irregular().filter(|it| it.fails_since().is_some());
-        let bad = bad.iter().filter_map(|it| self.nodes.get(*it));
+        let failing = self
+            .out_of_service()
+            .filter(|node| node.fails_since().is_some());
+        let bad = bad.iter().filter_map(|name| self.nodes.get(*name));
         let mut zones: BTreeMap<&str, usize> = BTreeMap::new();
-        for node in failing.chain(bad.filter(|it| it.fails_since().is_none())) {
+        for node in failing.chain(bad.filter(|node| node.fails_since().is_none())) {
             *zones.entry(&node.zone).or_default() += 1;
         }
         self.outage_by(|name, _| zones.get(name).copied().unwrap_or_default())
@@ -164,40 +167,42 @@ impl Roster {
         zone.is_lost_with(zone.down.len()).then_some(name.as_str())
     }
 
-    pub(crate) fn sickness(&self, node: &str) -> Option<Sickness> {
-        self.nodes.get(node)?.sickness
+    pub(crate) fn problem(&self, node: &str) -> Option<NodeProblem> {
+        self.nodes.get(node)?.problem
     }
 
     /// The first node by name that takes no new pods because of its state.
-    pub(crate) fn sick_node(&self) -> Option<&str> {
-        let mut nodes = self.irregular();
-        nodes.find(|it| it.sickness.is_some()).map(Node::name)
+    pub(crate) fn unhealthy_node(&self) -> Option<&str> {
+        let mut nodes = self.out_of_service();
+        nodes.find(|node| node.problem.is_some()).map(Node::name)
     }
 
     /// When a node turned not ready or, if it is ready, when its oldest pressure began.
     #[must_use]
     pub fn troubled_since(&self, node: &str) -> Option<Timestamp> {
         let node = self.nodes.get(node)?;
-        let pressures = node.pressures.iter().map(|(_, it)| it.since);
+        let pressures = node.pressures.iter().map(|(_, condition)| condition.since);
         node.not_ready
             .as_ref()
-            .map(|it| it.since)
+            .map(|condition| condition.since)
             .or(pressures.min())
     }
 
-    /// Who else is at work on a node.
+    /// The other actor that works on a node.
     pub(crate) fn holder_of(&self, node: &str) -> Option<Holder> {
         self.nodes.get(node)?.holder
     }
 
     /// The nodes that are not in service.
-    pub(super) fn irregular(&self) -> impl Iterator<Item = &Node> {
-        self.irregular.iter().filter_map(|it| self.nodes.get(it))
+    pub(super) fn out_of_service(&self) -> impl Iterator<Item = &Node> {
+        self.out_of_service
+            .iter()
+            .filter_map(|name| self.nodes.get(name))
     }
 
     fn requested(&self, node: &Node) -> Resources {
         let load = self.loads.get(node.name());
-        load.map(|it| it.requested).unwrap_or_default()
+        load.map(|load| load.requested).unwrap_or_default()
     }
 
     /// The requests on a node without those of placeholders.
@@ -213,22 +218,25 @@ impl Roster {
 
     pub(super) fn evictions_on(&self, node: &str) -> impl Iterator<Item = &Eviction> + use<'_> {
         let load = self.loads.get(node).into_iter();
-        load.flat_map(|it| it.evictions.values())
+        load.flat_map(|load| load.evictions.values())
     }
 
-    fn tell_node(&mut self, name: &str, now: Option<Node>) -> News {
+    fn update_node(&mut self, name: &str, now: Option<Node>) -> News {
         let before = self.nodes.get(name);
         if before == now.as_ref() {
             return News::Nothing;
         }
         let is_out = |roster: &Self| roster.outage(Timestamp::default()).is_some();
         let was_out = is_out(self);
-        self.irregular.remove(name);
+        self.out_of_service.remove(name);
         if let Some(before) = self.nodes.remove(name)
             && let Some(zone) = self.zones.get_mut(&before.zone)
         {
             zone.nodes -= 1;
-            if let Some(Ok(at)) = before.down_since().map(|it| zone.down.binary_search(&it)) {
+            if let Some(Ok(at)) = before
+                .down_since()
+                .map(|since| zone.down.binary_search(&since))
+            {
                 zone.down.remove(at);
             }
             if zone.nodes == 0 {
@@ -239,17 +247,18 @@ impl Roster {
             let zone = self.zones.entry(node.zone.clone()).or_default();
             zone.nodes += 1;
             if let Some(since) = node.down_since() {
-                let at = zone.down.partition_point(|it| *it < since);
+                let at = zone.down.partition_point(|at| *at < since);
                 zone.down.insert(at, since);
             }
             if !node.is_in_service() {
-                self.irregular.insert(name.to_owned());
+                self.out_of_service.insert(name.to_owned());
             }
             self.nodes.insert(name.to_owned(), node);
         }
-        match was_out == is_out(self) {
-            true => News::Node,
-            false => News::Outage,
+        if was_out == is_out(self) {
+            News::Node
+        } else {
+            News::Outage
         }
     }
 
@@ -285,14 +294,14 @@ impl Roster {
         };
         load.evictions.remove(&key);
         let pod = load.pods.remove(&key);
-        load.requested = load.requested - pod.as_ref().map(|it| it.requests).unwrap_or_default();
+        load.requested = load.requested - pod.as_ref().map(|pod| pod.requests).unwrap_or_default();
         if let Some(placeholder) = pod.as_ref().filter(|pod| pod.is_placeholder()) {
             load.reserved = load.reserved - placeholder.requests;
         }
         if load.pods.is_empty() && load.evictions.is_empty() {
             self.loads.remove(node);
         }
-        pod.map(|it| it.state)
+        pod.map(|pod| pod.state)
     }
 }
 

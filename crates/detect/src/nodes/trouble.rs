@@ -23,7 +23,7 @@ pub struct Survey<'a> {
     pub bad: Vec<(String, Vec<String>)>,
     /// The nodes for which Kured holds its lock.
     pub rebooting: Vec<String>,
-    /// The memory of a workload's largest pod, if metrics tell it.
+    /// The memory of a workload's largest pod, if metrics show it.
     pub memory_bytes: &'a dyn Fn(&ObjectKey) -> Option<f64>,
 }
 
@@ -32,25 +32,33 @@ pub struct Survey<'a> {
 pub fn troubles(survey: &Survey<'_>) -> Vec<Signal> {
     let roster = survey.roster;
     let bad: Vec<&str> = survey.bad.iter().map(|(name, _)| name.as_str()).collect();
-    let judge = Judge {
+    let assessor = NodeAssessor {
         survey,
         outage: roster.outage_with(&bad),
         bad,
         roomiest: OnceCell::new(),
     };
     // A cordon would keep a slow starter out of service after it has become ready.
-    let mut nodes: Vec<&Node> = roster.irregular().filter(|it| !it.is_joining).collect();
-    // Nodes in other hands must not crowd out the one that has failed longest.
-    nodes.sort_by_key(|it| (it.is_ours || it.holder.is_some(), it.fails_since()));
-    let down = nodes.iter().filter_map(|it| judge.not_ready(it));
-    let pressed = nodes.iter().filter_map(|it| judge.pressure(it));
+    let mut nodes: Vec<&Node> = roster
+        .out_of_service()
+        .filter(|node| !node.is_joining)
+        .collect();
+    // Nodes that are already being handled must not crowd out the one that has failed longest.
+    nodes.sort_by_key(|node| {
+        (
+            node.is_cordoned_by_regraft || node.holder.is_some(),
+            node.fails_since(),
+        )
+    });
+    let down = nodes.iter().filter_map(|node| assessor.not_ready(node));
+    let pressed = nodes.iter().filter_map(|node| assessor.pressure(node));
     let bad = survey.bad.iter();
-    let bad = bad.filter_map(|(name, victims)| judge.bad_node(roster.nodes.get(name)?, victims));
+    let bad = bad.filter_map(|(name, victims)| assessor.bad_node(roster.nodes.get(name)?, victims));
     let all = down.take(MAX_EACH).chain(pressed.take(MAX_EACH));
     all.chain(bad.take(MAX_EACH)).collect()
 }
 
-struct Judge<'a> {
+struct NodeAssessor<'a> {
     survey: &'a Survey<'a>,
     bad: Vec<&'a str>,
     outage: Option<Outage>,
@@ -58,10 +66,10 @@ struct Judge<'a> {
     roomiest: OnceCell<Vec<(&'a Node, Resources)>>,
 }
 
-impl Judge<'_> {
+impl NodeAssessor<'_> {
     fn not_ready(&self, node: &Node) -> Option<Signal> {
-        let said = &node.not_ready.as_ref()?.message;
-        let evidence = format!("node {} is not ready: {said}", node.name());
+        let message = &node.not_ready.as_ref()?.message;
+        let evidence = format!("node {} is not ready: {message}", node.name());
         let mut signal = self.signal(node, SignalClass::NodeNotReady, evidence);
         let why = "Kubernetes moves the pods of a node that is down by itself";
         facts::CORDON_ONLY.set(&mut signal, why.to_owned());
@@ -74,9 +82,9 @@ impl Judge<'_> {
             .first()
             .filter(|_| node.not_ready.is_none())?;
         let roster = self.survey.roster;
-        let short: Vec<&str> = node.pressures.iter().map(|(it, _)| *it).collect();
-        let (name, short, said) = (node.name(), short.join(" and "), &condition.message);
-        let mut evidence = format!("node {name} is short of {short}: {said}");
+        let short: Vec<&str> = node.pressures.iter().map(|(name, _)| *name).collect();
+        let (name, short, message) = (node.name(), short.join(" and "), &condition.message);
+        let mut evidence = format!("node {name} is short of {short}: {message}");
         if let Some(writer) = eviction::writer(roster, node) {
             evidence = format!("{evidence}; {writer}");
         }
@@ -128,7 +136,7 @@ impl Judge<'_> {
         let mut signal = Signal {
             node: Some(node.incarnation.clone()),
             // A node that regraft has already cordoned comes last.
-            severity: (!node.is_ours).then_some(Ratio::ONE),
+            severity: (!node.is_cordoned_by_regraft).then_some(Ratio::ONE),
             clues: vec![Clue::of(Cause::Node, node.name(), 90, &evidence)],
             ..Signal::new(&node.key(), class, self.survey.now, evidence)
         };
@@ -158,7 +166,7 @@ impl Judge<'_> {
                 && other.pool == node.pool
                 && other.is_in_service()
                 && !self.bad.contains(&other.name())
-                && other.taints.iter().all(|it| node.taints.contains(it))
+                && other.taints.iter().all(|taint| node.taints.contains(taint))
         };
         let mut others = self.survey.roster.nodes.values();
         (!others.any(stands_in)).then_some("no other healthy node of its pool takes pods")
@@ -167,17 +175,19 @@ impl Judge<'_> {
     /// Another node that regraft has cordoned, or that somebody drains.
     fn busy(&self, node: &Node) -> Option<String> {
         let roster = self.survey.roster;
-        let mut others = roster.irregular().filter(|it| it.name() != node.name());
-        let taken = others.find_map(|it| match (it.is_ours, it.holder) {
-            (true, _) => Some(format!("regraft has cordoned node {}", it.name())),
+        let mut others = roster
+            .out_of_service()
+            .filter(|other| other.name() != node.name());
+        let taken = others.find_map(|other| match (other.is_cordoned_by_regraft, other.holder) {
+            (true, _) => Some(format!("regraft has cordoned node {}", other.name())),
             (_, Some(holder)) if holder.drains() => {
-                Some(format!("node {} is being drained", it.name()))
+                Some(format!("node {} is being drained", other.name()))
             }
             _ => None,
         });
         let mut locked = self.survey.rebooting.iter();
-        let locked = locked.find(|it| *it != node.name() && roster.nodes.contains_key(*it));
-        taken.or(locked.map(|it| format!("Kured reboots node {it}")))
+        let locked = locked.find(|name| *name != node.name() && roster.nodes.contains_key(*name));
+        taken.or(locked.map(|name| format!("Kured reboots node {name}")))
     }
 
     /// Says why the node cannot be drained, and which namespaces a drain would touch.
@@ -186,7 +196,7 @@ impl Judge<'_> {
             .survey
             .roster
             .pods_on(node.name())
-            .filter(|(_, it)| it.moves);
+            .filter(|(_, pod)| pod.moves);
         let mut namespaces: Vec<String> = moving.map(|(key, _)| key.namespace.clone()).collect();
         namespaces.dedup();
         facts::NAMESPACES.set(signal, namespaces);
@@ -198,7 +208,7 @@ impl Judge<'_> {
             return Some("the node has `karpenter.sh/do-not-disrupt`".to_owned());
         }
         let roster = self.survey.roster;
-        let moving = || roster.pods_on(node.name()).filter(|(_, it)| it.moves);
+        let moving = || roster.pods_on(node.name()).filter(|(_, pod)| pod.moves);
         let protected = moving().find_map(|(key, pod)| Some((key, pod.protection?)));
         match protected {
             Some((key, why)) => Some(format!("regraft does not evict {key}: {why}")),

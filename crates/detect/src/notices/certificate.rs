@@ -20,15 +20,16 @@ pub fn certificate_expiry(object: &Object, now: Timestamp) -> Option<Signal> {
             let renewal = time(&object.0["status"]["renewalTime"]);
             (
                 end,
-                renewal.map(|it| Timestamp(it.0 + end.millis_since(it) / RENEWAL_PARTS)),
+                renewal.map(|at| Timestamp(at.0 + end.millis_since(at) / RENEWAL_PARTS)),
             )
         }
         _ => return None,
     };
     let warning = Timestamp(end.0.saturating_sub(WARNING.as_millis()));
-    let (since, verb) = match now >= end {
-        true => (end, "expired"),
-        false => (overdue.map_or(warning, |it| it.max(warning)), "expires"),
+    let (since, verb) = if now >= end {
+        (end, "expired")
+    } else {
+        (overdue.map_or(warning, |at| at.max(warning)), "expires")
     };
     if now < since || now >= end.plus(WARNING) {
         return None;

@@ -1,6 +1,6 @@
 //! Trouble that no action can answer: regraft names the cause and pages a person.
 //!
-//! Each function reports what it sees now. Its `since` is the last change of the objects in trouble, or now if they do not tell.
+//! Each function reports what it sees now. Its `since` is the last change of the objects in trouble, or now if they have no time.
 //! The engine holds a notice for `confirmFor` before it counts.
 
 mod certificate;
@@ -11,7 +11,7 @@ pub use certificate::certificate_expiry;
 pub use objects::{evicted, metrics_missing, stuck_terminating};
 pub use shortage::{lost_endpoints, shortage, unavailable};
 
-use crate::clues::{quoted, tidy};
+use crate::clues::{normalize, quoted};
 use regraft_model::{Clue, ObjectKey, Seconds, Signal, SignalClass, Timestamp};
 
 /// People live with trouble that has not changed for so long. It must not page after an upgrade.
@@ -23,7 +23,7 @@ fn is_standing(since: Timestamp, now: Timestamp) -> bool {
 
 /// Kubernetes moves pods off a lost node after five minutes, which is half of the default `rolloutWait`. New nodes come in
 /// about the same time.
-fn patience(rollout_wait: Seconds) -> Seconds {
+fn node_loss_wait(rollout_wait: Seconds) -> Seconds {
     Seconds(rollout_wait.0 / 2)
 }
 
@@ -35,7 +35,7 @@ fn notice(
     clues: Vec<Clue>,
 ) -> Signal {
     Signal {
-        clues: tidy(clues),
+        clues: normalize(clues),
         ..Signal::new(about, class, since, quoted(evidence))
     }
 }

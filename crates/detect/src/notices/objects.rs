@@ -1,8 +1,8 @@
 //! Pods that are evicted or do not end, and autoscalers without metrics.
 
-use super::{is_standing, notice, patience};
+use super::{is_standing, node_loss_wait, notice};
 use crate::census::Census;
-use crate::clues::sick_node;
+use crate::clues::unhealthy_node;
 use crate::container::{ContainerStatus, time};
 use crate::view::{WorkloadView, condition};
 use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp};
@@ -11,29 +11,30 @@ use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp
 const RECENT_EVICTION: Seconds = Seconds(3600);
 /// One eviction may be chance.
 const MIN_EVICTIONS: usize = 2;
-/// The kubelet's words for a pod that used more than its limit, or more than it requested.
+/// The kubelet's messages for a pod that used more than its limit, or more than it requested.
 const OWN_USAGE: [&str; 3] = ["exceeds the", "exceeded its", "has larger consumption of"];
 
 /// The notice for a workload whose pods the kubelet evicts again and again.
 #[must_use]
 pub fn evicted(view: &WorkloadView<'_>, now: Timestamp) -> Option<Signal> {
     let dated = view.pods.iter().filter_map(|pod| {
-        let said = eviction(view, pod)?;
+        let message = eviction(view, pod)?;
         let changes = pod.list("/status/conditions").iter();
         let changed = changes
-            .filter_map(|it| time(&it["lastTransitionTime"]))
+            .filter_map(|condition| time(&condition["lastTransitionTime"]))
             .max();
         let at = changed.or_else(|| time(&pod.0["metadata"]["creationTimestamp"]))?;
-        (now < at.plus(RECENT_EVICTION)).then_some((at, *pod, said.trim()))
+        (now < at.plus(RECENT_EVICTION)).then_some((at, *pod, message.trim()))
     });
     let recent: Vec<(Timestamp, &Object, &str)> = dated.collect();
     // The oldest one stays the same while more follow.
     let oldest = recent.iter().min_by_key(|(at, pod, _)| (*at, pod.name()));
-    let &(_, pod, said) = oldest.filter(|_| recent.len() >= MIN_EVICTIONS)?;
+    let &(_, pod, message) = oldest.filter(|_| recent.len() >= MIN_EVICTIONS)?;
     let node = pod.text("/spec/nodeName");
-    let clue = match OWN_USAGE.iter().any(|it| said.contains(it)) {
-        true => Clue::of(Cause::Resources, "", 85, said),
-        false => Clue::of(Cause::Node, node, 85, said),
+    let clue = if OWN_USAGE.iter().any(|phrase| message.contains(phrase)) {
+        Clue::of(Cause::Resources, "", 85, message)
+    } else {
+        Clue::of(Cause::Node, node, 85, message)
     };
     let evidence = format!(
         "the kubelet evicted {} of its pods within an hour",
@@ -48,7 +49,7 @@ pub fn evicted(view: &WorkloadView<'_>, now: Timestamp) -> Option<Signal> {
     ))
 }
 
-/// The kubelet's reason for evicting a pod. A pod that then ends without an error counts as Completed, and only an event tells.
+/// The kubelet's reason for evicting a pod. A pod that then ends without an error counts as Completed, and only an event shows the eviction.
 fn eviction<'a>(view: &WorkloadView<'a>, pod: &'a Object) -> Option<&'a str> {
     match (pod.text("/status/reason"), pod.text("/status/phase")) {
         ("Evicted", _) => Some(pod.text("/status/message")),
@@ -73,16 +74,16 @@ pub fn stuck_terminating(
         let finalizer = pod
             .list("/metadata/finalizers")
             .iter()
-            .find_map(|it| it.as_str());
-        let is_stopped = !ContainerStatus::of(pod).any(|it| it.is_running());
+            .find_map(|name| name.as_str());
+        let is_stopped = !ContainerStatus::of(pod).any(|container| container.is_running());
         let (wait, clue) = match finalizer.filter(|_| is_stopped) {
             Some(name) => {
                 let text = format!("its containers have ended, and finalizer {name} holds it");
                 (Seconds(0), Some(Clue::of(Cause::Finalizer, name, 92, text)))
             }
             None => (
-                patience(rollout_wait),
-                sick_node(census, pod.text("/spec/nodeName")),
+                node_loss_wait(rollout_wait),
+                unhealthy_node(census, pod.text("/spec/nodeName")),
             ),
         };
         let evidence = format!(
@@ -99,30 +100,32 @@ pub fn stuck_terminating(
 /// The notice for a workload whose HorizontalPodAutoscaler gets no metrics. Pods that are not ready have none to give.
 #[must_use]
 pub fn metrics_missing(autoscaler: &Object, workload: &Object, now: Timestamp) -> Option<Signal> {
-    let active = condition(autoscaler, "ScalingActive").filter(|it| it["status"] == "False")?;
+    let active =
+        condition(autoscaler, "ScalingActive").filter(|active| active["status"] == "False")?;
     let reason = active["reason"]
         .as_str()
-        .filter(|it| it.starts_with("FailedGet"))?;
+        .filter(|reason| reason.starts_with("FailedGet"))?;
     workload
         .number("/status/readyReplicas")
-        .filter(|it| *it > 0)?;
+        .filter(|ready| *ready > 0)?;
     let since = time(&active["lastTransitionTime"]).unwrap_or(now);
     if is_standing(since, now) {
         return None;
     }
-    let said = active["message"].as_str().unwrap_or(reason);
-    let said = said
+    let message = active["message"].as_str().unwrap_or(reason);
+    let message = message
         .strip_prefix("the HPA was unable to compute the replica count: ")
-        .unwrap_or(said);
-    let clue = match said.contains("missing request for") {
-        true => Clue::of(Cause::Resources, "", 90, said),
+        .unwrap_or(message);
+    let clue = if message.contains("missing request for") {
+        Clue::of(Cause::Resources, "", 90, message)
+    } else {
         // One API serves all autoscalers of a cluster for each kind of metric.
-        false => Clue::of(
+        Clue::of(
             Cause::Metrics,
             reason.trim_start_matches("FailedGet"),
             90,
-            said,
-        ),
+            message,
+        )
     };
     let evidence = format!(
         "its autoscaler {} gets no metrics, and does not scale",

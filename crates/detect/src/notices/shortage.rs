@@ -2,16 +2,16 @@
 //!
 //! Guarantees: rollouts, scaling, drains and short outages of nodes cause no notice.
 
-use super::{is_standing, notice, patience};
+use super::{is_standing, node_loss_wait, notice};
 use crate::census::Census;
-use crate::clues::{Scene, Suspect, clues, decisive, refused_creation, sick_node};
+use crate::clues::{Scene, Suspect, clues, decisive, refused_creation, unhealthy_node};
 use crate::container::{ContainerStatus, time};
 use crate::readiness::{has_lost_readiness, is_rolled_out};
 use crate::view::{Age, WorkloadView, condition, is_ready};
 use regraft_model::workload::{Pods, Status};
 use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp};
 
-/// Why a pod that is not ready will not mend by itself.
+/// Why a pod that is not ready will not recover by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stuck {
     /// It finds no node.
@@ -22,7 +22,7 @@ enum Stuck {
     Unready,
 }
 
-/// What a workload has lacked for too long, for people.
+/// Describes a shortage of ready pods that has lasted too long.
 #[must_use]
 pub fn shortage(
     view: &WorkloadView<'_>,
@@ -31,12 +31,12 @@ pub fn shortage(
     rollout_wait: Seconds,
 ) -> Option<String> {
     let (workload, kind) = (view.workload, view.kind());
-    let is_going = !workload.text("/metadata/deletionTimestamp").is_empty();
-    if !kind.is_healed_service() || is_going || !view.is_observed() {
+    let is_terminating = !workload.text("/metadata/deletionTimestamp").is_empty();
+    if !kind.is_healed_service() || is_terminating || !view.is_observed() {
         return None;
     }
     let wanted = usize::try_from(view.workload.desired_pods()).unwrap_or_default();
-    let ready = view.live_pods().filter(|it| is_ready(it)).count();
+    let ready = view.live_pods().filter(|pod| is_ready(pod)).count();
     let count = format!("{ready} of {wanted} pods are ready");
     let is_refused = refused_creation(view).is_some();
     if kind.status == Status::Deployment && !is_rolled_out(workload) {
@@ -51,14 +51,14 @@ pub fn shortage(
     if is_refused {
         return Some(format!("{count}, and the API server refuses new ones"));
     }
-    let unready = view.live_pods().filter(|it| !is_ready(it));
+    let unready = view.live_pods().filter(|pod| !is_ready(pod));
     let stuck: Vec<(&Object, Stuck)> = unready
         .filter_map(|pod| Some((pod, stuck(view, census, pod, now, rollout_wait)?)))
         .collect();
     let first = |wanted: Stuck| {
         stuck
             .iter()
-            .find(|(_, it)| *it == wanted)
+            .find(|(_, reason)| *reason == wanted)
             .map(|(pod, _)| pod.name())
     };
     if let Some(pod) = first(Stuck::Outdated) {
@@ -86,35 +86,40 @@ fn stuck(
     now: Timestamp,
     rollout_wait: Seconds,
 ) -> Option<Stuck> {
-    let since = unready_since(pod).filter(|it| !is_standing(*it, now))?;
+    let since = unready_since(pod).filter(|since| !is_standing(*since, now))?;
     let after = |wait: Seconds, stuck: Stuck| (now >= since.plus(wait)).then_some(stuck);
-    if let Some(scheduled) = condition(pod, "PodScheduled").filter(|it| it["status"] == "False") {
+    if let Some(scheduled) =
+        condition(pod, "PodScheduled").filter(|scheduled| scheduled["status"] == "False")
+    {
         // Placeholders for an autoscaler have a negative priority.
         let is_meant = scheduled["reason"] == "SchedulingGated"
-            || pod.number("/spec/priority").is_some_and(|it| it < 0);
-        return after(patience(rollout_wait), Stuck::Pending).filter(|_| !is_meant);
+            || pod
+                .number("/spec/priority")
+                .is_some_and(|priority| priority < 0);
+        return after(node_loss_wait(rollout_wait), Stuck::Pending).filter(|_| !is_meant);
     }
-    if sick_node(census, pod.text("/spec/nodeName")).is_some() {
-        return after(patience(rollout_wait), Stuck::Unready);
+    if unhealthy_node(census, pod.text("/spec/nodeName")).is_some() {
+        return after(node_loss_wait(rollout_wait), Stuck::Unready);
     }
     if view.kind().pods == Pods::Ordinal
         && view.age(pod) == Age::Older
         && view.replaces_older_pods()
     {
-        return after(patience(rollout_wait), Stuck::Outdated);
+        return after(node_loss_wait(rollout_wait), Stuck::Outdated);
     }
     // Such a pod makes a finding.
-    if ContainerStatus::of(pod).any(|it| view.failure(pod, it, now).is_some()) {
+    if ContainerStatus::of(pod).any(|container| view.failure(pod, container, now).is_some()) {
         return None;
     }
-    match has_lost_readiness(pod) {
-        true => Some(Stuck::Unready),
-        false => after(rollout_wait, Stuck::Unready),
+    if has_lost_readiness(pod) {
+        Some(Stuck::Unready)
+    } else {
+        after(rollout_wait, Stuck::Unready)
     }
 }
 
 fn unready_since(pod: &Object) -> Option<Timestamp> {
-    let changed = condition(pod, "Ready").and_then(|it| time(&it["lastTransitionTime"]));
+    let changed = condition(pod, "Ready").and_then(|ready| time(&ready["lastTransitionTime"]));
     changed.or_else(|| time(&pod.0["metadata"]["creationTimestamp"]))
 }
 
@@ -135,12 +140,14 @@ pub fn unavailable(scene: &Scene<'_>, shortage: &str) -> Option<Signal> {
         clues.push(Clue::of(Cause::Change, "", 70, text));
     }
     let refusal = refused_creation(scene.view).filter(|_| !is_explained);
-    let evidence =
-        refusal.map_or_else(|| shortage.to_owned(), |said| format!("{shortage}: {said}"));
-    let unready = scene.view.live_pods().filter(|it| !is_ready(it));
+    let evidence = refusal.map_or_else(
+        || shortage.to_owned(),
+        |message| format!("{shortage}: {message}"),
+    );
+    let unready = scene.view.live_pods().filter(|pod| !is_ready(pod));
     let refused = scene.view.newest_replica_set();
     let refused =
-        refused.and_then(|it| time(&condition(it, "ReplicaFailure")?["lastTransitionTime"]));
+        refused.and_then(|set| time(&condition(set, "ReplicaFailure")?["lastTransitionTime"]));
     let changed = unready.filter_map(unready_since).chain(refused).max();
     Some(notice(
         &workload.key(),

@@ -56,7 +56,7 @@ pub fn read(body: &[u8], now: Timestamp) -> Result<Reading, Malformed> {
         return Ok(Reading::Ignored("its priority is below Warning"));
     }
     let Fields { namespace, pod } = sent.output_fields.unwrap_or_default();
-    let known = |name: Option<String>| name.filter(|it| !matches!(it.as_str(), "" | "<NA>"));
+    let known = |name: Option<String>| name.filter(|name| !matches!(name.as_str(), "" | "<NA>"));
     let (Some(namespace), Some(pod)) = (known(namespace), known(pod)) else {
         return Ok(Reading::Ignored(
             "`output_fields` lacks `k8s.ns.name` or `k8s.pod.name`",
@@ -76,7 +76,7 @@ pub fn read(body: &[u8], now: Timestamp) -> Result<Reading, Malformed> {
 
 fn priority(word: &str) -> Option<Priority> {
     let mut all = Priority::ALL.iter().copied();
-    let found = all.find(|it| it.as_str().eq_ignore_ascii_case(word));
+    let found = all.find(|priority| priority.as_str().eq_ignore_ascii_case(word));
     found.or(word
         .eq_ignore_ascii_case("info")
         .then_some(Priority::Informational))

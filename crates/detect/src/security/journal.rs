@@ -40,15 +40,21 @@ impl Journal {
     /// In a full journal, the event displaces one of a lower priority, or one of the same priority whose rule has more
     /// entries. So a noisy rule hides no other.
     pub fn add(&mut self, event: SecurityEvent) -> Added {
-        self.events.retain(|it| !it.has_expired(event.at));
-        let covers = |it: &SecurityEvent| it.repeats(&event) && it.priority >= event.priority;
+        self.events.retain(|known| !known.has_expired(event.at));
+        let covers =
+            |known: &SecurityEvent| known.repeats(&event) && known.priority >= event.priority;
         if self.events.iter().any(covers) {
             return Added::Repeat;
         }
-        self.events.retain(|it| !it.repeats(&event));
+        self.events.retain(|known| !known.repeats(&event));
         if self.events.len() >= Self::MAX_EVENTS {
-            let entries = |rule: &str| self.events.iter().filter(|it| it.rule == rule).count();
-            let worth = |it: &SecurityEvent| (it.priority, Reverse(entries(&it.rule)));
+            let entries = |rule: &str| {
+                self.events
+                    .iter()
+                    .filter(|known| known.rule == rule)
+                    .count()
+            };
+            let worth = |known: &SecurityEvent| (known.priority, Reverse(entries(&known.rule)));
             let own = (event.priority, Reverse(entries(&event.rule) + 1));
             let newest_first = self.events.iter().map(worth).enumerate().rev();
             match newest_first.min_by_key(|(_, worth)| *worth) {
@@ -63,6 +69,6 @@ impl Journal {
     /// Whether no event counts any more.
     #[must_use]
     pub fn has_expired(&self, now: Timestamp) -> bool {
-        self.events.iter().all(|it| it.has_expired(now))
+        self.events.iter().all(|event| event.has_expired(now))
     }
 }

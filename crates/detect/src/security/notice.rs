@@ -33,7 +33,7 @@ pub struct Neighbourhood<'a> {
 #[must_use]
 pub fn ran_in(view: &WorkloadView<'_>, pod: &str, live: Option<&Object>) -> bool {
     if live.is_some() {
-        return view.pods.iter().any(|it| it.name() == pod);
+        return view.pods.iter().any(|own| own.name() == pod);
     }
     let Some((controller, _)) = pod.rsplit_once('-') else {
         return false;
@@ -52,19 +52,19 @@ pub fn notice(
     around: &Neighbourhood<'_>,
 ) -> Option<Signal> {
     let mut events = events.to_vec();
-    events.sort_by_key(|it| (Reverse(it.priority), it.at));
+    events.sort_by_key(|event| (Reverse(event.priority), event.at));
     let worst = *events.first()?;
     // Each new event is news, even if a person has dealt with the earlier ones.
-    let since = events.iter().map(|it| it.at).max()?;
+    let since = events.iter().map(|event| event.at).max()?;
     let evidence = match events.len() - 1 {
-        0 => in_words(worst),
-        more => format!("{}, and {}", in_words(worst), counted(more, "more event")),
+        0 => describe(worst),
+        more => format!("{}, and {}", describe(worst), counted(more, "more event")),
     };
-    let live = view.pods.iter().find(|it| it.name() == worst.pod);
+    let live = view.pods.iter().find(|pod| pod.name() == worst.pod);
     let mut signal = Signal {
         severity: Some(worst.priority.severity()),
         clues: clues(view, &events, &around.violations),
-        pods: live.map(|it| Incarnation::of(it)).into_iter().collect(),
+        pods: live.map(|pod| Incarnation::of(pod)).into_iter().collect(),
         ..Signal::new(&view.workload.key(), SignalClass::Security, since, evidence)
     };
     match own_selector(view, &around.pods) {
@@ -77,7 +77,7 @@ pub fn notice(
     Some(signal)
 }
 
-fn in_words(event: &SecurityEvent) -> String {
+fn describe(event: &SecurityEvent) -> String {
     let (rule, priority, pod) = (&event.rule, event.priority, &event.pod);
     format!(
         "the rule `{rule}` ({priority}) matched in pod {pod} at {}",
@@ -91,7 +91,7 @@ fn clues(
     violations: &[&Violation],
 ) -> Vec<Clue> {
     let mut rules = BTreeSet::new();
-    let different = events.iter().filter(|it| rules.insert(&it.rule));
+    let different = events.iter().filter(|event| rules.insert(&event.rule));
     let of_events = different.take(MAX_NAMED).map(|event| {
         let percent = match event.priority {
             Priority::Emergency | Priority::Alert => 90,
@@ -99,14 +99,14 @@ fn clues(
             Priority::Error => 70,
             _ => 60,
         };
-        Clue::of(Cause::Security, "", percent, in_words(event))
+        Clue::of(Cause::Security, "", percent, describe(event))
     });
     let is_own = |violation: &&&Violation| {
         let mut own = view.pods.iter().chain([&view.workload]);
-        own.any(|it| (it.kind(), it.name()) == (&violation.kind, &violation.name))
+        own.any(|object| (object.kind(), object.name()) == (&violation.kind, &violation.name))
     };
-    let audit = violations.iter().find(is_own).map(|it| {
-        let text = format!("it also violates the policy `{}`", it.rule);
+    let audit = violations.iter().find(is_own).map(|violation| {
+        let text = format!("it also violates the policy `{}`", violation.rule);
         Clue::of(Cause::Security, "", 20, text)
     });
     of_events.chain(audit).collect()
@@ -127,8 +127,8 @@ fn own_selector(view: &WorkloadView<'_>, pods: &[&Object]) -> Result<Value, Stri
             "its selector is empty, or longer than {MAX_SELECTOR_BYTES} bytes"
         ));
     }
-    let own: BTreeSet<&str> = view.pods.iter().map(|it| it.name()).collect();
-    let mut others = pods.iter().filter(|it| !own.contains(it.name()));
+    let own: BTreeSet<&str> = view.pods.iter().map(|pod| pod.name()).collect();
+    let mut others = pods.iter().filter(|pod| !own.contains(pod.name()));
     // A new pod may be seen before its ReplicaSet.
     let is_new = |pod: &Object| {
         let hash = pod.label("pod-template-hash").unwrap_or_default();
@@ -136,7 +136,7 @@ fn own_selector(view: &WorkloadView<'_>, pods: &[&Object]) -> Result<Value, Stri
         pod.controller()
             .is_some_and(|(_, name, _)| name == expected)
     };
-    match others.find(|it| selects(selector, it) && !is_new(it)) {
+    match others.find(|pod| selects(selector, pod) && !is_new(pod)) {
         Some(other) => Err(format!(
             "its selector also matches pod {}, which belongs to something else",
             other.name()
@@ -151,11 +151,12 @@ fn gap(view: &WorkloadView<'_>, around: &Neighbourhood<'_>) -> Option<String> {
         return Some("regraft cannot list NetworkPolicies, and any that selects these pods still allows its traffic".to_owned());
     };
     let allowing = policies.iter().filter(|policy| {
-        let has_rules = ["/spec/ingress", "/spec/egress"].map(|it| !policy.list(it).is_empty());
+        let has_rules =
+            ["/spec/ingress", "/spec/egress"].map(|pointer| !policy.list(pointer).is_empty());
         let selector = &policy.0["spec"]["podSelector"];
         has_rules.contains(&true) && view.pods.iter().any(|pod| selects(selector, pod))
     });
-    let mut names: Vec<&str> = allowing.map(|it| it.name()).collect();
+    let mut names: Vec<&str> = allowing.map(|policy| policy.name()).collect();
     if names.len() > MAX_NAMED {
         names.truncate(MAX_NAMED);
         names.push("more");

@@ -36,7 +36,7 @@ impl Report {
     pub fn of(object: &Object) -> Self {
         let mut report = Self::default();
         let results = object.list("/results").iter();
-        for result in results.filter(|it| it["result"] == "fail") {
+        for result in results.filter(|result| result["result"] == "fail") {
             let priority = match text(&result["severity"]) {
                 "critical" => Priority::Critical,
                 "high" => Priority::Error,
@@ -44,7 +44,7 @@ impl Report {
                 _ => continue,
             };
             let names = [text(&result["policy"]), text(&result["rule"])];
-            let names: Vec<&str> = names.into_iter().filter(|it| !it.is_empty()).collect();
+            let names: Vec<&str> = names.into_iter().filter(|name| !name.is_empty()).collect();
             let rule = rule_name(&names.join("/"));
             let happened = happened_at(object, result);
             for subject in subjects(object, result) {
@@ -65,7 +65,7 @@ impl Report {
                 }
             }
         }
-        report.events.sort_by_key(|it| it.at);
+        report.events.sort_by_key(|event| event.at);
         report
     }
 }
@@ -74,7 +74,7 @@ impl Report {
 fn happened_at(report: &Object, result: &Value) -> Option<Timestamp> {
     let source = result["source"].as_str();
     let source = source.unwrap_or(report.text("/source")).to_lowercase();
-    let is_runtime = RUNTIME_TOOLS.iter().any(|it| source.starts_with(it));
+    let is_runtime = RUNTIME_TOOLS.iter().any(|tool| source.starts_with(tool));
     let seconds = result["timestamp"]["seconds"].as_i64();
     Some(Timestamp(
         seconds.filter(|_| is_runtime)?.checked_mul(1000)?,
@@ -83,10 +83,13 @@ fn happened_at(report: &Object, result: &Value) -> Option<Timestamp> {
 
 /// The objects of a result. A report speaks only for its own namespace.
 fn subjects<'a>(report: &'a Object, result: &'a Value) -> impl Iterator<Item = &'a Value> {
-    let named = result["resources"].as_array().filter(|it| !it.is_empty());
+    let named = result["resources"]
+        .as_array()
+        .filter(|resources| !resources.is_empty());
     let named = named.map_or(std::slice::from_ref(&report.0["scope"]), Vec::as_slice);
-    named.iter().filter(|it| {
-        it["name"].is_string() && ["", report.namespace()].contains(&text(&it["namespace"]))
+    named.iter().filter(|resource| {
+        resource["name"].is_string()
+            && ["", report.namespace()].contains(&text(&resource["namespace"]))
     })
 }
 

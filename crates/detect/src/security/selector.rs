@@ -11,20 +11,21 @@ pub(super) fn selects(selector: &Value, pod: &Object) -> bool {
         .into_iter()
         .flatten();
     labels.all(|(key, value)| pod.label(key) == value.as_str())
-        && expressions.all(|it| holds(it, pod))
+        && expressions.all(|expression| holds(expression, pod))
 }
 
 /// Whether a selector asks for anything.
 pub(super) fn is_narrow(selector: &Value) -> bool {
     let labels = selector["matchLabels"].as_object();
     let expressions = selector["matchExpressions"].as_array();
-    labels.is_some_and(|it| !it.is_empty()) || expressions.is_some_and(|it| !it.is_empty())
+    labels.is_some_and(|labels| !labels.is_empty())
+        || expressions.is_some_and(|expressions| !expressions.is_empty())
 }
 
 fn holds(expression: &Value, pod: &Object) -> bool {
     let label = expression["key"].as_str().and_then(|key| pod.label(key));
     let mut values = expression["values"].as_array().into_iter().flatten();
-    let is_among = label.is_some() && values.any(|it| it.as_str() == label);
+    let is_among = label.is_some() && values.any(|value| value.as_str() == label);
     match expression["operator"].as_str() {
         Some("In") => is_among,
         Some("NotIn") => !is_among,

@@ -1,6 +1,6 @@
-//! What a failing container complains of, in the words of Go, libc, Node.js, Python and Java.
+//! Errors outside a pod that a failing container reports, in the messages of Go, libc, Node.js, Python and Java.
 
-use super::{registry, says};
+use super::{contains_any, registry};
 use crate::container::ContainerStatus;
 use regraft_model::text::redact;
 use regraft_model::{FailureClass, Object, Timestamp};
@@ -49,9 +49,9 @@ const BEFORE_HOST: [&str; 4] = [
 ];
 const OWN_POD: [&str; 3] = ["localhost", "127.0.0.1", "0.0.0.0"];
 
-/// One kind of trouble outside a pod.
+/// One kind of error outside a pod.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Complaint {
+pub(crate) enum OutsideError {
     /// A registry does not answer.
     Registry(String),
     Resolver,
@@ -63,49 +63,59 @@ pub(crate) enum Complaint {
     DiskFull,
 }
 
-/// The first complaint in a pod's status.
-pub(crate) fn complaint_of(pod: &Object, now: Timestamp) -> Option<Complaint> {
-    let registry = registry::troubled(pod).map(|it| Complaint::Registry(it.to_owned()));
-    registry.or_else(|| last_words(pod, now).into_iter().find_map(complaint))
+/// The first such error in a pod's status.
+pub(crate) fn outside_error_of(pod: &Object, now: Timestamp) -> Option<OutsideError> {
+    let registry = registry::troubled(pod).map(|host| OutsideError::Registry(host.to_owned()));
+    registry.or_else(|| {
+        termination_lines(pod, now)
+            .into_iter()
+            .find_map(parse_error)
+    })
 }
 
-/// The telling lines that the crashing containers of a pod wrote last, the newest first.
-pub(super) fn last_words(pod: &Object, now: Timestamp) -> Vec<&str> {
-    let crashes = |it: &ContainerStatus<'_>| {
-        it.status["state"]["terminated"]["exitCode"].as_i64() > Some(0)
-            || it.failure(now) == Some(FailureClass::CrashLoopBackOff)
-            || (it.restarts() > 0 && it.status["ready"] == false && it.ended_lately(now))
+/// The relevant lines of the termination messages of a pod's crashing containers, the newest first.
+pub(super) fn termination_lines(pod: &Object, now: Timestamp) -> Vec<&str> {
+    let crashes = |container: &ContainerStatus<'_>| {
+        container.status["state"]["terminated"]["exitCode"].as_i64() > Some(0)
+            || container.failure(now) == Some(FailureClass::CrashLoopBackOff)
+            || (container.restarts() > 0
+                && container.status["ready"] == false
+                && container.ended_lately(now))
     };
     let ends = ContainerStatus::of(pod).filter(crashes);
-    let messages = ends.filter_map(|it| it.last_end()?["message"].as_str());
+    let messages = ends.filter_map(|container| container.last_end()?["message"].as_str());
     let lines = messages.flat_map(|message| {
         let lines = message.lines().rev().map(str::trim);
-        lines.filter(|it| !it.is_empty()).enumerate()
+        lines.filter(|line| !line.is_empty()).enumerate()
     });
-    let telling = lines.filter(|(from_end, line)| {
+    let relevant = lines.filter(|(from_end, line)| {
         let line = line.to_lowercase();
-        *from_end < LAST_LINES || HEADLINES.iter().any(|it| line.starts_with(it))
+        *from_end < LAST_LINES || HEADLINES.iter().any(|headline| line.starts_with(headline))
     });
-    telling.map(|(_, line)| line).collect()
+    relevant.map(|(_, line)| line).collect()
 }
 
-pub(super) fn complaint(line: &str) -> Option<Complaint> {
+pub(super) fn parse_error(line: &str) -> Option<OutsideError> {
     let line = &line.to_lowercase();
     // Go names the step that failed: `lookup db on 10.96.0.10:53: read udp ...: i/o timeout`.
     let is_lookup =
         line.contains(": lookup ") || (line.contains("lookup ") && line.contains(":53"));
-    if says(line, EXPIRED) {
-        Some(Complaint::Certificate)
-    } else if says(line, RESOLVER) || (is_lookup && says(line, UNREACHABLE)) {
-        Some(Complaint::Resolver)
-    } else if says(line, UNKNOWN_HOST) {
-        let rest = BEFORE_HOST.iter().find_map(|it| line.split_once(it));
+    if contains_any(line, EXPIRED) {
+        Some(OutsideError::Certificate)
+    } else if contains_any(line, RESOLVER) || (is_lookup && contains_any(line, UNREACHABLE)) {
+        Some(OutsideError::Resolver)
+    } else if contains_any(line, UNKNOWN_HOST) {
+        let rest = BEFORE_HOST
+            .iter()
+            .find_map(|prefix| line.split_once(prefix));
         let host = rest.and_then(|(_, rest)| rest.split(|c| !is_in_name(c)).next());
-        Some(Complaint::UnknownHost(host.unwrap_or_default().to_owned()))
-    } else if says(line, UNREACHABLE) {
-        address(&redact(line)).map(|it| Complaint::Unreachable(it.to_owned()))
+        Some(OutsideError::UnknownHost(
+            host.unwrap_or_default().to_owned(),
+        ))
+    } else if contains_any(line, UNREACHABLE) {
+        address(&redact(line)).map(|address| OutsideError::Unreachable(address.to_owned()))
     } else {
-        says(line, &["no space left on device", "enospc"]).then_some(Complaint::DiskFull)
+        contains_any(line, &["no space left on device", "enospc"]).then_some(OutsideError::DiskFull)
     }
 }
 
@@ -123,7 +133,7 @@ fn address(line: &str) -> Option<&str> {
 }
 
 fn is_source_file(name: &str) -> bool {
-    let extension = name.rsplit_once('.').map(|(_, it)| it);
+    let extension = name.rsplit_once('.').map(|(_, extension)| extension);
     matches!(
         extension,
         Some("go" | "rs" | "py" | "js" | "java" | "rb" | "c")
