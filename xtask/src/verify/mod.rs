@@ -9,6 +9,7 @@ mod licence;
 mod links;
 mod lints;
 mod locks;
+mod modules;
 mod product;
 mod purity;
 mod python;
@@ -53,6 +54,9 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     })?;
     check("only the table of workload kinds spells them", &mut || {
         kinds::problems(workspace, &metadata)
+    })?;
+    check("no module is called `target` or `build`", &mut || {
+        modules::problems(&metadata)
     })?;
     check("every package inherits the workspace's lints", &mut || {
         lints::problems(&metadata)
