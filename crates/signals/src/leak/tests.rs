@@ -420,9 +420,10 @@ proptest! {
         prop_assert_eq!(clean.last, seen.last);
     }
 
+    /// A rise below twice the noise's range can look like slow growth. No detector tells the two apart every time.
     #[test]
-    fn a_step_and_a_spike_are_no_leak(
-        (step, by) in (0.0..300.0f64, -40.0..40.0f64),
+    fn a_clear_step_and_a_spike_are_no_leak(
+        (step, by) in (0.0..300.0f64, prop_oneof![-40.0..0.0f64, 10.0..40.0f64]),
         spike in 0.0..300.0f64,
     ) {
         let value = |hour: f64| {
