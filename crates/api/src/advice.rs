@@ -2,57 +2,16 @@
 
 use regraft_model::diagnosis::Cause;
 use regraft_model::incident::Incident;
-use regraft_model::plan::{Action, Purpose};
+use regraft_model::plan::Action;
 use regraft_model::{Remedy, SignalClass};
 
 /// After a repair that stays.
 pub(crate) fn verified(incident: &Incident) -> String {
     let action = incident.plan.as_ref().map(|it| &it.action);
-    let commit = incident.committed.as_ref().map_or("", |it| it.short());
-    let is_slow = incident.class.signal() == Some(SignalClass::Slow);
-    let is_scheduled = action
-        .and_then(Action::scale)
-        .is_some_and(|it| it.purpose == Purpose::Schedule);
-    let next = match action.map_or(Some(Remedy::RollbackDeployment), Action::remedy) {
-        Some(Remedy::RollbackDeployment) => {
-            "nothing. The fault is still in the history: fix it in a new commit when you want it back."
-        }
-        Some(Remedy::ScaleHorizontal) if is_scheduled => {
-            "regraft takes the replicas back when the schedule ends."
-        }
-        Some(Remedy::ScaleHorizontal) => {
-            "regraft takes the replicas back once the load is gone for `scaleBackAfter`."
-        }
-        Some(Remedy::RestartPod | Remedy::RestartDeployment) if is_slow => {
-            "a person: look at what slows the pods down over time."
-        }
-        Some(Remedy::RestartPod | Remedy::RestartDeployment | Remedy::IncreaseMemoryLimit) => {
-            "a person: look at what holds so much memory."
-        }
-        Some(Remedy::CordonNode | Remedy::DrainAndCordon) => {
-            "a person: repair or replace the node. regraft uncordons it once it has been well for `scaleBackAfter`."
-        }
-        Some(Remedy::EnableCircuitBreaker) => {
-            return format!(
-                "a person: find out why it is slow. `git revert {commit}` removes the circuit breaker."
-            );
-        }
-        Some(Remedy::IsolateWorkload) => {
-            return format!(
-                "a person: examine the workload. `git revert {commit}` ends the isolation."
-            );
-        }
-        Some(Remedy::EvictLowPriority) => "a person: check that the evicted pods found room.",
-        Some(Remedy::GrowVolume) => "a person: look at what fills the volume.",
-        Some(
-            Remedy::IncreaseCpuLimit
-            | Remedy::AddNodeCapacity
-            | Remedy::SetResources
-            | Remedy::StabilizeAutoscaler,
-        ) => "nothing. The new values stay until a person changes them.",
-        Some(Remedy::NotifyOncall) | None => "nothing.",
-    };
-    next.to_owned()
+    match action.map_or(Some(Remedy::RollbackDeployment), Action::remedy) {
+        Some(remedy) => regraft_remedy::advice(remedy, incident),
+        None => "nothing.".to_owned(),
+    }
 }
 
 /// After regraft has left it to people.

@@ -1,11 +1,11 @@
 //! An autoscaler that goes up and down.
 
-use regraft_model::{Object, Seconds, Timestamp};
+use regraft_model::signal::THRASH_WINDOW;
+use regraft_model::{Object, Timestamp};
 use std::collections::VecDeque;
 
-/// An autoscaler thrashes if it reverses so often within this time. The default window of five minutes allows about ten.
+/// An autoscaler thrashes if it reverses so often within [`THRASH_WINDOW`]. The default window of five minutes allows about ten.
 const REVERSALS: usize = 6;
-const WITHIN: Seconds = Seconds(1800);
 /// Thrash lasts down to so many reversals.
 const LASTS: usize = 3;
 /// A smaller change, as a share of the larger number of replicas, is a wobble that harms nobody; in percent.
@@ -25,9 +25,6 @@ pub struct Swings {
 }
 
 impl Swings {
-    /// Thrash takes up to this long to show, also after a new window.
-    pub const SHOWS_WITHIN: Seconds = WITHIN;
-
     /// Records a state of the autoscaler.
     pub fn see(&mut self, autoscaler: &Object) {
         let window_s = autoscaler.number(WINDOW);
@@ -66,12 +63,12 @@ impl Swings {
         let recent = self
             .reversals
             .iter()
-            .filter(|(at, _)| now <= at.plus(WITHIN));
+            .filter(|(at, _)| now <= at.plus(THRASH_WINDOW));
         let turns = || self.reversals.iter().map(|(_, replicas)| *replicas);
         let (low, high) = (turns().min()?, turns().max()?);
         let is_thrash = self.reversals.len() == REVERSALS
-            && last <= first.plus(WITHIN)
+            && last <= first.plus(THRASH_WINDOW)
             && recent.count() >= LASTS;
-        is_thrash.then(|| format!("its autoscaler reversed {REVERSALS} times within {WITHIN}, between {low} and {high} replicas"))
+        is_thrash.then(|| format!("its autoscaler reversed {REVERSALS} times within {THRASH_WINDOW}, between {low} and {high} replicas"))
     }
 }

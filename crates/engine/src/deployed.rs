@@ -8,7 +8,7 @@ use crate::{MemberState, Rendered};
 use regraft_diff::prune::NEEDS_CONFIRMATION;
 use regraft_model::finding::{AppliedInputs, PendingDeletion, SyncState, SyncStatus, TargetStatus};
 use regraft_model::order::Occasion;
-use regraft_model::plan::Adjustment;
+use regraft_model::plan::{Adjustment, Footprint};
 use regraft_model::{Incident, ObjectKey, Phase, Plan, Revision, TreeId};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -111,10 +111,13 @@ pub(crate) fn sync_status(
     }
 }
 
-/// Whether Git still has the value that a plan gave it; none of a rollback.
-pub(crate) fn is_adjusted(plan: &Plan, rendered: &Rendered) -> Option<bool> {
-    let change = plan.action.adjustment()?;
-    Some(value_of(rendered, &change).as_ref() == Some(&change.to))
+/// Whether the application's objects have what a plan gave them.
+pub(crate) fn has_effect(plan: &Plan, rendered: &Rendered) -> bool {
+    match plan.action.footprint() {
+        Footprint::Files(rollback) => runs_on(&rollback.restored_inputs, rendered),
+        Footprint::Value(change) => value_of(rendered, &change) == Some(change.to),
+        Footprint::Operation(_) => false,
+    }
 }
 
 /// Whether the repaired workloads run on what the plan gave back to them.

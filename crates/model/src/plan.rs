@@ -96,7 +96,37 @@ pub struct Rollback {
     pub also_restores: BTreeMap<ApplicationName, BTreeMap<String, String>>,
 }
 
+/// The part of Git that shows whether an action stands. Verification, merges and vetoes read only this.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Footprint<'a> {
+    /// The files of a rollback, and the inputs that they give its workloads.
+    Files(&'a Rollback),
+    /// The first value that it changes.
+    Value(Adjustment),
+    /// The file of an operation that it adds or removes, by the operation's name.
+    Operation(&'a str),
+}
+
 impl Action {
+    /// The part of Git that shows whether it stands.
+    #[must_use]
+    pub fn footprint(&self) -> Footprint<'_> {
+        match self {
+            Self::Rollback(rollback) => Footprint::Files(rollback),
+            Self::Operate(operation) => Footprint::Operation(&operation.name),
+            Self::TakeBack(back) if back.values.is_empty() => {
+                Footprint::Operation(back.plan.as_str())
+            }
+            Self::Scale(_)
+            | Self::Restart(_)
+            | Self::MemoryLimit(_)
+            | Self::Set(_)
+            | Self::TakeBack(_) => self
+                .adjustment()
+                .map_or(Footprint::Files(&NOTHING), Footprint::Value),
+        }
+    }
+
     /// The word for it: actions with the same one count together.
     #[must_use]
     pub fn as_str(&self) -> &'static str {
@@ -108,8 +138,8 @@ impl Action {
             Self::Scale(_) => "scale up",
             Self::Restart(_) => "restart",
             Self::MemoryLimit(_) => "raise memory limit",
-            Self::Set(setting) => word(setting.remedy),
-            Self::Operate(operation) => word(operation.task.remedy()),
+            Self::Set(setting) => setting.remedy.plan_word(),
+            Self::Operate(operation) => operation.task.remedy().plan_word(),
             Self::TakeBack(back) => match back.remedy {
                 Remedy::CordonNode | Remedy::DrainAndCordon => "uncordon",
                 _ => "take back",
@@ -147,28 +177,6 @@ impl Action {
             Self::Scale(scale) => Some(scale),
             _ => None,
         }
-    }
-}
-
-/// The word for an action in plans, trailers and metrics.
-const fn word(remedy: Remedy) -> &'static str {
-    match remedy {
-        Remedy::RestartPod => "replace pod",
-        Remedy::RestartDeployment => "restart",
-        Remedy::ScaleHorizontal => "scale up",
-        Remedy::IncreaseMemoryLimit => "raise memory limit",
-        Remedy::IncreaseCpuLimit => "raise CPU limit",
-        Remedy::EnableCircuitBreaker => "break circuit",
-        Remedy::RollbackDeployment => "rollback",
-        Remedy::NotifyOncall => "page",
-        Remedy::CordonNode => "cordon",
-        Remedy::DrainAndCordon => "drain",
-        Remedy::EvictLowPriority => "evict",
-        Remedy::AddNodeCapacity => "add nodes",
-        Remedy::IsolateWorkload => "isolate",
-        Remedy::SetResources => "set resources",
-        Remedy::GrowVolume => "grow volume",
-        Remedy::StabilizeAutoscaler => "stabilise autoscaler",
     }
 }
 

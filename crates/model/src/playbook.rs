@@ -1,5 +1,6 @@
 //! Playbooks: which action answers which issue, from which severity and confidence on.
 
+use crate::diagnosis::Cause;
 use crate::ratio::Ratio;
 use crate::words;
 use serde::{Deserialize, Serialize};
@@ -93,6 +94,28 @@ words! {
 }
 
 impl Remedy {
+    /// Its word in plans, trailers and metrics.
+    pub(crate) const fn plan_word(self) -> &'static str {
+        match self {
+            Self::RestartPod => "replace pod",
+            Self::RestartDeployment => "restart",
+            Self::ScaleHorizontal => "scale up",
+            Self::IncreaseMemoryLimit => "raise memory limit",
+            Self::IncreaseCpuLimit => "raise CPU limit",
+            Self::EnableCircuitBreaker => "break circuit",
+            Self::RollbackDeployment => "rollback",
+            Self::NotifyOncall => "page",
+            Self::CordonNode => "cordon",
+            Self::DrainAndCordon => "drain",
+            Self::EvictLowPriority => "evict",
+            Self::AddNodeCapacity => "add nodes",
+            Self::IsolateWorkload => "isolate",
+            Self::SetResources => "set resources",
+            Self::GrowVolume => "grow volume",
+            Self::StabilizeAutoscaler => "stabilise autoscaler",
+        }
+    }
+
     /// Its place on the ladder.
     #[must_use]
     pub const fn rung(self) -> Rung {
@@ -119,15 +142,51 @@ impl Remedy {
     /// Whether it only limits the harm. Its signal may go on although it worked.
     #[must_use]
     pub const fn only_contains(self) -> bool {
-        matches!(
-            self,
+        match self {
             Self::CordonNode
-                | Self::DrainAndCordon
-                | Self::EnableCircuitBreaker
-                | Self::IsolateWorkload
-        )
+            | Self::DrainAndCordon
+            | Self::EnableCircuitBreaker
+            | Self::IsolateWorkload => true,
+            Self::RestartPod
+            | Self::RestartDeployment
+            | Self::ScaleHorizontal
+            | Self::IncreaseMemoryLimit
+            | Self::IncreaseCpuLimit
+            | Self::RollbackDeployment
+            | Self::NotifyOncall
+            | Self::EvictLowPriority
+            | Self::AddNodeCapacity
+            | Self::SetResources
+            | Self::GrowVolume
+            | Self::StabilizeAutoscaler => false,
+        }
     }
 }
+
+/// Fails the build unless each action but the page is among the `remedies` of one of these. No rule could ever choose it otherwise.
+macro_rules! assert_lists_every_action {
+    ($type:ident) => {
+        const _: () = {
+            let mut listed = 1_u64 << Remedy::NotifyOncall as u32;
+            let mut rest = $type::ALL;
+            while let [first, others @ ..] = rest {
+                let mut remedies = first.remedies();
+                while let [remedy, more @ ..] = remedies {
+                    listed |= 1 << *remedy as u32;
+                    remedies = more;
+                }
+                rest = others;
+            }
+            assert!(
+                listed.count_ones() as usize == Remedy::ALL.len(),
+                concat!(stringify!($type), "::remedies lacks an action")
+            );
+        };
+    };
+}
+
+assert_lists_every_action!(Issue);
+assert_lists_every_action!(Cause);
 
 impl Issue {
     /// The actions that its rules may name, besides [`Remedy::NotifyOncall`].

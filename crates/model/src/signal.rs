@@ -6,10 +6,13 @@ use crate::object::ObjectKey;
 use crate::operation::Incarnation;
 use crate::playbook::Issue;
 use crate::ratio::Ratio;
-use crate::time::Timestamp;
+use crate::time::{Seconds, Timestamp};
 use crate::words;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// An autoscaler thrashes if it reverses several times within this time.
+pub const THRASH_WINDOW: Seconds = Seconds(1800);
 
 words! {
     /// The kinds of signals.

@@ -6,9 +6,9 @@
 //! any plan. If regraft has no way to try a write, the plan goes on without the guard, and [`unchecked`] says so.
 
 use crate::case::Case;
-use crate::draft::touched_objects;
 use crate::edit::diff_hash;
 use crate::guards::{is_seen, result, signals_of};
+use crate::revert::touched_objects;
 use regraft_model::admission::{AdmissionRequest, Ground, Objection, Rehearsal};
 use regraft_model::apply::Act;
 use regraft_model::operation::{Incarnation, Operation, Task};

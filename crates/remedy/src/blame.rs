@@ -1,6 +1,6 @@
 //! Which failing workloads a commit can be to blame for.
 
-use crate::adjust::first_full;
+use crate::actions::restart::first_full;
 use crate::case::{Basis, Case, Stop};
 use crate::diagnosis::{current, excuse};
 use crate::storm::failing_since;

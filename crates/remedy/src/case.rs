@@ -205,6 +205,14 @@ pub(crate) enum Stop {
 }
 
 impl Stop {
+    /// Somebody else's commit at the head has answered the incident.
+    pub(crate) fn superseded(case: &Case<'_>, message: &str) -> Self {
+        Stop::Superseded {
+            by: case.history.to.clone(),
+            message: message.to_owned(),
+        }
+    }
+
     pub(crate) fn escalate(reason: &'static str, message: impl Into<String>) -> Self {
         Stop::Escalate {
             reason,

@@ -2,12 +2,12 @@
 
 use crate::blame::repaired;
 use crate::case::Case;
-use crate::draft::touched_objects;
 use crate::edit::{diff_hash, restored};
 use crate::guards;
 use crate::line::{self, OPTIONS, changed_paths, path_of, same_file};
 use crate::message::{MAX_SUBJECT_CHARS, trailers};
 use crate::partial::text_after;
+use crate::revert::touched_objects;
 use crate::splice::blob_id;
 use regraft_model::plan::{Action, Answer, Delivery, Part};
 use regraft_model::{Guard, Mode, ObjectKey, Plan, Revision};

@@ -4,9 +4,9 @@
 //! so forges show them as code, and none can be a trailer.
 
 use crate::case::Case;
-use crate::draft::touched_objects;
 use crate::hooks::without_hooks;
 use crate::message::cut;
+use crate::revert::touched_objects;
 use regraft_model::field::Step;
 use regraft_model::text::{counted, one_line, redact};
 use regraft_model::{FieldPath, Object, Plan};

@@ -1,10 +1,10 @@
 //! The hooks and Jobs that ran for a release. A rollback restores manifests: it cannot undo a migration, and says so.
 
 use crate::case::Case;
-use crate::draft::{Changes, Draft};
 use crate::guards::{clusters, status};
 use crate::line::Line;
 use crate::message::{in_words, quote, wrap};
+use crate::revert::{Changes, Revert};
 use regraft_diff::waves::{is_hook_annotation, is_passing};
 use regraft_model::text::counted;
 use regraft_model::workload::{JOB, WorkloadKind};
@@ -145,7 +145,7 @@ pub(crate) fn job_runs(
 }
 
 /// Adds the paragraph to a commit message.
-pub(crate) fn write(text: &mut String, draft: &Draft<'_>) {
+pub(crate) fn write(text: &mut String, draft: &Revert<'_>) {
     if draft.hook_runs.is_empty() {
         return;
     }

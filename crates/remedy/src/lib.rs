@@ -1,23 +1,16 @@
-//! Symptoms and history to diagnosis, plan, guards and the commit message.
+//! Turns evidence and history into a diagnosis, a plan and a commit message.
 //!
 //! ```text
-//! Case { incident, history, statuses, ... }
-//!   ── blame ──> failing workloads that a commit changed
-//!   ── line ───> what each commit made of their inputs
-//!   ── draft ──> suspects, edits that revert their hunks, objects touched
-//!   ── trial ──> the real build of those edits, which the caller makes on request
-//!   ── guards ─> Passed | Wait | Propose | Refused, each with its figures
-//!   ── check ──> every promise of a plan, derived again
-//!   ──> Decision
-//!
-//! object, field, value ── set ──> the edit of one value, or a refusal
+//! Case ─┬─ failing workloads ── blame ── revert ── trial build ──┐
+//!       │                                                        ├─> pipeline: guards, plan, check ──> Decision
+//!       └─ signal ── ladder: the playbook's rules ── actions ────┘
 //! ```
 //!
-//! It restores bytes that Git already holds, and writes others only as the value of a field. It never destroys a later
-//! change by somebody else, never plans from unknown or stale evidence (I7), never repeats what a person undid (I9), and
-//! carries nothing out.
+//! It restores bytes that Git already holds, and writes others only as the value of a field or as an operation's file. It never
+//! destroys a later change by somebody else, never plans from unknown or stale evidence (I7), never repeats what a person undid (I9),
+//! and carries nothing out.
 
-mod adjust;
+mod actions;
 mod admission;
 mod blame;
 mod case;
@@ -26,13 +19,11 @@ mod decide;
 mod diagnosis;
 mod difference;
 mod directives;
-mod draft;
 mod edit;
 mod guards;
 mod hindsight;
 mod hooks;
 mod hunks;
-mod isolate;
 mod ladder;
 mod line;
 mod message;
@@ -40,8 +31,10 @@ mod nodes;
 pub mod operation;
 mod options;
 mod partial;
+mod pipeline;
 mod record;
 mod released;
+mod revert;
 mod revisions;
 mod set;
 mod splice;
@@ -51,7 +44,10 @@ mod tests;
 mod trial;
 mod version_marks;
 
-pub use adjust::{Raised, before_leak, is_due, is_unwanted, most, raised, unwanted_since};
+pub use actions::leak::before_leak;
+pub use actions::raised::{Raised, raised};
+pub use actions::scale::most;
+pub use actions::{IfSignalLasts, Spec, Verb, advice, is_due, spec};
 pub use admission::{Admission, Admissions, admission_request};
 pub use case::{Basis, Case, Decision};
 pub use check::{Violation, check};
@@ -59,6 +55,7 @@ pub use decide::decide;
 pub use diagnosis::{ALREADY_PAGED, diagnose};
 pub use difference::rendered_difference;
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
+pub use guards::{is_unwanted, unwanted_since};
 pub use hindsight::done_by_hand;
 pub use hooks::hooks_not_undone;
 pub use ladder::{left_standing, owed};

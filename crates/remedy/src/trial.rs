@@ -1,11 +1,11 @@
 //! Trials: real builds of the tip with edits laid over it. A decision asks for one, and is made again with the answer.
 
 use crate::case::{Case, Stop};
-use crate::draft::touched_objects;
 use crate::edit::{diff_hash, restored_from};
 use crate::guards::{dangers, is_below};
 use crate::hooks::without_hooks;
 use crate::line;
+use crate::revert::touched_objects;
 use regraft_model::{
     Application, ApplicationName, Edit, Object, ObjectKey, Revision, SourceTree, TreeId,
 };

@@ -1,27 +1,23 @@
 //! The words for each kind of plan.
 
 use super::sentences::listed;
-use regraft_model::Remedy;
 use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::{Action, Adjustment, Plan};
 use regraft_model::text::quoted;
+use regraft_remedy::{Verb, spec};
 use serde_json::Value;
 
 /// What a plan does, to follow "to" and to follow "regraft": `roll back shop`, `rolled back shop`.
 pub(super) fn deed(plan: &Plan) -> (String, String) {
-    let ((to_do, done), object) = match &plan.action {
-        Action::TakeBack(back) => match back.remedy {
-            Remedy::CordonNode | Remedy::DrainAndCordon => (("uncordon", "uncordoned"), ""),
-            Remedy::EnableCircuitBreaker => (("remove", "removed"), " the circuit breaker of"),
-            Remedy::IsolateWorkload => (("end", "ended"), " the isolation of"),
-            Remedy::RestartPod | Remedy::EvictLowPriority => {
-                (("remove", "removed"), " a finished operation of")
-            }
-            _ => (("take back", "took back"), " the repair of"),
-        },
+    let Verb {
+        infinitive,
+        past,
+        object,
+    } = match &plan.action {
+        Action::TakeBack(back) => spec(back.remedy).take_back.unwrap_or(Verb::TAKE_BACK),
         action => action
             .remedy()
-            .map_or((("scale down", "scaled down"), ""), verbs),
+            .map_or(Verb::SCALE_DOWN, |remedy| spec(remedy).verb),
     };
     let node = plan.action.subject().filter(|it| it.kind == "Node");
     let name = node.map_or_else(
@@ -29,30 +25,9 @@ pub(super) fn deed(plan: &Plan) -> (String, String) {
         |it| format!("node {}", it.name),
     );
     (
-        format!("{to_do}{object} {name}"),
-        format!("{done}{object} {name}"),
+        format!("{infinitive}{object} {name}"),
+        format!("{past}{object} {name}"),
     )
-}
-
-const fn verbs(remedy: Remedy) -> ((&'static str, &'static str), &'static str) {
-    match remedy {
-        Remedy::RollbackDeployment => (("roll back", "rolled back"), ""),
-        Remedy::ScaleHorizontal => (("scale up", "scaled up"), ""),
-        Remedy::RestartDeployment => (("restart", "restarted"), ""),
-        Remedy::RestartPod => (("replace", "replaced"), " a pod of"),
-        Remedy::IncreaseMemoryLimit => (("raise", "raised"), " the memory limit of"),
-        Remedy::IncreaseCpuLimit => (("raise", "raised"), " the CPU limit of"),
-        Remedy::EnableCircuitBreaker => (("add", "added"), " a circuit breaker to"),
-        Remedy::NotifyOncall => (("page", "paged"), " a person for"),
-        Remedy::CordonNode => (("cordon", "cordoned"), ""),
-        Remedy::DrainAndCordon => (("drain", "drained"), ""),
-        Remedy::EvictLowPriority => (("evict", "evicted"), " pods of low priority from"),
-        Remedy::AddNodeCapacity => (("add", "added"), " nodes through"),
-        Remedy::IsolateWorkload => (("isolate", "isolated"), " a workload of"),
-        Remedy::SetResources => (("set", "set"), " requests and limits for"),
-        Remedy::GrowVolume => (("grow", "grew"), " a volume of"),
-        Remedy::StabilizeAutoscaler => (("stabilise", "stabilised"), " an autoscaler of"),
-    }
 }
 
 /// What it changes, to follow "The repair".

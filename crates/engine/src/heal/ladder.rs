@@ -7,12 +7,11 @@
 use super::{Step, end, open_timeout};
 use crate::assess::well_since_for;
 use crate::deployed::Deployed;
-use regraft_detect::Swings;
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::{Grade, Hindsight, OutcomeKind};
 use regraft_model::plan::Action;
 use regraft_model::{Incident, Phase, Plan, Remedy, Signal, SignalClass, Timestamp};
-use regraft_remedy::{is_due, left_standing};
+use regraft_remedy::{IfSignalLasts, is_due, left_standing, spec};
 use regraft_state::command::Transition;
 
 const CANNOT_TELL: &str = "regraft cannot tell whether the trouble ended";
@@ -35,18 +34,17 @@ impl Step<'_> {
         let Some((remedy, worked)) = self.worked(plan) else {
             return Some(end(OutcomeKind::Verified, applied, vec![]));
         };
+        let if_lasts = spec(remedy).if_signal_lasts;
         match &worked {
             Worked::Yes => Some(end(OutcomeKind::Verified, applied, vec![])),
             // Containment stays in place, whatever the signal does.
             _ if remedy.only_contains() => Some(unverified(&applied, remedy, &worked)),
-            // The successor of an evicted pod may take the room again.
             Worked::No(evidence)
-                if has_next_rung(incident) || remedy == Remedy::EvictLowPriority =>
+                if has_next_rung(incident) || if_lasts == IfSignalLasts::NextRule =>
             {
                 Some(climb(self, evidence))
             }
-            // A volume and a node take minutes to come.
-            Worked::No(_) if matches!(remedy, Remedy::GrowVolume | Remedy::AddNodeCapacity) => None,
+            Worked::No(_) if if_lasts == IfSignalLasts::Wait => None,
             Worked::NotBefore(time) if *time < incident.deadline => None,
             Worked::CannotTell => None,
             // A take-back would make it worse. A signal that goes on opens the next incident, which adds more or pages.
@@ -122,7 +120,8 @@ impl Step<'_> {
                 }
             }
         }
-        let worked = match detectable_from(self, remedy) {
+        let provable_from = spec(remedy).provable_from;
+        let worked = match provable_from.map(|time| time(incident, &self.application.policy)) {
             _ if !is_known => Worked::CannotTell,
             Some(time) if self.now < time => Worked::NotBefore(time),
             _ => Worked::Yes,
@@ -144,22 +143,6 @@ impl Step<'_> {
             .signals
             .keys()
             .all(|cluster| self.status_in(cluster).is_some_and(is_well))
-    }
-}
-
-/// Some repairs silence their detector for a while. Until this time, a missing signal proves nothing.
-fn detectable_from(step: &Step<'_>, remedy: Remedy) -> Option<Timestamp> {
-    let incident = step.incident;
-    match remedy {
-        // Reversals count anew under a new window.
-        Remedy::StabilizeAutoscaler => Some(incident.phase_since.plus(Swings::SHOWS_WITHIN)),
-        // A pool that can grow reports waiting pods only after `rolloutWait`.
-        Remedy::AddNodeCapacity => Some(
-            incident
-                .opened_at
-                .plus(step.application.policy.rollout_wait),
-        ),
-        _ => None,
     }
 }
 

@@ -3,13 +3,12 @@
 //! Guarantees: an incident plans nothing until Git has told whether such a push of its application landed. A rollback needs none
 //! of this: its own history shows the commit and the revert.
 
-use super::operation::{Unrelated, is_at_head, operation_of, record_veto, removals};
-use super::signals::UNWANTED_WITHIN;
+use super::operation::{Unrelated, operation_of};
+use super::veto::{is_reverted_in, record_veto};
 use super::{Remediation, Step};
-use crate::{MemberState, Sources};
-use regraft_model::git::History;
-use regraft_model::{Commit, Incident, Phase, Plan, Revision};
-use regraft_remedy::{PLAN_TRAILER, identity, undone};
+use regraft_model::plan::Footprint;
+use regraft_model::{Incident, Phase, Plan, Revision};
+use regraft_remedy::{PLAN_TRAILER, identity};
 use regraft_state::command::Transition;
 
 impl Remediation {
@@ -25,7 +24,7 @@ impl Remediation {
         };
         let is_undone = match history {
             Ok(None) => return true,
-            Ok(Some(history)) => is_reverted(&plan, &history),
+            Ok(Some(history)) => is_reverted_in(&history, &plan),
             Err(Unrelated) => false,
         };
         if is_undone {
@@ -79,38 +78,17 @@ impl Remediation {
                 && head != plan.parent
                 && !not_reverted.contains(&(plan.id.clone(), head.clone()))
                 && !step.state.vetoes.contains_key(&identity(plan))
-                && may_be_reverted(step.state, step.sources, other, plan);
+                && may_be_reverted(step, other, plan);
             is_lost.then(|| (other.clone(), plan.clone(), head.clone()))
         })
     }
 }
 
-fn may_be_reverted(state: &MemberState, sources: &Sources, pusher: &Incident, plan: &Plan) -> bool {
-    let Some(name) = operation_of(plan) else {
+fn may_be_reverted(step: &Step<'_>, pusher: &Incident, plan: &Plan) -> bool {
+    match plan.action.footprint() {
+        Footprint::Files(_) => false,
         // An open incident finds its own commit when it decides.
-        return plan.action.adjustment().is_some() && !pusher.is_open();
-    };
-    let mut removed = state.incidents.values().flat_map(removals);
-    is_at_head(state, sources, plan) == Some(false)
-        && !(plan.action.operation().is_some() && removed.any(|it| it == name))
-}
-
-/// Whether a history has the commit of a plan, and a person's revert of it.
-fn is_reverted(plan: &Plan, history: &History) -> bool {
-    let is_it = |it: &&Commit| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str());
-    let mut commits = history.commits.iter();
-    let Some(pushed) = commits.find(is_it) else {
-        return false;
-    };
-    if operation_of(plan).is_some() {
-        // The head lacks its effect.
-        return true;
+        Footprint::Value(_) => !pusher.is_open(),
+        Footprint::Operation(name) => step.at_head().lacks_operation(plan, name),
     }
-    // An incident that plans again keeps the id, so the commit may be about other files.
-    let revert = commits.find(|it| undone(plan, &it.tree));
-    !undone(plan, &pushed.tree)
-        && revert.is_some_and(|it| {
-            it.trailer(PLAN_TRAILER).is_none()
-                && it.committed_at < pushed.committed_at.plus(UNWANTED_WITHIN)
-        })
 }

@@ -6,10 +6,9 @@
 use crate::Rendered;
 use crate::deployed::{runs_on, value_of};
 use regraft_model::git::History;
-use regraft_model::plan::assemble;
+use regraft_model::plan::{Footprint, assemble};
 use regraft_model::{Application, BlobId, Edit, Plan, Revision, SourceTree};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Where a proposal stands at a head.
@@ -29,21 +28,28 @@ pub(super) enum Standing {
 pub(super) fn standing(plan: &Plan, application: &Application, history: &History) -> Standing {
     let tip = &history.tip;
     let rendered = Rendered::new(application, "", tip.id.clone(), tip.clone());
-    if let Some(change) = plan.action.adjustment() {
-        return match value_of(&rendered, &change) {
-            Some(now) if now == change.to => Standing::Merged(last_change(history)),
-            Some(now) if now == change.from => can_be_merged(plan, history),
-            _ => Standing::Over,
-        };
+    let (is_merged, is_unchanged) = match plan.action.footprint() {
+        Footprint::Value(change) => {
+            let value = value_of(&rendered, &change);
+            (
+                value.as_ref() == Some(&change.to),
+                value.as_ref() == Some(&change.from),
+            )
+        }
+        Footprint::Files(rollback) => (
+            is_made(plan, tip) || runs_on(&rollback.restored_inputs, &rendered),
+            runs_on(&rollback.suspect_inputs, &rendered),
+        ),
+        // No other commit conflicts with the file of an operation, and `found_operation` sees its merge.
+        Footprint::Operation(_) => return Standing::Waits,
+    };
+    if is_merged {
+        Standing::Merged(last_change(history))
+    } else if is_unchanged {
+        can_be_merged(plan, history)
+    } else {
+        Standing::Over
     }
-    let run_on = |wanted: &BTreeMap<String, String>| runs_on(wanted, &rendered);
-    if is_made(plan, tip) || run_on(&plan.undoes().restored_inputs) {
-        return Standing::Merged(last_change(history));
-    }
-    if !run_on(&plan.undoes().suspect_inputs) {
-        return Standing::Over;
-    }
-    can_be_merged(plan, history)
 }
 
 fn can_be_merged(plan: &Plan, history: &History) -> Standing {

@@ -26,12 +26,12 @@ mod silence;
 mod storm;
 mod trial;
 mod verify;
+mod veto;
 
 use crate::alerts::Alertmanager;
 use crate::experiments::experiment_of;
 use crate::{Cache, Facts, Intent, MemberState, Outbox, Sources};
 use advance::advance;
-use operation::detect_undone_operations;
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::{History, HistoryError};
 use regraft_model::incident::OutcomeKind;
@@ -44,7 +44,7 @@ use regraft_model::{
 use regraft_state::command::{Rejection, RejectionReason, Transition};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use verify::detect_vetoes;
+use veto::detect_vetoes;
 
 /// Pause before something is tried again that was refused, or of whose outcome nothing certain is known.
 const TRY_AGAIN_MS: i64 = 1000;
@@ -119,7 +119,6 @@ impl Healer {
             self.step_incident(facts, incident, out);
         }
         detect_vetoes(facts, out);
-        detect_undone_operations(facts, out);
     }
 
     pub(crate) fn remediation(&mut self, id: &IncidentId) -> Option<&mut Remediation> {

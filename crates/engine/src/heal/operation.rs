@@ -3,10 +3,6 @@
 //!
 //! Guarantees: a file is committed once, whatever crashes (I11). A configuration with errors proves no commit.
 
-mod veto;
-
-pub(crate) use veto::{detect_undone_operations, record_veto, removals};
-
 use super::commit::noted;
 use super::ladder::{climb, is_step_back};
 use super::{Remediation, Step, end};
@@ -17,7 +13,7 @@ use regraft_model::build_options::Options;
 use regraft_model::git::History;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::operation::{OPERATIONS_FOLDER, Operation, Progress, Stage};
-use regraft_model::plan::{Action, Delivery};
+use regraft_model::plan::{Delivery, Footprint};
 use regraft_model::{
     Application, ClusterName, Incident, Phase, Plan, Revision, Seconds, SignalClass, StepReason,
 };
@@ -32,10 +28,9 @@ const PRESSURE_LINGERS: Seconds = Seconds(6 * 60);
 
 /// The name of the operation that a plan adds or removes.
 pub(super) fn operation_of(plan: &Plan) -> Option<&str> {
-    match &plan.action {
-        Action::Operate(operation) => Some(&operation.name),
-        Action::TakeBack(back) if back.values.is_empty() => Some(back.plan.as_str()),
-        _ => None,
+    match plan.action.footprint() {
+        Footprint::Operation(name) => Some(name),
+        Footprint::Files(_) | Footprint::Value(_) => None,
     }
 }
 

@@ -13,9 +13,7 @@ use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
 use regraft_model::waiting::{PUSH_DEADLINE, is_approval_blocked, is_approval_pending};
-use regraft_model::{
-    Guard, GuardResult, Incident, Phase, Plan, Remedy, Seconds, StepReason, Timestamp,
-};
+use regraft_model::{Guard, GuardResult, Incident, Phase, Plan, Seconds, StepReason, Timestamp};
 use regraft_state::command::{Note, Transition};
 
 /// How long after its deadline a proposal waits for the forge. A closing may take five minutes to become a veto.
@@ -136,8 +134,8 @@ fn needs_person(incident: &Incident, plan: &Plan) -> Option<String> {
         return Some(said.message.clone());
     }
     match plan.action.remedy() {
-        Some(it @ (Remedy::IsolateWorkload | Remedy::AddNodeCapacity)) => {
-            Some(format!("a timeout never approves {it}"))
+        Some(remedy) if !regraft_remedy::spec(remedy).timeout_may_approve => {
+            Some(format!("a timeout never approves {remedy}"))
         }
         _ => refusal_of(incident).map(|it| it.message.clone()),
     }

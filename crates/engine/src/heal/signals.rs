@@ -1,19 +1,13 @@
 //! Incidents that metrics open: a surge of load and its end, memory that is nearly full.
 
 use super::{Healer, Remediation, Step, end};
-use crate::deployed::{DeployPhase, Deployed, value_of};
-use crate::{Facts, Intent, MemberState, Outbox, Rendered};
+use crate::deployed::{DeployPhase, Deployed};
+use crate::{Facts, Intent, MemberState, Outbox};
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
-use regraft_model::plan::Adjustment;
-use regraft_model::{
-    Class, Incident, Plan, Revision, Seconds, Signal, SignalClass, TargetKey, Timestamp,
-};
+use regraft_model::{Class, Incident, Revision, Signal, SignalClass, TargetKey, Timestamp};
 use regraft_remedy::{before_leak, is_due};
 use regraft_state::command::{Command, Fault, Transition};
-
-/// A value that somebody takes back within this time was not wanted. Later, plans have changed.
-pub(super) const UNWANTED_WITHIN: Seconds = Seconds(24 * 3600);
 
 impl Healer {
     /// Opens an incident, or joins one, for what the metrics of a target say.
@@ -192,34 +186,6 @@ pub(super) fn is_still_firing(
         }
     }
     is_known.then_some(false)
-}
-
-/// Whether a person took a change of one value back: Git has the old one, and the change was ours and the newest.
-pub(super) fn is_taken_back(
-    state: &MemberState,
-    now: Timestamp,
-    committed_at: Timestamp,
-    change: &Adjustment,
-    rendered: &Rendered,
-) -> bool {
-    // Only a plan that led to the value that is there explains it.
-    let explains = |plan: &Plan| {
-        let mut changes = plan.action.adjustments().into_iter();
-        changes.any(|it| {
-            (&it.object, &it.field, &it.to) == (&change.object, &change.field, &change.from)
-        })
-    };
-    let is_newer = |other: &&Incident| {
-        // A commit of ours may be pushed that nobody has recorded yet.
-        let is_on_its_way = other.committed_at.is_none() && other.is_open();
-        let on_its_way = other.plan.iter().filter(|_| is_on_its_way);
-        let newer = other.repairs().filter(|it| it.at > committed_at);
-        other.application == rendered.application.name
-            && newer.map(|it| it.plan).chain(on_its_way).any(explains)
-    };
-    now < committed_at.plus(UNWANTED_WITHIN)
-        && value_of(rendered, change).as_ref() == Some(&change.from)
-        && !state.incidents.values().any(|it| is_newer(&it))
 }
 
 /// Whether an incident that ended left a signal to people. One with a plan was about the workload of that plan.

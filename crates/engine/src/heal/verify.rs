@@ -1,23 +1,21 @@
-//! From a commit to its end: what phase Committed does, and who undid it later (I9).
+//! From a commit to its end: what phase Committed does.
 
 use super::commit::noted;
 use super::decide::is_regression_over;
 use super::ladder::{climb, has_next_rung, is_step_back};
 use super::operation::operation_of;
-use super::signals::is_taken_back;
 use super::{Remediation, Step, end};
 use crate::assess::well_since_for;
-use crate::deployed::{DeployPhase, Deployed, is_adjusted, runs_on};
-use crate::{Bug, Facts, Intent, MemberState, Outbox, Rendered, Sources, compat};
+use crate::deployed::{DeployPhase, Deployed, has_effect};
+use crate::{MemberState, Sources, compat};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::SCRAPES;
 use regraft_model::text::counted;
 use regraft_model::{
-    Application, ClusterName, Finding, Incident, InvariantId, Plan, Revision, Seconds, SourceTree,
-    StepReason, TargetKey, Timestamp, TreeId,
+    Application, ClusterName, Finding, Incident, Plan, Revision, Seconds, SourceTree, StepReason,
+    TargetKey, Timestamp, TreeId,
 };
-use regraft_remedy::{identity, inputs_are_back, undone};
-use regraft_state::command::{Command, Transition};
+use regraft_state::command::Transition;
 use std::collections::BTreeMap;
 
 /// How far ahead of this member's clock a leader's stamp may be and still be taken for a difference of good clocks.
@@ -26,7 +24,7 @@ const MAX_CLOCK_SKEW: Seconds = Seconds(60);
 impl Remediation {
     /// Waits until the repair is applied and healthy everywhere for the window.
     pub(super) fn step_committed(&mut self, step: &mut Step<'_>) -> Option<Transition> {
-        let (now, incident, application) = (step.now, step.incident, step.application);
+        let (incident, application) = (step.incident, step.application);
         let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
         if let Some(lock) = step.state.locks.get(&incident.id).cloned() {
             self.renew_lease(step, &lock);
@@ -39,9 +37,7 @@ impl Remediation {
         }
         let tree = step.head_tree()?;
         let rendered = step.sources.rendered.get(&application.name);
-        let is_back = rendered.is_some_and(|it| {
-            it.tree == tree && is_put_back(step.state, now, plan, incident.phase_since, it)
-        });
+        let is_back = step.at_head().has_undone(plan, incident.phase_since);
         if (tree == incident.suspect_tree && incident.attempts.is_empty()) || is_back {
             // A person put it back: `detect_vetoes` says so, this is no failure of ours.
             return None;
@@ -49,10 +45,7 @@ impl Remediation {
         // Other commits to the application's folder do not matter while the repaired workloads run on what was restored.
         let as_restored = rendered
             .filter(|rendered| rendered.tree == tree)
-            .is_some_and(|rendered| {
-                is_adjusted(plan, rendered)
-                    .unwrap_or_else(|| runs_on(&plan.undoes().restored_inputs, rendered))
-            });
+            .is_some_and(|rendered| has_effect(plan, rendered));
         if as_restored || self.stands(step, &tree)? {
             return step.repaired(plan, committed, tree);
         }
@@ -240,69 +233,11 @@ fn why_not_helped(
     }
 }
 
-/// Whether files, or what the repaired workloads run on, are again what the plan replaced.
-fn is_put_back(
-    state: &MemberState,
-    now: Timestamp,
-    plan: &Plan,
-    committed_at: Timestamp,
-    rendered: &Rendered,
-) -> bool {
-    match plan.action.adjustment() {
-        Some(change) => is_taken_back(state, now, committed_at, &change, rendered),
-        None => undone(plan, &rendered.files) || inputs_are_back(plan, &rendered.inputs),
-    }
-}
-
 /// Whether this member reads the application's files and has not read these yet.
 fn is_being_read(sources: &Sources, application: &Application, tree: &TreeId) -> bool {
     let known = sources.rendered.get(&application.name);
     known.is_some_and(|rendered| rendered.tree != *tree)
         && !sources.unreadable_files.contains_key(&application.name)
-}
-
-/// Finds repairs of ours that somebody put back (I9).
-pub(super) fn detect_vetoes(facts: Facts<'_>, out: &mut Outbox) {
-    if facts.state.is_planted(Bug::VetoForgotten) {
-        return;
-    }
-
-    let incidents = facts.state.incidents.values();
-    for (incident, repair) in incidents.flat_map(|it| it.repairs().map(move |repair| (it, repair)))
-    {
-        let (plan, committed) = (repair.plan, repair.committed);
-        let rendered = facts.sources.rendered.get(&incident.application);
-        let Some(rendered) = rendered.filter(|_| operation_of(plan).is_none()) else {
-            continue;
-        };
-        // Heads only move on: one that is neither the plan's parent nor our commit came after both.
-        let head = facts.state.heads.get(&incident.repository);
-        let later = head.is_some_and(|head| {
-            // Another branch never had our commit: nobody put anything back there.
-            head.branch == plan.branch
-                && head.revision != plan.parent
-                && head.revision != *committed
-                && head.frozen.is_none()
-        });
-        let current = facts
-            .sources
-            .application(&incident.application)
-            .and_then(|application| facts.sources.head_tree(facts.state, application))
-            .is_some_and(|tree| tree == rendered.tree);
-        if !later || !current || !is_put_back(facts.state, facts.now, plan, repair.at, rendered) {
-            continue;
-        }
-        let print = identity(plan);
-        if let (Some(head), false) = (head, facts.state.vetoes.contains_key(&print)) {
-            out.prevented(InvariantId::I9);
-            let command = Command::RecordVeto {
-                incident: incident.id.clone(),
-                fingerprint: print,
-                revision: head.revision.clone(),
-            };
-            out.propose(facts.now, Intent::Veto(incident.id.clone()), command);
-        }
-    }
 }
 
 /// Whether a failure is one of what the plan repaired; of an older plan every failure is.

@@ -2,10 +2,11 @@
 
 use super::metadata::differ_only_in_description;
 use super::{passed, propose};
-use crate::adjust;
 use crate::case::Case;
-use crate::draft::{Changes, Draft};
+use crate::pipeline::Change;
+use crate::revert::{Changes, Revert};
 use regraft_model::config::CONFIG_FOLDER;
+use regraft_model::plan::{Action, Answer};
 use regraft_model::workload::Pods;
 use regraft_model::{Guard, GuardResult, Object, ObjectKey};
 
@@ -17,9 +18,34 @@ const HASH_CHARS: usize = 10;
 pub(super) const MIXES_RELEASES: &str =
     "lets hooks and later waves go on with an untested mix of old and new objects";
 
+/// A person decides about a revert of dangerous objects, and about any change with a risk.
+pub(super) fn of_change(case: &Case<'_>, change: &Change<'_>) -> GuardResult {
+    let result = match change.revert {
+        Some((_, revert)) => of_revert(case, revert),
+        None => passed(Guard::DangerousObjects, changed_fields(&change.action)),
+    };
+    match &change.risk {
+        Some(risk) if result.answer == Answer::Passed => propose(Guard::DangerousObjects, risk),
+        _ => result,
+    }
+}
+
+fn changed_fields(action: &Action) -> String {
+    let changes = action.adjustments();
+    let fields: Vec<String> = changes
+        .iter()
+        .map(|change| format!("`{}`", change.field))
+        .collect();
+    match fields.len() {
+        0 => "no manifest changes".to_owned(),
+        1 => format!("only {} changes", fields.join(", ")),
+        _ => format!("only {} change", fields.join(", ")),
+    }
+}
+
 /// Deleting objects, changing what holds data, access or other objects, and changing regraft's own configuration are
 /// for a person to decide.
-pub(super) fn dangerous_objects(case: &Case<'_>, draft: &Draft<'_>) -> GuardResult {
+fn of_revert(case: &Case<'_>, draft: &Revert<'_>) -> GuardResult {
     let mut dangers = dangers(&draft.objects);
     if draft.mixes_releases {
         dangers.insert(0, MIXES_RELEASES.to_owned());
@@ -49,23 +75,6 @@ pub(super) fn dangerous_objects(case: &Case<'_>, draft: &Draft<'_>) -> GuardResu
         reason.push_str(&format!(" and {more} more"));
     }
     propose(Guard::DangerousObjects, reason)
-}
-
-/// A change of one value that may interrupt what a workload does is for a person to decide.
-pub(super) fn of_adjustment(draft: &adjust::Draft) -> GuardResult {
-    match &draft.danger {
-        Some(danger) => propose(Guard::DangerousObjects, danger.clone()),
-        None => {
-            let changes = draft.action.adjustments();
-            let fields: Vec<String> = changes.iter().map(|it| format!("`{}`", it.field)).collect();
-            let message = match fields.len() {
-                0 => "no manifest changes".to_owned(),
-                1 => format!("only {} changes", fields.join(", ")),
-                _ => format!("only {} change", fields.join(", ")),
-            };
-            passed(Guard::DangerousObjects, message)
-        }
-    }
 }
 
 /// The changes of objects that need a person.

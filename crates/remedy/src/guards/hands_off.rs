@@ -4,21 +4,20 @@ use super::{for_all_members, passed, refused, wait};
 use crate::case::Case;
 use crate::nodes::{Objection, Standing};
 use regraft_model::plan::Action;
-use regraft_model::{Guard, GuardResult, Remedy};
+use regraft_model::{Guard, GuardResult};
 
 /// The answers of the guards HandsOff and, for an operation on a node, Nodes.
 pub(super) fn ask(case: &Case<'_>, action: &Action) -> impl Iterator<Item = GuardResult> + use<> {
     let standing = Standing::of(case);
     let free = "no other controller is at work on it";
     let hands_off = answer(case, Guard::HandsOff, standing.claim(action), free);
-    let is_of_node = matches!(
-        action.remedy(),
-        Some(Remedy::CordonNode | Remedy::DrainAndCordon | Remedy::EvictLowPriority)
-    );
-    let nodes = action.operation().filter(|_| is_of_node).map(|it| {
-        let free = "there is no outage, and the cluster can spare the node";
-        answer(case, Guard::Nodes, standing.node_objection(it), free)
-    });
+    let nodes = action
+        .operation()
+        .filter(|operation| operation.task.node().is_some())
+        .map(|it| {
+            let free = "there is no outage, and the cluster can spare the node";
+            answer(case, Guard::Nodes, standing.node_objection(it), free)
+        });
     for_all_members(case, hands_off).into_iter().chain(nodes)
 }
 

@@ -104,7 +104,7 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
         .map(ClusterName::as_str)
         .collect();
     let reason = match hidden.as_slice() {
-        [] if class == SignalClass::Leak && crate::adjust::has_suspect(case) => {
+        [] if class == SignalClass::Leak && crate::actions::leak::has_suspect(case) => {
             return passed(
                 Guard::Evidence,
                 "the clusters are seen, and their metrics are new",

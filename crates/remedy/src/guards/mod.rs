@@ -8,23 +8,25 @@ mod hands_off;
 mod metadata;
 mod metrics;
 mod partial;
+mod playbook;
 mod rates;
 mod shared;
 mod standing;
+mod veto;
 
 pub(crate) use approval::{is_approved, needs_person};
 pub(crate) use boundaries::within_caps;
 pub(crate) use dangerous::dangers;
 pub(crate) use evidence::{clusters, for_clusters, is_seen, status};
-pub(crate) use metrics::{memory_first, metrics, restart_of_unverified, sight, signals_of};
+pub(crate) use metrics::{memory_first, metrics, sight, signals_of};
 pub(crate) use shared::{also_restored, is_below};
+pub use veto::{is_unwanted, unwanted_since};
 
-use crate::adjust;
 use crate::case::Case;
-use crate::draft::Draft;
 use crate::line::Line;
-use regraft_model::plan::{Action, Answer, Choice, Rollback};
-use regraft_model::{Edit, Guard, GuardResult, Seconds, Timestamp};
+use crate::pipeline::Change;
+use regraft_model::plan::{Answer, Choice};
+use regraft_model::{Guard, GuardResult, Seconds, SignalClass, Timestamp};
 
 /// How soon to ask again where no better moment is known.
 const ASK_AGAIN: Seconds = Seconds(10);
@@ -32,7 +34,8 @@ const ASK_AGAIN: Seconds = Seconds(10);
 /// Asked before anything else: did a person, or the history, take healing away?
 pub(crate) fn before_blame(case: &Case<'_>) -> Vec<GuardResult> {
     let suspended = standing::suspended(case);
-    let isolated = crate::isolate::holds_back(case).filter(|_| suspended.answer == Answer::Passed);
+    let isolated =
+        crate::actions::isolate::holds_back(case).filter(|_| suspended.answer == Answer::Passed);
     vec![isolated.unwrap_or(suspended), standing::frozen(case)]
 }
 
@@ -48,35 +51,54 @@ pub(crate) fn before_plan(case: &Case<'_>, line: &Line<'_>) -> Vec<GuardResult> 
     ]
 }
 
-/// Asked of the drafted repair.
-pub(crate) fn of_draft(case: &Case<'_>, line: &Line<'_>, draft: &Draft<'_>) -> Vec<GuardResult> {
-    let partial = partial::partial_failure(case, line, draft);
-    let mut asked = of_rollback(case, line, draft, partial);
-    let action = Action::Rollback(Rollback::default());
-    asked.extend(of_any_plan(case, &action, &draft.edits));
-    asked
-}
-
-/// Asked of the drafted repair of a leak, which every cluster shows. Its pods still work: `danger` is why replacing them needs a
-/// person.
-pub(crate) fn of_leak(
-    case: &Case<'_>,
-    line: &Line<'_>,
-    draft: &Draft<'_>,
-    danger: Option<&str>,
-) -> Vec<GuardResult> {
-    let everywhere = passed(Guard::PartialFailure, "memory leaks in every cluster");
-    let mut asked = of_rollback(case, line, draft, everywhere);
-    let action = Action::Rollback(Rollback::default());
-    asked.extend(of_any_plan(case, &action, &draft.edits));
-    let mut dangers = asked.iter_mut();
-    let dangers = dangers.find(|it| it.guard == Guard::DangerousObjects);
-    if let (Some(asked), Some(danger)) = (dangers, danger)
-        && asked.answer == Answer::Passed
-    {
-        *asked = propose(Guard::DangerousObjects, danger);
-    }
-    asked
+/// The guards of every change, in the order in which a refusal is reported.
+pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult> {
+    let (action, edits) = (&change.action, &change.edits);
+    let signal = case.incident.class.signal();
+    let mut results = Vec::new();
+    let [partial, veto, ineffective] = match change.revert {
+        Some((line, revert)) => [
+            match signal {
+                Some(_) => passed(Guard::PartialFailure, "memory leaks in every cluster"),
+                None => partial::partial_failure(case, line, revert),
+            },
+            veto::of_revert(case, line, revert),
+            standing::ineffective(case),
+        ],
+        None => {
+            if signal == Some(SignalClass::Leak) {
+                results.extend(metrics::restart_of_unverified(case));
+            }
+            [
+                passed(Guard::PartialFailure, "no release is blamed"),
+                veto::of_adjustment(case, action),
+                passed(Guard::Ineffective, "no release is blamed"),
+            ]
+        }
+    };
+    results.extend([
+        standing::mode(case),
+        partial,
+        dangerous::of_change(case, change),
+        shared::shared_files(case, edits),
+        standing::other_installation(case),
+        veto,
+        ineffective,
+        rates::concurrent_repairs(case),
+        rates::action_rate(case, action),
+        rates::same_action(case, action),
+        rates::cooldown(case, action),
+    ]);
+    results.extend(hands_off::ask(case, action));
+    let newer = [
+        boundaries::boundaries(case, action, edits),
+        crate::admission::guard(case, edits),
+        // For a signal, the ladder has asked the playbook already.
+        signal.is_none().then(|| playbook::allows_rollback(case)),
+    ];
+    let newer = newer.into_iter().flatten();
+    results.extend(newer.filter_map(|result| for_all_members(case, result)));
+    results
 }
 
 /// Waits for what other clusters tell of a version.
@@ -85,44 +107,9 @@ pub(crate) fn wait_for_others(case: &Case<'_>, reason: String) -> GuardResult {
     wait(Guard::PartialFailure, case.now, until, reason)
 }
 
-fn of_rollback(
-    case: &Case<'_>,
-    line: &Line<'_>,
-    draft: &Draft<'_>,
-    partial: GuardResult,
-) -> Vec<GuardResult> {
-    let action = Action::Rollback(Rollback::default());
-    vec![
-        standing::mode(case),
-        partial,
-        dangerous::dangerous_objects(case, draft),
-        shared::shared_files(case, &draft.edits),
-        standing::other_installation(case),
-        standing::veto(case, line, draft),
-        standing::ineffective(case),
-        rates::concurrent_repairs(case),
-        rates::action_rate(case, &action),
-        rates::same_action(case, &action),
-        rates::cooldown(case, &action),
-    ]
-    .into_iter()
-    .chain(hands_off::ask(case, &action))
-    .collect()
-}
-
-/// Asked of every plan: the boundaries that people set, and the admission of the clusters.
-pub(crate) fn of_any_plan(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Vec<GuardResult> {
-    let asked = [
-        boundaries::boundaries(case, action, edits),
-        crate::admission::guard(case, edits),
-    ];
-    let asked = asked.into_iter().flatten();
-    asked.filter_map(|it| for_all_members(case, it)).collect()
-}
-
 /// The answer of a guard that members of before format 3 do not know. While there are some, it speaks only if it objects, and
 /// then in the name of guard Mode.
-pub(crate) fn for_all_members(case: &Case<'_>, result: GuardResult) -> Option<GuardResult> {
+fn for_all_members(case: &Case<'_>, result: GuardResult) -> Option<GuardResult> {
     match (case.knows_troubles, result.answer) {
         (true, _) => Some(result),
         (false, Answer::Passed) => None,
@@ -155,27 +142,6 @@ pub(crate) fn storm(case: &Case<'_>) -> GuardResult {
     standing::storm(case, &[])
 }
 
-/// Asked of a change of one value. What is about commits that broke something has nothing to say to it.
-pub(crate) fn of_adjustment(case: &Case<'_>, draft: &adjust::Draft) -> Vec<GuardResult> {
-    let (action, edits) = (&draft.action, &draft.edits);
-    vec![
-        standing::mode(case),
-        passed(Guard::PartialFailure, "no release is blamed"),
-        dangerous::of_adjustment(draft),
-        shared::shared_files(case, edits),
-        standing::other_installation(case),
-        standing::veto_of_adjustment(case, action),
-        passed(Guard::Ineffective, "no release is blamed"),
-        rates::concurrent_repairs(case),
-        rates::action_rate(case, action),
-        rates::same_action(case, action),
-        rates::cooldown(case, action),
-    ]
-    .into_iter()
-    .chain(hands_off::ask(case, action))
-    .collect()
-}
-
 /// Repairs elsewhere hold up a push. They hold up no proposal: it changes nothing.
 pub(crate) fn count_no_proposal(results: &mut [GuardResult]) {
     for result in results {
@@ -188,7 +154,7 @@ pub(crate) fn count_no_proposal(results: &mut [GuardResult]) {
 }
 
 /// Whether every answer lets the repair go on, if only to a person.
-pub(crate) fn let_on(results: &[GuardResult]) -> bool {
+pub(crate) fn all_pass(results: &[GuardResult]) -> bool {
     results
         .iter()
         .all(|result| matches!(result.answer, Answer::Passed | Answer::Propose))

@@ -4,8 +4,8 @@ use super::evidence::{clusters, status};
 use super::{passed, propose, wait};
 use crate::blame::findings;
 use crate::case::Case;
-use crate::draft::Draft;
 use crate::line::Line;
+use crate::revert::Revert;
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::TargetStatus;
 use regraft_model::measure::SCRAPES;
@@ -26,7 +26,7 @@ enum Elsewhere {
 
 /// Clusters that still roll the suspect out are waited for. Where it turns out healthy, a revert would take a working
 /// release from them: a person decides, unless the policy does.
-pub(super) fn partial_failure(case: &Case<'_>, line: &Line<'_>, draft: &Draft<'_>) -> GuardResult {
+pub(super) fn partial_failure(case: &Case<'_>, line: &Line<'_>, draft: &Revert<'_>) -> GuardResult {
     let others = elsewhere(case, line, draft);
     let named = |wanted: fn(&Elsewhere) -> bool| {
         let names: Vec<_> = others
@@ -84,7 +84,7 @@ pub(super) fn partial_failure(case: &Case<'_>, line: &Line<'_>, draft: &Draft<'_
 fn elsewhere<'a>(
     case: &'a Case<'_>,
     line: &Line<'_>,
-    draft: &Draft<'_>,
+    draft: &Revert<'_>,
 ) -> Vec<(&'a ClusterName, Elsewhere)> {
     let others = clusters(case).filter(|cluster| !case.incident.targets.contains_key(*cluster));
     others
@@ -114,7 +114,7 @@ fn answers(case: &Case<'_>, status: &TargetStatus, applied_at: Timestamp) -> Opt
         .then_some(Elsewhere::RollingOut)
 }
 
-fn judge(case: &Case<'_>, line: &Line<'_>, draft: &Draft<'_>, status: &TargetStatus) -> Elsewhere {
+fn judge(case: &Case<'_>, line: &Line<'_>, draft: &Revert<'_>, status: &TargetStatus) -> Elsewhere {
     let behind = match status.is_held() {
         true => Elsewhere::Held,
         false => Elsewhere::RollingOut,

@@ -1,22 +1,20 @@
 //! Takes back a rung that did not help.
 
-use crate::adjust::weigh_one;
+use crate::actions::{Draft, repair};
 use crate::case::{Case, Decision, Stop};
-use crate::edit::kept_identity;
 use crate::guards;
+use crate::pipeline::{held_back, run_draft};
 use regraft_model::incident::Attempt;
 use regraft_model::plan::{Action, Adjustment, TakeBack};
-use regraft_model::{GuardResult, Incident, Remedy, SignalClass};
+use regraft_model::{GuardResult, Incident};
 use regraft_render::manifests;
 
 /// The attempt that an incident has to take back before it does anything else.
-///
-/// A restart has nothing to take back: that would only restart the pods again. A volume cannot shrink.
 #[must_use]
 pub fn owed(incident: &Incident) -> Option<&Attempt> {
-    incident.attempts.last().filter(|it| {
-        let stays = |it| matches!(it, Remedy::RestartDeployment | Remedy::GrowVolume);
-        it.plan.action.remedy().is_some_and(|it| !stays(it))
+    incident.attempts.last().filter(|attempt| {
+        let remedy = attempt.plan.action.remedy();
+        remedy.is_some_and(|remedy| repair(remedy).spec().take_back.is_some())
     })
 }
 
@@ -26,31 +24,18 @@ pub fn left_standing(incident: &Incident) -> Option<&Attempt> {
     owed(incident).filter(|_| incident.committed.is_none())
 }
 
-/// Whether a person forbade or reverted the take-back of the value that a change starts from.
-pub(crate) fn is_kept(case: &Case<'_>, change: &Adjustment) -> bool {
-    let name = &case.application.name;
-    let identity = kept_identity(name, change);
-    // A veto that came before the plan of the take-back names only the failed rung.
-    let vetoed = case.incidents.iter();
-    let vetoed = vetoed.filter(|it| it.application == *name && it.is_vetoed());
-    let mut kept = vetoed.filter_map(|it| left_standing(it)?.plan.action.adjustment());
-    case.vetoes.contains(&identity)
-        || kept.any(|it| kept_identity(name, &it.reversed()) == identity)
-}
-
 /// The decision to take an attempt back. It needs no signal, only clusters that regraft can see.
-pub(crate) fn take_back(
+pub(super) fn take_back(
     case: &Case<'_>,
-    class: SignalClass,
     attempt: &Attempt,
     mut asked: Vec<GuardResult>,
 ) -> Decision {
     asked.push(guards::sight(case));
     asked.push(guards::storm(case));
-    if !guards::let_on(&asked) {
-        return crate::decide::held_back(asked);
+    if !guards::all_pass(&asked) {
+        return held_back(asked);
     }
-    weigh_one(case, class, undo(case, attempt).map(|it| (it, None)), asked)
+    run_draft(case, undo(case, attempt).map(Draft::new), asked)
 }
 
 fn undo(case: &Case<'_>, attempt: &Attempt) -> Result<Action, Stop> {

@@ -1,7 +1,7 @@
 //! The ladder: the playbook's rules for a signal, one after the other.
 //!
 //! ```text
-//! signal ── diagnosis ──> first rule that fits ── offers ──> action ── edits, guards ──> Decision
+//! signal ── diagnosis ──> first rule that fits ── draft ───> action ── the pipeline  ──> Decision
 //!                              ▲                                          │ refused
 //!                              └────────── a rejected alternative ────────┘
 //! ```
@@ -10,50 +10,112 @@
 //! rate ends the ladder. Without a rule that fits, a person is paged.
 
 mod back;
-mod offers;
-mod rollback;
 
-pub(crate) use back::{is_kept, take_back};
 pub use back::{left_standing, owed};
-pub(crate) use rollback::allows_rollback;
 
-use crate::adjust::{is_due, is_planned, weigh_one};
-use crate::case::{Case, Decision};
+use crate::actions::{Trigger, is_due, repair, scale};
+use crate::case::{Case, Decision, Stop};
 use crate::diagnosis::{in_words, of_signal};
 use crate::guards::{self, signals_of};
-use regraft_model::plan::{Action, Answer, Choice, Rejected};
+use crate::operation;
+use crate::pipeline::{held_back, run_draft, stopped};
+use back::take_back;
+use regraft_model::plan::{Action, Answer, Choice, Delivery, Rejected};
 use regraft_model::playbook::Rule;
 use regraft_model::{
-    ClusterName, Diagnosis, Guard, GuardResult, Incident, Issue, Ratio, Remedy, Signal, SignalClass,
+    Diagnosis, Guard, GuardResult, Incident, Issue, ObjectKey, Ratio, Remedy, Signal, SignalClass,
 };
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// A signal, and the cluster that reports it.
-pub(crate) type Told<'a> = (&'a ClusterName, &'a Signal);
+/// Decides what to do about a signal.
+pub(crate) fn decide(case: &Case<'_>, class: SignalClass, mut asked: Vec<GuardResult>) -> Decision {
+    if let Some(attempt) = owed(case.incident) {
+        return without_alternatives(take_back(case, attempt, asked));
+    }
+    if class.issue().is_none()
+        && !class.is_routine()
+        && let Some(page) = page(case, class, asked.clone())
+    {
+        return crate::diagnosis::once(case, page);
+    }
+    asked.push(guards::metrics(case, class));
+    asked.push(guards::storm(case));
+    if !guards::all_pass(&asked) {
+        return without_alternatives(held_back(asked));
+    }
+    let run = |draft| without_alternatives(run_draft(case, draft, asked.clone()));
+    let decisions: Vec<Decision> = match class.issue() {
+        Some(issue) => decisions(case, class, issue, &asked),
+        None if class == SignalClass::OperationOver => operation::removals(case)
+            .into_iter()
+            .map(Ok)
+            .map(run)
+            .collect(),
+        None => scale::routine_drafts(case, class)
+            .into_iter()
+            .map(run)
+            .collect(),
+    };
+    let nothing = || {
+        stopped(
+            Stop::superseded(case, "its metrics ask for nothing any more"),
+            asked,
+        )
+    };
+    decisions
+        .into_iter()
+        .min_by_key(rank)
+        .unwrap_or_else(nothing)
+}
+
+/// The usual alternatives are those of a rollback, which nobody thought of here.
+fn without_alternatives(mut decision: Decision) -> Decision {
+    if let Decision::Escalate { rejected, .. } = &mut decision {
+        rejected.clear();
+    }
+    decision
+}
+
+/// What is done first, so that a workload that waits for a person, or is at a limit, holds up no other.
+fn rank(decision: &Decision) -> usize {
+    match decision {
+        Decision::Act(plan) if plan.delivery == Delivery::Propose => 2,
+        Decision::Act(_) | Decision::Try(_) | Decision::AlreadyCommitted { .. } => 0,
+        Decision::Wait { .. } => 1,
+        Decision::Escalate { .. } => 3,
+        Decision::Superseded { .. } => 4,
+    }
+}
+
+/// Whether the incident's plan is for this workload: whoever approves it approves one change, so it is weighed first.
+pub(crate) fn is_planned(case: &Case<'_>, workload: &ObjectKey) -> bool {
+    let plan = case.incident.plan.as_ref();
+    plan.and_then(|plan| plan.action.subject()).as_ref() == Some(workload)
+}
 
 /// A decision for each workload or node that has the signal, the most urgent first.
-pub(crate) fn decisions(
+fn decisions(
     case: &Case<'_>,
     class: SignalClass,
     issue: Issue,
     asked: &[GuardResult],
 ) -> Vec<Decision> {
-    let told = signals_of(case, class).filter(|(_, it)| is_due(case.now, it));
-    let mut told: Vec<Told<'_>> = told.collect();
-    told.sort_by_key(|(_, it)| {
-        let need = Reverse((it.replicas, it.severity));
-        (!is_planned(case, &it.workload), it.limit_at, need)
+    let due = signals_of(case, class).filter(|(_, signal)| is_due(case.now, signal));
+    let mut due: Vec<_> = due.collect();
+    due.sort_by_key(|(_, signal)| {
+        let need = Reverse((signal.replicas, signal.severity));
+        (!is_planned(case, &signal.workload), signal.limit_at, need)
     });
     let mut known = BTreeSet::new();
     // Several clusters may report the same workload.
-    told.retain(|(_, it)| known.insert((&it.workload, &it.node)));
-    let told = told.into_iter();
-    told.map(|it| walk(case, issue, it, asked)).collect()
+    due.retain(|(_, signal)| known.insert((&signal.workload, &signal.node)));
+    let walk = |(cluster, signal)| walk(case, issue, Trigger { cluster, signal }, asked);
+    due.into_iter().map(walk).collect()
 }
 
-fn walk(case: &Case<'_>, issue: Issue, told: Told<'_>, asked: &[GuardResult]) -> Decision {
-    let (_, signal) = told;
+fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, asked: &[GuardResult]) -> Decision {
+    let signal = trigger.signal;
     let diagnosis = of_signal(signal);
     let playbook = &case.application.policy.playbook;
     let mut rejected = Vec::new();
@@ -71,14 +133,17 @@ fn walk(case: &Case<'_>, issue: Issue, told: Told<'_>, asked: &[GuardResult]) ->
                 continue;
             }
         };
-        let need = offers::need(case, told, rule.action);
-        if need.as_ref().is_ok_and(|(it, _)| was_done(case, it)) {
+        let draft = repair(rule.action).draft(case, trigger);
+        if draft
+            .as_ref()
+            .is_ok_and(|draft| was_done(case, &draft.action))
+        {
             rejected.push(reject("the same change did not help".to_owned()));
             continue;
         }
         let mut asked = asked.to_vec();
         asked.push(guards::chosen(case, &choice));
-        match weigh_one(case, signal.class, need, asked) {
+        match run_draft(case, draft, asked) {
             Decision::Act(mut plan) => {
                 plan.choice = Some(choice);
                 plan.rejected.splice(..0, rejected);
@@ -107,8 +172,8 @@ fn walk(case: &Case<'_>, issue: Issue, told: Told<'_>, asked: &[GuardResult]) ->
             true => ("NoRuleFits", "no rule"),
             false => ("NothingHelped", "no further rule"),
         };
-        let told = described(told, &diagnosis);
-        let message = format!("{told}; {next} of playbook {} acts on it", playbook.name);
+        let trouble = described(trigger, &diagnosis);
+        let message = format!("{trouble}; {next} of playbook {} acts on it", playbook.name);
         (reason.to_owned(), message, asked.to_vec())
     });
     Decision::Escalate {
@@ -120,21 +185,17 @@ fn walk(case: &Case<'_>, issue: Issue, told: Told<'_>, asked: &[GuardResult]) ->
 }
 
 /// The page for a signal that no action can answer.
-pub(crate) fn page(
-    case: &Case<'_>,
-    class: SignalClass,
-    guards: Vec<GuardResult>,
-) -> Option<Decision> {
-    let told = signals_of(case, class).next()?;
+fn page(case: &Case<'_>, class: SignalClass, guards: Vec<GuardResult>) -> Option<Decision> {
+    let (cluster, signal) = signals_of(case, class).next()?;
     Some(Decision::Escalate {
         reason: "NeedsAPerson".to_owned(),
-        message: described(told, &of_signal(told.1)),
+        message: described(Trigger { cluster, signal }, &of_signal(signal)),
         guards,
         rejected: vec![],
     })
 }
 
-fn described((cluster, signal): Told<'_>, diagnosis: &Diagnosis) -> String {
+fn described(Trigger { cluster, signal }: Trigger<'_>, diagnosis: &Diagnosis) -> String {
     let (subject, evidence) = (&signal.workload, &signal.evidence);
     format!(
         "{subject} in {cluster}: {evidence}; {}",

@@ -52,7 +52,7 @@ fn addition(case: &Case<'_>, class: SignalClass, operation: &Operation) -> (Stri
         undo(task)
     );
     wrap(&mut body, "", &next);
-    if let Some(caveats) = crate::isolate::caveats(case, operation) {
+    if let Some(caveats) = crate::actions::isolate::caveats(case, operation) {
         body.push('\n');
         wrap(&mut body, "", &caveats);
     }

@@ -7,7 +7,7 @@ pub(crate) mod message;
 
 pub use file::text;
 
-use crate::adjust::Need;
+use crate::actions::Draft;
 use crate::case::{Case, Stop};
 use crate::edit::adjustment_identity;
 use crate::guards::signals_of;
@@ -120,12 +120,12 @@ pub(crate) fn removal(case: &Case<'_>, back: &TakeBack) -> Result<Edit, Stop> {
 }
 
 /// The removals that the notices of an incident still ask for.
-pub(crate) fn needs(case: &Case<'_>) -> Vec<Need> {
+pub(crate) fn removals(case: &Case<'_>) -> Vec<Draft> {
     let opened_by = || case.incident.signals.values().flatten();
     let told = signals_of(case, SignalClass::OperationOver).map(|(_, it)| it);
     told.filter(|it| opened_by().any(|first| first.workload == it.workload))
         .filter_map(|signal| case.fleet.operations.get(&facts::OPERATION.of(signal)?))
-        .map(|it| Ok((take_back(it), None)))
+        .map(|operation| Draft::new(take_back(operation)))
         .collect()
 }
 

@@ -1,7 +1,7 @@
 //! What follows the last release of a target, by who changed its inputs.
 
 use super::full_name;
-use crate::deployed::{is_adjusted, runs_on};
+use crate::deployed::{has_effect, runs_on};
 use crate::{Rendered, Target};
 use regraft_model::order::Occasion;
 use regraft_model::plan::Action;
@@ -111,7 +111,7 @@ fn has_repair(base: &Rendered, plan: &Plan, commit: Option<&Revision>) -> bool {
     } else if commit == Some(&base.revision) {
         true
     } else if plan.application == *name {
-        is_adjusted(plan, base).unwrap_or_else(|| runs_on(&rollback.restored_inputs, base))
+        has_effect(plan, base)
     } else {
         let restored = rollback.also_restores.get(name);
         restored.is_some_and(|restored| runs_on(restored, base))

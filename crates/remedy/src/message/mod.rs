@@ -4,13 +4,15 @@
 //! on indented lines of its own, without line breaks, redacted and bounded, so that it can be no trailer. No text before the
 //! trailers skips CI or refers to an issue.
 
+pub(crate) mod values;
+
 use crate::blame::blamed;
 use crate::case::{Basis, Case};
 use crate::difference;
 use crate::directives::defused;
-use crate::draft::Draft;
 use crate::guards::signals_of;
 use crate::hooks;
+use crate::revert::Revert;
 pub(crate) use regraft_model::git::{INCIDENT_TRAILER, INSTALLATION_TRAILER, PLAN_TRAILER};
 use regraft_model::plan::{Action, Answer, Delivery, Purpose, Touch};
 use regraft_model::text::{counted, one_line, printable, quoted, redact, truncate};
@@ -37,7 +39,7 @@ const MAX_REASONS: usize = 3;
 const MAX_QUOTE_BYTES: usize = 200;
 
 /// The whole message of a plan. Its guards and edits must be final.
-pub(crate) fn write(case: &Case<'_>, draft: &Draft<'_>, plan: &Plan) -> String {
+pub(crate) fn write(case: &Case<'_>, draft: &Revert<'_>, plan: &Plan) -> String {
     let mut text = subject(case, draft, plan);
     text.push_str("\n\n");
     what_happened(&mut text, case, draft);
@@ -72,7 +74,7 @@ pub(crate) fn trailers(plan: &Plan) -> String {
     text
 }
 
-fn subject(case: &Case<'_>, draft: &Draft<'_>, plan: &Plan) -> String {
+fn subject(case: &Case<'_>, draft: &Revert<'_>, plan: &Plan) -> String {
     let application = one_line(case.application.name.as_str());
     let to = plan.undoes().restores.short();
     let below = |path: &str| {
@@ -122,7 +124,7 @@ pub(crate) fn what_is_measured(
     }
 }
 
-fn what_happened(text: &mut String, case: &Case<'_>, draft: &Draft<'_>) {
+fn what_happened(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
     if let Some(class) = case.incident.class.signal() {
         let leaking = draft.failing.iter();
         leaking.for_each(|workload| what_is_measured(text, case, class, workload));
@@ -169,7 +171,7 @@ fn what_happened(text: &mut String, case: &Case<'_>, draft: &Draft<'_>) {
     }
 }
 
-fn what_is_undone(text: &mut String, case: &Case<'_>, draft: &Draft<'_>) {
+fn what_is_undone(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
     let why = match case.basis {
         _ if case.incident.class.signal().is_some() => format!(
             "The last revision without the leak is {}. This commit undoes:",

@@ -22,7 +22,7 @@ pub(crate) type Changes = BTreeMap<ObjectKey, (Option<Object>, Option<Object>)>;
 
 /// A repair before its guards were asked.
 #[derive(Clone, Debug)]
-pub(crate) struct Draft<'a> {
+pub(crate) struct Revert<'a> {
     /// The workloads it repairs.
     pub(crate) failing: BTreeSet<ObjectKey>,
     pub(crate) suspects: Vec<&'a Commit>,
@@ -46,7 +46,7 @@ pub(crate) struct Draft<'a> {
 }
 
 /// Edits that give the failing workloads their verified inputs.
-struct Revert {
+struct Restoration {
     edits: Vec<Edit>,
     /// The objects after the edits.
     after: Rendered,
@@ -58,7 +58,7 @@ pub(crate) fn draft<'a>(
     case: &Case<'a>,
     line: &Line<'a>,
     failing: BTreeSet<ObjectKey>,
-) -> Result<Draft<'a>, Stop> {
+) -> Result<Revert<'a>, Stop> {
     let tip = render_or_stop(case, &case.history.tip, "TipBroken", "the tip")?;
     let base = render_or_stop(
         case,
@@ -97,7 +97,7 @@ pub(crate) fn draft<'a>(
     {
         let spared = spare_other_workloads(case, &failing, &revert.edits, (&tip, &revert.after))?;
         if let Some((edits, after)) = spared {
-            revert = Revert {
+            revert = Restoration {
                 edits,
                 after,
                 is_partial: true,
@@ -114,7 +114,7 @@ pub(crate) fn draft<'a>(
     if is_ordered || case.history.tip.reads.release {
         hook_runs.extend(hooks::runs(case, line, &failing));
     }
-    Ok(Draft {
+    Ok(Revert {
         hook_runs,
         failing,
         suspects: commits(line, |index| suspects.contains(&index)),
@@ -135,7 +135,7 @@ fn revert(
     line: &Line<'_>,
     failing: &BTreeSet<ObjectKey>,
     documents: &[Edit],
-) -> Result<Revert, Stop> {
+) -> Result<Restoration, Stop> {
     let suspects = line.suspects();
     let in_documents = |path: &str| documents.iter().find(|edit| edit.path == path).cloned();
     let (mut by_hunks, mut by_documents) = (Vec::new(), Vec::new());
@@ -173,7 +173,7 @@ fn revert(
         edits.sort_by(|one, other| one.path.cmp(&other.path));
         match prove(case, line, failing, &edits) {
             Ok(after) => {
-                return Ok(Revert {
+                return Ok(Restoration {
                     edits,
                     after,
                     is_partial,

@@ -1,44 +1,57 @@
-//! More nodes: a higher number in a MachineDeployment, or higher limits in a NodePool.
+//! Proposes more nodes: more replicas in a MachineDeployment, or higher limits in a NodePool.
 
-use super::cannot;
-use crate::adjust::Need;
+use super::fields::{GIBIBYTE, VALUES_STAY, set};
+use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
+use crate::nodes::cannot;
 use regraft_model::field::Step;
 use regraft_model::node::{MAX_SIZE, NODE_POOL, max_size, pool_in};
-use regraft_model::plan::{Action, Adjustment, Setting};
-use regraft_model::{FieldPath, Object, Remedy, Signal, facts, quantity};
+use regraft_model::plan::Adjustment;
+use regraft_model::{FieldPath, Incident, Object, Remedy, Signal, facts, quantity};
 use regraft_render::manifests;
 use serde_json::Value;
 
 /// How many times its limit a NodePool gets. A pool at its limit then uses 80 % of the new one.
 const LIMIT_STEP: f64 = 1.25;
-const GIBIBYTE: f64 = 1024.0 * 1024.0 * 1024.0;
 
-pub(super) fn need(case: &Case<'_>, signal: &Signal) -> Need {
-    if let Some(why) = facts::GROWING.of(signal) {
-        let why = format!("{why}, yet the pods still wait: look at the autoscaler's log");
-        return Err(cannot(signal, &why));
+pub(super) struct AddNodeCapacity;
+
+impl Repair for AddNodeCapacity {
+    fn spec(&self) -> Spec {
+        Spec {
+            verb: Verb::new("add", "added", " nodes through"),
+            take_back: Some(Verb::TAKE_BACK),
+            timeout_may_approve: false,
+            if_signal_lasts: IfSignalLasts::Wait,
+            // A pool that can grow reports pending pods only after `rolloutWait`.
+            provable_from: Some(|incident, policy| incident.opened_at.plus(policy.rollout_wait)),
+        }
     }
-    let rendered = manifests(case.application, &case.history.tip);
-    let objects = rendered.objects.iter().map(|it| &it.object);
-    let pool = pool_in(objects, &signal.workload).ok_or_else(|| {
+
+    fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
+        let signal = trigger.signal;
+        if let Some(why) = facts::GROWING.of(signal) {
+            let why = format!("{why}, yet the pods still wait: look at the autoscaler's log");
+            return Err(cannot(signal, &why));
+        }
+        let rendered = manifests(case.application, &case.history.tip);
+        let objects = rendered.objects.iter().map(|it| &it.object);
+        let pool = pool_in(objects, &signal.workload).ok_or_else(|| {
         let name = &case.application.name;
         let why = format!("application {name} has no MachineDeployment or NodePool for these nodes: add nodes by hand");
         cannot(signal, &why)
     })?;
-    let values = match pool.kind() == NODE_POOL.1 {
-        true => limits(pool, signal)?,
-        false => vec![machines(pool, signal)?],
-    };
-    let setting = Setting {
-        remedy: Remedy::AddNodeCapacity,
-        subject: signal.workload.clone(),
-        values,
-    };
-    Ok((
-        Action::Set(setting),
-        Some("more nodes cost money".to_owned()),
-    ))
+        let values = match pool.kind() == NODE_POOL.1 {
+            true => limits(pool, signal)?,
+            false => vec![machines(pool, signal)?],
+        };
+        let action = set(Remedy::AddNodeCapacity, signal, values);
+        Ok(Draft::new(action).with_risk(Some("more nodes cost money".to_owned())))
+    }
+
+    fn advice(&self, _: &Incident) -> String {
+        VALUES_STAY.to_owned()
+    }
 }
 
 fn machines(pool: &Object, signal: &Signal) -> Result<Adjustment, Stop> {
@@ -46,7 +59,7 @@ fn machines(pool: &Object, signal: &Signal) -> Result<Adjustment, Stop> {
     let more = facts::MORE_NODES.of(signal).unwrap_or(1);
     if let Some(most) = max_size(pool) {
         let to = most.saturating_add(more).to_string();
-        return Ok(change(
+        return Ok(change_of_pool(
             pool,
             &["metadata", "annotations", MAX_SIZE],
             to.into(),
@@ -67,7 +80,7 @@ fn machines(pool: &Object, signal: &Signal) -> Result<Adjustment, Stop> {
             );
             Err(cannot(signal, &why))
         }
-        Some(replicas) => Ok(change(
+        Some(replicas) => Ok(change_of_pool(
             pool,
             &["spec", "replicas"],
             replicas.saturating_add(more).into(),
@@ -84,7 +97,7 @@ fn limits(pool: &Object, signal: &Signal) -> Result<Vec<Adjustment>, Stop> {
             _ if from.is_number() => (raised.ceil() as u64).into(),
             _ => format!("{:.0}", raised.ceil()).into(),
         };
-        Some(change(pool, &["spec", "limits", name], to))
+        Some(change_of_pool(pool, &["spec", "limits", name], to))
     };
     let names = facts::LIMITS.of(signal).unwrap_or_default();
     let values: Vec<Adjustment> = names.iter().filter_map(|name| raise(name)).collect();
@@ -100,7 +113,7 @@ fn limits(pool: &Object, signal: &Signal) -> Result<Vec<Adjustment>, Stop> {
     }
 }
 
-fn change(pool: &Object, names: &[&str], to: Value) -> Adjustment {
+fn change_of_pool(pool: &Object, names: &[&str], to: Value) -> Adjustment {
     let steps = names.iter().map(|it| Step::Field((*it).to_owned()));
     let mut change = Adjustment {
         object: pool.key(),

@@ -4,16 +4,14 @@
 //! cannot do. So a commit is reverted only where nothing is in doubt. Everywhere else the pods are restarted, which gives
 //! people as much time as the leak takes, and the plan says why.
 
-use super::Draft;
 use super::restart::{first_full, is_due};
 use crate::case::{Case, Decision, Stop};
 use crate::check::check;
-use crate::decide::{delivery, held_back, restore};
-use crate::draft::draft;
-use crate::edit::diff_hash;
 use crate::guards::{self, clusters};
 use crate::line::{Line, Point};
 use crate::message::PLAN_TRAILER;
+use crate::pipeline::{self, Change, held_back};
+use crate::revert;
 use regraft_model::finding::{EarlierInputs, TargetStatus};
 use regraft_model::plan::{Action, Answer, Delivery, Rejected};
 use regraft_model::text::counted;
@@ -87,9 +85,9 @@ pub(crate) fn has_suspect(case: &Case<'_>) -> bool {
 
 /// The revert of the commit that brought a leak, in place of a drafted restart; or why there is none. Nothing where no restart
 /// is drafted.
-pub(super) fn instead(
+pub(super) fn revert_instead(
     case: &Case<'_>,
-    restart: &Draft,
+    restart: &Change<'_>,
     asked: &[GuardResult],
 ) -> Result<Decision, Option<Rejected>> {
     let Action::Restart(action) = &restart.action else {
@@ -114,7 +112,7 @@ pub(super) fn instead(
         asked.push(guards::wait_for_others(case, why));
         return Ok(held_back(asked));
     }
-    let plan = plan(case, &action.workload, restart.danger.as_deref(), asked);
+    let plan = plan(case, &action.workload, restart.risk.as_deref(), asked);
     plan.map_err(|message| {
         Some(Rejected {
             alternative: "revert the version that it leaks with".to_owned(),
@@ -126,7 +124,7 @@ pub(super) fn instead(
 fn plan(
     case: &Case<'_>,
     workload: &ObjectKey,
-    danger: Option<&str>,
+    risk: Option<&str>,
     asked: &[GuardResult],
 ) -> Result<Decision, String> {
     let statuses = clusters(case).map(|cluster| status(case, cluster));
@@ -146,7 +144,8 @@ fn plan(
         return Err("what it ran on before is not in Git any more".to_owned());
     }
     let suspect = is_only_change(case, &line)?;
-    let drafted = draft(case, &line, leaking).and_then(|it| Ok((case.after(&it.edits)?, it)));
+    let drafted =
+        revert::draft(case, &line, leaking).and_then(|it| Ok((case.after(&it.edits)?, it)));
     let (after, draft) = match drafted {
         Ok(drafted) => drafted,
         Err(Stop::Try(edits)) => return Ok(Decision::Try(edits)),
@@ -157,14 +156,15 @@ fn plan(
     if objects(case, &after) != objects(case, line.before(suspect).files) {
         return Err("its commit changed other objects as well, which would stay".to_owned());
     }
-    let mut asked = asked.to_vec();
-    asked.extend(guards::of_leak(case, &line, &draft, danger));
-    if delivery(case, &asked, &diff_hash(&draft.edits)) != Delivery::Push {
-        guards::count_no_proposal(&mut asked);
-    }
+    // The pods still work, so the risk of their restart is a risk of the revert too.
+    let change = Change {
+        risk: risk.map(str::to_owned),
+        ..Change::of_revert(case, &line, &draft)
+    };
+    let asked = pipeline::ask_guards(case, &change, asked.to_vec());
     // Where a restart needs no person, it comes first: nobody may look at a proposal in time.
-    let can_restart = case.application.mode == Mode::Auto && danger.is_none();
-    let plan = restore(case, &draft, asked);
+    let can_restart = case.application.mode == Mode::Auto && risk.is_none();
+    let plan = pipeline::plan(case, change, asked);
     let is_held = |one: &&GuardResult| match one.answer {
         Answer::Passed => false,
         Answer::Wait(_) | Answer::Refused => true,

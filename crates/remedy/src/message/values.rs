@@ -11,7 +11,7 @@ use regraft_model::text::one_line;
 use regraft_model::{Plan, SignalClass};
 use serde_json::Value;
 
-pub(super) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String {
+pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String {
     let Some(workload) = plan.action.subject() else {
         return String::new();
     };

@@ -4,41 +4,65 @@
 //! nothing is in doubt. regraft neither rolls back nor restarts an isolated workload.
 //! Assumptions: the cluster's network plugin enforces NetworkPolicies. No API shows that, so each commit says so.
 
-use crate::adjust::Need;
+use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
-use crate::guards::{result, signals_of};
-use crate::ladder::{Told, owed};
+use crate::guards::result;
+use crate::guards::signals_of;
+use crate::ladder::owed;
 use crate::operation;
 use regraft_model::boundary::Duty;
-use regraft_model::operation::{Operation, Task};
+use regraft_model::operation::Operation;
+use regraft_model::operation::Task;
 use regraft_model::plan::Answer;
+use regraft_model::{Cause, Clue, ClusterName, Issue, Revision};
 use regraft_model::{
-    Cause, Clue, ClusterName, Guard, GuardResult, Issue, Object, ObjectKey, Signal, SignalClass,
-    facts,
+    Guard, GuardResult, Incident, Object, ObjectKey, Remedy, Signal, SignalClass, facts,
 };
 use serde_json::{Value, json};
 
 /// Longest part of a workload's name in the name of its NetworkPolicy.
 const MAX_NAME_CHARS: usize = 200;
 
-/// The operation that isolates the workload of a security notice.
-pub(crate) fn need(case: &Case<'_>, (cluster, signal): Told<'_>) -> Need {
-    let workload = &signal.workload;
-    let Some(selector) = facts::SELECTOR.of(signal) else {
-        let obstacle = facts::NO_ISOLATION.of(signal);
-        let obstacle = obstacle.as_deref().unwrap_or("its selector is not known");
-        let message = format!(
-            "{workload} in {cluster}: {}; regraft cannot isolate it, because {obstacle}; contain it by hand",
-            signal.evidence
-        );
-        return Err(Stop::escalate("CannotIsolate", message));
-    };
-    let task = Task::Isolate {
-        workload: workload.clone(),
-        object: deny_all(workload, &selector),
-    };
-    let action = operation::new(case, vec![cluster.clone()], task);
-    Ok((action, needs_a_person(case, signal)))
+pub(super) struct IsolateWorkload;
+
+impl Repair for IsolateWorkload {
+    fn spec(&self) -> Spec {
+        Spec {
+            verb: Verb::new("isolate", "isolated", " a workload of"),
+            take_back: Some(Verb::new("end", "ended", " the isolation of")),
+            timeout_may_approve: false,
+            if_signal_lasts: IfSignalLasts::Judge,
+            provable_from: None,
+        }
+    }
+
+    fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
+        let Trigger { cluster, signal } = trigger;
+        if signal.class != SignalClass::Security {
+            return Err(trigger.not_for(Remedy::IsolateWorkload));
+        }
+        let workload = &signal.workload;
+        let Some(selector) = facts::SELECTOR.of(signal) else {
+            let obstacle = facts::NO_ISOLATION.of(signal);
+            let obstacle = obstacle.as_deref().unwrap_or("its selector is not known");
+            let message = format!(
+                "{workload} in {cluster}: {}; regraft cannot isolate it, because {obstacle}; contain it by hand",
+                signal.evidence
+            );
+            return Err(Stop::escalate("CannotIsolate", message));
+        };
+        let task = Task::Isolate {
+            workload: workload.clone(),
+            object: deny_all(workload, &selector),
+        };
+        let action = operation::new(case, vec![cluster.clone()], task);
+        Ok(Draft::new(action).with_risk(needs_a_person(case, signal)))
+    }
+
+    fn advice(&self, incident: &Incident) -> String {
+        let commit = incident.committed.as_ref().map_or("", Revision::short);
+        format!("a person: examine the workload. `git revert {commit}` ends the isolation.")
+    }
 }
 
 fn deny_all(workload: &ObjectKey, selector: &Value) -> Object {

@@ -1,27 +1,119 @@
-//! How many pods a workload is to have.
+//! Changes the replicas of a workload, or a bound of its autoscaler.
+//!
+//! Guarantees: load gives a workload at most the policy's multiple of what a person asked for, and its end restores that number.
+//! Assumptions: clusters that share the files share the value, so the one that needs most decides.
 
+use super::fields::in_git;
 use super::raised::raised;
-use super::{Need, answered, is_planned};
+use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
-use crate::edit::identity;
 use crate::guards::{clusters, signals_of};
+use crate::ladder::is_planned;
 use regraft_diff::scale_targets;
+use regraft_model::Application;
 use regraft_model::incident::{Outcome, OutcomeKind};
 use regraft_model::plan::{Action, Bound, Purpose, Scale};
 use regraft_model::text::counted;
-use regraft_model::{
-    Application, ApplicationName, Incident, Object, ObjectKey, Seconds, Signal, SignalClass,
-    Timestamp,
-};
+use regraft_model::{Incident, Object, ObjectKey, Remedy, Signal, SignalClass, facts};
 use regraft_render::{Rendered, manifests};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// A person who takes pods back that regraft gave ahead of the load is left alone for so long: the next morning is another day.
-const UNWANTED_FOR: Seconds = Seconds(20 * 3600);
+pub(super) struct ScaleHorizontal;
+
+impl Repair for ScaleHorizontal {
+    fn spec(&self) -> Spec {
+        Spec {
+            verb: Verb::new("scale up", "scaled up", ""),
+            take_back: Some(Verb::TAKE_BACK),
+            timeout_may_approve: true,
+            if_signal_lasts: IfSignalLasts::Judge,
+            provable_from: None,
+        }
+    }
+
+    fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
+        let signal = trigger.signal;
+        if signal.replicas == 0 {
+            return Err(trigger.not_for(Remedy::ScaleHorizontal));
+        }
+        match &signal.autoscaler {
+            Some(autoscaler) if facts::BOUND.of(signal) == Some(Bound::Least) => {
+                raise_minimum(case, signal, autoscaler)
+            }
+            _ => set_replicas(case, signal.class, signal),
+        }
+    }
+
+    fn advice(&self, incident: &Incident) -> String {
+        let scale = incident.plan.as_ref().and_then(|plan| plan.action.scale());
+        if scale.is_some_and(|scale| scale.purpose == Purpose::Schedule) {
+            "regraft takes the replicas back when the schedule ends.".to_owned()
+        } else {
+            "regraft takes the replicas back once the load is gone for `scaleBackAfter`.".to_owned()
+        }
+    }
+}
+
+/// A draft for each workload whose pods are planned ahead or given back, the neediest first. No playbook rule chooses these.
+pub(crate) fn routine_drafts(case: &Case<'_>, class: SignalClass) -> Vec<Result<Draft, Stop>> {
+    let signals = strongest(case, class);
+    if signals.is_empty() {
+        let message = "no workload needs another number of pods in all of its clusters";
+        return vec![Err(Stop::escalate("NotAgreed", message))];
+    }
+    let draft = |signal| set_replicas(case, class, signal);
+    signals.into_iter().map(draft).collect()
+}
+
+/// The number of pods that a signal asks for, within the policy's limit.
+fn set_replicas(case: &Case<'_>, class: SignalClass, signal: &Signal) -> Result<Draft, Stop> {
+    let rendered = manifests(case.application, &case.history.tip);
+    let scale = next_scale(case, class, signal, &rendered)?;
+    let risk = risk(case, &scale);
+    Ok(Draft::new(Action::Scale(scale)).with_risk(risk))
+}
+
+/// An autoscaler below its maximum would remove new pods again, so its minimum rises.
+fn raise_minimum(case: &Case<'_>, signal: &Signal, autoscaler: &ObjectKey) -> Result<Draft, Stop> {
+    let found = in_git(case, signal, autoscaler)?;
+    let from = Bound::Least.of(&found);
+    let incidents = case.incidents.iter().copied();
+    let raise = raised(
+        incidents,
+        &case.application.name,
+        autoscaler,
+        Bound::Least,
+        from,
+    );
+    let ceiling = most(
+        case.application,
+        &found,
+        Bound::Least,
+        raise.map_or(from, |it| it.from),
+    );
+    let pods = facts::PODS.of(signal).unwrap_or(from).max(from);
+    let to = signal.replicas.min(ceiling);
+    if to <= pods {
+        let message = format!(
+            "{}; {pods} pods run, and scaleLimit of policy {} and the maximum of {autoscaler} allow a minimum of {ceiling}: raise one of them",
+            signal.evidence, case.application.policy.name
+        );
+        return Err(Stop::escalate("AtLimit", message));
+    }
+    let scale = Scale {
+        workload: signal.workload.clone(),
+        autoscaler: Some(autoscaler.clone()),
+        bound: Bound::Least,
+        purpose: Purpose::Load,
+        from,
+        to,
+    };
+    Ok(Draft::new(Action::Scale(scale)))
+}
 
 /// A workload that always had one pod may not work with several: that is for a person to say, once.
-fn danger(case: &Case<'_>, scale: &Scale) -> Option<String> {
+fn risk(case: &Case<'_>, scale: &Scale) -> Option<String> {
     // An autoscaler that may run several is told so, and so is a schedule.
     let is_told = scale.bound == Bound::Least || scale.purpose == Purpose::Schedule;
     let has_run = |incident: &&Incident| {
@@ -45,33 +137,7 @@ fn danger(case: &Case<'_>, scale: &Scale) -> Option<String> {
     })
 }
 
-/// The number of pods that a signal asks for, within the policy's limit.
-pub(crate) fn need(case: &Case<'_>, signal: &Signal) -> Need {
-    let rendered = manifests(case.application, &case.history.tip);
-    let scale = need_of(case, signal.class, signal, &rendered)?;
-    let danger = danger(case, &scale);
-    Ok((Action::Scale(scale), danger))
-}
-
-/// What the clusters together ask for, within what the policy allows: the workload that needs it most comes first.
-pub(super) fn needs(case: &Case<'_>, class: SignalClass) -> Vec<Need> {
-    let rendered = manifests(case.application, &case.history.tip);
-    let need = |signal| {
-        let scale = need_of(case, class, signal, &rendered)?;
-        let danger = danger(case, &scale);
-        Ok((Action::Scale(scale), danger))
-    };
-    let needs: Vec<Need> = strongest(case, class).into_iter().map(need).collect();
-    match needs.is_empty() {
-        true => vec![Err(Stop::escalate(
-            "NotAgreed",
-            "no workload needs another number of pods in all of its clusters",
-        ))],
-        false => needs,
-    }
-}
-
-fn need_of(
+fn next_scale(
     case: &Case<'_>,
     class: SignalClass,
     signal: &Signal,
@@ -79,7 +145,10 @@ fn need_of(
 ) -> Result<Scale, Stop> {
     let objects = || rendered.objects.iter().map(|one| &one.object);
     if signal.autoscaler.is_none() && scale_targets(objects()).contains(&signal.workload) {
-        return Err(answered(case, "an autoscaler decides about its replicas"));
+        return Err(Stop::superseded(
+            case,
+            "an autoscaler decides about its replicas",
+        ));
     }
     let object = signal.autoscaler.as_ref().unwrap_or(&signal.workload);
     let bound = match signal.autoscaler {
@@ -116,7 +185,7 @@ fn need_of(
     };
     if wanted == from || (wanted < from) != is_over {
         let why = format!("Git already asks for {}", scale.in_words(from));
-        return Err(answered(case, &why));
+        return Err(Stop::superseded(case, &why));
     }
     let least = match (&signal.autoscaler, bound) {
         (Some(_), Bound::Most) => Bound::Least.of(found),
@@ -127,12 +196,12 @@ fn need_of(
             "Git asks for at least {}",
             counted(least as usize, "replica")
         );
-        return Err(answered(case, &why));
+        return Err(Stop::superseded(case, &why));
     }
     if scale.to <= from && !is_over {
         return Err(match class.is_ahead() {
             // Nothing is wrong yet: nobody is woken for it.
-            true => answered(case, "the policy allows no more pods"),
+            true => Stop::superseded(case, "the policy allows no more pods"),
             false => at_limit(case, &scale, signal),
         });
     }
@@ -151,52 +220,6 @@ pub fn most(application: &Application, object: &Object, bound: Bound, asked: u32
             most.min(Bound::Most.of(object))
         }
     }
-}
-
-/// Whether a person took back, or forbade, what regraft gave for the same purpose since a moment, and Git asks for the same
-/// number as then.
-pub fn is_unwanted<'a>(
-    mut incidents: impl Iterator<Item = &'a Incident>,
-    is_vetoed: impl Fn(&str) -> bool,
-    application: &ApplicationName,
-    scale: &Scale,
-    since: Timestamp,
-) -> bool {
-    incidents.any(|incident| {
-        let plan = incident.plan.as_ref();
-        let plan = plan.filter(|_| incident.application == *application);
-        plan.is_some_and(|plan| {
-            let is_same = plan.action.scale().is_some_and(|done| {
-                done.object() == scale.object()
-                    && (done.bound, done.purpose, done.from)
-                        == (scale.bound, scale.purpose, scale.from)
-                    && done.to > done.from
-            });
-            is_same
-                && incident.committed_at.or(incident.ended_at) >= Some(since)
-                && is_vetoed(&identity(plan))
-        })
-    })
-}
-
-/// Since when a person's word against pods for this purpose holds: for a schedule since it began last.
-#[must_use]
-pub fn unwanted_since(now: Timestamp, purpose: Purpose, began: Timestamp) -> Timestamp {
-    match purpose {
-        Purpose::Schedule => began,
-        Purpose::Load | Purpose::Forecast => Timestamp(now.0 - UNWANTED_FOR.as_millis()),
-    }
-}
-
-/// The same as a guard asks it.
-pub(crate) fn is_left_to_people(case: &Case<'_>, scale: &Scale) -> bool {
-    let told = signals_of(case, SignalClass::Scheduled);
-    let told = told.filter(|(_, signal)| signal.workload == scale.workload);
-    let began = told.map(|(_, signal)| signal.since).min();
-    let since = unwanted_since(case.now, scale.purpose, began.unwrap_or_default());
-    let incidents = case.incidents.iter().copied();
-    let is_vetoed = |identity: &str| case.vetoes.contains(identity);
-    scale.to > scale.from && is_unwanted(incidents, is_vetoed, &case.application.name, scale, since)
 }
 
 /// The signals of the workloads, by how much they need it: more pods in any cluster, fewer in all of them.

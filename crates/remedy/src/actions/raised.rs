@@ -9,18 +9,18 @@ use std::cmp::Reverse;
 
 /// A repair of ours that raised a value.
 #[derive(Clone, Debug)]
-pub(super) struct Raise<'a> {
+pub(crate) struct Raise<'a> {
     /// Its plan.
-    pub(super) plan: &'a Plan,
+    pub(crate) plan: &'a Plan,
     /// When it was committed.
     at: Timestamp,
     /// The value before it.
-    pub(super) before: Value,
+    pub(crate) before: Value,
 }
 
 /// The repairs of ours that led a field of an object to the value that Git has now, the newest first: the value before the last
 /// of them is a person's. None where a person wrote what is there.
-pub(super) fn raises<'a>(
+pub(crate) fn raises<'a>(
     incidents: impl Iterator<Item = &'a Incident>,
     application: &ApplicationName,
     object: &ObjectKey,

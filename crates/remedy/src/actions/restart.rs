@@ -1,18 +1,76 @@
-//! Which workload gets new pods before its memory is full.
+//! Restarts all pods of a workload. A take-back would only restart them again, so there is none.
 
-use super::Need;
-use crate::case::{Case, Stop};
+use super::leak;
+use super::memory_limit::CHECK_MEMORY;
+use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
+use crate::case::{Case, Decision, Stop};
 use crate::guards::signals_of;
+use crate::pipeline::Change;
+use regraft_model::Seconds;
 use regraft_model::object::RESTART_ANNOTATION;
-use regraft_model::plan::{Action, Restart, replicas_of};
+use regraft_model::plan::{Action, Rejected};
+use regraft_model::plan::{Restart, replicas_of};
 use regraft_model::workload::Pods;
-use regraft_model::{Object, Seconds, Signal, SignalClass, Timestamp};
+use regraft_model::{GuardResult, Incident, Object, Signal, SignalClass, Timestamp};
 use regraft_render::manifests;
 use serde_json::Value;
 
 /// How long before its memory is full a workload gets new pods: long enough for a person to say no, and near enough that many
 /// leaks never come to it, because somebody deploys.
 const RESTART_BEFORE: Seconds = Seconds(6 * 3600);
+
+pub(super) struct RestartDeployment;
+
+impl Repair for RestartDeployment {
+    fn spec(&self) -> Spec {
+        Spec {
+            verb: Verb::new("restart", "restarted", ""),
+            take_back: None,
+            timeout_may_approve: true,
+            if_signal_lasts: IfSignalLasts::Judge,
+            provable_from: None,
+        }
+    }
+
+    fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
+        let signal = trigger.signal;
+        let (workload, rendered) = (
+            &signal.workload,
+            manifests(case.application, &case.history.tip),
+        );
+        let mut objects = rendered.objects.iter().map(|one| &one.object);
+        let found = objects.find(|one| one.key() == *workload);
+        let found = found.ok_or_else(|| {
+            Stop::escalate("NotInFiles", format!("{workload} is not in Git any more"))
+        })?;
+        let asked = found.pod_template()["metadata"]["annotations"][RESTART_ANNOTATION].as_str();
+        let restart = Restart {
+            workload: workload.clone(),
+            images: images(found),
+            before: asked.map(str::to_owned),
+            // The same for as long as the incident lasts: whoever approves it approves one change.
+            at: case.incident.opened_at.to_rfc3339(),
+        };
+        Ok(Draft::new(Action::Restart(restart)).with_risk(interrupts(found)))
+    }
+
+    fn advice(&self, incident: &Incident) -> String {
+        if incident.class.signal() == Some(SignalClass::Slow) {
+            "a person: look at what slows the pods down over time.".to_owned()
+        } else {
+            CHECK_MEMORY.to_owned()
+        }
+    }
+
+    fn better_repair(
+        &self,
+        case: &Case<'_>,
+        change: &Change<'_>,
+        results: &[GuardResult],
+    ) -> Result<Decision, Option<Rejected>> {
+        leak::revert_instead(case, change, results)
+    }
+}
 
 /// Whether a limit that is reached some day is near enough to do something; true of what has none.
 #[must_use]
@@ -27,28 +85,6 @@ pub(crate) fn first_full<'a>(case: &'a Case<'_>) -> Option<&'a Signal> {
     let told = signals_of(case, SignalClass::Leak).map(|(_, signal)| signal);
     let due = told.filter(|signal| is_due(case.now, signal));
     due.min_by_key(|signal| signal.limit_at)
-}
-
-/// New pods for a workload.
-pub(crate) fn need(case: &Case<'_>, signal: &Signal) -> Need {
-    let (workload, rendered) = (
-        &signal.workload,
-        manifests(case.application, &case.history.tip),
-    );
-    let mut objects = rendered.objects.iter().map(|one| &one.object);
-    let found = objects.find(|one| one.key() == *workload);
-    let found = found.ok_or_else(|| {
-        Stop::escalate("NotInFiles", format!("{workload} is not in Git any more"))
-    })?;
-    let asked = found.pod_template()["metadata"]["annotations"][RESTART_ANNOTATION].as_str();
-    let restart = Restart {
-        workload: workload.clone(),
-        images: images(found),
-        before: asked.map(str::to_owned),
-        // The same for as long as the incident lasts: whoever approves it approves one change.
-        at: case.incident.opened_at.to_rfc3339(),
-    };
-    Ok((Action::Restart(restart), interrupts(found)))
 }
 
 /// Why nobody else does the work of a pod that is replaced, or its data may need a person.

@@ -1,11 +1,15 @@
-//! How much more memory a container gets that is killed for what it holds.
+//! Raises the memory limit of a container, within the policy's cap.
 
-use super::Need;
 use super::raised::raises;
+use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
-use regraft_model::plan::{Action, MemoryLimit};
-use regraft_model::{Object, ObjectKey, Signal};
+use regraft_model::plan::Action;
+use regraft_model::plan::MemoryLimit;
+use regraft_model::{Incident, Object, ObjectKey, Remedy, Signal, SignalClass};
 use regraft_render::{Rendered, manifests};
+
+/// The advice after a repair of high memory.
+pub(super) const CHECK_MEMORY: &str = "a person: look at what holds so much memory.";
 
 const MEBIBYTE: f64 = 1024.0 * 1024.0;
 /// How many times the limit before.
@@ -24,13 +28,38 @@ const UNITS: [(&str, f64); 10] = [
     ("", 1.0),
 ];
 
-/// The next higher limit, within the policy's cap.
-pub(crate) fn need(case: &Case<'_>, signal: &Signal) -> Need {
-    let rendered = manifests(case.application, &case.history.tip);
-    Ok((Action::MemoryLimit(need_of(case, signal, &rendered)?), None))
+pub(super) struct IncreaseMemoryLimit;
+
+impl Repair for IncreaseMemoryLimit {
+    fn spec(&self) -> Spec {
+        Spec {
+            verb: Verb::new("raise", "raised", " the memory limit of"),
+            take_back: Some(Verb::TAKE_BACK),
+            timeout_may_approve: true,
+            if_signal_lasts: IfSignalLasts::Judge,
+            provable_from: None,
+        }
+    }
+
+    fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
+        let signal = trigger.signal;
+        if !matches!(
+            signal.class,
+            SignalClass::OutOfMemory | SignalClass::HighMemory
+        ) {
+            return Err(trigger.not_for(Remedy::IncreaseMemoryLimit));
+        }
+        let rendered = manifests(case.application, &case.history.tip);
+        let limit = next_limit(case, signal, &rendered)?;
+        Ok(Draft::new(Action::MemoryLimit(limit)))
+    }
+
+    fn advice(&self, _: &Incident) -> String {
+        CHECK_MEMORY.to_owned()
+    }
 }
 
-fn need_of(case: &Case<'_>, signal: &Signal, rendered: &Rendered) -> Result<MemoryLimit, Stop> {
+fn next_limit(case: &Case<'_>, signal: &Signal, rendered: &Rendered) -> Result<MemoryLimit, Stop> {
     let mut objects = rendered.objects.iter().map(|one| &one.object);
     let found = objects.find(|one| one.key() == signal.workload);
     let from = found.and_then(|found| limit_of(found, &signal.container));

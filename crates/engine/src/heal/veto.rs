@@ -1,0 +1,218 @@
+//! Did a person undo a repair? The one answer, and its record as a veto (I9).
+//!
+//! Guarantees: the answer reads what Git holds, never a commit's message, so any way of undoing counts. regraft's own take-back is no
+//! veto, and neither is a configuration with errors. An operation's file that leaves Git is a veto even if no member ever saw it.
+
+use super::operation::{is_at_head, operation_of};
+use super::{Remediation, Step};
+use crate::deployed::value_of;
+use crate::{Bug, Facts, Intent, MemberState, Outbox, Rendered, Sources};
+use regraft_model::git::History;
+use regraft_model::plan::{Adjustment, Delivery, Footprint};
+use regraft_model::{Commit, Incident, InvariantId, Plan, Revision, Seconds, Timestamp};
+use regraft_remedy::operation::REVERTED_WITHIN;
+use regraft_remedy::{PLAN_TRAILER, identity, inputs_are_back, undone};
+use regraft_state::command::Command;
+
+/// The leader records the head of a fresh commit within this time.
+const HEAD_FOLLOWS: Seconds = Seconds(10);
+/// A person who restores a value within this time vetoes its change. Later, plans have changed.
+const UNWANTED_WITHIN: Seconds = Seconds(24 * 3600);
+
+/// Git at the recorded heads, as far as this member has read it.
+#[derive(Clone, Copy)]
+pub(super) struct AtHead<'a> {
+    now: Timestamp,
+    state: &'a MemberState,
+    sources: &'a Sources,
+}
+
+/// Records a veto for each committed repair that a person has undone.
+pub(super) fn detect_vetoes(facts: Facts<'_>, out: &mut Outbox) {
+    let Facts {
+        now,
+        state,
+        sources,
+        ..
+    } = facts;
+    if state.is_planted(Bug::VetoForgotten) {
+        return;
+    }
+    let at_head = AtHead {
+        now,
+        state,
+        sources,
+    };
+    let mut vetoed = Vec::new();
+    for incident in state.incidents.values() {
+        for repair in incident.repairs() {
+            let plan = repair.plan;
+            // Heads only move on, so any other head of the same branch came after the plan's parent and our commit.
+            let later = state.heads.get(&plan.repository).filter(|head| {
+                head.branch == plan.branch
+                    && head.revision != plan.parent
+                    && head.revision != *repair.committed
+                    && head.frozen.is_none()
+            });
+            if let Some(head) = later
+                && at_head.has_undone(plan, repair.at)
+                && !state.vetoes.contains_key(&identity(plan))
+            {
+                vetoed.push((incident, plan, head.revision.clone()));
+            }
+        }
+    }
+    // An incident records one veto at a time. Its manifests go before its operations.
+    vetoed.sort_by_key(|(_, plan, _)| operation_of(plan).is_some());
+    for (incident, plan, revision) in vetoed {
+        record_veto(now, incident, plan, revision, out);
+    }
+}
+
+impl<'a> AtHead<'a> {
+    /// Whether a person has undone a plan whose commit the head descends from.
+    pub(super) fn has_undone(self, plan: &Plan, committed_at: Timestamp) -> bool {
+        match plan.action.footprint() {
+            Footprint::Files(_) => self.rendered(plan).is_some_and(|rendered| {
+                undone(plan, &rendered.files) || inputs_are_back(plan, &rendered.inputs)
+            }),
+            Footprint::Value(change) => {
+                self.now < committed_at.plus(UNWANTED_WITHIN)
+                    && self
+                        .rendered(plan)
+                        .and_then(|rendered| value_of(rendered, &change))
+                        .as_ref()
+                        == Some(&change.from)
+                    && !self.has_own_take_back(plan, committed_at, &change)
+            }
+            Footprint::Operation(name) => {
+                // A person who deletes the old file of a one-time operation only tidies up.
+                let runs_once = plan
+                    .action
+                    .operation()
+                    .is_some_and(|operation| !operation.task.stands());
+                let is_spent = runs_once && self.now >= committed_at.plus(REVERTED_WITHIN);
+                !is_spent && self.lacks_operation(plan, name)
+            }
+        }
+    }
+
+    /// Whether the head lacks what a plan made of an operation's file, and regraft has not removed the file itself.
+    pub(super) fn lacks_operation(self, plan: &Plan, name: &str) -> bool {
+        let mut removed = self.state.incidents.values().flat_map(removals);
+        is_at_head(self.state, self.sources, plan) == Some(false)
+            && !(plan.action.operation().is_some() && removed.any(|removed| removed == name))
+    }
+
+    /// Whether a newer plan of regraft has restored the value from before a change.
+    fn has_own_take_back(self, plan: &Plan, committed_at: Timestamp, change: &Adjustment) -> bool {
+        let restores = |newer: &Plan| {
+            let mut values = newer.action.adjustments().into_iter();
+            values.any(|value| {
+                (&value.object, &value.field, &value.to)
+                    == (&change.object, &change.field, &change.from)
+            })
+        };
+        let incidents = self.state.incidents.values();
+        let mut incidents = incidents.filter(|incident| incident.application == plan.application);
+        incidents.any(|incident| {
+            // regraft may have pushed a commit that nobody has recorded yet.
+            let is_pending = incident.committed_at.is_none() && incident.is_open();
+            let pending = incident.plan.iter().filter(|_| is_pending);
+            let newer = incident.repairs().filter(|repair| repair.at > committed_at);
+            newer.map(|repair| repair.plan).chain(pending).any(restores)
+        })
+    }
+
+    /// The files of a plan's application; none until this member has read those of the head.
+    fn rendered(self, plan: &Plan) -> Option<&'a Rendered> {
+        let application = self.sources.application(&plan.application)?;
+        let tree = self.sources.head_tree(self.state, application)?;
+        let rendered = self.sources.rendered.get(&plan.application)?;
+        (rendered.tree == tree).then_some(rendered)
+    }
+}
+
+impl Step<'_> {
+    pub(super) fn at_head(&self) -> AtHead<'_> {
+        AtHead {
+            now: self.now,
+            state: self.state,
+            sources: self.sources,
+        }
+    }
+}
+
+impl Remediation {
+    /// After a crash, the parent of a plan may come after both its commit and a person's revert. Then the head never moves on.
+    pub(super) fn undone_before_recorded(
+        &mut self,
+        step: &mut Step<'_>,
+        plan: &Plan,
+        committed: &Revision,
+    ) {
+        let incident = step.incident;
+        if step.now >= incident.phase_since.plus(HEAD_FOLLOWS)
+            && step.head().as_ref() == Some(&plan.parent)
+            && let Ok(Some(history)) = self.history_of_operations(step, committed.clone())
+        {
+            record_veto(step.now, incident, plan, history.to, step.out);
+        }
+    }
+}
+
+/// Whether a history has the commit of a plan, and a person's revert of it. The head alone cannot tell that from a push that failed.
+pub(super) fn is_reverted_in(history: &History, plan: &Plan) -> bool {
+    let is_pushed = |commit: &&Commit| commit.trailer(PLAN_TRAILER) == Some(plan.id.as_str());
+    let mut commits = history.commits.iter();
+    let Some(pushed) = commits.find(is_pushed) else {
+        return false;
+    };
+    match plan.action.footprint() {
+        // The caller has seen that the head lacks its effect.
+        Footprint::Operation(_) => true,
+        Footprint::Files(_) | Footprint::Value(_) => {
+            let is_veto = |revert: &Commit| {
+                revert.trailer(PLAN_TRAILER).is_none()
+                    && revert.committed_at < pushed.committed_at.plus(UNWANTED_WITHIN)
+            };
+            // An incident that plans again keeps the id, so the commit may be about other files.
+            !undone(plan, &pushed.tree)
+                && commits
+                    .find(|commit| undone(plan, &commit.tree))
+                    .is_some_and(is_veto)
+        }
+    }
+}
+
+pub(super) fn record_veto(
+    now: Timestamp,
+    incident: &Incident,
+    plan: &Plan,
+    revision: Revision,
+    out: &mut Outbox,
+) {
+    let intent = Intent::Veto(incident.id.clone());
+    if !out.proposals.is_pending(now, &intent) {
+        out.prevented(InvariantId::I9);
+    }
+    let command = Command::RecordVeto {
+        incident: incident.id.clone(),
+        fingerprint: identity(plan),
+        revision,
+    };
+    out.propose(now, intent, command);
+}
+
+/// The operations that an incident has removed, or may have: the answer to a push can be lost.
+fn removals(incident: &Incident) -> impl Iterator<Item = &str> {
+    let may_be_pushed = |plan: &&Plan| {
+        plan.delivery != Delivery::Observe
+            && (incident.is_open() || incident.committed.is_some() || incident.had_lock())
+    };
+    let earlier = incident.attempts.iter().map(|it| &it.plan);
+    let plans = earlier.chain(incident.plan.iter().filter(may_be_pushed));
+    plans
+        .filter(|it| it.action.operation().is_none())
+        .filter_map(operation_of)
+}

@@ -1,0 +1,116 @@
+//! Reverts the commits that broke a workload.
+
+use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
+use crate::blame::failing_workloads;
+use crate::case::{Case, Decision, Stop};
+use crate::diagnosis;
+use crate::guards;
+use crate::line::Line;
+use crate::pipeline::{self, Change, held_back, stopped};
+use crate::revert::{self, Revert};
+use regraft_model::plan::Rejected;
+use regraft_model::{GuardResult, Incident, Remedy};
+
+pub(super) struct RollbackDeployment;
+
+impl Repair for RollbackDeployment {
+    fn spec(&self) -> Spec {
+        Spec {
+            verb: Verb::new("roll back", "rolled back", ""),
+            take_back: Some(Verb::TAKE_BACK),
+            timeout_may_approve: true,
+            if_signal_lasts: IfSignalLasts::Judge,
+            provable_from: None,
+        }
+    }
+
+    /// A signal names no commit. A rollback starts from failing workloads: see [`decide`].
+    fn draft(&self, _: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
+        Err(trigger.not_for(Remedy::RollbackDeployment))
+    }
+
+    fn advice(&self, _: &Incident) -> String {
+        "nothing. The fault is still in the history: fix it in a new commit when you want it back."
+            .to_owned()
+    }
+}
+
+/// Decides about an incident of failing workloads.
+pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision {
+    if let Some(decision) = diagnosis::without_commit(case, &results) {
+        return decision;
+    }
+    let failing = match failing_workloads(case) {
+        Ok(failing) => failing,
+        Err(stop) => {
+            let Some(wait) = guards::memory_first(case) else {
+                return diagnosis::once(case, stopped(stop, results));
+            };
+            results.push(wait);
+            return held_back(results);
+        }
+    };
+    let line = Line::of(case, &failing);
+    let revert = revert::draft(case, &line, failing);
+    // A person's own fix needs no more evidence, and the guards need the trial build first.
+    if let Err(stop @ (Stop::Superseded { .. } | Stop::Try(_))) = revert {
+        return stopped(stop, results);
+    }
+    results.extend(guards::before_plan(case, &line));
+    if !guards::all_pass(&results) {
+        return held_back(results);
+    }
+    match revert {
+        Ok(revert) => pipeline::run(case, Change::of_revert(case, &line, &revert), results),
+        Err(stop) => stopped(stop, results),
+    }
+}
+
+/// The repairs that regraft did not choose in place of a revert.
+pub(crate) fn alternatives(case: &Case<'_>, draft: &Revert<'_>) -> Vec<Rejected> {
+    let mut rejected = vec![restart_rejected()];
+    rejected.push(Rejected {
+        alternative: format!(
+            "revert {} as a whole",
+            draft
+                .suspects
+                .iter()
+                .map(|commit| commit.revision.short())
+                .collect::<Vec<_>>()
+                .join(", ")
+        ),
+        message: format!(
+            "it could touch files outside {} that have nothing to do with the failure",
+            path_in_words(&case.application.path)
+        ),
+    });
+    if !draft.kept.is_empty() {
+        rejected.push(Rejected {
+            alternative: format!(
+                "restore all of {} to {}",
+                path_in_words(&case.application.path),
+                case.history.from.short()
+            ),
+            message: format!(
+                "it would lose {} later commits that are no suspects",
+                draft.kept.len()
+            ),
+        });
+    }
+    rejected
+}
+
+fn path_in_words(path: &str) -> &str {
+    if path.is_empty() {
+        "the repository"
+    } else {
+        path
+    }
+}
+
+pub(crate) fn restart_rejected() -> Rejected {
+    Rejected {
+        alternative: "restart the pods".to_owned(),
+        message: "they would start from the same template again".to_owned(),
+    }
+}

@@ -1,0 +1,272 @@
+//! The one way from a draft to a decision, for every action.
+//!
+//! ```text
+//! Draft ── caps, edits ──> Change ── guards ──> Plan with its message ── check ──> Decision
+//! Revert ────────────────────┘
+//! ```
+
+use crate::actions::raised::raises;
+use crate::actions::{Draft, repair, rollback};
+use crate::case::{Case, Decision, Stop};
+use crate::check::{Violation, check};
+use crate::edit::diff_hash;
+use crate::line::{Line, digests};
+use crate::revert::Revert;
+use crate::set::{set_all, set_built};
+use crate::{guards, ladder, message, operation};
+use regraft_model::plan::{Action, Adjustment, Answer, Delivery, Rejected, Rollback};
+use regraft_model::{Edit, Guard, GuardResult, Mode, Plan, Timestamp};
+
+/// An action with its edits, before the guards have seen it.
+pub(crate) struct Change<'a> {
+    pub(crate) action: Action,
+    pub(crate) edits: Vec<Edit>,
+    /// Why a person has to review it.
+    pub(crate) risk: Option<String>,
+    /// The history that a rollback reverts; none for every other action.
+    pub(crate) revert: Option<(&'a Line<'a>, &'a Revert<'a>)>,
+}
+
+impl<'a> Change<'a> {
+    pub(crate) fn of_revert(case: &Case<'_>, line: &'a Line<'a>, revert: &'a Revert<'a>) -> Self {
+        let suspects = revert.suspects.iter();
+        let rollback = Rollback {
+            also_restores: guards::also_restored(case, &revert.edits),
+            restores: case.history.from.clone(),
+            suspects: suspects.map(|commit| commit.revision.clone()).collect(),
+            suspect_inputs: digests(&revert.suspect_inputs),
+            restored_inputs: digests(&revert.restored_inputs),
+        };
+        Self {
+            action: Action::Rollback(rollback),
+            edits: revert.edits.clone(),
+            risk: None,
+            revert: Some((line, revert)),
+        }
+    }
+
+    fn of_draft(case: &Case<'_>, draft: Draft) -> Result<Self, Stop> {
+        let action = guards::within_caps(case, draft.action)?;
+        let edits = match &action {
+            Action::Operate(operation) => vec![operation::addition(case, operation)?],
+            Action::TakeBack(back) if back.values.is_empty() => {
+                vec![operation::removal(case, back)?]
+            }
+            action => set_values(case, action)?,
+        };
+        Ok(Self {
+            action,
+            edits,
+            risk: draft.risk,
+            revert: None,
+        })
+    }
+}
+
+/// Decides about a draft, unless its action knows a better repair.
+pub(crate) fn run_draft(
+    case: &Case<'_>,
+    draft: Result<Draft, Stop>,
+    results: Vec<GuardResult>,
+) -> Decision {
+    let change = match draft.and_then(|draft| Change::of_draft(case, draft)) {
+        Ok(change) => change,
+        Err(stop) => return stopped(stop, results),
+    };
+    let own = change.action.remedy().map(repair);
+    let rejected = match own.map_or(Err(None), |own| own.better_repair(case, &change, &results)) {
+        Ok(decision) => return decision,
+        Err(rejected) => rejected,
+    };
+    let mut decision = run(case, change, results);
+    if let Decision::Act(plan) = &mut decision {
+        plan.rejected.extend(rejected);
+    }
+    decision
+}
+
+/// Decides about a change. `results` holds the answers of the guards that come before a draft.
+pub(crate) fn run(case: &Case<'_>, change: Change<'_>, results: Vec<GuardResult>) -> Decision {
+    let results = ask_guards(case, &change, results);
+    if !guards::all_pass(&results) {
+        return held_back(results);
+    }
+    let revert = change.revert;
+    let plan = plan(case, change, results);
+    match revert {
+        Some((_, revert)) => checked(case, revert, plan),
+        // `set` has compared the objects before and after its edit, and an operation's file has been parsed.
+        None => Decision::Act(Box::new(plan)),
+    }
+}
+
+pub(crate) fn ask_guards(
+    case: &Case<'_>,
+    change: &Change<'_>,
+    mut results: Vec<GuardResult>,
+) -> Vec<GuardResult> {
+    results.extend(guards::of_change(case, change));
+    if delivery(case, &results, &diff_hash(&change.edits)) != Delivery::Push {
+        guards::count_no_proposal(&mut results);
+    }
+    results
+}
+
+pub(crate) fn plan(case: &Case<'_>, change: Change<'_>, mut results: Vec<GuardResult>) -> Plan {
+    results.sort_by_key(|result| result.guard);
+    let diff_hash = diff_hash(&change.edits);
+    let mut plan = Plan {
+        id: case.plan_id(),
+        installation: case.installation.to_owned(),
+        incident: case.incident.id.clone(),
+        application: case.application.name.clone(),
+        repository: case.incident.repository.clone(),
+        branch: case.incident.branch.clone(),
+        action: change.action,
+        parent: case.history.to.clone(),
+        edits: change.edits,
+        message: String::new(),
+        mode: case.application.mode,
+        delivery: delivery(case, &results, &diff_hash),
+        rejected: Vec::from_iter(crate::admission::unchecked(case, &diff_hash)),
+        diff_hash,
+        guards: results,
+        choice: None,
+    };
+    if let Some((_, revert)) = change.revert {
+        plan.rejected.extend(rollback::alternatives(case, revert));
+        plan.message = message::write(case, revert, &plan);
+    } else if let Some(class) = case.incident.class.signal() {
+        plan.message = operation::message::write(case, class, &plan)
+            .unwrap_or_else(|| message::values::write(case, class, &plan));
+    }
+    plan
+}
+
+/// Escalates if the independent checker finds a fault in the plan of a revert.
+fn checked(case: &Case<'_>, revert: &Revert<'_>, plan: Plan) -> Decision {
+    let violations = check(&plan, case);
+    if violations.is_empty() {
+        return Decision::Act(Box::new(plan));
+    }
+    let listed: Vec<_> = violations.iter().map(ToString::to_string).collect();
+    let listed = listed.join("; ");
+    // A later commit can write a suspect's value again. The merge of texts cannot see that, and the check of objects does.
+    let is_loss = |violation| matches!(violation, &Violation::LosesChange { .. });
+    let (reason, message) = if revert.is_partial && violations.iter().all(is_loss) {
+        (
+            "Conflict",
+            format!("the revert conflicts: {listed}; repair it by hand"),
+        )
+    } else {
+        (
+            "BrokenPlan",
+            format!("the plan breaks its own rules: {listed}"),
+        )
+    };
+    Decision::Escalate {
+        reason: reason.to_owned(),
+        message,
+        guards: plan.guards,
+        rejected: plan.rejected,
+    }
+}
+
+fn delivery(case: &Case<'_>, results: &[GuardResult], diff_hash: &str) -> Delivery {
+    match case.application.mode {
+        Mode::Observe => Delivery::Observe,
+        _ if guards::needs_person(case, results, diff_hash) => Delivery::Propose,
+        _ => Delivery::Push,
+    }
+}
+
+pub(crate) fn stopped(stop: Stop, guards: Vec<GuardResult>) -> Decision {
+    match stop {
+        Stop::Try(edits) => Decision::Try(edits),
+        Stop::Superseded { by, message } => Decision::Superseded { by, message },
+        Stop::Escalate { reason, message } => Decision::Escalate {
+            reason: reason.to_owned(),
+            message,
+            guards,
+            rejected: vec![rollback::restart_rejected()],
+        },
+    }
+}
+
+/// What to do when a guard said wait or no: no wins, except in a storm.
+pub(crate) fn held_back(mut guards: Vec<GuardResult>) -> Decision {
+    let is_storm = |result: &GuardResult| result.guard == Guard::Storm;
+    let is_passed = |result: &GuardResult| result.answer == Answer::Passed;
+    if guards
+        .iter()
+        .any(|result| is_storm(result) && !is_passed(result))
+    {
+        // A storm distorts the evidence. The other guards object again after it, if they still have a reason.
+        guards.retain(|result| is_storm(result) || is_passed(result));
+    }
+    if let Some(refusal) = guards.iter().find(|one| one.answer == Answer::Refused) {
+        return Decision::Escalate {
+            reason: refusal.guard.to_string(),
+            message: refusal.message.clone(),
+            rejected: vec![Rejected {
+                alternative: "commit the rollback".to_owned(),
+                message: refusal.message.clone(),
+            }],
+            guards,
+        };
+    }
+    let waits: Vec<(Timestamp, &str)> = guards
+        .iter()
+        .filter_map(|one| match one.answer {
+            Answer::Wait(until) => Some((until, one.message.as_str())),
+            _ => None,
+        })
+        .collect();
+    let messages: Vec<_> = waits.iter().map(|(_, message)| *message).collect();
+    Decision::Wait {
+        // Asking too early costs nothing; what another guard waits for may be over by then.
+        until: waits
+            .iter()
+            .map(|(until, _)| *until)
+            .min()
+            .unwrap_or_default(),
+        message: messages.join("; "),
+        guards,
+    }
+}
+
+/// The edits that give an action's fields their new values.
+fn set_values(case: &Case<'_>, action: &Action) -> Result<Vec<Edit>, Stop> {
+    let (application, tip) = (case.application, &case.history.tip);
+    let changes = action.adjustments();
+    if changes.is_empty() {
+        return Err(Stop::escalate(
+            "CannotEdit",
+            format!("{action} changes no value"),
+        ));
+    }
+    let edits = match tip.built {
+        Some(_) => set_built(case, &changes, |change| first_raise(case, change))?,
+        None => set_all(application, tip, &changes)
+            .map_err(|refusal| Stop::escalate("CannotEdit", refusal.to_string()))?,
+    };
+    // The guards need to know the other readers of the files.
+    case.after(&edits)?;
+    Ok(edits)
+}
+
+/// The plan that left the value to which a change goes back.
+fn first_raise<'a>(case: &Case<'a>, change: &Adjustment) -> Option<&'a Plan> {
+    if let Some(attempt) = ladder::owed(case.incident) {
+        return Some(&attempt.plan);
+    }
+    let (incidents, name) = (case.incidents.iter().copied(), &case.application.name);
+    let raises = raises(
+        incidents,
+        name,
+        &change.object,
+        &change.field,
+        change.from.clone(),
+    );
+    Some(raises.iter().find(|it| it.before == change.to)?.plan)
+}
