@@ -118,7 +118,7 @@ fn names(workspace: &Workspace) -> Result<Vec<String>> {
 /// Compiles all targets for libFuzzer, by the compiler of the workspace. Without a sanitizer: none of our code is unsafe,
 /// the archive of RocksDB has none, and a search is faster by a multiple.
 fn build(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
-    let mut command = Command::new(bootstrap::cargo_fuzz(workspace)?);
+    let mut command = Command::new(bootstrap::CargoTool::FUZZ.build(workspace)?);
     command
         .current_dir(&workspace.root)
         .args(["build", "--fuzz-dir", "fuzz", "--target", PLATFORM])

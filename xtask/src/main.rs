@@ -90,7 +90,11 @@ enum Command {
     /// Run every check, test and a bounded simulation; what continuous integration runs
     Test(test::Options),
     /// Check habits: purity, lints, generated code, licences, formatting, no warning of rustc or clippy; no source changes
-    Verify,
+    Verify {
+        /// Instead, compare the API of `client` and `isotree` with that of each released commit
+        #[arg(long)]
+        api: bool,
+    },
     /// Format, apply clippy's suggestions, and generate code
     Fix,
     /// Generate code from proto/, the bundle of the dashboard and the reference
@@ -252,7 +256,8 @@ fn act(cli: &Cli) -> Result<()> {
         }
         Command::Package(options) => package::package(&workspace, options).map(drop),
         Command::Test(options) => test::test(&workspace, options),
-        Command::Verify => {
+        Command::Verify { api: true } => verify::api::compare(&workspace),
+        Command::Verify { api: false } => {
             verify::verify(&workspace, &bootstrap::prepare(&workspace, Parts::Build)?)
         }
         Command::Fix => fix(&workspace),

@@ -6,7 +6,7 @@
 mod alertmanager;
 mod builder;
 mod cache;
-mod cargo_fuzz;
+mod cargo_tools;
 mod conda;
 mod controlplane;
 pub(crate) mod dashboard;
@@ -34,6 +34,7 @@ use std::process::Command;
 use anyhow::{Context as _, Result, bail};
 use clap::ValueEnum;
 
+pub(crate) use self::cargo_tools::CargoTool;
 pub(crate) use self::go::go;
 pub(crate) use self::node::missing_for_nodes;
 use crate::cargo;
@@ -111,11 +112,6 @@ pub(crate) fn builder(workspace: &Workspace) -> Result<PathBuf> {
     let built = builder::build(workspace)?;
     let (_, program) = built.into_iter().next().context("one program is built")?;
     Ok(program)
-}
-
-/// Gives the program that compiles for libFuzzer.
-pub(crate) fn cargo_fuzz(workspace: &Workspace) -> Result<PathBuf> {
-    cargo_fuzz::build(workspace)
 }
 
 /// Gives the folder from which Debian's Python imports flake8.

@@ -12,8 +12,13 @@ use crate::progress::Progress;
 use crate::run;
 use crate::workspace::Workspace;
 
-/// The released commit. It locks the same RocksDB as this checkout, so it links the cached one.
-const COMMIT: &str = "70a775f62509c201683f2dc697e7863e07bad4d3";
+/// The released commits, oldest first.
+pub(crate) const COMMITS: [&str; 2] = [
+    "70a775f62509c201683f2dc697e7863e07bad4d3",
+    "ed6f6503c922e71ba24d31ae8d1b7d3b20bc5a8b",
+];
+/// Upgrades start from the oldest. It locks the same RocksDB as this checkout, so it links the cached one.
+const COMMIT: &str = COMMITS[0];
 const USUAL_TIME: Duration = Duration::from_secs(8 * 60);
 /// Without optimisation and debug information, the build takes a fraction of its usual time.
 const SETTINGS: [&str; 4] = [

@@ -1,5 +1,6 @@
 //! `cargo xtask verify`: the checks of habits. It changes no source.
 
+pub(crate) mod api;
 mod architecture;
 mod clippy;
 mod deny;
