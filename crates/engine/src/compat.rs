@@ -11,41 +11,14 @@ use regraft_model::plan::Action;
 use regraft_model::playbook::Playbook;
 use regraft_model::{Fleet, Incident, TreeId};
 use regraft_remedy::Decision;
-use regraft_state::command::{STATUS_FORMAT, TROUBLE_FORMAT, Transition};
+use regraft_state::command::Transition;
+pub(crate) use regraft_state::compat::Feature;
 use std::borrow::Cow;
-
-/// Something that came with a format of the state.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Feature {
-    /// Statuses, findings and plans say on which inputs a workload ran.
-    Troubles,
-    /// Signals, notices and claims.
-    Signals,
-    /// Diagnoses, grades and experiments.
-    Notes,
-    /// A proposal can be merged, planned again, or time out.
-    Reviews,
-    /// Playbooks, boundaries, order and build options in the recorded configuration.
-    Policies,
-    Operations,
-    Waves,
-    /// Statuses list unsettled workloads.
-    Unsettled,
-    /// The outcome `Unverified`.
-    Unverified,
-    /// The leader records that a pull request is still open.
-    ForgeConfirmation,
-}
 
 impl MemberState {
     /// Whether every member knows a feature.
     pub(crate) fn supports(&self, feature: Feature) -> bool {
-        use Feature::*;
-        let since = match feature {
-            Troubles | Signals | Notes | Reviews | Policies | Operations | Waves => TROUBLE_FORMAT,
-            Unsettled | Unverified | ForgeConfirmation => STATUS_FORMAT,
-        };
-        self.format >= since
+        self.format >= feature.since()
     }
 }
 

@@ -7,10 +7,8 @@
 //!
 //! Guarantees: a slot keeps its newest answer; an older sequence of the slot is refused as stale, also when it never came
 //! before. So a client has at most [`SLOTS`] commands under way. A command costs one small record read and written.
-//!
-//! Before format 2 a client had one record with its newest answers (`sessions/C`), rewritten by every command. It stays so,
-//! byte for byte, until the first session is opened: a member of an older version applies the same log. From then on a
-//! client's record is taken apart when it is used next.
+
+mod compat;
 
 use crate::Halt;
 use crate::command::{Rejection, RejectionReason, Response};
@@ -18,26 +16,13 @@ use crate::stored::{Client, Slot};
 use crate::table::{self, prefix};
 use crate::transaction::Transaction;
 use bytes::Bytes;
-use regraft_model::time::Timestamp;
-use serde::{Deserialize, Serialize};
+use compat::Together;
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 
 /// Slots of a client: more commands than it may have in flight.
 const SLOTS: u64 = 64;
-/// Answers of a client in one record.
-const ANSWERS_TOGETHER: usize = 64;
 /// Clients kept; the one silent for longest goes first.
 const MAX_CLIENTS: usize = 512;
-
-/// A client as it was kept before format 2.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Together {
-    at: Timestamp,
-    answers: BTreeMap<u64, Response>,
-    /// Highest sequence whose answer was dropped.
-    forgotten: u64,
-}
 
 /// What is known of a command before it is applied.
 pub(crate) enum Seen {
@@ -70,8 +55,8 @@ pub(crate) fn seen(
             Ordering::Less => Ok(Seen::New(Kept::Slots)),
         };
     }
-    if transaction.get::<u32>(table::FORMAT)?.is_none() {
-        return seen_together(transaction, client, sequence);
+    if compat::is_in_use(transaction)? {
+        return compat::seen(transaction, client, sequence);
     }
     let known: Option<Client> = transaction.message(table::client(client).as_bytes())?;
     match known {
@@ -79,7 +64,7 @@ pub(crate) fn seen(
         Some(_) => Ok(Seen::New(Kept::Slots)),
         None => match transaction.get(&table::client_together(client))? {
             Some(session) => {
-                take_apart(transaction, client, session)?;
+                compat::take_apart(transaction, client, session)?;
                 seen(transaction, client, sequence)
             }
             None => Ok(Seen::New(Kept::NewSlots)),
@@ -98,7 +83,7 @@ pub(crate) fn remember(
     let number = sequence % SLOTS;
     match kept {
         Kept::Together(session) => {
-            return remember_together(transaction, client, sequence, session, answer);
+            return compat::remember(transaction, client, sequence, session, answer);
         }
         Kept::NewSlots => make_room(transaction)?,
         Kept::Slots => {}
@@ -117,32 +102,6 @@ pub(crate) fn remember(
         answer: Bytes::copy_from_slice(json),
     };
     transaction.put_message(table::client_slot(client, number), &slot);
-    Ok(())
-}
-
-/// Makes slots of a record of before format 2.
-fn take_apart(
-    transaction: &mut Transaction<'_>,
-    client: &str,
-    session: Together,
-) -> Result<(), Halt> {
-    // Sequences may have gaps: of two in one slot the later one stays.
-    for (sequence, answer) in session.answers {
-        let slot = Slot {
-            sequence,
-            index: transaction.index,
-            actor: String::new(),
-            answer: json(&answer)?.into(),
-        };
-        transaction.put_message(table::client_slot(client, sequence % SLOTS), &slot);
-    }
-    let known = Client {
-        floor: session.forgotten,
-        used: transaction.index,
-    };
-    transaction.put_message(table::client(client), &known);
-    transaction.delete(table::client_together(client));
-    transaction.keep();
     Ok(())
 }
 
@@ -185,53 +144,6 @@ fn make_room(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
         transaction.delete(table::client_slot(&client, number));
     }
     transaction.delete(table::client(&client));
-    Ok(())
-}
-
-fn seen_together(transaction: &Transaction<'_>, client: &str, sequence: u64) -> Result<Seen, Halt> {
-    let Some(session) = transaction.get::<Together>(&table::client_together(client))? else {
-        return Ok(Seen::New(Kept::Together(None)));
-    };
-    if let Some(answer) = session.answers.get(&sequence) {
-        return Ok(Seen::Answered(json(answer)?.into()));
-    }
-    match sequence <= session.forgotten {
-        true => stale(client, sequence),
-        false => Ok(Seen::New(Kept::Together(Some(session)))),
-    }
-}
-
-fn remember_together(
-    transaction: &mut Transaction<'_>,
-    client: &str,
-    sequence: u64,
-    session: Option<Together>,
-    answer: Response,
-) -> Result<(), Halt> {
-    let mut session = match session {
-        Some(session) => session,
-        None => {
-            drop_oldest_together(transaction)?;
-            Together::default()
-        }
-    };
-    session.at = transaction.now;
-    session.answers.insert(sequence, answer);
-    while session.answers.len() > ANSWERS_TOGETHER {
-        if let Some((dropped, _)) = session.answers.pop_first() {
-            session.forgotten = session.forgotten.max(dropped);
-        }
-    }
-    transaction.put(table::client_together(client), &session)
-}
-
-fn drop_oldest_together(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
-    let sessions = transaction.all::<Together>(prefix::SESSIONS)?;
-    if sessions.len() >= MAX_CLIENTS
-        && let Some((key, _)) = sessions.into_iter().min_by_key(|(_, session)| session.at)
-    {
-        transaction.delete(key);
-    }
     Ok(())
 }
 

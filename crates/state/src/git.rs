@@ -1,7 +1,8 @@
 //! Heads, configurations, and applications that left Git.
 
 use crate::audit;
-use crate::command::{HeadRelation, NewHead, RejectionReason, Response, TROUBLE_FORMAT};
+use crate::command::{HeadRelation, NewHead, RejectionReason, Response};
+use crate::compat::Feature;
 use crate::machine::{Halt, rejected};
 use crate::record::{Configuration, Head, Retiring};
 use crate::table::{self, prefix};
@@ -174,10 +175,8 @@ pub(crate) fn retired(
         transaction.put(key, &retiring)?;
     }
     transaction.delete(table::target(prefix::CONFIRMATIONS, target));
-    // Members of before format 3 always write the first, and all have to write the same.
-    let format: Option<u32> = transaction.get(table::FORMAT)?;
     let has_left = retiring.application.deletion == DeletionPolicy::Delete;
-    let message = match has_left || format < Some(TROUBLE_FORMAT) {
+    let message = match has_left || !transaction.supports(Feature::DetailedAudit)? {
         true => "nothing of it is left",
         false => "let go: whatever it had there stays (deletionPolicy: Orphan)",
     };

@@ -28,6 +28,7 @@
 //! the session above `last_heard` makes the request void.
 
 use crate::Halt;
+use crate::compat::Feature;
 use crate::hold;
 use crate::operation::{
     Answer, CloseSession, Done, ExpireSession, OpenSession, Opened, Operation, Outcome,
@@ -43,8 +44,6 @@ use regraft_model::id::LockScope;
 
 /// Most bytes of a message of a refusal: slots keep it.
 const MESSAGE_BYTES_MAX: usize = 1024;
-/// The format that whoever has a session opened says every member knows. From then on clients of commands have slots.
-const FORMAT_OF_SESSIONS: u32 = 2;
 
 /// What is known of a request before it is applied.
 pub(crate) enum Seen {
@@ -127,8 +126,9 @@ pub(crate) fn open(
         let message = format!("{count} sessions are open, as many as may be");
         return Ok(refused(RefusalReason::TooManySessions, message));
     }
+    // A member opens a session only once all members know sessions.
     if !transaction.has(table::FORMAT.as_bytes())? {
-        transaction.put(table::FORMAT.to_owned(), &FORMAT_OF_SESSIONS)?;
+        transaction.put(table::FORMAT.to_owned(), &Feature::Sessions.since())?;
     }
     let id = transaction.index;
     let session = Session {

@@ -2,7 +2,8 @@
 
 use crate::audit;
 use crate::baseline;
-use crate::command::{RejectionReason, Response, TROUBLE_FORMAT};
+use crate::command::{RejectionReason, Response};
+use crate::compat::Feature;
 use crate::machine::{Halt, rejected};
 use crate::record::{Assignment, ClusterIdentity, Confirmation};
 use crate::table::{self, prefix};
@@ -124,9 +125,7 @@ pub(crate) fn assign(
 
 /// Writes down that a change which nobody committed is put back.
 fn note_drift(transaction: &mut Transaction<'_>, status: &TargetStatus) -> Result<(), Halt> {
-    // Members of before format 3 never write this entry, and all have to write the same.
-    let format: Option<u32> = transaction.get(table::FORMAT)?;
-    if status.sync.reason != CORRECTING_DRIFT || format < Some(TROUBLE_FORMAT) {
+    if status.sync.reason != CORRECTING_DRIFT || !transaction.supports(Feature::DetailedAudit)? {
         return Ok(());
     }
     let before: Option<TargetStatus> =

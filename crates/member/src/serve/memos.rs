@@ -2,7 +2,8 @@
 
 use super::member::Member;
 use regraft_model::id::Fence;
-use regraft_state::command::{Command, RejectionReason, Response, TROUBLE_FORMAT};
+use regraft_state::command::{Command, RejectionReason, Response};
+use regraft_state::compat::Feature;
 use regraft_state::memo::{self, Memo, MemoWrite};
 use regraft_state::store::ReadError;
 use serde::Serialize;
@@ -70,10 +71,9 @@ async fn write(
     expected: Option<Fence>,
     text: Option<String>,
 ) -> Result<Fence, Unwritten> {
-    // An older member would halt at this command.
     member
         .replica
-        .check_format(TROUBLE_FORMAT)
+        .check_format(Feature::Memos.since())
         .map_err(failed)?;
     let command = Command::WriteMemo(MemoWrite {
         key: key.to_owned(),

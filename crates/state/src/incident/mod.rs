@@ -2,7 +2,7 @@
 //!
 //! Expected flow: Open -> Planned -> Locked -> Committed -> Ended, with Proposed for reviews: from there to Committed when
 //! a person merged it, and back to Open when it cannot be merged any more. From Committed back to Open for the next rung
-//! of the ladder (all since [`TROUBLE_FORMAT`]).
+//! of the ladder.
 //! Guarantees: one open incident per application and cause; only the executor with the newest fence moves it (I2); ending
 //! releases the lock; at most [`MAX_ENDED_INCIDENTS`] ended ones are kept.
 //! Errors: refusals name the phase or fence that stands in the way.
@@ -10,7 +10,8 @@
 mod ladder;
 
 use crate::audit;
-use crate::command::{Fault, RejectionReason, Response, TROUBLE_FORMAT, Transition};
+use crate::command::{Fault, RejectionReason, Response, Transition};
+use crate::compat::Feature;
 use crate::lock;
 use crate::machine::{Halt, rejected};
 use crate::record::Closed;
@@ -137,8 +138,7 @@ pub(crate) fn advance(
         Ok(incident) => incident,
         Err(refusal) => return Ok(refusal),
     };
-    let format: u32 = transaction.get(table::FORMAT)?.unwrap_or_default();
-    if let Some(refusal) = misplaced(&incident, &transition, format) {
+    if let Some(refusal) = misplaced(transaction, &incident, &transition)? {
         return Ok(refusal);
     }
     follow(transaction, &mut incident, transition)?;
@@ -146,10 +146,13 @@ pub(crate) fn advance(
 }
 
 /// The refusal of a transition that the incident does not allow where it stands.
-fn misplaced(incident: &Incident, transition: &Transition, format: u32) -> Option<Response> {
+fn misplaced(
+    transaction: &Transaction<'_>,
+    incident: &Incident,
+    transition: &Transition,
+) -> Result<Option<Response>, Halt> {
     let (id, phase) = (&incident.id, incident.phase);
-    // Members that do not read this format refuse it, and would hold another state than the rest.
-    let in_review = phase == Phase::Proposed && format >= TROUBLE_FORMAT;
+    let in_review = phase == Phase::Proposed && transaction.supports(Feature::Reviews)?;
     let in_place = match transition {
         Transition::End { .. } | Transition::Wait { .. } => true,
         Transition::Plan { .. } => matches!(phase, Phase::Open | Phase::Proposed),
@@ -160,14 +163,14 @@ fn misplaced(incident: &Incident, transition: &Transition, format: u32) -> Optio
             in_review || matches!(phase, Phase::Open | Phase::Planned | Phase::Locked)
         }
         Transition::Climb { revision, .. } => {
-            format >= TROUBLE_FORMAT
+            transaction.supports(Feature::Signals)?
                 && phase == Phase::Committed
                 && incident.committed.as_ref() == Some(revision)
                 && incident.attempts.len() < Incident::MAX_ATTEMPTS
         }
-        Transition::Note(_) => format >= TROUBLE_FORMAT,
+        Transition::Note(_) => transaction.supports(Feature::Notes)?,
     };
-    match transition {
+    Ok(match transition {
         _ if !in_place => Some(rejected(
             RejectionReason::WrongPhase,
             format!("{id} is {phase}"),
@@ -181,7 +184,7 @@ fn misplaced(incident: &Incident, transition: &Transition, format: u32) -> Optio
             format!("{id} holds the lock under another fence than {lock}"),
         )),
         _ => None,
-    }
+    })
 }
 
 fn follow(
@@ -485,13 +488,12 @@ fn describe(fault: &Fault) -> String {
 }
 
 fn close(transaction: &mut Transaction<'_>, incident: &Incident, tree: TreeId) -> Result<(), Halt> {
-    let format: Option<u32> = transaction.get(table::FORMAT)?;
     let closed = Closed {
         application: incident.application.clone(),
         tree,
         incident: incident.id.clone(),
         at: transaction.now,
-        knows_troubles: format >= Some(TROUBLE_FORMAT),
+        knows_troubles: transaction.supports(Feature::Troubles)?,
     };
     transaction.put(table::closed(&closed.application, &closed.tree), &closed)?;
     let all = transaction.all::<Closed>(prefix::CLOSED)?;

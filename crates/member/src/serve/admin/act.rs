@@ -7,7 +7,8 @@ use crate::serve::propose::{Undecided, UndecidedKind};
 use regraft_api::{HASH_CHARS_MIN, is_held_by};
 use regraft_model::finding::TargetStatus;
 use regraft_model::id::{ApplicationName, ClusterName, RepositoryName, TargetKey};
-use regraft_state::command::{Command, RejectionReason, Response, TROUBLE_FORMAT};
+use regraft_state::command::{Command, RejectionReason, Response};
+use regraft_state::compat::Feature;
 use regraft_state::record::{Confirmation, Subject};
 use regraft_state::view::View;
 use regraft_wire::admin::v1 as wire;
@@ -215,8 +216,7 @@ pub(super) async fn take_over(
             "see `regraft get applications -o wide`: what is blocked names the installation that has it",
         ));
     }
-    // Members of before would halt at a command that they do not know.
-    let known = member.replica.check_format(TROUBLE_FORMAT);
+    let known = member.replica.check_format(Feature::TakeOver.since());
     known.map_err(|error| Undecided {
         kind: UndecidedKind::NotProposed,
         reason: error.to_string(),

@@ -8,7 +8,7 @@ use crate::serve::member::Member;
 use crate::serve::memos::{self, Unwritten};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use regraft_state::command::TROUBLE_FORMAT;
+use regraft_state::compat::Feature;
 use regraft_web::{Record, Refusal, Store};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -50,8 +50,9 @@ impl Store for Member {
 
     fn put(&self, key: String, record: Record) -> BoxFuture<'_, Result<(), Refusal>> {
         Box::pin(async move {
+            let has_memos = || self.replica.check_format(Feature::Memos.since()).is_ok();
             // Never after a failed write: that may still be applied, and a link would then work twice.
-            if !reaches_majority(self).await || self.replica.check_format(TROUBLE_FORMAT).is_err() {
+            if !reaches_majority(self).await || !has_memos() {
                 self.sessions.lock().insert(key, record);
                 return Ok(());
             }

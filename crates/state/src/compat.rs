@@ -1,0 +1,61 @@
+//! Which format brought which feature. All code that adapts to members of an older version asks this table.
+//!
+//! During an upgrade, the state keeps the newest format that all members read ([`crate::format`]). An older member would
+//! drop or refuse a newer feature, and then hold another state than the rest (I4). So nobody uses the feature until then.
+
+use crate::command::{OPERATION_FORMAT, STATUS_FORMAT, TROUBLE_FORMAT};
+use crate::transaction::Transaction;
+use crate::{Halt, table};
+
+/// Something that came with a format of the state.
+#[derive(Clone, Copy, Debug)]
+pub enum Feature {
+    /// Sessions of clients.
+    Sessions,
+    /// Statuses, findings and plans say on which inputs a workload ran.
+    Troubles,
+    /// Signals, notices, claims, and the ladder of their repairs.
+    Signals,
+    /// Diagnoses, grades and experiments.
+    Notes,
+    /// A proposal can be merged, planned again, or time out.
+    Reviews,
+    /// Playbooks, boundaries, order and build options in the recorded configuration.
+    Policies,
+    /// Operations in Git, and their progress.
+    Operations,
+    /// Waves and hooks.
+    Waves,
+    /// Memos.
+    Memos,
+    /// An installation can take over another one's objects.
+    TakeOver,
+    /// The audit names corrected drift and orphaned objects.
+    DetailedAudit,
+    /// Statuses list unsettled workloads.
+    Unsettled,
+    /// The outcome `Unverified`.
+    Unverified,
+    /// The leader records that a pull request is still open.
+    ForgeConfirmation,
+}
+
+impl Feature {
+    /// The first format that has it.
+    pub const fn since(self) -> u32 {
+        use Feature::*;
+        match self {
+            Sessions => OPERATION_FORMAT,
+            Troubles | Signals | Notes | Reviews | Policies | Operations | Waves | Memos
+            | TakeOver | DetailedAudit => TROUBLE_FORMAT,
+            Unsettled | Unverified | ForgeConfirmation => STATUS_FORMAT,
+        }
+    }
+}
+
+impl Transaction<'_> {
+    /// Whether every member knows a feature.
+    pub(crate) fn supports(&self, feature: Feature) -> Result<bool, Halt> {
+        Ok(self.get(table::FORMAT)? >= Some(feature.since()))
+    }
+}
