@@ -1,12 +1,10 @@
 //! Pods that are there before their load: for a wave that is expected, and by the clock.
 
-use crate::desk::target;
-use crate::load::{autoscaled, commit, land, measure, phase, scaled, signals};
-use crate::shop::Shop;
-use crate::{FOURTH, SECOND, THIRD};
-use regraft_engine::{Effect, Event, Level, Moment};
+use crate::load::{autoscaled, commit, land, phase, scaled, signals};
+use crate::scenarios::shop::Shop;
+use crate::world::{FOURTH, SECOND, THIRD, metrics, target};
+use regraft_engine::{Effect, Level, Moment};
 use regraft_model::SignalClass;
-use regraft_model::git::CommitOutcome;
 use regraft_model::incident::{Class, OutcomeKind, Phase};
 use regraft_model::measure::{Metric, Series};
 use regraft_model::time::Timestamp;
@@ -31,14 +29,15 @@ fn wave(at: i64) -> f64 {
 }
 
 fn series(values: &[(i64, f64)], pods: impl Fn(f64) -> f64) -> Vec<Series> {
-    let one = |metric, of: &dyn Fn(f64) -> f64| Series {
-        namespace: "shop".to_owned(),
-        controller: "web-5d4f9".to_owned(),
-        metric,
-        values: values
-            .iter()
-            .map(|(at, it)| (Timestamp(*at), of(*it)))
-            .collect(),
+    let one = |metric, of: &dyn Fn(f64) -> f64| {
+        metrics::series(
+            "web-5d4f9",
+            metric,
+            values
+                .iter()
+                .map(|(at, it)| (Timestamp(*at), of(*it)))
+                .collect(),
+        )
     };
     vec![
         one(Metric::Requests, &|requests| requests),
@@ -50,9 +49,9 @@ fn series(values: &[(i64, f64)], pods: impl Fn(f64) -> f64) -> Vec<Series> {
 /// So many minutes with so many pods; what metrics, or the clock, say first, and when.
 fn pass(shop: &mut Shop, minutes: i64, pods: f64) -> Option<(String, Vec<SignalClass>)> {
     for _ in 0..minutes {
-        shop.desk.wait(MINUTE_MS);
-        let now = shop.desk.now;
-        measure(shop, Moment::Now, Ok(series(&[(now, wave(now))], |_| pods)));
+        shop.advance(MINUTE_MS);
+        let now = shop.now;
+        shop.measure(Moment::Now, Ok(series(&[(now, wave(now))], |_| pods)));
         if let Some(said) = signals(shop).filter(|all| !all.is_empty()) {
             let at = Timestamp(now).to_rfc3339()[11..16].to_owned();
             return Some((at, said));
@@ -64,8 +63,8 @@ fn pass(shop: &mut Shop, minutes: i64, pods: f64) -> Option<(String, Vec<SignalC
 /// Two pods in Git, and ten days in which somebody brought more by hand for each wave.
 fn learned() -> Shop {
     let mut shop = Shop::verified_with(", mode: auto");
-    let configuration = &shop.desk.configuration;
-    shop.desk.configuration = configuration.replace("verifyFor", "scaleAhead: 30m, verifyFor");
+    let configuration = &shop.configuration;
+    shop.configuration = configuration.replace("verifyFor", "scaleAhead: 30m, verifyFor");
     shop.push(SECOND, "scaled", &scaled(2));
     shop.wait(20);
     teach(&mut shop);
@@ -73,11 +72,11 @@ fn learned() -> Shop {
 }
 
 fn teach(shop: &mut Shop) {
-    let now = shop.desk.now;
+    let now = shop.now;
     let steps = (1..=10 * 288).rev().map(|step| now - step * 5 * MINUTE_MS);
     let values: Vec<_> = steps.map(|at| (at, wave(at))).collect();
     let pods = |requests: f64| (requests / 40.0).ceil().max(2.0);
-    measure(shop, Moment::Past, Ok(series(&values, pods)));
+    shop.measure(Moment::Past, Ok(series(&values, pods)));
 }
 
 #[test]
@@ -86,19 +85,19 @@ fn what_was_learned_stays_when_an_application_first_asks_for_forecasts() {
     shop.push(SECOND, "scaled", &scaled(2));
     shop.wait(20);
     teach(&mut shop);
-    let now = shop.desk.now;
+    let now = shop.now;
     let quiet = series(&[(now, 20.0)], |_| 2.0);
-    measure(&mut shop, Moment::Now, Ok(quiet));
-    let configuration = &shop.desk.configuration;
-    shop.desk.configuration = configuration.replace("verifyFor", "scaleAhead: 30m, verifyFor");
+    shop.measure(Moment::Now, Ok(quiet));
+    let configuration = &shop.configuration;
+    shop.configuration = configuration.replace("verifyFor", "scaleAhead: 30m, verifyFor");
     shop.push(THIRD, "ahead", &scaled(3));
     shop.wait(20);
     // Who sends metrics has no history to read again, and what it shared counts after 20 minutes only.
     let said = (0..5).find_map(|_| {
-        shop.desk.wait(MINUTE_MS);
-        let now = shop.desk.now;
+        shop.advance(MINUTE_MS);
+        let now = shop.now;
         let surge = series(&[(now, 400.0)], |_| 3.0);
-        measure(&mut shop, Moment::Now, Ok(surge));
+        shop.measure(Moment::Now, Ok(surge));
         signals(&shop).filter(|all| !all.is_empty())
     });
     assert_eq!(said, Some(vec![SignalClass::Surge]));
@@ -107,7 +106,7 @@ fn what_was_learned_stays_when_an_application_first_asks_for_forecasts() {
 #[test]
 fn one_commit_brings_pods_before_the_wave_and_another_takes_them_back_after_it() {
     let mut shop = learned();
-    let before = shop.incidents();
+    let before = shop.incidents().len();
     let (at, said) = pass(&mut shop, 150, 2.0).unwrap();
     assert_eq!(said, [SignalClass::LoadAhead]);
     // Two pods carry 84 requests a second: until twenty-six minutes past eleven.
@@ -146,7 +145,7 @@ fn one_commit_brings_pods_before_the_wave_and_another_takes_them_back_after_it()
     land(&mut shop, back, FOURTH, &scaled(2));
     // Until the next wave there is nothing to do.
     assert_eq!(pass(&mut shop, 16 * 60, 2.0), None);
-    assert_eq!(shop.incidents(), before + 2);
+    assert_eq!(shop.incidents().len(), before + 2);
 }
 
 #[test]
@@ -156,20 +155,16 @@ fn who_takes_pods_back_that_came_ahead_is_left_alone_until_the_next_wave() {
     let raise = commit(&mut shop, &scaled(2)).unwrap();
     land(&mut shop, raise, THIRD, &scaled(6));
     shop.push(FOURTH, "back", &scaled(2));
-    assert_eq!(shop.desk.view().vetoes.len(), 1);
-    let incidents = shop.incidents();
+    assert_eq!(shop.view().vetoes.len(), 1);
+    let incidents = shop.incidents().len();
     // The load is what a surge is from 160 requests a second on: that is another matter.
     assert_eq!(pass(&mut shop, 30, 2.0), None);
-    assert_eq!(shop.incidents(), incidents);
+    assert_eq!(shop.incidents().len(), incidents);
     let quiet = DAY_MIN - 60;
     for _ in 0..quiet {
-        shop.desk.wait(MINUTE_MS);
-        let now = shop.desk.now;
-        measure(
-            &mut shop,
-            Moment::Now,
-            Ok(series(&[(now, wave(now))], |_| 6.0)),
-        );
+        shop.advance(MINUTE_MS);
+        let now = shop.now;
+        shop.measure(Moment::Now, Ok(series(&[(now, wave(now))], |_| 6.0)));
     }
     let (_, said) = pass(&mut shop, 60, 2.0).unwrap();
     assert_eq!(said, [SignalClass::LoadAhead]);
@@ -178,7 +173,7 @@ fn who_takes_pods_back_that_came_ahead_is_left_alone_until_the_next_wave() {
 /// Time goes on without any metrics.
 fn clock(shop: &mut Shop, minutes: i64) {
     for _ in 0..minutes {
-        shop.desk.wait(MINUTE_MS);
+        shop.advance(MINUTE_MS);
     }
 }
 
@@ -245,9 +240,9 @@ fn who_undoes_a_schedule_is_left_alone_until_it_starts_again() {
     let raise = commit(&mut shop, &scaled(2)).unwrap();
     land(&mut shop, raise, THIRD, &scaled(6));
     shop.push(FOURTH, "back", &scaled(2));
-    let incidents = shop.incidents();
+    let incidents = shop.incidents().len();
     clock(&mut shop, 20 * 60);
-    assert_eq!((signals(&shop), shop.incidents()), (None, incidents));
+    assert_eq!((signals(&shop), shop.incidents().len()), (None, incidents));
     clock(&mut shop, 4 * 60);
     assert_eq!(signals(&shop), Some(vec![SignalClass::Scheduled]));
 }
@@ -277,12 +272,7 @@ fn a_schedule_raises_the_minimum_of_an_autoscaler_as_far_as_the_policy_allows() 
     Regraft-Installation: i
     Regraft-Action: scale ahead
     ");
-    let incident = shop.desk.view().incidents.keys().last().unwrap().clone();
-    shop.desk.tell(Event::Committed {
-        incident,
-        key: raise.key,
-        outcome: CommitOutcome::Committed(THIRD.into()),
-    });
+    shop.push_succeeds(&raise.key, THIRD);
     let raised = format!("{}  minReplicas: 4\n", autoscaled(8));
     shop.push(THIRD, "raised", &raised);
     shop.autoscaler_runs(4, false);
@@ -291,10 +281,7 @@ fn a_schedule_raises_the_minimum_of_an_autoscaler_as_far_as_the_policy_allows() 
     let back = commit(&mut shop, &raised).unwrap();
     let subject = "scale(web): web from 4 to 1 replica at least\n";
     assert!(back.message.starts_with(subject), "{}", back.message);
-    assert_eq!(
-        shop.desk.services(&target()).unwrap()[0].no_pods_ahead,
-        None
-    );
+    assert_eq!(shop.services(&target()).unwrap()[0].no_pods_ahead, None);
 }
 
 #[test]
@@ -305,13 +292,9 @@ fn unusual_metrics_are_logged_once() {
     teach(&mut shop);
     let told: Vec<String> = (0..30)
         .flat_map(|_| {
-            shop.desk.wait(MINUTE_MS);
-            let now = shop.desk.now;
-            measure(
-                &mut shop,
-                Moment::Now,
-                Ok(series(&[(now, 4000.0)], |_| 2.0)),
-            )
+            shop.advance(MINUTE_MS);
+            let now = shop.now;
+            shop.measure(Moment::Now, Ok(series(&[(now, 4000.0)], |_| 2.0)))
         })
         .filter_map(|effect| match effect {
             Effect::Say {

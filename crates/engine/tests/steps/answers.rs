@@ -1,12 +1,13 @@
 //! New versions that only metrics call bad, and memory that is full some day.
 
-use crate::load::{learned, measure, minutes, signals};
-use crate::shop::Shop;
-use crate::{FOURTH, THIRD, load};
+use crate::load;
+use crate::load::{learned, minutes, signals};
+use crate::scenarios::shop::Shop;
+use crate::world::{FOURTH, THIRD, metrics};
 use regraft_engine::{Effect, Level, Moment};
 use regraft_model::finding::{Change, FailureClass};
 use regraft_model::incident::{Class, OutcomeKind, Phase};
-use regraft_model::measure::{Metric, Series};
+use regraft_model::measure::Metric;
 use regraft_model::time::Timestamp;
 use regraft_model::{Health, SignalClass};
 
@@ -18,31 +19,27 @@ fn patient() -> Shop {
     let mut shop = learned(AUTO);
     let quick = "confirmFor: 3s, verifyFor: 5s";
     let slow = "confirmFor: 2m, verifyFor: 5m";
-    shop.desk.configuration = shop.desk.configuration.replace(quick, slow);
+    shop.configuration = shop.configuration.replace(quick, slow);
     minutes(&mut shop, 2, 40.0, 2.0);
     shop
 }
 
 /// So many minutes in which this share of the requests to the pods of one version fails.
 fn failing(shop: &mut Shop, minutes: i64, version: &str, share: f64) -> Vec<Effect> {
-    let mut asked = Vec::new();
+    let mut effects = Vec::new();
     for _ in 0..minutes {
-        asked.extend(shop.wait(60));
-        let at = Timestamp(shop.desk.now);
+        effects.extend(shop.wait(60));
+        let at = Timestamp(shop.now);
         let values = [
             (Metric::Requests, 40.0),
             (Metric::Errors, 40.0 * share),
             (Metric::Pods, 2.0),
         ];
-        let series = values.map(|(metric, value)| Series {
-            namespace: "shop".to_owned(),
-            controller: version.to_owned(),
-            metric,
-            values: vec![(at, value)],
-        });
-        asked.extend(measure(shop, Moment::Now, Ok(series.into())));
+        let series =
+            values.map(|(metric, value)| metrics::series(version, metric, vec![(at, value)]));
+        effects.extend(shop.measure(Moment::Now, Ok(series.into())));
     }
-    asked
+    effects
 }
 
 /// So many minutes in which the pods of a version answer within these seconds; when that was blamed, from its first minute on.
@@ -54,15 +51,11 @@ fn answering(shop: &mut Shop, minutes: i64, version: &str, latency: f64) -> Opti
     ];
     (1..=minutes).find(|_| {
         shop.wait(60);
-        let at = Timestamp(shop.desk.now);
-        let series = metrics.map(|(metric, value)| Series {
-            namespace: "shop".to_owned(),
-            controller: version.to_owned(),
-            metric,
-            values: vec![(at, value)],
-        });
-        measure(shop, Moment::Now, Ok(series.into()));
-        shop.desk.proposed.clear();
+        let at = Timestamp(shop.now);
+        let series =
+            metrics.map(|(metric, value)| metrics::series(version, metric, vec![(at, value)]));
+        shop.measure(Moment::Now, Ok(series.into()));
+        shop.state.proposed.clear();
         classes(shop) == [FailureClass::HighLatency]
     })
 }
@@ -101,7 +94,7 @@ fn a_version_that_answers_with_errors_is_blamed_though_kubernetes_calls_it_healt
     let status = shop.status();
     assert_eq!(status.health, Health::Healthy);
     assert_ne!(status.verified.unwrap().revision.0, THIRD);
-    let incidents = &shop.desk.view().incidents;
+    let incidents = &shop.view().incidents;
     let incident = incidents.values().next_back().unwrap();
     assert_eq!(
         (incident.class, incident.phase),
@@ -112,11 +105,11 @@ fn a_version_that_answers_with_errors_is_blamed_though_kubernetes_calls_it_healt
     // Without metrics nobody can tell that it is over.
     shop.wait(600);
     assert_eq!(classes(&shop), []);
-    assert_eq!(shop.desk.view().incidents[&id].phase, Phase::Open);
+    assert_eq!(shop.view().incidents[&id].phase, Phase::Open);
     // A person takes it back.
     shop.push(FOURTH, "good", &load::scaled(2));
     failing(&mut shop, 8, "web-5d4f9", 0.0);
-    let incident = &shop.desk.view().incidents[&id];
+    let incident = &shop.view().incidents[&id];
     let outcome = incident.outcome.as_ref().map(|it| it.kind);
     assert_eq!(outcome, Some(OutcomeKind::Superseded));
     assert_eq!(classes(&shop), []);
@@ -128,57 +121,53 @@ fn late_metrics_of_a_bad_version_do_not_blame_the_fix_that_followed_it() {
     shop.push(THIRD, "bad", &load::scaled(2).replace("web:1", "web:2"));
     shop.wait(180);
     shop.push(FOURTH, "fix", &load::scaled(2).replace("web:1", "web:3"));
-    let now = shop.desk.now;
+    let now = shop.now;
     let values = [
         (Metric::Requests, 40.0),
         (Metric::Errors, 8.0),
         (Metric::Pods, 2.0),
     ];
-    let series = values.map(|(metric, value)| Series {
-        namespace: "shop".to_owned(),
-        controller: "web-7c6b8".to_owned(),
-        metric,
-        values: (0..4)
-            .rev()
-            .map(|ago| (Timestamp(now - ago * 60_000), value))
-            .collect(),
+    let series = values.map(|(metric, value)| {
+        metrics::series(
+            "web-7c6b8",
+            metric,
+            (0..4)
+                .rev()
+                .map(|ago| (Timestamp(now - ago * 60_000), value))
+                .collect(),
+        )
     });
-    measure(&mut shop, Moment::Now, Ok(series.into()));
+    shop.measure(Moment::Now, Ok(series.into()));
     shop.wait(5);
     assert_eq!(shop.status().troubles.len(), 1, "the errors are seen");
-    assert_eq!((classes(&shop), shop.incidents()), (vec![], 0));
+    assert_eq!((classes(&shop), shop.incidents().len()), (vec![], 0));
 }
 
 /// Days in which the memory of all pods grows by a hundredth of its limit an hour, to this share of it.
 fn leaking(shop: &mut Shop, hours: i64, to: f64) -> Vec<Effect> {
-    let now = shop.desk.now;
+    let now = shop.now;
     let value = |at: i64| {
         let ago = (now - at) as f64 / HOUR_MS as f64;
         (to - ago / 100.0).max(0.3)
     };
     let steps = (0..hours * 12).map(|step| now - hours * HOUR_MS + step * HOUR_MS / 12);
     let values = steps.map(|at| (Timestamp(at), value(at))).collect();
-    let of = |values| Series {
-        namespace: "shop".to_owned(),
-        controller: "web-5d4f9".to_owned(),
-        metric: Metric::MemoryShare,
-        values,
-    };
-    measure(shop, Moment::Past, Ok(vec![of(values)]));
+    let of = |values| metrics::series("web-5d4f9", Metric::MemoryShare, values);
+    shop.measure(Moment::Past, Ok(vec![of(values)]));
     shop.wait(60);
-    let newest = vec![(Timestamp(shop.desk.now), to)];
-    measure(shop, Moment::Now, Ok(vec![of(newest)]))
+    let newest = vec![(Timestamp(shop.now), to)];
+    shop.measure(Moment::Now, Ok(vec![of(newest)]))
 }
 
 #[test]
 fn memory_that_leaks_is_told_a_day_ahead_and_replaced_before_it_is_full() {
     let mut shop = Shop::verified_with(AUTO);
-    let mut asked = leaking(&mut shop, 110, 0.7);
-    asked.extend(shop.wait(10));
+    let mut effects = leaking(&mut shop, 110, 0.7);
+    effects.extend(shop.wait(10));
     assert_eq!(signals(&shop), Some(vec![SignalClass::Leak]));
     let is_warned = |it: &&Effect| matches!(it, Effect::Say { level: Level::Warning, message, .. } if message.contains("memory grows"));
-    assert_eq!(asked.iter().filter(is_warned).count(), 1, "{asked:?}");
-    assert_eq!(shop.incidents(), 0);
+    assert_eq!(effects.iter().filter(is_warned).count(), 1, "{effects:?}");
+    assert_eq!(shop.incidents().len(), 0);
 
     let mut shop = Shop::verified_with(AUTO);
     leaking(&mut shop, 110, 0.95);
@@ -211,21 +200,16 @@ fn a_container_that_is_killed_for_its_memory_gets_more_of_it() {
     shop.push(THIRD, "limited", &limited);
     shop.wait(20);
     let flat = |shop: &mut Shop| {
-        let now = shop.desk.now;
+        let now = shop.now;
         let steps = (0..=1000).map(|step| Timestamp(now - (1000 - step) * HOUR_MS / 12));
         let values = steps.map(|at| (at, 0.8)).collect();
-        vec![Series {
-            namespace: "shop".to_owned(),
-            controller: "web-5d4f9".to_owned(),
-            metric: Metric::MemoryShare,
-            values,
-        }]
+        vec![metrics::series("web-5d4f9", Metric::MemoryShare, values)]
     };
     let history = flat(&mut shop);
-    measure(&mut shop, Moment::Past, Ok(history));
+    shop.measure(Moment::Past, Ok(history));
     shop.killed("1");
     let newest = flat(&mut shop);
-    measure(&mut shop, Moment::Now, Ok(newest));
+    shop.measure(Moment::Now, Ok(newest));
     shop.wait(10);
     assert_eq!(signals(&shop), Some(vec![SignalClass::OutOfMemory]));
     let raise = load::commit(&mut shop, &limited).unwrap();

@@ -1,18 +1,15 @@
 //! Whose doing a failure is, as members see it on pods and containers.
 
-use crate::desk::listed;
-use crate::shop::{GOOD, Shop, manifest, running};
-use crate::{FOURTH, SECOND, THIRD};
+use crate::scenarios::shop::{GOOD, Shop, manifest};
+use crate::world::objects::{listed, running};
+use crate::world::{FIFTH, FOURTH, SECOND, THIRD, metrics};
 use regraft_engine::{Effect, Event, Moment};
-use regraft_model::apply::KindVersion;
 use regraft_model::config::{Hurts, MetricsSpec, OwnQuery};
 use regraft_model::finding::{Change, FailureClass};
 use regraft_model::incident::OutcomeKind;
-use regraft_model::measure::{Metric, Series};
+use regraft_model::measure::Metric;
 use regraft_model::time::Timestamp;
 use serde_json::json;
-
-const FIFTH: &str = "7777777777777777777777777777777777777777";
 
 #[test]
 fn a_setting_that_came_after_a_failure_began_is_not_to_blame_for_it() {
@@ -79,7 +76,7 @@ fn a_setting_that_came_after_readiness_was_lost_is_not_to_blame_for_the_crash() 
     shop.push(SECOND, "u", &mounted(1));
     shop.wait(10);
     // The next poll of Git is due.
-    shop.desk.wait(60_000);
+    shop.advance(60_000);
     shop.lose_readiness("1");
     shop.wait(1);
     shop.push_at_once(THIRD, "v", &mounted(2));
@@ -95,11 +92,11 @@ fn a_release_is_to_blame_though_its_pod_fails_before_the_controller_writes_its_s
     let mut deployment = shop.deployment().clone();
     deployment["metadata"]["generation"] = 2.into();
     deployment["status"]["observedGeneration"] = 1.into();
-    shop.desk.cluster_sees(deployment.clone());
+    shop.see(deployment.clone());
     shop.crash("2");
     shop.wait(1);
     deployment["status"]["observedGeneration"] = 2.into();
-    shop.desk.cluster_sees(deployment);
+    shop.see(deployment);
     shop.wait(5);
     assert_eq!(shop.changes(), [Change::Changed]);
 }
@@ -110,9 +107,9 @@ fn a_rollout_whose_pods_crash_is_listed_as_the_degraded_object() {
     shop.push(SECOND, "u", &manifest(2, 1));
     let mut rolling = shop.deployment().clone();
     rolling["status"]["replicas"] = 99.into();
-    shop.desk.cluster_sees(rolling);
+    shop.see(rolling);
     let told = |shop: &Shop| {
-        let mut objects = shop.desk.objects().into_iter();
+        let mut objects = shop.objects().into_iter();
         let found = objects.find(|it| it.key.kind == "Deployment").unwrap();
         found.health.to_string()
     };
@@ -133,9 +130,9 @@ fn a_setting_that_was_verified_before_anything_read_it_leaves_the_way_back_open(
     let earlier = shop.status().earlier.into_values().next().unwrap();
     assert_eq!(earlier.verified.revision.0, GOOD);
     // What was committed since then is asked for: it may be the cause.
-    let asked = shop.wait(20);
+    let effects = shop.wait(20);
     let is_history = |it: &&Effect| matches!(it, Effect::History { from, .. } if from.0 == GOOD);
-    assert!(asked.iter().any(|it| is_history(&it)), "{asked:?}");
+    assert!(effects.iter().any(|it| is_history(&it)), "{effects:?}");
 }
 
 #[test]
@@ -143,18 +140,18 @@ fn a_failure_that_people_were_told_of_is_told_again_only_after_it_was_over() {
     let mut shop = Shop::verified();
     shop.crash("1");
     shop.wait(5);
-    assert_eq!(shop.incidents(), 1);
-    let incident = shop.desk.view().incidents.keys().next().unwrap().clone();
-    shop.desk.escalate(&incident);
+    assert_eq!(shop.incidents().len(), 1);
+    let incident = shop.view().incidents.keys().next().unwrap().clone();
+    shop.escalate(&incident);
     shop.crash("1");
     shop.wait(30);
-    assert_eq!(shop.incidents(), 1, "it is the same failure");
+    assert_eq!(shop.incidents().len(), 1, "it is the same failure");
     shop.restarts = 0;
     shop.pod("1", running(), true);
     shop.wait(10);
     shop.crash("1");
     shop.wait(5);
-    assert_eq!(shop.incidents(), 2, "it worked in between");
+    assert_eq!(shop.incidents().len(), 2, "it worked in between");
 }
 
 #[test]
@@ -162,8 +159,8 @@ fn an_escalation_names_what_people_measure_themselves_where_it_hurts() {
     let mut shop = Shop::verified();
     let cluster = "metadata: {name: eu}\n";
     let queries = "spec: {metrics: {queries: [{name: queue, query: queue_length}]}}\n";
-    let configuration = &shop.desk.configuration;
-    shop.desk.configuration = configuration.replacen(cluster, &format!("{cluster}{queries}"), 1);
+    let configuration = &shop.configuration;
+    shop.configuration = configuration.replacen(cluster, &format!("{cluster}{queries}"), 1);
     shop.push(SECOND, "measured", &manifest(1, 2));
     shop.wait(10);
     let spec = MetricsSpec {
@@ -181,19 +178,23 @@ fn an_escalation_names_what_people_measure_themselves_where_it_hurts() {
         });
         values.collect::<Vec<_>>()
     };
-    let now = shop.desk.now;
-    shop.desk.tell(Event::Measured {
+    let now = shop.now;
+    shop.send(Event::Measured {
         cluster: "eu".into(),
         spec: spec.clone(),
         moment: Moment::Now,
-        outcome: Ok(vec![measured(Metric::Cpu, series(now, 1, |_| 0.1))]),
+        outcome: Ok(vec![metrics::series(
+            "web-5d4f9",
+            Metric::Cpu,
+            series(now, 1, |_| 0.1),
+        )]),
     });
     let measure = |shop: &mut Shop, minutes, value| {
-        let values = series(shop.desk.now, minutes, value);
-        shop.desk.tell(Event::MeasuredOwn {
+        let values = series(shop.now, minutes, value);
+        shop.send(Event::MeasuredOwn {
             cluster: "eu".into(),
             spec: spec.clone(),
-            series: vec![measured("queue".to_owned(), values)],
+            series: vec![metrics::series("web-5d4f9", "queue".to_owned(), values)],
         });
     };
     measure(&mut shop, 400, |minute| 40.0 + (minute * 7 % 10) as f64);
@@ -201,22 +202,13 @@ fn an_escalation_names_what_people_measure_themselves_where_it_hurts() {
     let outcome = (0..70).find_map(|_| {
         shop.wait(60);
         measure(&mut shop, 1, |_| 400.0);
-        let mut incidents = shop.desk.view().incidents.values();
+        let mut incidents = shop.view().incidents.values();
         incidents.find_map(|it| it.outcome.clone())
     });
     let outcome = outcome.unwrap();
     assert_eq!(outcome.kind, OutcomeKind::Escalated);
     let told = "; queue of shop/web in eu is 400, usually ";
     assert!(outcome.message.contains(told), "{}", outcome.message);
-}
-
-fn measured<M>(metric: M, values: Vec<(Timestamp, f64)>) -> Series<M> {
-    Series {
-        namespace: "shop".to_owned(),
-        controller: "web-5d4f9".to_owned(),
-        metric,
-        values,
-    }
 }
 
 fn service(app: &str) -> String {
@@ -229,20 +221,20 @@ fn service(app: &str) -> String {
 #[test]
 fn a_service_may_select_the_pods_of_another_application() {
     let mut shop = Shop::verified();
-    shop.lists.push(listed(KindVersion::new("v1", "Service")));
+    shop.lists.push(listed("v1", "Service"));
     shop.push(SECOND, "own", &service("web"));
     shop.wait(10);
-    shop.desk.cluster_sees(json!({"apiVersion": "v1", "kind": "Pod",
+    shop.see(json!({"apiVersion": "v1", "kind": "Pod",
         "metadata": {"name": "cart-a", "namespace": "shop", "uid": "cart-a", "labels": {"app": "cart"}}}));
     shop.push(THIRD, "other", &service("cart"));
     shop.wait(10);
-    assert_eq!((shop.changes(), shop.incidents()), (vec![], 0));
+    assert_eq!((shop.changes(), shop.incidents().len()), (vec![], 0));
 }
 
 #[test]
 fn a_service_that_selects_nothing_since_a_commit_is_a_failure_each_time() {
     let mut shop = Shop::verified();
-    let services = listed(KindVersion::new("v1", "Service"));
+    let services = listed("v1", "Service");
     shop.lists.push(services);
     for (round, good, bad) in [(1, SECOND, THIRD), (2, FOURTH, FIFTH)] {
         shop.push(good, "good", &service("web"));
@@ -253,12 +245,12 @@ fn a_service_that_selects_nothing_since_a_commit_is_a_failure_each_time() {
         let findings = shop.status().findings;
         let classes: Vec<_> = findings.iter().map(|it| it.symptom.class).collect();
         assert_eq!(classes, [FailureClass::NoEndpoints]);
-        assert_eq!(shop.incidents(), round);
-        let open = shop.desk.view().open_incident(&"web".into());
+        assert_eq!(shop.incidents().len(), round);
+        let open = shop.view().open_incident(&"web".into());
         let open = open.unwrap().id.clone();
-        shop.desk.escalate(&open);
+        shop.escalate(&open);
         shop.wait(30);
-        assert_eq!(shop.incidents(), round, "people were told");
+        assert_eq!(shop.incidents().len(), round, "people were told");
     }
 }
 

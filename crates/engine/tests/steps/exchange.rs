@@ -1,13 +1,12 @@
 //! What one cluster knows of its workloads helps another one that is new, and costs little.
 
-use crate::SECOND;
-use crate::desk::target;
-use crate::load::{learned, measure, minutes, scaled, signals};
-use crate::shop::{Shop, manifest};
+use crate::load::{learned, minutes, scaled, signals};
+use crate::scenarios::shop::{Shop, manifest};
+use crate::world::{SECOND, metrics, target};
 use regraft_engine::{Effect, Moment, SHARES_A_MINUTE};
 use regraft_model::SignalClass;
 use regraft_model::id::{MemberId, TargetKey};
-use regraft_model::measure::{Metric, Series};
+use regraft_model::measure::Metric;
 use regraft_model::time::Timestamp;
 use regraft_signals::metrics::CARRIED_ENTRY;
 use regraft_signals::monitor::Experience;
@@ -22,7 +21,7 @@ metadata: {name: us}
 
 /// What a member told other clusters so far.
 fn told(shop: &Shop) -> Vec<SharedBaselines> {
-    let proposed = shop.desk.proposed.iter();
+    let proposed = shop.state.proposed.iter();
     let shared = proposed.filter_map(|command| match command {
         Command::ShareBaselines(shared) => Some(shared.clone()),
         _ => None,
@@ -42,11 +41,11 @@ fn known() -> SharedBaselines {
 /// A cluster without any history; another one runs the same application, under another member.
 fn new() -> Shop {
     let mut shop = Shop::verified();
-    let configuration = shop.desk.configuration.replace("[eu]", "[eu, us]");
-    shop.desk.configuration = configuration + OTHER_CLUSTER;
+    let configuration = shop.configuration.replace("[eu]", "[eu, us]");
+    shop.configuration = configuration + OTHER_CLUSTER;
     shop.push(SECOND, "scaled", &scaled(2));
     shop.wait(20);
-    shop.desk.assign_target(in_us(), 2);
+    shop.assign_target(in_us(), 2);
     shop
 }
 
@@ -59,22 +58,21 @@ fn in_us() -> TargetKey {
 
 /// Whoever works on a target tells this of it.
 fn tell(shop: &mut Shop, target: &TargetKey, shared: SharedBaselines) {
-    let held = shop.desk.view().assignments[target].clone();
+    let held = shop.view().assignments[target].clone();
     assert_eq!(
         held.member,
         MemberId(if *target == in_us() { 2 } else { 1 })
     );
-    shop.desk
-        .replicate(&Command::ShareBaselines(SharedBaselines {
-            target: held.target,
-            member: held.member,
-            fence: held.fence,
-            ..shared
-        }));
+    shop.replicate(&Command::ShareBaselines(SharedBaselines {
+        target: held.target,
+        member: held.member,
+        fence: held.fence,
+        ..shared
+    }));
 }
 
 fn experience(shop: &Shop) -> Experience {
-    let services = shop.desk.services(&target()).unwrap();
+    let services = shop.services(&target()).unwrap();
     services[0].reading.as_ref().unwrap().experience
 }
 
@@ -119,8 +117,8 @@ fn what_is_damaged_is_named_and_hinders_nothing_else() {
     }
     let mut shop = new();
     tell(&mut shop, &in_us(), shared);
-    let asked = minutes(&mut shop, 30, 40.0, 2.0);
-    let said = asked.iter().find_map(|effect| match effect {
+    let effects = minutes(&mut shop, 30, 40.0, 2.0);
+    let said = effects.iter().find_map(|effect| match effect {
         Effect::Say {
             subject, message, ..
         } if subject.ends_with("/web") => Some(message),
@@ -146,23 +144,24 @@ fn many_workloads_are_told_one_after_the_other_each_once_an_hour() {
     let text = web.clone() + &more.collect::<String>();
     let mut shop = Shop::verified();
     shop.push(SECOND, "many", &text);
-    let now = shop.desk.now;
+    let now = shop.now;
     let series = |steps: std::ops::Range<i64>| {
         let values: Vec<_> = steps
             .map(|step| (Timestamp(now + step * 300_000), 20.0 + (step % 3) as f64))
             .collect();
-        let series = (0..WORKLOADS).map(|index| Series {
-            namespace: "shop".to_owned(),
-            controller: format!("{}-5d4f9", name(index)),
-            metric: Metric::Requests,
-            values: values.clone(),
+        let series = (0..WORKLOADS).map(|index| {
+            metrics::series(
+                &format!("{}-5d4f9", name(index)),
+                Metric::Requests,
+                values.clone(),
+            )
         });
         series.collect::<Vec<_>>()
     };
-    measure(&mut shop, Moment::Past, Ok(series(-300..0)));
+    shop.measure(Moment::Past, Ok(series(-300..0)));
     shop.wait(10);
     assert_eq!(told(&shop).len(), 0, "history may go on");
-    measure(&mut shop, Moment::Now, Ok(series(0..1)));
+    shop.measure(Moment::Now, Ok(series(0..1)));
     let mut before = 0;
     for _ in 0..10 {
         shop.wait(60);

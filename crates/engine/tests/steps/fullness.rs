@@ -1,6 +1,6 @@
 //! Memory near its limit: a leak gets new pods before the kill, load gets more pods, and a workload that lives there nothing.
 
-use crate::ward::{MANIFEST, MINUTE_MS, Now, Vitals, WELL, Ward};
+use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Now, Vitals, WELL};
 use regraft_model::operation::Task;
 use regraft_model::{Cause, Timestamp};
 use serde_json::json;
@@ -20,27 +20,27 @@ fn jitter(now: Now<'_>) -> f64 {
 #[test]
 fn leaks_of_minutes_and_of_hours_get_new_pods_before_the_kill() {
     for (full_in, known_hours) in [(15, 26), (60, 26), (120, 0), (600, 0)] {
-        let mut ward = Ward::new(MANIFEST, "");
-        ward.remember(known_hours, at(0.3));
-        let began = ward.shop.desk.now;
-        ward.play(full_in, |now| {
+        let mut shop = MonitoredShop::new(MANIFEST, "");
+        shop.remember(known_hours, at(0.3));
+        let began = shop.now;
+        shop.play(full_in, |now| {
             at(0.3 + 0.7 * now.age / full_in as f64 + jitter(now))
         });
-        assert_eq!(ward.subjects(), [RESTARTED], "{full_in}");
+        assert_eq!(shop.subjects(), [RESTARTED], "{full_in}");
         assert_eq!(
-            ward.incidents()[0].diagnosis.as_ref().unwrap().cause,
+            shop.incidents()[0].diagnosis.as_ref().unwrap().cause,
             Cause::Leak
         );
-        assert!(ward.commits[0].0 < began + (full_in - 3) * MINUTE_MS);
+        assert!(shop.commits[0].0 < began + (full_in - 3) * MINUTE_MS);
     }
 }
 
 #[test]
 fn a_leak_that_follows_a_flat_history_is_timed_by_its_own_pace() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(26, WELL)
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(26, WELL)
         .play(14, |now| at(0.4 + 0.03 * now.age));
-    let evidence = &ward.incidents()[0].signals.pop_first().unwrap().1[0].evidence;
+    let evidence = &shop.incidents()[0].signals.pop_first().unwrap().1[0].evidence;
     assert!(
         evidence.contains("3.00% of its limit a minute"),
         "{evidence}"
@@ -49,16 +49,16 @@ fn a_leak_that_follows_a_flat_history_is_timed_by_its_own_pace() {
 
 #[test]
 fn one_leaking_pod_is_replaced_alone() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(26, WELL);
-    ward.play(30, |now| {
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(26, WELL);
+    shop.play(30, |now| {
         if now.pod == Some(0) {
             WELL
         } else {
             at(0.4 + 0.018 * now.age)
         }
     });
-    let plan = ward.incidents()[0].plan.clone().unwrap();
+    let plan = shop.incidents()[0].plan.clone().unwrap();
     let task = &plan.action.operation().unwrap().task;
     assert!(
         matches!(task, Task::ReplacePod { pod, .. } if pod.name.ends_with("-p1")),
@@ -69,10 +69,10 @@ fn one_leaking_pod_is_replaced_alone() {
 #[test]
 fn a_fast_leak_goes_with_its_release_whether_that_is_verified_or_not() {
     for policy in ["", "verifyFor: 1h, verifyDeadline: 2h"] {
-        let mut ward = Ward::new(MANIFEST, policy);
-        ward.remember(4, WELL).play(62, |_| WELL);
-        ward.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
-        ward.play(32, |now| {
+        let mut shop = MonitoredShop::new(MANIFEST, policy);
+        shop.remember(4, WELL).play(62, |_| WELL);
+        shop.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
+        shop.play(32, |now| {
             if now.text == MANIFEST {
                 WELL
             } else {
@@ -80,27 +80,27 @@ fn a_fast_leak_goes_with_its_release_whether_that_is_verified_or_not() {
             }
         });
         assert_eq!(
-            ward.subjects(),
+            shop.subjects(),
             ["revert(web): restore web.yaml to abc00000"],
             "{policy}"
         );
-        assert_eq!(ward.text(), MANIFEST);
+        assert_eq!(shop.text(), MANIFEST);
     }
 }
 
 #[test]
 fn a_workload_that_lives_near_its_limit_is_no_incident() {
     let heap = |now: Now<'_>| at(0.3 + 0.63 * (now.age / 12.0).min(1.0) + jitter(now));
-    let mut known = Ward::new(MANIFEST, "");
+    let mut known = MonitoredShop::new(MANIFEST, "");
     known
         .remember(26, at(0.93))
         .play(20, |now| at(0.93 + jitter(now)));
     assert!(!known.is_focused);
     known.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
     known.play(40, heap);
-    let mut new = Ward::new(MANIFEST, "");
+    let mut new = MonitoredShop::new(MANIFEST, "");
     new.play(5 * 60, |now| at(0.93 + jitter(now)));
-    let mut cache = Ward::new(MANIFEST, "");
+    let mut cache = MonitoredShop::new(MANIFEST, "");
     cache.play(60, |now| at(0.93 - 0.6 * (-now.age / 8.0).exp()));
     assert_eq!(
         [known.stories(), new.stories(), cache.stories()],
@@ -111,18 +111,18 @@ fn a_workload_that_lives_near_its_limit_is_no_incident() {
 #[test]
 fn a_heap_that_fills_evenly_gets_no_commit() {
     let heap = |top: f64| move |now: Now<'_>| at((0.3 + 0.04 * now.age).min(top) + jitter(now));
-    let mut unknown = Ward::new(MANIFEST, "");
+    let mut unknown = MonitoredShop::new(MANIFEST, "");
     unknown.play(40, heap(0.93));
-    let mut larger = Ward::new(MANIFEST, "");
+    let mut larger = MonitoredShop::new(MANIFEST, "");
     larger.remember(26, WELL).play(10, |_| WELL);
     larger.push(
         &MANIFEST.replace("web:1", "web:2.0"),
         "Give the heap more\n",
     );
     larger.play(40, heap(0.83));
-    let mut refilled = Ward::new(MANIFEST, "");
+    let mut refilled = MonitoredShop::new(MANIFEST, "");
     refilled.remember(26, at(0.7)).play(40, heap(0.78));
-    let mut batch = Ward::new(MANIFEST, "");
+    let mut batch = MonitoredShop::new(MANIFEST, "");
     batch.remember(26, at(0.3)).play(30, |now| Vitals {
         cpu: 1.5,
         ..heap(0.83)(now)
@@ -135,31 +135,31 @@ fn a_heap_that_fills_evenly_gets_no_commit() {
 
 #[test]
 fn a_heap_that_saws_is_no_incident() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.play(90, |now| at(0.5 + 0.02 * (now.age % 20.0)));
-    assert_eq!(ward.stories(), NOTHING);
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.play(90, |now| at(0.5 + 0.02 * (now.age % 20.0)));
+    assert_eq!(shop.stories(), NOTHING);
 }
 
 #[test]
 fn one_kill_shows_that_growth_does_not_stop() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.dress = |pod| {
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.edit_pod = |pod| {
         let status = &mut pod["status"]["containerStatuses"][0];
         status["restartCount"] = json!(1);
         status["lastState"] = json!({"terminated": {"exitCode": 137, "reason": "OOMKilled", "finishedAt": "2020-01-01T00:00:00Z"}});
     };
-    ward.show_pods();
-    ward.dress = |_| {};
-    ward.play(15, |now| at(0.3 + 0.04 * now.age));
-    assert_eq!(ward.subjects(), [RESTARTED]);
+    shop.show_pods();
+    shop.edit_pod = |_| {};
+    shop.play(15, |now| at(0.3 + 0.04 * now.age));
+    assert_eq!(shop.subjects(), [RESTARTED]);
 }
 
 #[test]
 fn one_pod_of_a_new_release_that_leaks_is_replaced_and_the_release_stays() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(26, WELL).play(10, |_| WELL);
-    ward.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
-    ward.play(26, |now| {
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(26, WELL).play(10, |_| WELL);
+    shop.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
+    shop.play(26, |now| {
         at(0.4
             + if now.pod == Some(0) {
                 0.0
@@ -167,7 +167,7 @@ fn one_pod_of_a_new_release_that_leaks_is_replaced_and_the_release_stays() {
                 0.018 * now.age
             })
     });
-    let plan = ward.incidents()[0].plan.clone().unwrap();
+    let plan = shop.incidents()[0].plan.clone().unwrap();
     assert!(matches!(
         plan.action.operation().unwrap().task,
         Task::ReplacePod { .. }
@@ -180,40 +180,40 @@ fn pods_for_the_memory_of_a_weekly_peak_stay_until_it_is_over() {
         requests: 60.0,
         ..at(share)
     };
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember_between(96, 50, peak(0.6))
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember_between(96, 50, peak(0.6))
         .remember(50, at(0.6));
-    ward.play(60, |now| peak(0.02 + 0.029 * 60.0 / now.pods));
-    assert_eq!(ward.subjects(), ["scale(web): web from 2 to 3 replicas"]);
-    ward.play(35, |_| at(0.6));
-    assert_eq!(ward.text(), MANIFEST);
+    shop.play(60, |now| peak(0.02 + 0.029 * 60.0 / now.pods));
+    assert_eq!(shop.subjects(), ["scale(web): web from 2 to 3 replicas"]);
+    shop.play(35, |_| at(0.6));
+    assert_eq!(shop.text(), MANIFEST);
 }
 
 #[test]
 fn memory_that_follows_the_requests_gets_more_pods() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(26, at(0.6));
-    ward.play(20, |now| Vitals {
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(26, at(0.6));
+    shop.play(20, |now| Vitals {
         requests: 60.0,
         ..at(0.02 + 0.029 * 60.0 / now.pods)
     });
-    assert_eq!(ward.subjects(), ["scale(web): web from 2 to 3 replicas"]);
-    assert_eq!(ward.stories(), ["HighMemory, load: Verified"]);
+    assert_eq!(shop.subjects(), ["scale(web): web from 2 to 3 replicas"]);
+    assert_eq!(shop.stories(), ["HighMemory, load: Verified"]);
 }
 
 #[test]
 fn a_jump_without_a_cause_pages() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(26, WELL).play(30, |_| at(0.96));
-    assert_eq!(ward.subjects(), NOTHING);
-    assert_eq!(ward.stories(), ["HighMemory, unknown: Escalated"]);
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(26, WELL).play(30, |_| at(0.96));
+    assert_eq!(shop.subjects(), NOTHING);
+    assert_eq!(shop.stories(), ["HighMemory, unknown: Escalated"]);
 }
 
 #[test]
 fn kills_raise_the_limit_of_flat_pods_and_not_of_pods_that_leak_in_turn() {
     let limit_after = |script: fn(Now<'_>) -> Vitals| {
-        let mut ward = Ward::new(MANIFEST, "");
-        ward.dress = |pod| {
+        let mut shop = MonitoredShop::new(MANIFEST, "");
+        shop.edit_pod = |pod| {
             let created =
                 Timestamp::parse_rfc3339(pod["metadata"]["creationTimestamp"].as_str().unwrap())
                     .unwrap();
@@ -221,10 +221,10 @@ fn kills_raise_the_limit_of_flat_pods_and_not_of_pods_that_leak_in_turn() {
             status["restartCount"] = json!(2);
             status["lastState"] = json!({"terminated": {"exitCode": 137, "reason": "OOMKilled", "finishedAt": created.to_rfc3339()}});
         };
-        ward.show_pods();
-        ward.dress = |_| {};
-        ward.play(12, script);
-        ward.text().split("memory: ").nth(1).unwrap()[..5].to_owned()
+        shop.show_pods();
+        shop.edit_pod = |_| {};
+        shop.play(12, script);
+        shop.text().split("memory: ").nth(1).unwrap()[..5].to_owned()
     };
     assert_eq!(
         limit_after(|now| at(if now.text == MANIFEST { 0.9 } else { 0.6 })),
@@ -242,12 +242,12 @@ fn kills_raise_the_limit_of_flat_pods_and_not_of_pods_that_leak_in_turn() {
 
 #[test]
 fn the_last_value_of_a_deleted_pod_fails_no_repair() {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(26, at(0.6));
-    ward.play(40, |now| match (now.text == MANIFEST, now.pod) {
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(26, at(0.6));
+    shop.play(40, |now| match (now.text == MANIFEST, now.pod) {
         (true, _) => at(0.6 + 0.01 * now.age),
         (false, None) if now.age < 8.0 => at(0.87),
         (false, _) => WELL,
     });
-    assert_eq!(ward.stories(), ["HighMemory, leak: Verified"]);
+    assert_eq!(shop.stories(), ["HighMemory, leak: Verified"]);
 }

@@ -1,16 +1,15 @@
 //! regraft keeps its hands off what another controller works on.
 
-use crate::SECOND;
-use crate::desk::{file, target};
 use crate::load::{commit, learned, minutes, scaled};
-use crate::shop::{GOOD, Shop, manifest};
-use crate::yard::{Yard, foreign, node, says, with};
-use regraft_engine::{Effect, Event};
+use crate::scenarios::node_pool::{NodePool, node};
+use crate::scenarios::shop::{Shop, manifest};
+use crate::world::objects::{foreign, with};
+use crate::world::{SECOND, assert_contains, target};
+use regraft_engine::Event;
 use regraft_model::apply::{ClusterEvent, KindVersion};
-use regraft_model::git::{CommitOutcome, History};
-use regraft_model::source::{Commit, SourceTree, TreeId};
+use regraft_model::git::CommitOutcome;
 use regraft_model::time::Timestamp;
-use regraft_model::{Incident, Phase, Remedy};
+use regraft_model::{Phase, Remedy};
 use serde_json::{Value, json};
 
 const DISK: &str = "DiskPressure";
@@ -55,96 +54,16 @@ fn kured(lock: &Value) -> Value {
         "annotations": {"weave.works/kured-node-lock": lock.to_string()}}})
 }
 
-/// A shop whose second release crashes.
-struct Release {
-    shop: Shop,
-    /// The keys of the commits that were asked for.
-    commits: Vec<String>,
-}
-
-impl Release {
-    fn beside(events: Vec<ClusterEvent>) -> Self {
-        let mut release = Self {
-            shop: Shop::verified_with(", mode: auto"),
-            commits: Vec::new(),
-        };
-        release.shop.push(SECOND, "two", &manifest(2, 1));
-        events.into_iter().for_each(|it| release.tell(it));
-        release.shop.crash("2");
-        release.wait(10);
-        release
+/// A shop whose second release crashes, after these events of its cluster.
+fn release_beside(events: Vec<ClusterEvent>) -> Shop {
+    let mut shop = Shop::repairable("auto");
+    shop.push(SECOND, "two", &manifest(2, 1));
+    for event in events {
+        shop.cluster_event(event);
     }
-
-    fn tell(&mut self, event: ClusterEvent) {
-        let cluster = "eu".into();
-        let asked = self.shop.desk.tell(Event::Cluster { cluster, event });
-        self.answer(asked);
-    }
-
-    fn wait(&mut self, seconds: i64) {
-        for _ in 0..seconds {
-            let asked = self.shop.wait(1);
-            self.answer(asked);
-        }
-    }
-
-    fn answer(&mut self, asked: Vec<Effect>) {
-        for effect in asked {
-            match effect {
-                Effect::Commit { request, .. } => self.commits.push(request.key),
-                Effect::History {
-                    incident, from, to, ..
-                } => {
-                    let outcome = Ok(history());
-                    let asked = self.shop.desk.tell(Event::HistoryRead {
-                        incident,
-                        from,
-                        to,
-                        outcome,
-                    });
-                    self.answer(asked);
-                }
-                _ => {}
-            }
-        }
-    }
-
-    fn incident(&self) -> Incident {
-        self.shop
-            .desk
-            .view()
-            .incidents
-            .values()
-            .next()
-            .unwrap()
-            .clone()
-    }
-}
-
-fn history() -> History {
-    let tree = |revision: &str, id: &str, image| SourceTree {
-        revision: revision.into(),
-        id: TreeId(id.to_owned()),
-        files: [("apps/web/web.yaml".to_owned(), file(&manifest(image, 1)))].into(),
-        ..SourceTree::default()
-    };
-    let mut tip = tree(SECOND, "two", 2);
-    tip.files.values_mut().for_each(|it| it.blob.0.push('b'));
-    History {
-        from: GOOD.into(),
-        to: SECOND.into(),
-        base: tree(GOOD, "s", 1),
-        commits: vec![Commit {
-            revision: SECOND.into(),
-            parent: None,
-            author: "A Developer <developer@example.com>".to_owned(),
-            committed_at: Timestamp(0),
-            message: "Release 2\n".to_owned(),
-            trailers: vec![],
-            tree: tip.clone(),
-        }],
-        tip,
-    }
+    shop.crash("2");
+    shop.wait(10);
+    shop
 }
 
 #[test]
@@ -161,24 +80,29 @@ fn a_rollback_waits_until_a_canary_or_a_rollout_has_ended() {
             "Rollout web is Paused",
         ),
     ] {
-        let mut release = Release::beside(vec![foreign(busy)]);
-        says(&release.incident().waits_for, words);
-        assert!(release.commits.is_empty());
-        release.tell(foreign(ended));
-        release.wait(2);
-        assert_eq!(release.commits.len(), 1, "{:?}", release.incident().steps);
+        let mut shop = release_beside(vec![foreign(busy)]);
+        assert_contains(&shop.incidents().remove(0).waits_for, words);
+        assert!(shop.git.requests.is_empty());
+        shop.cluster_event(foreign(ended));
+        shop.wait(2);
+        assert_eq!(
+            shop.git.requests.len(),
+            1,
+            "{:?}",
+            shop.incidents().remove(0).steps
+        );
     }
 }
 
 #[test]
 fn a_canary_that_never_ends_gets_a_page() {
-    let mut release = Release::beside(vec![foreign(canary("WaitingPromotion"))]);
-    release.wait(600);
-    says(
-        &release.incident().outcome.unwrap().message,
+    let mut shop = release_beside(vec![foreign(canary("WaitingPromotion"))]);
+    shop.wait(600);
+    assert_contains(
+        &shop.incidents().remove(0).outcome.unwrap().message,
         "HandsOff: Flagger is at work",
     );
-    assert!(release.commits.is_empty());
+    assert!(shop.git.requests.is_empty());
 }
 
 fn canaries_unseen() -> ClusterEvent {
@@ -190,9 +114,9 @@ fn canaries_unseen() -> ClusterEvent {
 
 #[test]
 fn a_canary_under_way_holds_a_rollback_up_while_its_watch_fails() {
-    let release = Release::beside(vec![foreign(canary("Progressing")), canaries_unseen()]);
-    says(&release.incident().waits_for, "Flagger is at work");
-    assert!(release.commits.is_empty());
+    let shop = release_beside(vec![foreign(canary("Progressing")), canaries_unseen()]);
+    assert_contains(&shop.incidents().remove(0).waits_for, "Flagger is at work");
+    assert!(shop.git.requests.is_empty());
 }
 
 #[test]
@@ -210,27 +134,35 @@ fn other_workloads_lasting_claims_and_kinds_never_seen_hold_up_no_rollback() {
         vec![foreign(canary("Succeeded")), foreign(vpa("Auto"))],
         vec![canaries_unseen()],
     ] {
-        let release = Release::beside(events);
-        assert_eq!(release.commits.len(), 1, "{:?}", release.incident().steps);
+        let shop = release_beside(events);
+        assert_eq!(
+            shop.git.requests.len(),
+            1,
+            "{:?}",
+            shop.incidents().remove(0).steps
+        );
     }
 }
 
 #[test]
 fn a_claim_that_comes_after_the_plan_stops_the_commit() {
-    let mut release = Release::beside(vec![]);
-    let (incident, key) = (release.incident().id, release.commits.remove(0));
-    release.tell(foreign(canary("Progressing")));
+    let mut shop = release_beside(vec![]);
+    let (incident, key) = (
+        shop.incidents().remove(0).id,
+        shop.git.requests.remove(0).key,
+    );
+    shop.cluster_event(foreign(canary("Progressing")));
     let outcome = CommitOutcome::Failed {
         reason: "timed out".to_owned(),
     };
-    release.shop.desk.tell(Event::Committed {
+    shop.send(Event::Committed {
         incident,
         key,
         outcome,
     });
-    release.wait(20);
+    shop.wait(20);
     assert_eq!(
-        (release.incident().phase, release.commits.len()),
+        (shop.incidents().remove(0).phase, shop.git.requests.len()),
         (Phase::Open, 0)
     );
 }
@@ -238,8 +170,8 @@ fn a_claim_that_comes_after_the_plan_stops_the_commit() {
 #[test]
 fn vpa_and_flagger_bar_only_the_values_that_they_own() {
     let barred = |object| {
-        let release = Release::beside(vec![foreign(object)]);
-        let claims = release.shop.desk.view().statuses[&target()].claims.clone();
+        let shop = release_beside(vec![foreign(object)]);
+        let claims = shop.view().statuses[&target()].claims.clone();
         assert!(claims.iter().all(|it| it.is_lasting));
         claims
             .into_iter()
@@ -262,15 +194,14 @@ fn vpa_and_flagger_bar_only_the_values_that_they_own() {
 #[test]
 fn a_lasting_claim_refuses_its_rule_at_once() {
     let mut shop = learned(", mode: auto");
-    let (cluster, event) = ("eu".into(), foreign(canary("Succeeded")));
-    shop.desk.tell(Event::Cluster { cluster, event });
+    shop.cluster_event(foreign(canary("Succeeded")));
     minutes(&mut shop, 3, 40.0, 2.0);
     minutes(&mut shop, 3, 160.0, 2.0);
     assert_eq!(commit(&mut shop, &scaled(2)), None);
-    let incident = shop.desk.view().incidents.values().next().unwrap();
+    let incident = shop.view().incidents.values().next().unwrap();
     assert_eq!(incident.phase, Phase::Ended);
     assert_eq!(incident.rejected[0].alternative, "scale_horizontal");
-    says(
+    assert_contains(
         &incident.rejected[0].message,
         "Canary web owns its replicas",
     );
@@ -283,11 +214,11 @@ fn an_autoscaler_claims_the_replicas_and_holds_up_no_rollback() {
         ("keda.sh/v1alpha1", "ScaledObject"),
     ] {
         let autoscaler = other(version, kind, "scaleTargetRef", json!({}));
-        let release = Release::beside(vec![ClusterEvent::Seen(regraft_model::Object(autoscaler))]);
-        let claims = release.shop.status().claims;
+        let shop = release_beside(vec![ClusterEvent::Seen(regraft_model::Object(autoscaler))]);
+        let claims = shop.status().claims;
         let bars = Vec::from_iter(claims.into_iter().flat_map(|it| it.bars));
         assert_eq!(
-            (bars, release.commits.len()),
+            (bars, shop.git.requests.len()),
             (vec![Remedy::ScaleHorizontal], 1)
         );
     }
@@ -307,20 +238,20 @@ fn an_outage_of_nodes_stops_the_repair_of_a_release_for_an_hour() {
             with(node("n2"), down),
             node("n3"),
         ];
-        let release = Release::beside(
+        let shop = release_beside(
             nodes
                 .map(|it| ClusterEvent::Seen(regraft_model::Object(it)))
                 .into(),
         );
         assert_eq!(
-            release.commits.len(),
+            shop.git.requests.len(),
             commits,
             "{:?}",
-            release.incident().steps
+            shop.incidents().remove(0).steps
         );
         if commits == 0 {
-            says(
-                &release.incident().waits_for,
+            assert_contains(
+                &shop.incidents().remove(0).waits_for,
                 "half of the nodes in zone a are unhealthy in eu",
             );
         }
@@ -355,16 +286,16 @@ fn a_node_that_somebody_else_works_on_waits_and_then_pages() {
             "cordoned, and not by regraft",
         ),
     ] {
-        let mut yard = Yard::of(3);
-        yard.sees(with(
+        let mut world = NodePool::of(3);
+        world.see(with(
             node("n4"),
             json!({"metadata": {"labels": {"karpenter.sh/nodepool": "a"}}}),
         ));
-        yard.sees(with(yard.ailing("n1", DISK, "True"), more));
-        yard.wait(10);
-        says(&yard.incident().waits_for, words);
-        yard.wait(30);
-        says(&yard.page(), words);
+        world.see(with(world.ailing("n1", DISK, "True"), more));
+        world.wait(10);
+        assert_contains(&world.incident().waits_for, words);
+        world.wait(30);
+        assert_contains(&world.page(), words);
     }
 }
 
@@ -380,12 +311,12 @@ fn no_node_leaves_service_while_kured_holds_its_lock() {
             "Kured reboots node n2",
         ),
     ] {
-        let mut yard = Yard::of(3);
-        yard.sees_foreign(kured(&lock));
-        yard.press("n1", DISK);
-        says(&yard.incident().waits_for, words);
-        yard.sees_foreign(kured(&json!({"nodeID": "manual"})));
-        yard.wait(2);
-        assert_eq!(yard.operation(), "cordon n1");
+        let mut world = NodePool::of(3);
+        world.see_foreign(kured(&lock));
+        world.press("n1", DISK);
+        assert_contains(&world.incident().waits_for, words);
+        world.see_foreign(kured(&json!({"nodeID": "manual"})));
+        world.wait(2);
+        assert_eq!(world.operation(), "cordon n1");
     }
 }

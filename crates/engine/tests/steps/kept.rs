@@ -1,9 +1,8 @@
 //! What a member learned of metrics, after it started anew.
 
-use crate::SECOND;
-use crate::desk::{REPOSITORY, listing};
 use crate::load::{learned, minutes, scaled};
-use crate::shop::configuration;
+use crate::scenarios::shop::configuration;
+use crate::world::{REPOSITORY, SECOND};
 use regraft_engine::{Effect, Event};
 
 const HOUR_S: u64 = 3600;
@@ -12,21 +11,21 @@ const HOUR_S: u64 = 3600;
 fn reads_back(give_back: impl Fn(Vec<u8>) -> Vec<u8>) -> u64 {
     let mut shop = learned("");
     minutes(&mut shop, 5, 40.0, 2.0);
-    let kept = shop.desk.kept();
+    let kept = shop.engine.kept();
     assert_eq!(kept.len(), 1);
-    let mut desk = shop.desk.restarted("main");
+    shop.restart();
     for (cluster, bytes) in kept {
         let bytes = give_back(bytes);
-        desk.tell(Event::Kept { cluster, bytes });
+        shop.send(Event::Kept { cluster, bytes });
     }
-    desk.wait(1000);
-    let trees = listing(&[("apps/web", "scaled")]);
-    desk.load_trees(REPOSITORY, SECOND, &configuration(""), trees);
-    desk.wait(1000);
-    desk.read_tree(SECOND, "scaled", &scaled(2));
-    let mut asked = desk.cluster_tells();
-    asked.extend(desk.wait(20_000));
-    let back = asked.iter().find_map(|effect| match effect {
+    shop.wait(1);
+    let trees = &[("apps/web", "scaled")];
+    shop.load_trees(REPOSITORY, SECOND, &configuration(""), trees);
+    shop.wait(1);
+    shop.read_tree(SECOND, "scaled", &scaled(2));
+    let mut effects = shop.reconnect();
+    effects.extend(shop.advance(20_000));
+    let back = effects.iter().find_map(|effect| match effect {
         Effect::Measure { back, .. } => Some(back.0),
         _ => None,
     });

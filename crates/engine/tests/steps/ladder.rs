@@ -1,7 +1,7 @@
 //! A rung that regraft cannot judge, cannot take back, or may not take back.
 
-use crate::ward::{MANIFEST, MINUTE_MS, Now, Vitals, WELL, Ward};
-use crate::yard::says;
+use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Now, Vitals, WELL};
+use crate::world::assert_contains;
 use regraft_model::Guard;
 use regraft_model::Incident;
 use regraft_model::admission::{Ground, Objection};
@@ -23,12 +23,12 @@ fn raised() -> String {
 }
 
 /// regraft has just committed eight pods.
-fn scaled_up() -> Ward {
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(72, WELL).play(2, |_| WELL);
-    ward.play(4, spinning);
-    assert_eq!(ward.text(), raised());
-    ward
+fn scaled_up() -> MonitoredShop {
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(72, WELL).play(2, |_| WELL);
+    shop.play(4, spinning);
+    assert_eq!(shop.text(), raised());
+    shop
 }
 
 fn outcome(incident: &Incident) -> String {
@@ -39,65 +39,65 @@ fn outcome(incident: &Incident) -> String {
 
 /// The slowness ends and comes back, and a veto keeps the eight pods.
 #[track_caller]
-fn check_left_alone(mut ward: Ward) {
-    says(&outcome(&ward.incidents()[0]), "Vetoed");
-    ward.play(40, |_| WELL);
-    ward.play(8, spinning);
-    assert_eq!(ward.text(), raised(), "{:?}", ward.stories());
-    let guards = ward.incidents().pop().unwrap().guards;
+fn check_left_alone(mut shop: MonitoredShop) {
+    assert_contains(&outcome(&shop.incidents()[0]), "Vetoed");
+    shop.play(40, |_| WELL);
+    shop.play(8, spinning);
+    assert_eq!(shop.text(), raised(), "{:?}", shop.stories());
+    let guards = shop.incidents().pop().unwrap().guards;
     let is_veto = guards
         .iter()
         .any(|it| (it.guard, it.answer) == (Guard::Veto, Answer::Refused));
-    assert!(is_veto, "{:?}", ward.stories());
+    assert!(is_veto, "{:?}", shop.stories());
 }
 
 #[test]
 fn pods_that_nobody_can_judge_stay_and_a_person_is_paged() {
-    let mut ward = scaled_up();
-    ward.pass(30 * MINUTE_MS);
-    assert_eq!(ward.text(), raised());
-    says(
-        &outcome(&ward.incidents()[0]),
+    let mut shop = scaled_up();
+    shop.pass(30 * MINUTE_MS);
+    assert_eq!(shop.text(), raised());
+    assert_contains(
+        &outcome(&shop.incidents()[0]),
         "Escalated: regraft has no fresh metrics",
     );
-    let hindsight = ward.incidents().remove(0).hindsight;
+    let hindsight = shop.incidents().remove(0).hindsight;
     assert_eq!(hindsight.unwrap().grade, Grade::Unknown);
 }
 
 #[test]
 fn the_page_names_a_rung_that_did_not_go_back_and_its_pods_go_once_all_is_well() {
-    let mut ward = scaled_up();
-    ward.shop.desk.admission = |_| Some(vec![Objection::new(Ground::Denied, &"eu".into(), "no")]);
-    ward.play(8, spinning);
-    says(
-        &outcome(&ward.incidents()[0]),
+    let mut shop = scaled_up();
+    shop.cluster.admission = |_| Some(vec![Objection::new(Ground::Denied, &"eu".into(), "no")]);
+    shop.play(8, spinning);
+    assert_contains(
+        &outcome(&shop.incidents()[0]),
         "(scale up) did not help, and regraft has not taken it back: it set `.spec.replicas` of Deployment.apps shop/web from 2 to 8",
     );
-    ward.shop.desk.admission = |_| Some(Vec::new());
-    ward.play(40, |_| WELL);
-    assert_eq!(ward.text(), MANIFEST);
+    shop.cluster.admission = |_| Some(Vec::new());
+    shop.play(40, |_| WELL);
+    assert_eq!(shop.text(), MANIFEST);
 }
 
 #[test]
 fn a_veto_of_a_pending_take_back_stops_the_next_raise() {
-    let mut ward = scaled_up();
-    ward.shop.desk.admission = |_| None;
-    ward.play(8, spinning);
-    let incident = ward.incidents().remove(0);
-    ward.shop.desk.replicate(&Command::Veto {
+    let mut shop = scaled_up();
+    shop.cluster.admission = |_| None;
+    shop.play(8, spinning);
+    let incident = shop.incidents().remove(0);
+    shop.replicate(&Command::Veto {
         fingerprint: Some(regraft_remedy::identity(&incident.attempts[0].plan)),
         incident: incident.id,
         reason: "it needs them".to_owned(),
     });
-    ward.shop.desk.admission = |_| Some(Vec::new());
-    check_left_alone(ward);
+    shop.cluster.admission = |_| Some(Vec::new());
+    check_left_alone(shop);
 }
 
 #[test]
 fn a_revert_of_a_take_back_stops_the_next_raise() {
-    let mut ward = scaled_up();
+    let mut shop = scaled_up();
     // Only the take-back gets its answer, so no restart follows.
-    ward.shop.desk.admission = |request| {
+    shop.cluster.admission = |request| {
         let object = request.rehearsals[0].objects.first()?;
         object
             .0
@@ -105,20 +105,20 @@ fn a_revert_of_a_take_back_stops_the_next_raise() {
             .is_none()
             .then(Vec::new)
     };
-    ward.play(8, spinning);
-    assert_eq!(ward.text(), MANIFEST);
-    ward.push(&raised(), "Revert the take-back\n");
-    ward.shop.desk.admission = |_| Some(Vec::new());
-    check_left_alone(ward);
+    shop.play(8, spinning);
+    assert_eq!(shop.text(), MANIFEST);
+    shop.push(&raised(), "Revert the take-back\n");
+    shop.cluster.admission = |_| Some(Vec::new());
+    check_left_alone(shop);
 }
 
 #[test]
 fn a_rung_stays_while_rates_still_tell_of_the_time_before_it() {
-    let mut ward = Ward::new(MANIFEST, "verifyFor: 30s");
-    ward.remember(72, WELL).play(2, |_| WELL);
-    ward.play(4, spinning);
-    ward.play(3, spinning);
-    assert_eq!(ward.text(), raised(), "{:?}", ward.stories());
-    ward.play(4, |_| WELL);
-    says(&outcome(&ward.incidents()[0]), "Verified");
+    let mut shop = MonitoredShop::new(MANIFEST, "verifyFor: 30s");
+    shop.remember(72, WELL).play(2, |_| WELL);
+    shop.play(4, spinning);
+    shop.play(3, spinning);
+    assert_eq!(shop.text(), raised(), "{:?}", shop.stories());
+    shop.play(4, |_| WELL);
+    assert_contains(&outcome(&shop.incidents()[0]), "Verified");
 }

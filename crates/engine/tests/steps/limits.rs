@@ -1,53 +1,58 @@
 //! The limits of an application reach the cluster with every request.
 
-use crate::desk::{Desk, configured_with, target};
-use crate::{SECOND, is_applying};
+use crate::world::{SECOND, TREE, World, configured_with, is_applying, target};
 
 const LIMITED: &str = "serviceAccountName: deployer";
 
-fn account(desk: &Desk) -> Option<&str> {
-    let account = desk.applying.as_ref()?.access.service_account.as_ref()?;
+fn account(world: &World) -> Option<&str> {
+    let account = world
+        .cluster
+        .applying
+        .as_ref()?
+        .access
+        .service_account
+        .as_ref()?;
     Some(&account.name)
 }
 
 #[test]
 fn the_service_account_also_releases_the_objects_of_an_application_that_left_git() {
-    let mut desk = Desk::new("main");
-    desk.raise_format();
-    desk.configuration = configured_with(LIMITED);
-    desk.until_applying();
-    assert_eq!(account(&desk), Some("deployer"));
-    desk.apply_succeeds();
-    desk.leave();
-    desk.wait(1000);
-    assert!(!desk.applying.as_ref().unwrap().orphan.is_empty());
-    assert_eq!(account(&desk), Some("deployer"));
+    let mut world = World::new();
+    world.raise_format();
+    world.configuration = configured_with(LIMITED);
+    world.start();
+    assert_eq!(account(&world), Some("deployer"));
+    world.apply_succeeds();
+    world.remove_application();
+    world.wait(1);
+    assert!(!world.cluster.applying.as_ref().unwrap().orphan.is_empty());
+    assert_eq!(account(&world), Some("deployer"));
 }
 
 #[test]
 fn a_broken_configuration_does_not_lift_limits_that_older_members_cannot_record() {
-    let mut desk = Desk::new("main");
-    desk.configuration = configured_with(LIMITED);
-    desk.until_applying();
-    desk.apply_succeeds();
-    desk.reconfigure(&configured_with("serviceAccountName: []"));
+    let mut world = World::new();
+    world.configuration = configured_with(LIMITED);
+    world.start();
+    world.apply_succeeds();
+    world.reconfigure(&configured_with("serviceAccountName: []"));
     let changed = "{apiVersion: v1, kind: ConfigMap, metadata: {name: new}}";
-    let mut asked = desk.read_tree(SECOND, crate::TREE, changed);
-    asked.extend(desk.wait(1000));
-    assert!(!is_applying(&asked));
+    let mut effects = world.read_tree(SECOND, TREE, changed);
+    effects.extend(world.wait(1));
+    assert!(!is_applying(&effects));
 }
 
 #[test]
 fn objects_that_a_new_allow_list_refuses_are_not_pruned() {
-    let mut desk = Desk::new("main");
-    desk.raise_format();
-    desk.until_applying();
-    desk.apply_succeeds();
-    let mut asked = desk.reconfigure(&configured_with("prune: true, allowedKinds: [Service]"));
-    asked.extend(desk.read(SECOND));
-    asked.extend(desk.wait(1000));
-    assert!(!is_applying(&asked));
-    let told = format!("{:?}", desk.view().statuses[&target()].sync);
+    let mut world = World::new();
+    world.raise_format();
+    world.start();
+    world.apply_succeeds();
+    let mut effects = world.reconfigure(&configured_with("prune: true, allowedKinds: [Service]"));
+    effects.extend(world.read(SECOND));
+    effects.extend(world.wait(1));
+    assert!(!is_applying(&effects));
+    let told = format!("{:?}", world.view().statuses[&target()].sync);
     assert!(
         told.contains("KindNotAllowed") && !told.contains("confirm-delete"),
         "{told}"

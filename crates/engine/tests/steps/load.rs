@@ -1,15 +1,14 @@
 //! A surge of load becomes a commit, and its end another.
 
-use crate::desk::{file, listed, target};
-use crate::shop::{Shop, manifest};
-use crate::{FOURTH, SECOND, THIRD};
+use crate::scenarios::shop::{Shop, manifest};
+use crate::world::git::file;
+use crate::world::objects::listed;
+use crate::world::{FOURTH, SECOND, THIRD, metrics, target};
 use regraft_engine::{Effect, Event, Moment};
-use regraft_model::apply::KindVersion;
-use regraft_model::config::MetricsSpec;
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::git::{CommitOutcome, CommitRequest, History};
+use regraft_model::git::{CommitRequest, History};
 use regraft_model::id::TargetKey;
-use regraft_model::incident::{Class, Incident, OutcomeKind, Phase};
+use regraft_model::incident::{Class, OutcomeKind, Phase};
 use regraft_model::measure::{Metric, Series};
 use regraft_model::object::LOAD_TEST_ANNOTATION;
 use regraft_model::source::{Revision, SourceTree};
@@ -23,30 +22,18 @@ const AUTO: &str = ", mode: auto";
 
 /// What one pod is measured with.
 fn series(values: &[(Timestamp, f64)], pods: f64) -> Vec<Series> {
-    let one = |metric, of: fn(f64, f64) -> f64| Series {
-        namespace: "shop".to_owned(),
-        controller: "web-5d4f9".to_owned(),
-        metric,
-        values: values.iter().map(|(at, it)| (*at, of(*it, pods))).collect(),
+    let one = |metric, of: fn(f64, f64) -> f64| {
+        metrics::series(
+            "web-5d4f9",
+            metric,
+            values.iter().map(|(at, it)| (*at, of(*it, pods))).collect(),
+        )
     };
     vec![
         one(Metric::Requests, |requests, _| requests),
         one(Metric::Cpu, |requests, _| requests / 100.0),
         one(Metric::Pods, |_, pods| pods),
     ]
-}
-
-pub(crate) fn measure(
-    shop: &mut Shop,
-    moment: Moment,
-    outcome: Result<Vec<Series>, String>,
-) -> Vec<Effect> {
-    shop.desk.tell(Event::Measured {
-        cluster: "eu".into(),
-        spec: MetricsSpec::default(),
-        moment,
-        outcome,
-    })
 }
 
 /// The shop with so many pods.
@@ -65,7 +52,7 @@ fn learned_with(replicas: u32, more: &str) -> Shop {
         shop.push(SECOND, "scaled", &scaled(replicas));
         shop.wait(20);
     }
-    let now = shop.desk.now;
+    let now = shop.now;
     let values: Vec<_> = (0..3 * 288)
         .map(|step| {
             (
@@ -74,23 +61,19 @@ fn learned_with(replicas: u32, more: &str) -> Shop {
             )
         })
         .collect();
-    measure(
-        &mut shop,
-        Moment::Past,
-        Ok(series(&values, f64::from(replicas))),
-    );
+    shop.measure(Moment::Past, Ok(series(&values, f64::from(replicas))));
     shop
 }
 
 /// So many minutes at a load, and what is asked for then.
 pub(crate) fn minutes(shop: &mut Shop, minutes: i64, requests: f64, pods: f64) -> Vec<Effect> {
-    let mut asked = Vec::new();
+    let mut effects = Vec::new();
     for _ in 0..minutes {
-        asked.extend(shop.wait(60));
-        let values = [(Timestamp(shop.desk.now), requests)];
-        asked.extend(measure(shop, Moment::Now, Ok(series(&values, pods))));
+        effects.extend(shop.wait(60));
+        let values = [(Timestamp(shop.now), requests)];
+        effects.extend(shop.measure(Moment::Now, Ok(series(&values, pods))));
     }
-    asked
+    effects
 }
 
 pub(crate) fn signals(shop: &Shop) -> Option<Vec<SignalClass>> {
@@ -107,10 +90,10 @@ pub(crate) fn commit(shop: &mut Shop, text: &str) -> Option<CommitRequest> {
         files: [("apps/web/web.yaml".to_owned(), file(text))].into(),
         ..SourceTree::default()
     };
-    let incident = newest(shop);
+    let incident = shop.newest_incident();
     let from: Revision = incident.seen_at.clone();
-    let to = shop.desk.view().heads.values().next()?.revision.clone();
-    let mut asked = shop.desk.tell(Event::HistoryRead {
+    let to = shop.view().heads.values().next()?.revision.clone();
+    let mut effects = shop.send(Event::HistoryRead {
         incident: incident.id,
         outcome: Ok(History {
             base: tree(&from.0),
@@ -122,30 +105,21 @@ pub(crate) fn commit(shop: &mut Shop, text: &str) -> Option<CommitRequest> {
         from,
         to,
     });
-    asked.extend(shop.wait(3));
-    asked.into_iter().find_map(|effect| match effect {
+    effects.extend(shop.wait(3));
+    effects.into_iter().find_map(|effect| match effect {
         Effect::Commit { request, .. } => Some(*request),
         _ => None,
     })
 }
 
-fn newest(shop: &Shop) -> Incident {
-    let incidents = shop.desk.view().incidents.values();
-    incidents.max_by_key(|it| it.opened_at).unwrap().clone()
-}
-
 /// The commit that was asked for is on the branch, and applied.
 pub(crate) fn land(shop: &mut Shop, commit: CommitRequest, revision: &str, text: &str) {
-    shop.desk.tell(Event::Committed {
-        incident: newest(shop).id,
-        key: commit.key,
-        outcome: CommitOutcome::Committed(revision.into()),
-    });
+    shop.push_succeeds(&commit.key, revision);
     shop.push(revision, "raised", text);
 }
 
 pub(crate) fn phase(shop: &Shop) -> (Class, Phase, Option<OutcomeKind>) {
-    let newest = newest(shop);
+    let newest = shop.newest_incident();
     let outcome = newest.outcome.as_ref().map(|it| it.kind);
     (newest.class, newest.phase, outcome)
 }
@@ -198,8 +172,8 @@ fn a_surge_is_answered_by_a_commit_that_raises_replicas_and_taken_back_by_anothe
 /// Another member tells what it sees in the cluster `us`.
 fn us_says(shop: &mut Shop, state: SyncState, signals: Option<Vec<Signal>>) {
     let key = TargetKey::new(&"web".into(), &"us".into());
-    shop.desk.assign_target(key.clone(), 2);
-    let held = &shop.desk.view().assignments[&key];
+    shop.assign_target(key.clone(), 2);
+    let held = &shop.view().assignments[&key];
     let mut status = TargetStatus {
         key,
         member: held.member,
@@ -208,7 +182,7 @@ fn us_says(shop: &mut Shop, state: SyncState, signals: Option<Vec<Signal>>) {
         ..TargetStatus::default()
     };
     status.sync.state = state;
-    shop.desk.replicate(&Command::Report {
+    shop.replicate(&Command::Report {
         status: Box::new(status),
     });
 }
@@ -218,29 +192,28 @@ fn replicas_for_two_clusters_stay_while_one_of_them_needs_them_or_is_paused() {
     let mut shop = learned(AUTO);
     minutes(&mut shop, 3, 160.0, 2.0);
     let raise = commit(&mut shop, &scaled(2)).unwrap();
-    let second = shop.desk.configuration.replace("[eu]", "[eu, us]");
+    let second = shop.configuration.replace("[eu]", "[eu, us]");
     let cluster = "apiVersion: regraft.dev/v1alpha1\nkind: Cluster\nmetadata: {name: us}\n---";
-    shop.desk.configuration = format!("{cluster}{second}");
+    shop.configuration = format!("{cluster}{second}");
     land(&mut shop, raise, THIRD, &scaled(8));
-    let incidents = shop.incidents();
+    let incidents = shop.incidents().len();
     us_says(&mut shop, SyncState::Synced, Some(vec![]));
     minutes(&mut shop, 40, 40.0, 8.0);
     assert_eq!(signals(&shop), Some(vec![SignalClass::SurgeOver]));
-    assert_eq!(shop.incidents(), incidents);
+    assert_eq!(shop.incidents().len(), incidents);
     us_says(&mut shop, SyncState::Suspended, None);
     minutes(&mut shop, 5, 40.0, 8.0);
-    assert_eq!(shop.incidents(), incidents);
+    assert_eq!(shop.incidents().len(), incidents);
     // A person hears of a cluster without metrics.
     us_says(&mut shop, SyncState::Synced, None);
     minutes(&mut shop, 5, 40.0, 8.0);
-    assert_eq!(shop.incidents(), incidents + 1);
+    assert_eq!(shop.incidents().len(), incidents + 1);
 }
 
 #[test]
 fn a_workload_that_has_no_pods_hides_no_surge_of_another() {
     let mut shop = learned(AUTO);
-    shop.lists
-        .push(listed(KindVersion::new("apps/v1", "StatefulSet")));
+    shop.lists.push(listed("apps/v1", "StatefulSet"));
     let worker = "---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -248,18 +221,18 @@ metadata: {name: worker}
 spec: {replicas: 1, selector: {matchLabels: {app: worker}}, template: {metadata: {labels: {app: worker}}, spec: {containers: [{name: worker, image: 'worker:1'}]}}}
 ";
     shop.push(THIRD, "worker", &format!("{}{worker}", scaled(2)));
-    let mut pods = series(&[(Timestamp(shop.desk.now), 40.0)], 1.0);
+    let mut pods = series(&[(Timestamp(shop.now), 40.0)], 1.0);
     pods.iter_mut()
         .for_each(|it| it.controller = "worker".to_owned());
-    measure(&mut shop, Moment::Now, Ok(pods.clone()));
+    shop.measure(Moment::Now, Ok(pods.clone()));
     minutes(&mut shop, 6, 160.0, 2.0);
     assert_eq!(signals(&shop), Some(vec![SignalClass::Surge]));
     // Nobody can tell whether the surge is over once those of its own workload are missing.
     for _ in 0..6 {
         shop.wait(60);
-        let at = Timestamp(shop.desk.now);
+        let at = Timestamp(shop.now);
         pods.iter_mut().for_each(|it| it.values[0].0 = at);
-        measure(&mut shop, Moment::Now, Ok(pods.clone()));
+        shop.measure(Moment::Now, Ok(pods.clone()));
     }
     assert_eq!(signals(&shop), None);
 }
@@ -269,16 +242,16 @@ fn live_values_count_while_the_history_is_late_and_do_not_hide_it() {
     let mut shop = Shop::verified_with(AUTO);
     shop.push(SECOND, "scaled", &scaled(2));
     shop.wait(20);
-    let now = shop.desk.now;
+    let now = shop.now;
     let past: Vec<_> = (0..3 * 288)
         .map(|step| (Timestamp(now - 3 * DAY_MS + step * 300_000), 40.0))
         .collect();
     for part in past.chunks(288) {
         shop.wait(60);
-        let at = Timestamp(shop.desk.now);
-        measure(&mut shop, Moment::Early, Ok(series(&[(at, 40.0)], 2.0)));
-        measure(&mut shop, Moment::Past, Ok(series(part, 2.0)));
-        let services = shop.desk.services(&target()).unwrap();
+        let at = Timestamp(shop.now);
+        shop.measure(Moment::Early, Ok(series(&[(at, 40.0)], 2.0)));
+        shop.measure(Moment::Past, Ok(series(part, 2.0)));
+        let services = shop.services(&target()).unwrap();
         assert_eq!(services[0].reading.as_ref().unwrap().at, at);
     }
     minutes(&mut shop, 6, 160.0, 2.0);
@@ -289,20 +262,20 @@ fn live_values_count_while_the_history_is_late_and_do_not_hide_it() {
 fn announce(shop: &mut Shop, until: &str) {
     let mut web = shop.deployment().clone();
     web["metadata"]["annotations"][LOAD_TEST_ANNOTATION] = json!(until);
-    shop.desk.cluster_sees(web);
+    shop.see(web);
 }
 
 #[test]
 fn nothing_is_done_about_the_load_of_a_test_that_somebody_announced() {
     let mut shop = learned(AUTO);
     minutes(&mut shop, 3, 40.0, 2.0);
-    let told = |shop: &Shop| shop.desk.services(&target()).unwrap()[0].load_test.clone();
+    let told = |shop: &Shop| shop.services(&target()).unwrap()[0].load_test.clone();
     announce(&mut shop, "tomorrow");
     insta::assert_snapshot!(told(&shop).unwrap(), @"no load test is announced: `regraft.dev/load-test-until: tomorrow` is no time such as 2026-01-31T18:00:00Z");
-    let end = Timestamp(shop.desk.now + 1_800_000);
+    let end = Timestamp(shop.now + 1_800_000);
     announce(&mut shop, &end.to_rfc3339());
     minutes(&mut shop, 20, 160.0, 2.0);
-    assert_eq!((signals(&shop), shop.incidents()), (Some(vec![]), 0));
+    assert_eq!((signals(&shop), shop.incidents().len()), (Some(vec![]), 0));
     insta::assert_snapshot!(told(&shop).unwrap(), @"a load test runs until 2023-11-14T22:49:04.200Z: regraft does nothing about its metrics");
     // Who forgets the annotation is safe again after that time.
     minutes(&mut shop, 15, 160.0, 2.0);
@@ -328,7 +301,7 @@ fn a_proposal_for_one_workload_holds_up_no_other() {
     ] {
         live["status"][count] = json!(1);
     }
-    shop.desk.cluster_sees(live);
+    shop.see(live);
     shop.wait(20);
     let of_wiki = |values: &[(Timestamp, f64)]| {
         let mut pods = series(values, 1.0);
@@ -336,35 +309,31 @@ fn a_proposal_for_one_workload_holds_up_no_other() {
             .for_each(|it| it.controller = "wiki-6c7d8".to_owned());
         pods
     };
-    let now = shop.desk.now;
+    let now = shop.now;
     let past = (0..3 * 288).map(|step| (Timestamp(now - 3 * DAY_MS + step * 300_000), 20.0));
     let past: Vec<_> = past.collect();
-    measure(&mut shop, Moment::Past, Ok(of_wiki(&past)));
+    shop.measure(Moment::Past, Ok(of_wiki(&past)));
     let both_at = |shop: &mut Shop, minutes: i64, web: f64| {
-        let mut asked = Vec::new();
+        let mut effects = Vec::new();
         for _ in 0..minutes {
-            asked.extend(shop.wait(60));
-            let at = Timestamp(shop.desk.now);
+            effects.extend(shop.wait(60));
+            let at = Timestamp(shop.now);
             let mut pods = series(&[(at, web)], 2.0);
             pods.extend(of_wiki(&[(at, 90.0)]));
-            asked.extend(measure(shop, Moment::Now, Ok(pods)));
+            effects.extend(shop.measure(Moment::Now, Ok(pods)));
         }
-        asked
+        effects
     };
     both_at(&mut shop, 3, 40.0);
     // Nobody showed yet that several pods of `wiki` can share its work.
     let proposal = commit(&mut shop, &both).unwrap();
     assert_ne!(proposal.push_to, proposal.branch);
-    shop.desk.tell(Event::Committed {
-        incident: newest(&shop).id,
-        key: proposal.key,
-        outcome: CommitOutcome::Committed(FOURTH.into()),
-    });
+    shop.push_succeeds(&proposal.key, FOURTH);
     shop.wait(2);
-    assert_eq!(newest(&shop).phase, Phase::Proposed);
-    let proposed = newest(&shop).id;
+    assert_eq!(shop.newest_incident().phase, Phase::Proposed);
+    let proposed = shop.newest_incident().id;
     both_at(&mut shop, 4, 160.0);
-    let ended = shop.desk.view().incidents[&proposed].outcome.clone();
+    let ended = shop.view().incidents[&proposed].outcome.clone();
     insta::assert_snapshot!(ended.unwrap().message, @"Deployment.apps shop/web needs no person, and goes first; Deployment.apps shop/wiki is proposed again after it");
     let raise = commit(&mut shop, &both).unwrap();
     assert_eq!(raise.push_to, raise.branch);
@@ -442,7 +411,7 @@ fn a_person_who_raises_the_maximum_first_is_neither_disturbed_nor_repeated() {
     let class = Class::Signal(SignalClass::AtMaximum);
     let superseded = Some(OutcomeKind::Superseded);
     assert_eq!(phase(&shop), (class, Phase::Ended, superseded));
-    assert_eq!(shop.incidents(), 1);
+    assert_eq!(shop.incidents().len(), 1);
 }
 
 #[test]
@@ -453,7 +422,7 @@ fn who_takes_a_higher_maximum_back_is_not_overruled() {
     minutes(&mut shop, 5, 160.0, 2.0);
     assert_eq!(signals(&shop), Some(vec![SignalClass::AtMaximum]));
     assert_eq!(commit(&mut shop, &autoscaled(2)), None);
-    let outcome = newest(&shop).outcome.unwrap();
+    let outcome = shop.newest_incident().outcome.unwrap();
     assert_eq!(outcome.kind, OutcomeKind::Escalated);
     assert!(outcome.message.starts_with("Veto: "), "{}", outcome.message);
 }
@@ -464,9 +433,9 @@ fn nothing_is_scaled_without_metrics_that_are_new() {
     minutes(&mut shop, 1, 160.0, 2.0);
     // Before it lasted, its source is gone.
     shop.wait(300);
-    measure(&mut shop, Moment::Now, Err("HTTP 503".to_owned()));
-    assert_eq!((signals(&shop), shop.incidents()), (None, 0));
-    let known = shop.desk.services(&target()).unwrap();
+    shop.measure(Moment::Now, Err("HTTP 503".to_owned()));
+    assert_eq!((signals(&shop), shop.incidents().len()), (None, 0));
+    let known = shop.services(&target()).unwrap();
     assert_eq!(
         (known[0].problem.as_str(), &known[0].signals),
         ("HTTP 503", &None)
@@ -477,14 +446,14 @@ fn nothing_is_scaled_without_metrics_that_are_new() {
 fn metrics_are_read_again_once_the_clock_was_set() {
     let mut shop = learned(AUTO);
     minutes(&mut shop, 3, 40.0, 2.0);
-    let asked = shop.desk.tell(Event::ClockSet);
-    let metrics = asked.iter().filter_map(|effect| match effect {
+    let effects = shop.send(Event::ClockSet);
+    let metrics = effects.iter().filter_map(|effect| match effect {
         Effect::Unmeasure { .. } => Some("leave"),
         Effect::Measure { .. } => Some("read"),
         _ => None,
     });
     assert_eq!(metrics.collect::<Vec<_>>(), ["leave", "read"]);
-    let known = shop.desk.services(&target()).unwrap();
+    let known = shop.services(&target()).unwrap();
     assert_eq!(known[0].reading, None);
 }
 
@@ -493,20 +462,19 @@ fn who_forbids_scaling_or_only_watches_gets_no_commit() {
     let mut shop = learned("");
     minutes(&mut shop, 3, 160.0, 2.0);
     assert_eq!(commit(&mut shop, &scaled(2)), None);
-    let incident = shop.desk.view().incidents.values().last().unwrap();
+    let incident = shop.view().incidents.values().last().unwrap();
     assert_eq!(
         incident.waits_for,
         "would commit scale up of 1 file on 22222222"
     );
 
     let mut shop = learned(AUTO);
-    shop.desk.configuration = shop
-        .desk
+    shop.configuration = shop
         .configuration
         .replace("verifyFor", "scaleLimit: 1, verifyFor");
     shop.push(THIRD, "s2", &manifest(1, 2));
     minutes(&mut shop, 5, 160.0, 2.0);
-    assert_eq!(shop.incidents(), 0);
+    assert_eq!(shop.incidents().len(), 0);
 }
 
 #[test]
@@ -520,11 +488,8 @@ fn a_workload_that_always_was_alone_gets_siblings_from_a_person_only() {
 #[test]
 fn nothing_is_scaled_while_a_release_is_not_verified() {
     let mut shop = learned(AUTO);
-    let configuration = shop
-        .desk
-        .configuration
-        .replace("verifyFor: 5s", "verifyFor: 1h");
-    shop.desk.configuration = configuration;
+    let configuration = shop.configuration.replace("verifyFor: 5s", "verifyFor: 1h");
+    shop.configuration = configuration;
     shop.push(THIRD, "new", &scaled(2).replace("web:1", "web:2"));
     minutes(&mut shop, 3, 160.0, 2.0);
     assert_eq!(commit(&mut shop, &scaled(2)), None);
@@ -535,20 +500,14 @@ fn who_takes_the_replicas_back_is_not_overruled() {
     let mut shop = learned(AUTO);
     minutes(&mut shop, 3, 160.0, 2.0);
     let raise = commit(&mut shop, &scaled(2)).unwrap();
-    let incidents = shop.desk.view().incidents.keys();
-    let incident = incidents.last().unwrap().clone();
-    shop.desk.tell(Event::Committed {
-        incident,
-        key: raise.key,
-        outcome: CommitOutcome::Committed(THIRD.into()),
-    });
+    shop.push_succeeds(&raise.key, THIRD);
     shop.push(THIRD, "raised", &scaled(8));
     minutes(&mut shop, 3, 160.0, 8.0);
     shop.push(FOURTH, "back", &scaled(2));
-    assert_eq!(shop.desk.view().vetoes.len(), 1);
+    assert_eq!(shop.view().vetoes.len(), 1);
     minutes(&mut shop, 30, 160.0, 2.0);
     assert_eq!(commit(&mut shop, &scaled(2)), None);
-    let newest = shop.desk.view().incidents.values().last().unwrap();
+    let newest = shop.view().incidents.values().last().unwrap();
     let outcome = newest.outcome.as_ref().unwrap();
     assert!(outcome.message.contains("Veto"), "{newest:?}");
 }

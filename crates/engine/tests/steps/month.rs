@@ -2,13 +2,13 @@
 //!
 //! Every second service has an autoscaler; the others have the pods that their busiest minute needs.
 
-use crate::desk::{REPOSITORY, configured_with};
-use crate::load::{autoscaled, commit, measure, scaled};
-use crate::shop::Shop;
-use regraft_engine::{Effect, Event, Moment};
-use regraft_model::git::Relation;
+use crate::load::{autoscaled, scaled};
+use crate::scenarios::shop::Shop;
+use crate::world::git::Answers;
+use crate::world::{configured_with, metrics};
+use regraft_engine::Moment;
 use regraft_model::incident::Class;
-use regraft_model::measure::{self, Series};
+use regraft_model::measure::{self};
 use regraft_model::time::Timestamp;
 use regraft_sim::metrics::{Metric, Month, Occurrence, Row, Service};
 
@@ -53,9 +53,10 @@ impl Fleet {
         });
         let most = needed.max().unwrap_or(1);
         let mut shop = Shop::verified_with(", mode: auto");
+        shop.git.answers = Answers::Everything;
         // With the times of a default policy.
-        shop.desk.configuration = configured_with("mode: auto");
-        shop.desk.now = START.0 - 10 * MINUTE_MS;
+        shop.configuration = configured_with("mode: auto");
+        shop.now = START.0 - 10 * MINUTE_MS;
         let mut fleet = Self {
             shop,
             names: service.metrics().to_vec(),
@@ -66,7 +67,7 @@ impl Fleet {
             commits: 0,
         };
         fleet.release();
-        measure(&mut fleet.shop, Moment::Past, Ok(vec![]));
+        fleet.shop.measure(Moment::Past, Ok(vec![]));
         fleet
     }
 
@@ -98,21 +99,10 @@ impl Fleet {
         }
     }
 
-    /// Time goes on, and Git has nothing new.
     fn until(&mut self, at: Timestamp) {
-        while self.shop.desk.now < at.0 {
-            let millis = (at.0 - self.shop.desk.now).min(MINUTE_MS);
-            let asked = self.shop.desk.wait(millis);
-            self.answer(&asked);
-        }
-    }
-
-    fn answer(&mut self, asked: &[Effect]) {
-        if asked.iter().any(|it| matches!(it, Effect::Fetch { .. })) {
-            self.shop.desk.tell(Event::Fetched {
-                repository: REPOSITORY.into(),
-                outcome: Ok((self.revision().as_str().into(), Some(Relation::Same))),
-            });
+        while self.shop.now < at.0 {
+            let millis = (at.0 - self.shop.now).min(MINUTE_MS);
+            self.shop.advance(millis);
         }
     }
 
@@ -124,21 +114,19 @@ impl Fleet {
         let values = row.measured(&self.names, self.memory_limit);
         let series = values.into_iter().chain(pods).map(|(metric, value)| {
             let grows = matches!(metric, measure::Metric::Requests | measure::Metric::Cpu);
-            Series {
-                namespace: "shop".to_owned(),
-                controller: format!("web-{hash}"),
+            metrics::series(
+                &format!("web-{hash}"),
                 metric,
-                values: vec![(row.at, if grows { times * value } else { value })],
-            }
+                vec![(row.at, if grows { times * value } else { value })],
+            )
         });
         let series = series.collect();
-        let asked = measure(&mut self.shop, Moment::Now, Ok(series));
-        self.answer(&asked);
+        self.shop.measure(Moment::Now, Ok(series));
     }
 
     /// Whether regraft commits more pods for four times the load.
     fn answers_a_surge(&mut self, busiest: &Row) -> bool {
-        let now = self.shop.desk.now;
+        let now = self.shop.now;
         for minute in 1..=SURGE_MINUTES {
             let row = Row {
                 at: Timestamp(now + minute * MINUTE_MS),
@@ -146,12 +134,8 @@ impl Fleet {
             };
             self.measured(&row, SURGE);
         }
-        if self.shop.incidents() == 0 {
-            return false;
-        }
-        let text = self.manifest();
-        let commit = commit(&mut self.shop, &text);
-        commit.is_some_and(|it| it.message.starts_with("scale(web): web from"))
+        let first = self.shop.git.requests.first();
+        first.is_some_and(|commit| commit.message.starts_with("scale(web): web from"))
     }
 }
 
@@ -168,12 +152,12 @@ fn told_of(service: Service, is_autoscaled: bool) -> Told {
             }
         }
         fleet.measured(&row, 1.0);
-        fleet.shop.desk.proposed.clear();
+        fleet.shop.state.proposed.clear();
         if requests(&row) > busiest.as_ref().map_or(BUSY, requests) {
             busiest = Some(row);
         }
     }
-    let incidents = fleet.shop.desk.view().incidents.values();
+    let incidents = fleet.shop.view().incidents.values();
     let incidents = incidents.map(|it| (it.opened_at, it.class)).collect();
     Told {
         incidents,

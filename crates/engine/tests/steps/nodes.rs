@@ -1,11 +1,11 @@
 //! Trouble of nodes gets the mildest answer that helps, and none where the cluster cannot spare the node.
 
-use crate::desk::{listed, target};
-use crate::yard::{KEEPER, Yard, node, pod, says, with};
-use regraft_engine::{Event, Moment};
+use crate::scenarios::node_pool::{KEEPER, NodePool, node, pod};
+use crate::world::objects::{listed, with};
+use crate::world::{assert_contains, metrics, target};
+use regraft_engine::Moment;
 use regraft_model::apply::{ClusterEvent, KindVersion};
-use regraft_model::config::MetricsSpec;
-use regraft_model::measure::{Metric, Series};
+use regraft_model::measure::Metric;
 use regraft_model::time::Timestamp;
 use regraft_model::{Cause, Guard};
 use serde_json::{Value, json};
@@ -19,12 +19,12 @@ fn ranked(name: &str, memory: &str, priority: i64) -> Value {
     )
 }
 
-fn evicted(yard: &Yard, name: &str, resource: &str, used: &str) -> Value {
+fn evicted(world: &NodePool, name: &str, resource: &str, used: &str) -> Value {
     let message = format!(
         "The node was low on resource: {resource}. Threshold quantity: 100Mi, available: 12Ki. Container c was using {used}, \
          request is 0, has larger consumption of {resource}. "
     );
-    let at = Timestamp(yard.desk.now).to_rfc3339();
+    let at = Timestamp(world.now).to_rfc3339();
     let status = json!({"phase": "Failed", "reason": "Evicted", "message": message,
         "conditions": [{"type": "DisruptionTarget", "status": "True", "lastTransitionTime": at}]});
     with(pod(name, "n1", "100Mi"), json!({"status": status}))
@@ -45,115 +45,112 @@ fn crashing(name: &str, node: &str) -> Value {
 
 #[test]
 fn a_node_that_is_short_of_memory_is_drained_in_its_own_cluster() {
-    let mut yard = Yard::of(3);
-    yard.sees(pod("api-1", "n1", "5Gi"));
-    yard.sees(pod("cart-1", "n1", "2Gi"));
-    yard.press("n1", MEMORY);
-    assert_eq!(yard.operation(), "drain n1");
-    assert_eq!(yard.cause(), Cause::Node);
-    let plan = yard.incident().plan.unwrap();
+    let mut world = NodePool::of(3);
+    world.see(pod("api-1", "n1", "5Gi"));
+    world.see(pod("cart-1", "n1", "2Gi"));
+    world.press("n1", MEMORY);
+    assert_eq!(world.operation(), "drain n1");
+    assert_eq!(world.cause(), Cause::Node);
+    let plan = world.incident().plan.unwrap();
     assert_eq!(plan.action.operation().unwrap().clusters, ["eu".into()]);
     for guard in [Guard::HandsOff, Guard::Nodes] {
         assert!(plan.guards.iter().any(|it| it.guard == guard), "{guard}");
     }
-    says(&plan.message, "node n1 is short of memory");
+    assert_contains(&plan.message, "node n1 is short of memory");
 }
 
 #[test]
 fn without_the_duty_regraft_touches_no_node() {
-    let mut yard = Yard::with(3, "confirmFor: 3s", "");
-    yard.press("n1", MEMORY);
-    assert_eq!(yard.notices(), []);
-    assert!(yard.desk.view().incidents.is_empty());
+    let mut world = NodePool::with(3, "confirmFor: 3s", "");
+    world.press("n1", MEMORY);
+    assert_eq!(world.notices(), []);
+    assert!(world.view().incidents.is_empty());
 }
 
 #[test]
 fn nodes_that_regraft_cannot_watch_are_no_evidence() {
-    let mut yard = Yard::of(3);
-    yard.sees(yard.ailing("n1", MEMORY, "True"));
-    yard.tell(ClusterEvent::Unseen {
+    let mut world = NodePool::of(3);
+    world.see(world.ailing("n1", MEMORY, "True"));
+    world.cluster_event(ClusterEvent::Unseen {
         kind: KindVersion::new("v1", "Node"),
         reason: "forbidden".to_owned(),
     });
-    yard.wait(20);
-    assert!(yard.desk.view().incidents.is_empty());
+    world.wait(20);
+    assert!(world.view().incidents.is_empty());
 }
 
 #[test]
 fn a_node_is_cordoned_only_after_it_has_been_down_for_five_minutes() {
-    let mut yard = Yard::of(3);
-    yard.sees(yard.ailing("n1", "Ready", "Unknown"));
-    yard.wait(120);
-    yard.sees(node("n1"));
-    yard.wait(200);
-    yard.sees(yard.ailing("n1", "Ready", "Unknown"));
-    yard.wait(298);
-    assert!(yard.desk.view().incidents.is_empty());
-    yard.wait(5);
-    assert_eq!(yard.operation(), "cordon n1");
+    let mut world = NodePool::of(3);
+    world.see(world.ailing("n1", "Ready", "Unknown"));
+    world.wait(120);
+    world.see(node("n1"));
+    world.wait(200);
+    world.see(world.ailing("n1", "Ready", "Unknown"));
+    world.wait(298);
+    assert!(world.view().incidents.is_empty());
+    world.wait(5);
+    assert_eq!(world.operation(), "cordon n1");
 }
 
 #[test]
 fn a_gap_in_the_watch_pages_again_only_if_the_node_was_well_in_between() {
     for (was_well, incidents) in [(false, 1), (true, 2)] {
-        let mut yard = Yard::of(1);
-        yard.press("n1", MEMORY);
-        says(&yard.page(), "no other healthy node");
+        let mut world = NodePool::of(1);
+        world.press("n1", MEMORY);
+        assert_contains(&world.page(), "no other healthy node");
         let (kind, reason) = (KindVersion::new("v1", "Node"), "timed out".to_owned());
-        yard.tell(ClusterEvent::Unseen { kind, reason });
-        yard.wait(5);
+        world.cluster_event(ClusterEvent::Unseen { kind, reason });
+        world.wait(5);
         if was_well {
-            yard.sees(yard.ailing("n1", MEMORY, "True"));
+            world.see(world.ailing("n1", MEMORY, "True"));
         }
-        yard.tell(listed(KindVersion::new("v1", "Node")));
-        yard.wait(10);
-        assert_eq!(yard.desk.view().incidents.len(), incidents);
+        world.cluster_event(listed("v1", "Node"));
+        world.wait(10);
+        assert_eq!(world.view().incidents.len(), incidents);
     }
 }
 
 #[test]
 fn a_longer_confirmation_lengthens_the_wait_for_a_node() {
-    let mut yard = Yard::with(3, "duties: [nodes], confirmFor: 4m", "");
-    yard.sees(yard.ailing("n1", "Ready", "Unknown"));
-    yard.wait(598);
-    assert_eq!(yard.notices(), []);
-    yard.wait(5);
-    assert_eq!(yard.operation(), "cordon n1");
+    let mut world = NodePool::with(3, "duties: [nodes], confirmFor: 4m", "");
+    world.see(world.ailing("n1", "Ready", "Unknown"));
+    world.wait(598);
+    assert_eq!(world.notices(), []);
+    world.wait(5);
+    assert_eq!(world.operation(), "cordon n1");
 }
 
 #[test]
 fn a_full_disk_gets_a_cordon_that_names_the_writer() {
-    let mut yard = Yard::of(3);
-    yard.sees(pod("api-1", "n1", "1Gi"));
-    yard.sees(evicted(&yard, "old-1", "ephemeral-storage", "90Gi"));
-    yard.wait(120);
-    yard.sees(evicted(&yard, "logger-1", "ephemeral-storage", "30Gi"));
-    yard.sees(evicted(&yard, "cart-1", "ephemeral-storage", "12Ki"));
-    yard.press("n1", "DiskPressure");
-    assert_eq!(yard.operation(), "cordon n1");
-    says(
-        &yard.notices()[0].evidence,
+    let mut world = NodePool::of(3);
+    world.see(pod("api-1", "n1", "1Gi"));
+    world.see(evicted(&world, "old-1", "ephemeral-storage", "90Gi"));
+    world.wait(120);
+    world.see(evicted(&world, "logger-1", "ephemeral-storage", "30Gi"));
+    world.see(evicted(&world, "cart-1", "ephemeral-storage", "12Ki"));
+    world.press("n1", "DiskPressure");
+    assert_eq!(world.operation(), "cordon n1");
+    assert_contains(
+        &world.notices()[0].evidence,
         "others/logger had written 30720 MiB",
     );
 }
 
 #[test]
 fn a_noisy_neighbour_is_moved_and_its_victims_stay() {
-    let mut yard = Yard::of(3);
-    yard.sees(pod("api-1", "n1", "2Gi"));
-    yard.sees(pod("batch-1", "n1", "100Mi"));
-    yard.sees(evicted(&yard, "batch-2", "memory", "5Gi"));
-    yard.press("n1", MEMORY);
-    assert_eq!(yard.operation(), "evict batch-1 from n1");
-    assert_eq!(yard.cause(), Cause::Neighbour);
+    let mut world = NodePool::of(3);
+    world.see(pod("api-1", "n1", "2Gi"));
+    world.see(pod("batch-1", "n1", "100Mi"));
+    world.see(evicted(&world, "batch-2", "memory", "5Gi"));
+    world.press("n1", MEMORY);
+    assert_eq!(world.operation(), "evict batch-1 from n1");
+    assert_eq!(world.cause(), Cause::Neighbour);
 }
 
-fn batch_uses(yard: &mut Yard, gibibytes: f64) {
-    let series = |(metric, value)| Series {
-        namespace: "shop".to_owned(),
-        controller: "batch-5d4f9".to_owned(),
-        metric,
-        values: vec![(Timestamp(yard.desk.now), value)],
+fn batch_uses(world: &mut NodePool, gibibytes: f64) {
+    let series = |(metric, value)| {
+        metrics::series("batch-5d4f9", metric, vec![(Timestamp(world.now), value)])
     };
     let values = [
         (Metric::Memory, gibibytes * 1024f64.powi(3)),
@@ -161,45 +158,40 @@ fn batch_uses(yard: &mut Yard, gibibytes: f64) {
         (Metric::Pods, 1.0),
     ];
     let outcome = Ok(values.map(series).into());
-    yard.desk.tell(Event::Measured {
-        cluster: "eu".into(),
-        spec: MetricsSpec::default(),
-        moment: Moment::Now,
-        outcome,
-    });
+    world.measure(Moment::Now, outcome);
 }
 
 #[test]
 fn metrics_name_a_noisy_neighbour_even_if_they_come_after_the_pressure() {
     let (evict, drain) = ("evict batch-1 from n1", "drain n1");
     for (before, after, expected) in [(5.0, 5.0, evict), (1.0, 5.0, evict), (1.0, 1.0, drain)] {
-        let mut yard = Yard::with(3, KEEPER, &deployment("batch"));
-        yard.sees(pod("api-1", "n1", "2Gi"));
-        yard.sees(with(
+        let mut world = NodePool::with(3, KEEPER, &deployment("batch"));
+        world.see(pod("api-1", "n1", "2Gi"));
+        world.see(with(
             pod("batch-1", "n1", "100Mi"),
             json!({"metadata": {"namespace": "shop"}}),
         ));
-        batch_uses(&mut yard, before);
-        yard.press("n1", MEMORY);
-        assert_eq!(yard.commits.is_empty(), before < 2.0);
+        batch_uses(&mut world, before);
+        world.press("n1", MEMORY);
+        assert_eq!(world.git.requests.is_empty(), before < 2.0);
         for _ in 0..25 {
-            if yard.commits.is_empty() {
-                batch_uses(&mut yard, after);
-                yard.wait(5);
+            if world.git.requests.is_empty() {
+                batch_uses(&mut world, after);
+                world.wait(5);
             }
         }
-        assert_eq!(yard.operation(), expected);
+        assert_eq!(world.operation(), expected);
     }
 }
 
 #[test]
 fn without_room_for_a_drain_only_a_few_stateless_pods_with_a_low_priority_leave() {
-    let mut yard = Yard::of(2);
-    yard.sees(pod("big-1", "n2", "5Gi"));
-    yard.sees(ranked("api-1", "4Gi", 100));
-    yard.sees(ranked("dns-1", "100Mi", 2_000_000_000));
+    let mut world = NodePool::of(2);
+    world.see(pod("big-1", "n2", "5Gi"));
+    world.see(ranked("api-1", "4Gi", 100));
+    world.see(ranked("dns-1", "100Mi", 2_000_000_000));
     for (name, priority) in [("a-1", 3), ("b-1", 2), ("c-1", 1), ("d-1", 4)] {
-        yard.sees(ranked(name, "100Mi", priority));
+        world.see(ranked(name, "100Mi", priority));
     }
     let owner = |kind| json!({"metadata": {"ownerReferences": [{"kind": kind, "name": "o", "uid": "o", "controller": true}]}});
     let claim = json!({"spec": {"volumes": [{"persistentVolumeClaim": {"claimName": "data"}}]}});
@@ -208,12 +200,12 @@ fn without_room_for_a_drain_only_a_few_stateless_pods_with_a_low_priority_leave(
         ("db-0", owner("StatefulSet")),
         ("files-1", claim),
     ] {
-        yard.sees(with(ranked(name, "100Mi", 0), more));
+        world.see(with(ranked(name, "100Mi", 0), more));
     }
-    yard.press("n1", MEMORY);
-    assert_eq!(yard.operation(), "evict c-1, b-1, a-1 from n1");
-    let rejected = yard.incident().plan.unwrap().rejected;
-    says(
+    world.press("n1", MEMORY);
+    assert_eq!(world.operation(), "evict c-1, b-1, a-1 from n1");
+    let rejected = world.incident().plan.unwrap().rejected;
+    assert_contains(
         &rejected[0].message,
         "no other node has room for a pod of Deployment.apps others/api",
     );
@@ -281,92 +273,92 @@ fn a_drain_needs_a_node_that_each_pod_may_run_on() {
             Some("safe-to-evict"),
         ),
     ] {
-        let mut yard = Yard::of(1);
-        yard.sees(with(
+        let mut world = NodePool::of(1);
+        world.see(with(
             node("n2"),
             json!({"metadata": {"labels": {"topology.kubernetes.io/zone": "b"}}}),
         ));
-        yard.sees(with(
+        world.see(with(
             node("n3"),
             json!({"spec": {"taints": [{"key": "team", "effect": "NoSchedule"}]}}),
         ));
-        yard.sees(pod("api-2", "n2", "1Gi"));
-        yard.sees(with(pod("api-1", "n1", "1Gi"), more));
-        yard.press("n1", MEMORY);
+        world.see(pod("api-2", "n2", "1Gi"));
+        world.see(with(pod("api-1", "n1", "1Gi"), more));
+        world.press("n1", MEMORY);
         match refusal {
-            Some(words) => says(&yard.page(), words),
-            None => assert_eq!(yard.operation(), "drain n1"),
+            Some(words) => assert_contains(&world.page(), words),
+            None => assert_eq!(world.operation(), "drain n1"),
         }
     }
 }
 
 #[test]
 fn a_node_on_which_several_workloads_fail_is_cordoned() {
-    let mut yard = Yard::of(3);
-    yard.sees(pod("api-2", "n2", "100Mi"));
-    yard.sees(pod("cart-2", "n3", "100Mi"));
-    yard.sees(crashing("api-1", "n1"));
-    yard.sees(crashing("broken-1", "n1"));
-    yard.sees(crashing("broken-2", "n2"));
-    yard.wait(8);
-    assert_eq!(yard.notices(), [], "one workload blames no node");
-    yard.sees(crashing("cart-1", "n1"));
-    yard.wait(6);
-    assert_eq!(yard.operation(), "cordon n1");
-    says(&yard.notices()[0].evidence, "others/api, others/cart");
+    let mut world = NodePool::of(3);
+    world.see(pod("api-2", "n2", "100Mi"));
+    world.see(pod("cart-2", "n3", "100Mi"));
+    world.see(crashing("api-1", "n1"));
+    world.see(crashing("broken-1", "n1"));
+    world.see(crashing("broken-2", "n2"));
+    world.wait(8);
+    assert_eq!(world.notices(), [], "one workload blames no node");
+    world.see(crashing("cart-1", "n1"));
+    world.wait(6);
+    assert_eq!(world.operation(), "cordon n1");
+    assert_contains(&world.notices()[0].evidence, "others/api, others/cart");
 }
 
 #[test]
 fn the_victims_of_a_node_are_no_storm_for_its_cordon_but_other_failures_are() {
     for fail_everywhere in [false, true] {
         let document = ["api", "cart"].map(deployment).join("\n---\n");
-        let mut yard = Yard::with(3, &format!("{KEEPER}, stormWorkloads: 2"), &document);
+        let mut world = NodePool::with(3, &format!("{KEEPER}, stormWorkloads: 2"), &document);
         let own = |object| with(object, json!({"metadata": {"namespace": "shop"}}));
         for name in ["api", "cart"] {
             let set = format!("{name}-abc");
             let owner =
                 json!([{"kind": "Deployment", "name": name, "uid": name, "controller": true}]);
-            yard.sees(own(
+            world.see(own(
                 json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "spec": {"replicas": 2},
                 "metadata": {"name": set, "uid": set, "ownerReferences": owner}}),
             ));
             let sibling = format!("{name}-2");
-            yard.sees(own(match fail_everywhere {
+            world.see(own(match fail_everywhere {
                 true => crashing(&sibling, "n2"),
                 false => pod(&sibling, "n2", "100Mi"),
             }));
-            yard.sees(own(crashing(
+            world.see(own(crashing(
                 &format!("{name}-1"),
                 if fail_everywhere { "n3" } else { "n1" },
             )));
         }
-        yard.press("n1", "DiskPressure");
-        assert_eq!(yard.desk.view().statuses[&target()].findings.len(), 2);
+        world.press("n1", "DiskPressure");
+        assert_eq!(world.view().statuses[&target()].findings.len(), 2);
         match fail_everywhere {
             true => {
-                says(&yard.incident().waits_for, "a storm");
-                assert_eq!(yard.commits, []);
+                assert_contains(&world.incident().waits_for, "a storm");
+                assert_eq!(world.git.requests, []);
             }
-            false => assert_eq!(yard.operation(), "cordon n1"),
+            false => assert_eq!(world.operation(), "cordon n1"),
         }
     }
 }
 
 #[test]
 fn a_node_with_the_same_name_in_another_cluster_is_another_node() {
-    let mut yard = Yard::of(3);
+    let mut world = NodePool::of(3);
     let cordoned = json!({"spec": {"unschedulable": true}});
-    yard.sees(with(yard.ailing("n1", MEMORY, "True"), cordoned));
-    yard.wait(6);
-    says(&yard.incident().waits_for, "Node n1 in eu");
+    world.see(with(world.ailing("n1", MEMORY, "True"), cordoned));
+    world.wait(6);
+    assert_contains(&world.incident().waits_for, "Node n1 in eu");
     let namesake = json!({"metadata": {"uid": "of-us"}});
-    yard.connect_us(vec![
-        with(yard.ailing("n1", MEMORY, "True"), namesake),
+    world.connect_us(vec![
+        with(world.ailing("n1", MEMORY, "True"), namesake),
         node("n2"),
     ]);
-    yard.wait(6);
-    assert_eq!(yard.operation(), "drain n1");
-    let action = yard.incident().plan.unwrap().action;
+    world.wait(6);
+    assert_eq!(world.operation(), "drain n1");
+    let action = world.incident().plan.unwrap().action;
     assert_eq!(action.operation().unwrap().clusters, ["us".into()]);
 }
 
@@ -376,7 +368,7 @@ fn many_nodes_at_once_get_one_page_and_no_action() {
         (9, 0, "2 of 9 nodes are unhealthy"),
         (20, 3, "2 of 3 nodes in zone b"),
     ] {
-        let mut yard = Yard::with(nodes, &format!("{KEEPER}, nodeDownFor: 5s"), "");
+        let mut world = NodePool::with(nodes, &format!("{KEEPER}, nodeDownFor: 5s"), "");
         let zoned = |node: Value, number: usize| match number <= zone_b {
             true => with(
                 node,
@@ -384,17 +376,17 @@ fn many_nodes_at_once_get_one_page_and_no_action() {
             ),
             false => node,
         };
-        yard.sees(zoned(node("n3"), 3));
+        world.see(zoned(node("n3"), 3));
         for number in 1..=2 {
-            yard.sees(zoned(
-                yard.ailing(&format!("n{number}"), "Ready", "Unknown"),
+            world.see(zoned(
+                world.ailing(&format!("n{number}"), "Ready", "Unknown"),
                 number,
             ));
         }
-        yard.wait(60);
-        says(&yard.page(), words);
+        world.wait(60);
+        assert_contains(&world.page(), words);
         assert_eq!(
-            (yard.cause(), yard.desk.view().incidents.len()),
+            (world.cause(), world.view().incidents.len()),
             (Cause::Zone, 1)
         );
     }
@@ -402,16 +394,16 @@ fn many_nodes_at_once_get_one_page_and_no_action() {
 
 #[test]
 fn nodes_that_join_or_are_in_maintenance_make_no_outage() {
-    let mut yard = Yard::with(4, &format!("{KEEPER}, nodeDownFor: 1s"), "");
-    let born = json!({"metadata": {"creationTimestamp": Timestamp(yard.desk.now).to_rfc3339()}});
-    yard.sees(with(yard.ailing("n5", "Ready", "False"), born));
-    yard.sees(with(
-        yard.ailing("n4", "Ready", "Unknown"),
+    let mut world = NodePool::with(4, &format!("{KEEPER}, nodeDownFor: 1s"), "");
+    let born = json!({"metadata": {"creationTimestamp": Timestamp(world.now).to_rfc3339()}});
+    world.see(with(world.ailing("n5", "Ready", "False"), born));
+    world.see(with(
+        world.ailing("n4", "Ready", "Unknown"),
         json!({"spec": {"unschedulable": true}}),
     ));
-    yard.press("n1", MEMORY);
-    assert_eq!(yard.operation(), "drain n1");
-    assert!(yard.notices().iter().all(|it| it.workload.name != "n5"));
+    world.press("n1", MEMORY);
+    assert_eq!(world.operation(), "drain n1");
+    assert!(world.notices().iter().all(|it| it.workload.name != "n5"));
 }
 
 #[test]
@@ -423,50 +415,52 @@ fn regraft_never_takes_a_control_plane_node_or_the_last_one() {
         (1, json!({}), "no other healthy node of its pool"),
         (3, group, "no other healthy node of its pool"),
     ] {
-        let mut yard = Yard::of(nodes);
-        yard.sees(with(yard.ailing("n1", "DiskPressure", "True"), more));
-        yard.wait(6);
-        says(&yard.page(), words);
+        let mut world = NodePool::of(nodes);
+        world.see(with(world.ailing("n1", "DiskPressure", "True"), more));
+        world.wait(6);
+        assert_contains(&world.page(), words);
     }
 }
 
 #[test]
 fn a_second_node_waits_for_the_first_and_then_pages() {
-    let mut yard = Yard::with(12, &format!("{KEEPER}, nodeDownFor: 8s"), "");
-    yard.sees(yard.ailing("n2", "Ready", "Unknown"));
-    yard.press("n1", MEMORY);
-    assert_eq!(yard.operation(), "drain n1");
-    yard.commits.clear();
-    yard.wait(6);
-    says(
-        &yard.incident().waits_for,
+    let mut world = NodePool::with(12, &format!("{KEEPER}, nodeDownFor: 8s"), "");
+    world.see(world.ailing("n2", "Ready", "Unknown"));
+    world.press("n1", MEMORY);
+    assert_eq!(world.operation(), "drain n1");
+    world.git.requests.clear();
+    world.wait(6);
+    assert_contains(
+        &world.incident().waits_for,
         "regraft has cordoned node n1, and only one node",
     );
-    let second = yard.incident().id;
-    yard.wait(30);
+    let second = world.incident().id;
+    world.wait(30);
     assert!(
-        yard.commits
+        world
+            .git
+            .requests
             .iter()
             .all(|it| !it.key.starts_with(second.as_str()))
     );
-    says(
-        &yard.incident().outcome.unwrap().message,
+    assert_contains(
+        &world.incident().outcome.unwrap().message,
         "regraft leaves node n2 in eu alone",
     );
 }
 
 #[test]
 fn pods_that_come_and_go_change_no_status() {
-    let mut yard = Yard::of(1);
-    yard.sees(pod("api-0", "n1", "7400Mi"));
-    yard.press("n1", MEMORY);
-    yard.wait(10);
-    let proposed = yard.desk.proposed.len();
+    let mut world = NodePool::of(1);
+    world.see(pod("api-0", "n1", "7400Mi"));
+    world.press("n1", MEMORY);
+    world.wait(10);
+    let proposed = world.state.proposed.len();
     for number in 1..20 {
-        yard.sees(pod(&format!("api-{number}"), "n1", "1Mi"));
-        yard.wait(1);
+        world.see(pod(&format!("api-{number}"), "n1", "1Mi"));
+        world.wait(1);
     }
-    let since = &yard.desk.proposed[proposed..];
+    let since = &world.state.proposed[proposed..];
     assert!(
         !since
             .iter()

@@ -1,10 +1,10 @@
 //! Releases: what templates see, and which hooks run. The fleet fills `$REVISION` and the like into manifests, as Helm would.
 
-use crate::desk::{CONFIGURATION, Desk, MANIFEST, REPOSITORY, file};
 use crate::waves::{NOTHING, Shop, job};
+use crate::world::git::file;
+use crate::world::{MANIFEST, World};
 use regraft_engine::Event;
 use regraft_model::apply::{ClusterEvent, KindVersion};
-use regraft_model::git::Relation;
 use regraft_model::plan::{Action, Delivery, Rollback};
 use regraft_model::source::{BlobId, Built, SourceFile, SourceTree, TreeId};
 use regraft_model::{Location, Mode, Object, Plan, Seconds};
@@ -316,15 +316,9 @@ fn a_mistake_in_the_only_hook_skips_neither_the_install_nor_a_migration() {
 }
 
 /// Commits a chart with a hook and always the same objects. Returns whether regraft creates the hook.
-fn runs_hook(desk: &mut Desk, commit: u32, chart_yaml: &str, readme: &str) -> bool {
+fn runs_hook(world: &mut World, commit: u32, chart_yaml: &str, readme: &str) -> bool {
     let (revision, id) = (format!("{commit:040}"), TreeId(format!("chart-{commit}")));
-    desk.wait(60_000);
-    desk.tell(Event::Fetched {
-        repository: REPOSITORY.into(),
-        outcome: Ok((revision.as_str().into(), Some(Relation::Descends))),
-    });
-    let trees = [("apps/web".to_owned(), id.clone())];
-    desk.load_trees(REPOSITORY, &revision, CONFIGURATION, trees.into());
+    world.move_on(&revision, &[("apps/web", &id.0)]);
     let manifests = MANIFEST.to_owned() + &helm_map("script", "pre-upgrade", "hook-succeeded");
     let (objects, _) = values_of("all.yaml", manifests.as_bytes());
     let objects = objects
@@ -345,24 +339,23 @@ fn runs_hook(desk: &mut Desk, commit: u32, chart_yaml: &str, readme: &str) -> bo
         ..SourceTree::default()
     };
     note_build_method(&mut tree, "chart");
-    desk.tell(Event::SourceRead {
+    world.send(Event::SourceRead {
         application: "web".into(),
         revision: revision.as_str().into(),
         outcome: Ok((id, tree)),
     });
     let mut has_run = false;
     for _ in 0..5 {
-        desk.wait(1000);
-        let Some(request) = desk.applying.clone() else {
+        world.wait(1);
+        let Some(request) = world.cluster.applying.clone() else {
             continue;
         };
         let mut written = request.stages.iter().flat_map(|stage| &stage.objects);
         has_run |= written.any(|staged| staged.object.name() == "script");
-        desk.apply_succeeds();
+        world.apply_succeeds();
         for (key, _) in request.prune {
             let kind = KindVersion::new("v1", "ConfigMap");
-            let (cluster, event) = ("eu".into(), ClusterEvent::Gone { kind, key });
-            desk.tell(Event::Cluster { cluster, event });
+            world.cluster_event(ClusterEvent::Gone { kind, key });
         }
     }
     has_run
@@ -370,13 +363,13 @@ fn runs_hook(desk: &mut Desk, commit: u32, chart_yaml: &str, readme: &str) -> bo
 
 #[test]
 fn a_new_chart_version_runs_the_upgrade_hooks_although_no_object_changes() {
-    let mut desk = Desk::new("main");
-    desk.until_applying();
-    desk.apply_succeeds();
-    assert!(runs_hook(&mut desk, 1, "version: 1.0.0", "A shop."));
-    assert!(!runs_hook(&mut desk, 2, "version: 1.0.0", "The shop."));
-    assert!(runs_hook(&mut desk, 3, "version: 1.1.0", "The shop."));
-    assert!(!runs_hook(&mut desk, 4, "version: 1.1.0", "Our shop."));
+    let mut world = World::new();
+    world.start();
+    world.apply_succeeds();
+    assert!(runs_hook(&mut world, 1, "version: 1.0.0", "A shop."));
+    assert!(!runs_hook(&mut world, 2, "version: 1.0.0", "The shop."));
+    assert!(runs_hook(&mut world, 3, "version: 1.1.0", "The shop."));
+    assert!(!runs_hook(&mut world, 4, "version: 1.1.0", "Our shop."));
 }
 
 fn plain(kind: &str, name: &str) -> String {

@@ -1,7 +1,7 @@
 //! Steps of an incident that has a plan.
 
-use crate::desk::{CONFIGURATION, Desk, MANIFEST, REPOSITORY, TREE, file};
-use crate::{SECOND, THIRD};
+use crate::world::git::file;
+use crate::world::{CONFIGURATION, FIRST, MANIFEST, REPOSITORY, SECOND, THIRD, TREE, World};
 use regraft_engine::{Effect, Event, Level};
 use regraft_model::apply::{ClusterEvent, KindVersion};
 use regraft_model::git::{CommitOutcome, History, Relation};
@@ -19,12 +19,12 @@ const EIGHT_HOURS_MS: i64 = 8 * 3600 * 1000;
 const PATH: &str = "apps/web/web.yaml";
 
 /// An incident whose repair is committed as [`SECOND`].
-fn committed() -> (Desk, IncidentId) {
-    committed_at(Desk::new("main"))
+fn committed() -> (World, IncidentId) {
+    committed_at(World::new())
 }
 
-fn committed_at(mut desk: Desk) -> (Desk, IncidentId) {
-    let incident = desk.with_incident(TREE, Seconds(3600));
+fn committed_at(mut world: World) -> (World, IncidentId) {
+    let incident = world.with_incident(TREE, Seconds(3600));
     let edit = Edit {
         path: PATH.to_owned(),
         before: Some(file(MANIFEST).blob),
@@ -32,31 +32,32 @@ fn committed_at(mut desk: Desk) -> (Desk, IncidentId) {
         mode: Default::default(),
         parts: vec![],
     };
-    desk.planned(&incident, vec![edit]);
-    desk.committed(&incident, SECOND);
-    (desk, incident)
+    world.planned(&incident, vec![edit]);
+    world.committed(&incident, SECOND);
+    (world, incident)
 }
 
 #[test]
 fn the_leader_fetches_at_once_after_another_member_has_committed_a_repair() {
-    let fetches = |asked: Vec<Effect>| asked.iter().any(|it| matches!(it, Effect::Fetch { .. }));
+    let fetches =
+        |effects: Vec<Effect>| effects.iter().any(|it| matches!(it, Effect::Fetch { .. }));
     let unchanged = Event::Fetched {
         repository: REPOSITORY.into(),
-        outcome: Ok((crate::desk::FIRST.into(), Some(Relation::Same))),
+        outcome: Ok((FIRST.into(), Some(Relation::Same))),
     };
-    let (mut desk, incident) = committed_at(Desk::new("main"));
-    desk.tell(unchanged.clone());
-    assert!(!fetches(desk.wait(2000)));
+    let (mut world, incident) = committed_at(World::new());
+    world.send(unchanged.clone());
+    assert!(!fetches(world.advance(2000)));
     let member = MemberId(2);
     assert!(fetches(
-        desk.replicate(&Command::AssignExecutor { incident, member })
+        world.replicate(&Command::AssignExecutor { incident, member })
     ));
-    desk.tell(unchanged);
-    assert!(!fetches(desk.wait(2000)), "once is enough");
+    world.send(unchanged);
+    assert!(!fetches(world.advance(2000)), "once is enough");
 }
 
-fn outcome(desk: &Desk, incident: &IncidentId) -> Option<OutcomeKind> {
-    let outcome = desk.view().incidents[incident].outcome.as_ref();
+fn outcome(world: &World, incident: &IncidentId) -> Option<OutcomeKind> {
+    let outcome = world.view().incidents[incident].outcome.as_ref();
     outcome.map(|outcome| outcome.kind)
 }
 
@@ -68,25 +69,25 @@ fn tree(revision: &str, text: &str) -> SourceTree {
     }
 }
 
-fn renewals(desk: &Desk) -> usize {
+fn renewals(world: &World) -> usize {
     let is_renewal = |command: &&Command| matches!(command, Command::Renew { .. });
-    desk.proposed.iter().filter(is_renewal).count()
+    world.state.proposed.iter().filter(is_renewal).count()
 }
 
 #[test]
 fn a_clock_that_is_ahead_renews_no_lock_without_end_and_says_when_it_is_too_far_ahead() {
     for (ahead, told) in [(31_000, ""), (61_000, "set both by NTP")] {
-        let mut desk = Desk::new("main");
-        desk.ahead = ahead;
-        let incident = desk.with_incident(TREE, Seconds(3600));
-        desk.planned(&incident, vec![]);
-        assert_eq!(desk.view().incidents[&incident].phase, Phase::Locked);
+        let mut world = World::new();
+        world.state.clock_lag_ms = ahead;
+        let incident = world.with_incident(TREE, Seconds(3600));
+        world.planned(&incident, vec![]);
+        assert_eq!(world.view().incidents[&incident].phase, Phase::Locked);
         for _ in 0..60 {
-            desk.wait(1000);
+            world.wait(1);
         }
         // The lease of a minute is renewed every twenty seconds.
-        assert!((3..=4).contains(&renewals(&desk)), "{}", renewals(&desk));
-        let waits_for = &desk.view().incidents[&incident].waits_for;
+        assert!((3..=4).contains(&renewals(&world)), "{}", renewals(&world));
+        let waits_for = &world.view().incidents[&incident].waits_for;
         assert_eq!(told.is_empty(), waits_for.is_empty(), "{waits_for}");
         assert!(waits_for.contains(told), "{waits_for}");
     }
@@ -100,55 +101,53 @@ fn a_repair_is_committed_unless_its_cluster_was_lost_since() {
         (&paused, false),
         (CONFIGURATION, true),
     ] {
-        let mut desk = Desk::new("main");
-        let incident = desk.with_incident(TREE, Seconds(3600));
-        desk.reconfigure(configuration);
+        let mut world = World::new();
+        let incident = world.with_incident(TREE, Seconds(3600));
+        world.reconfigure(configuration);
         if is_lost {
-            desk.tell(Event::Cluster {
-                cluster: "eu".into(),
-                event: ClusterEvent::Unseen {
-                    kind: KindVersion::new("v1", "ConfigMap"),
-                    reason: "not permitted".to_owned(),
-                },
+            world.cluster_event(ClusterEvent::Unseen {
+                kind: KindVersion::new("v1", "ConfigMap"),
+                reason: "not permitted".to_owned(),
             });
         }
-        let mut plan = desk.plan(&incident, vec![]);
+        let mut plan = world.plan(&incident, vec![]);
         plan.parent = SECOND.into();
-        let deadline = Timestamp(desk.now).plus(Seconds(900));
+        let deadline = Timestamp(world.now).plus(Seconds(900));
         let plan = Box::new(plan);
-        let asked = desk.advance(&incident, Transition::Plan { plan, deadline });
+        let effects = world.transition(&incident, Transition::Plan { plan, deadline });
         let is_commit = |effect: &Effect| matches!(effect, Effect::Commit { .. });
         assert_eq!(
-            asked.iter().any(is_commit),
+            effects.iter().any(is_commit),
             !is_lost,
-            "{configuration}: {asked:?}"
+            "{configuration}: {effects:?}"
         );
     }
 }
 
 #[test]
 fn after_a_time_without_a_majority_a_repair_waits_for_the_reports_of_other_members() {
-    let commits = |asked: Vec<Effect>| asked.iter().any(|it| matches!(it, Effect::Commit { .. }));
+    let commits =
+        |effects: Vec<Effect>| effects.iter().any(|it| matches!(it, Effect::Commit { .. }));
     for (member, waits) in [(1, false), (2, true)] {
-        let mut desk = Desk::new("main");
-        desk.members = 2;
-        let incident = desk.with_incident(TREE, Seconds(3600));
-        desk.assign(member);
-        desk.wait_unconfirmed(30_000);
-        desk.wait(100);
-        assert_eq!(commits(desk.planned(&incident, vec![])), !waits);
-        assert_eq!((0..8).any(|_| commits(desk.wait(1000))), waits);
+        let mut world = World::new();
+        world.members = 2;
+        let incident = world.with_incident(TREE, Seconds(3600));
+        world.assign(member);
+        world.advance_unconfirmed(30_000);
+        world.advance(100);
+        assert_eq!(commits(world.planned(&incident, vec![])), !waits);
+        assert_eq!((0..8).any(|_| commits(world.wait(1))), waits);
     }
 }
 
 #[test]
 fn a_proposal_pages_with_the_line_that_approves_it() {
-    let mut desk = Desk::new("main");
-    let incident = desk.with_incident(TREE, Seconds(3600));
-    let mut plan = desk.plan(&incident, vec![]);
+    let mut world = World::new();
+    let incident = world.with_incident(TREE, Seconds(3600));
+    let mut plan = world.plan(&incident, vec![]);
     plan.delivery = Delivery::Propose;
     let key = plan.id.0.clone();
-    desk.advance(
+    world.transition(
         &incident,
         Transition::Wait {
             reason: "Proposing".to_owned(),
@@ -158,56 +157,56 @@ fn a_proposal_pages_with_the_line_that_approves_it() {
             rejected: vec![],
         },
     );
-    let asked = desk.tell(Event::Committed {
+    let effects = world.send(Event::Committed {
         incident: incident.clone(),
         key,
         outcome: CommitOutcome::Committed(SECOND.into()),
     });
     let line = format!("`regraft approve {incident} --diff diff`");
     let is_paged = |effect: &Effect| matches!(effect, Effect::Say { level: Level::Page, message, .. } if message.contains(&line));
-    assert!(asked.iter().any(is_paged), "{asked:?}");
-    assert_eq!(desk.view().incidents[&incident].phase, Phase::Proposed);
+    assert!(effects.iter().any(is_paged), "{effects:?}");
+    assert_eq!(world.view().incidents[&incident].phase, Phase::Proposed);
 }
 
 #[test]
 fn a_repair_is_verified_also_when_a_clock_far_ahead_stamped_it() {
-    let mut desk = Desk::new("main");
-    desk.ahead = -EIGHT_HOURS_MS;
-    let (mut desk, incident) = committed_at(desk);
-    desk.move_on(SECOND, &[("apps/web", "repaired")]);
-    desk.read_tree(SECOND, "repaired", REPAIRED);
-    desk.sees_what_is_applied();
-    desk.apply_succeeds();
-    assert_eq!(outcome(&desk, &incident), None);
+    let mut world = World::new();
+    world.state.clock_lag_ms = -EIGHT_HOURS_MS;
+    let (mut world, incident) = committed_at(world);
+    world.move_on(SECOND, &[("apps/web", "repaired")]);
+    world.read_tree(SECOND, "repaired", REPAIRED);
+    world.see_staged();
+    world.apply_succeeds();
+    assert_eq!(outcome(&world, &incident), None);
     for _ in 0..10 {
-        desk.wait(60_000);
+        world.advance(60_000);
     }
-    assert_eq!(outcome(&desk, &incident), Some(OutcomeKind::Verified));
+    assert_eq!(outcome(&world, &incident), Some(OutcomeKind::Verified));
 }
 
 #[test]
 fn a_commit_after_ours_is_not_judged_as_our_repair() {
-    let (mut desk, incident) = committed();
-    desk.move_on(SECOND, &[("apps/web", "repaired")]);
-    desk.read_tree(SECOND, "repaired", REPAIRED);
-    desk.wait(1000);
-    assert_eq!(outcome(&desk, &incident), None);
-    desk.move_on(THIRD, &[("apps/web", "theirs")]);
-    assert_eq!(outcome(&desk, &incident), None, "it may be a veto");
-    desk.read_tree(THIRD, "theirs", REPAIRED);
-    desk.wait(1000);
-    assert_eq!(outcome(&desk, &incident), Some(OutcomeKind::Superseded));
+    let (mut world, incident) = committed();
+    world.move_on(SECOND, &[("apps/web", "repaired")]);
+    world.read_tree(SECOND, "repaired", REPAIRED);
+    world.wait(1);
+    assert_eq!(outcome(&world, &incident), None);
+    world.move_on(THIRD, &[("apps/web", "theirs")]);
+    assert_eq!(outcome(&world, &incident), None, "it may be a veto");
+    world.read_tree(THIRD, "theirs", REPAIRED);
+    world.wait(1);
+    assert_eq!(outcome(&world, &incident), Some(OutcomeKind::Superseded));
 }
 
 #[test]
 fn a_commit_that_came_before_ours_was_seen_is_told_by_the_history() {
     for (text, expected) in [(REPAIRED, None), ("theirs", Some(OutcomeKind::Superseded))] {
-        let (mut desk, incident) = committed();
-        let mut asked = desk.move_on(THIRD, &[("apps/web", "unknown")]);
-        asked.extend(desk.read_tree(THIRD, "unknown", REPAIRED));
+        let (mut world, incident) = committed();
+        let mut effects = world.move_on(THIRD, &[("apps/web", "unknown")]);
+        effects.extend(world.read_tree(THIRD, "unknown", REPAIRED));
         let is_asked = |effect: &Effect| matches!(effect, Effect::History { from, to, .. } if from.0 == SECOND && to.0 == THIRD);
-        assert!(asked.iter().any(is_asked), "{asked:?}");
-        desk.tell(Event::HistoryRead {
+        assert!(effects.iter().any(is_asked), "{effects:?}");
+        world.send(Event::HistoryRead {
             incident: incident.clone(),
             from: SECOND.into(),
             to: THIRD.into(),
@@ -219,35 +218,36 @@ fn a_commit_that_came_before_ours_was_seen_is_told_by_the_history() {
                 commits: vec![],
             }),
         });
-        assert_eq!(outcome(&desk, &incident), expected);
+        assert_eq!(outcome(&world, &incident), expected);
     }
 }
 
 #[test]
 fn files_of_another_branch_put_nothing_back() {
     for (branch, vetoes) in [("main", 1), ("release", 0)] {
-        let (mut desk, _) = committed();
-        desk.move_on(SECOND, &[("apps/web", "repaired")]);
-        desk.read_tree(SECOND, "repaired", REPAIRED);
-        let mut desk = desk.restarted(branch);
-        desk.wait(1000);
+        let (mut world, _) = committed();
+        world.move_on(SECOND, &[("apps/web", "repaired")]);
+        world.read_tree(SECOND, "repaired", REPAIRED);
+        world.restart_tracking(&[(REPOSITORY, branch)]);
+        world.wait(1);
         let relation = (branch == "main").then_some(regraft_model::git::Relation::Descends);
-        desk.tell(Event::Fetched {
+        world.send(Event::Fetched {
             repository: REPOSITORY.into(),
             outcome: Ok((THIRD.into(), relation)),
         });
-        desk.load(THIRD, crate::CONFIGURATION);
-        desk.wait(1000);
-        desk.read_tree(THIRD, TREE, MANIFEST);
-        desk.wait(1000);
+        world.load(THIRD, CONFIGURATION);
+        world.wait(1);
+        world.read_tree(THIRD, TREE, MANIFEST);
+        world.wait(1);
         assert_eq!(
-            desk.view()
+            world
+                .view()
                 .heads
                 .values()
                 .next()
                 .map(|head| head.revision.0.as_str()),
             Some(THIRD)
         );
-        assert_eq!(desk.view().vetoes.len(), vetoes, "{branch}");
+        assert_eq!(world.view().vetoes.len(), vetoes, "{branch}");
     }
 }

@@ -1,7 +1,7 @@
 //! Pods that a repair cannot reach by itself.
 
-use crate::shop::{Shop, manifest};
-use crate::{FOURTH, SECOND, THIRD};
+use crate::scenarios::shop::{Shop, manifest};
+use crate::world::{FOURTH, SECOND, THIRD};
 use regraft_engine::Effect;
 use regraft_model::id::IncidentId;
 use regraft_model::plan::{Action, Rollback};
@@ -16,31 +16,30 @@ fn repaired() -> (Shop, Vec<Effect>) {
     shop.push(SECOND, "u", &manifest(1, 2));
     shop.crash("1");
     shop.wait(5);
-    let incident = shop.desk.view().incidents.keys().next().unwrap().clone();
+    let incident = shop.view().incidents.keys().next().unwrap().clone();
     plan(&mut shop, &incident, good);
-    shop.desk.committed(&incident, THIRD);
-    let mut asked = shop.push(THIRD, "s", &manifest(1, 1));
-    asked.extend(shop.wait(5));
-    (shop, asked)
+    shop.committed(&incident, THIRD);
+    let mut effects = shop.push(THIRD, "s", &manifest(1, 1));
+    effects.extend(shop.wait(5));
+    (shop, effects)
 }
 
 /// It puts the workload's inputs back.
 pub(crate) fn plan(shop: &mut Shop, incident: &IncidentId, good: BTreeMap<String, String>) {
-    let mut plan = shop.desk.plan(incident, vec![]);
+    let mut plan = shop.plan(incident, vec![]);
     plan.parent = shop.status().applied.unwrap().revision;
     plan.action = Action::Rollback(Rollback {
         restored_inputs: good,
         ..plan.undoes().clone()
     });
-    let deadline = Timestamp(shop.desk.now).plus(Seconds(900));
+    let deadline = Timestamp(shop.now).plus(Seconds(900));
     let plan = Box::new(plan);
-    shop.desk
-        .advance(incident, Transition::Plan { plan, deadline });
+    shop.transition(incident, Transition::Plan { plan, deadline });
 }
 
 /// UIDs of the pods that are to be deleted.
-fn replaced(asked: &[Effect]) -> Vec<&str> {
-    let requests = asked.iter().filter_map(|effect| match effect {
+fn replaced(effects: &[Effect]) -> Vec<&str> {
+    let requests = effects.iter().filter_map(|effect| match effect {
         Effect::Apply(request) => Some(&request.replace),
         _ => None,
     });
@@ -49,8 +48,8 @@ fn replaced(asked: &[Effect]) -> Vec<&str> {
 
 #[test]
 fn a_pod_that_waits_for_its_next_start_is_replaced_once_the_repair_is_applied() {
-    let (_, asked) = repaired();
-    assert_eq!(replaced(&asked), ["web-1-a"]);
+    let (_, effects) = repaired();
+    assert_eq!(replaced(&effects), ["web-1-a"]);
 }
 
 #[test]
@@ -58,8 +57,8 @@ fn after_a_lost_connection_only_pods_from_before_the_repair_are_replaced() {
     for (created, expected) in [("2020-01-01T00:00:00Z", 1), ("2030-01-01T00:00:00Z", 0)] {
         let (mut shop, _) = repaired();
         shop.created = created;
-        let asked = shop.reconnected();
-        assert_eq!(replaced(&asked).len(), expected, "{created}: {asked:?}");
+        let effects = shop.reconnected();
+        assert_eq!(replaced(&effects).len(), expected, "{created}: {effects:?}");
     }
 }
 
@@ -73,13 +72,13 @@ fn a_repair_that_a_pause_in_git_keeps_from_the_pods_says_so() {
     shop.push(THIRD, "u", &manifest(2, 1));
     shop.crash("2");
     shop.wait(5);
-    let incident = shop.desk.view().incidents.keys().next().unwrap().clone();
+    let incident = shop.view().incidents.keys().next().unwrap().clone();
     plan(&mut shop, &incident, good);
-    shop.desk.committed(&incident, FOURTH);
+    shop.committed(&incident, FOURTH);
     shop.push(FOURTH, "p", &paused);
     shop.crash("2");
     shop.wait(10);
-    let outcome = shop.desk.view().incidents[&incident].outcome.clone();
+    let outcome = shop.view().incidents[&incident].outcome.clone();
     let told = outcome.unwrap().message;
     assert!(told.ends_with("take `spec.paused` out"), "{told}");
 }

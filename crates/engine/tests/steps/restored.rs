@@ -1,26 +1,25 @@
 //! The head in a backup may be older than what the clusters run.
 
-use crate::SECOND;
-use crate::desk::{Desk, FIRST, REPOSITORY};
+use crate::world::{FIRST, REPOSITORY, SECOND, World};
 use regraft_engine::{Effect, Event};
 use regraft_model::Revision;
 use regraft_model::git::Relation;
 
 /// The revisions that a restored member loads, before and after the remote has answered.
 fn loads(answer: Result<(Revision, Option<Relation>), String>) -> [Vec<Revision>; 2] {
-    let mut desk = Desk::new("main");
-    desk.until_applying();
-    let mut desk = desk.restored();
+    let mut world = World::new();
+    world.start();
+    world.restore();
     // Long enough that the engine would repeat a load that it had asked for at its start.
-    let mut before = desk.wait(1000);
-    before.extend(desk.wait(600_000));
-    let mut after = desk.tell(Event::Fetched {
+    let mut before = world.wait(1);
+    before.extend(world.advance(600_000));
+    let mut after = world.send(Event::Fetched {
         repository: REPOSITORY.into(),
         outcome: answer,
     });
-    after.extend(desk.wait(1000));
-    [before, after].map(|asked| {
-        let loaded = asked.into_iter().filter_map(|effect| match effect {
+    after.extend(world.wait(1));
+    [before, after].map(|effects| {
+        let loaded = effects.into_iter().filter_map(|effect| match effect {
             Effect::Load { revision, .. } => Some(revision),
             _ => None,
         });

@@ -1,25 +1,17 @@
 //! What the mode `observe` would have done is judged later, and each decision leaves a record that gives it again.
 
-use crate::desk::file;
 use crate::load::{commit, learned, minutes, scaled};
-use crate::shop::Shop;
-use crate::{SECOND, THIRD};
+use crate::scenarios::shop::Shop;
+use crate::world::git::file;
+use crate::world::{SECOND, THIRD};
 use regraft_engine::{Effect, Event};
 use regraft_model::git::History;
 use regraft_model::incident::{Grade, Incident, OutcomeKind};
 use regraft_model::source::SourceTree;
 use regraft_remedy::{Decided, Record};
 
-/// The desk checks every record of every test, and so of every action: the disk must give it back as it was.
-pub(crate) fn check_record(effect: &Effect) {
-    if let Effect::Record(record) = effect {
-        let stored = serde_json::to_vec(record).unwrap();
-        assert_eq!(serde_json::from_slice::<Record>(&stored).unwrap(), **record);
-    }
-}
-
 fn incident(shop: &Shop) -> Incident {
-    shop.desk.view().incidents.values().next().unwrap().clone()
+    shop.view().incidents.values().next().unwrap().clone()
 }
 
 fn end(shop: &Shop) -> (Option<OutcomeKind>, Option<Grade>) {
@@ -50,14 +42,15 @@ fn history(text: &str) -> History {
 fn surged(more: &str, text: &str) -> (Shop, Vec<Record>) {
     let mut shop = learned(more);
     minutes(&mut shop, 3, 160.0, 2.0);
-    let mut asked = shop.desk.tell(Event::HistoryRead {
-        incident: incident(&shop).id,
+    let incident = incident(&shop).id;
+    let mut effects = shop.send(Event::HistoryRead {
+        incident,
         from: SECOND.into(),
         to: SECOND.into(),
         outcome: Ok(history(text)),
     });
-    asked.extend(minutes(&mut shop, 1, 160.0, 2.0));
-    let records = asked.into_iter().filter_map(|effect| match effect {
+    effects.extend(minutes(&mut shop, 1, 160.0, 2.0));
+    let records = effects.into_iter().filter_map(|effect| match effect {
         Effect::Record(record) => Some(*record),
         _ => None,
     });

@@ -1,9 +1,8 @@
 //! What alerts and silences do to an incident.
 
-use crate::SECOND;
-use crate::desk::{CONFIGURATION, Desk, TREE};
 use crate::load::{commit, learned, minutes, phase, scaled};
-use crate::shop::{Shop, manifest};
+use crate::scenarios::shop::{Shop, manifest};
+use crate::world::{CONFIGURATION, SECOND, TREE, World};
 use regraft_engine::alerts::{
     Alert, Alertmanager, Answer, Coverage, Matcher, Operator, Silence, WhenUnreachable,
     is_silenced, of_application,
@@ -65,23 +64,23 @@ fn answering(at: Timestamp, alerts: &[&str], silenced: &[&str]) -> Alertmanager 
     alertmanager
 }
 
-fn hear(desk: &mut Desk, alerts: &[&str], silenced: &[&str]) -> Vec<Effect> {
-    desk.hear(answering(Timestamp(desk.now), alerts, silenced))
+fn hear(world: &mut World, alerts: &[&str], silenced: &[&str]) -> Vec<Effect> {
+    world.hear(answering(Timestamp(world.now), alerts, silenced))
 }
 
-fn unreachable(desk: &mut Desk) {
+fn unreachable(world: &mut World) {
     let mut alertmanager = starting();
     alertmanager.polled(Err("connection refused".to_owned()));
-    desk.hear(alertmanager);
+    world.hear(alertmanager);
 }
 
-fn only(desk: &Desk) -> &Incident {
-    assert_eq!(desk.view().incidents.len(), 1);
-    desk.view().incidents.values().next().unwrap()
+fn only(world: &World) -> &Incident {
+    assert_eq!(world.view().incidents.len(), 1);
+    world.view().incidents.values().next().unwrap()
 }
 
-fn steps(desk: &Desk) -> String {
-    let reasons: Vec<&str> = only(desk)
+fn steps(world: &World) -> String {
+    let reasons: Vec<&str> = only(world)
         .steps
         .iter()
         .map(|it| it.reason.as_str())
@@ -89,12 +88,12 @@ fn steps(desk: &Desk) -> String {
     reasons.join(" ")
 }
 
-fn commits(asked: &[Effect]) -> bool {
-    asked.iter().any(|it| matches!(it, Effect::Commit { .. }))
+fn commits(effects: &[Effect]) -> bool {
+    effects.iter().any(|it| matches!(it, Effect::Commit { .. }))
 }
 
-fn pages(asked: &[Effect]) -> bool {
-    asked.iter().any(|it| {
+fn pages(effects: &[Effect]) -> bool {
+    effects.iter().any(|it| {
         matches!(
             it,
             Effect::Say {
@@ -106,24 +105,24 @@ fn pages(asked: &[Effect]) -> bool {
 }
 
 /// A surge, whose repair would be pushed or proposed at once.
-fn surging(mode: &str, before: impl Fn(&mut Desk)) -> Shop {
+fn surging(mode: &str, before: impl Fn(&mut World)) -> Shop {
     let mut shop = learned(&format!(", mode: {mode}"));
     minutes(&mut shop, 3, 40.0, 2.0);
-    before(&mut shop.desk);
+    before(&mut shop);
     minutes(&mut shop, 3, 160.0, 2.0);
     assert!(commit(&mut shop, &scaled(2)).is_none());
     shop
 }
 
 fn silenced(mode: &str) -> Shop {
-    surging(mode, |desk| drop(hear(desk, &[], &["shop"])))
+    surging(mode, |world| drop(hear(world, &[], &["shop"])))
 }
 
 #[test]
 fn a_silence_holds_a_push_or_a_proposal_beyond_the_deadline_and_its_end_lets_it_go() {
     for mode in ["auto", "propose"] {
         let mut shop = silenced(mode);
-        let incident = only(&shop.desk);
+        let incident = only(&shop);
         let [guard] = &incident.guards[..] else {
             panic!("{:?}", incident.guards);
         };
@@ -132,14 +131,14 @@ fn a_silence_holds_a_push_or_a_proposal_beyond_the_deadline_and_its_end_lets_it_
         let told = "the end of a silence: ada silenced web in eu until 2024-";
         assert!(incident.waits_for.starts_with(told), "{incident:?}");
 
-        let asked = minutes(&mut shop, PATIENCE_MINUTES + 5, 160.0, 2.0);
-        assert!(!commits(&asked) && !pages(&asked), "{asked:?}");
-        assert!(only(&shop.desk).deadline.0 < shop.desk.now);
-        assert_eq!(steps(&shop.desk), "Opened Silenced");
+        let effects = minutes(&mut shop, PATIENCE_MINUTES + 5, 160.0, 2.0);
+        assert!(!commits(&effects) && !pages(&effects), "{effects:?}");
+        assert!(only(&shop).deadline.0 < shop.now);
+        assert_eq!(steps(&shop), "Opened Silenced");
 
-        let asked = hear(&mut shop.desk, &[], &[]);
-        assert!(commits(&asked), "{}", steps(&shop.desk));
-        assert!(steps(&shop.desk).starts_with("Opened Silenced Unsilenced "));
+        let effects = hear(&mut shop, &[], &[]);
+        assert!(commits(&effects), "{}", steps(&shop));
+        assert!(steps(&shop).starts_with("Opened Silenced Unsilenced "));
     }
 }
 
@@ -147,43 +146,43 @@ fn a_silence_holds_a_push_or_a_proposal_beyond_the_deadline_and_its_end_lets_it_
 fn a_member_that_starts_leaves_a_silenced_incident_as_it_is_until_it_has_an_answer() {
     let mut shop = silenced("auto");
     minutes(&mut shop, PATIENCE_MINUTES + 5, 160.0, 2.0);
-    shop.desk.hear(starting());
+    shop.hear(starting());
     assert!(!commits(&shop.wait(10)));
-    shop.desk = shop.desk.restarted_hearing(starting());
+    shop.restart_with(starting());
     assert!(!pages(&shop.wait(10)));
-    assert_eq!(steps(&shop.desk), "Opened Silenced");
+    assert_eq!(steps(&shop), "Opened Silenced");
 }
 
 #[test]
 fn the_end_of_a_silence_counts_while_the_history_cannot_be_read() {
     let mut shop = silenced("auto");
-    shop.desk = shop.desk.restarted_hearing(starting());
-    hear(&mut shop.desk, &[], &["shop"]);
-    assert!(is_silenced(only(&shop.desk)));
-    hear(&mut shop.desk, &[], &[]);
-    assert!(steps(&shop.desk).ends_with(" Silenced Unsilenced"));
+    shop.restart_with(starting());
+    hear(&mut shop, &[], &["shop"]);
+    assert!(is_silenced(only(&shop)));
+    hear(&mut shop, &[], &[]);
+    assert!(steps(&shop).ends_with(" Silenced Unsilenced"));
 }
 
 #[test]
 fn a_member_that_starts_while_alertmanager_is_down_keeps_the_recorded_silence_until_its_end() {
     for choice in [WhenUnreachable::Wait, WhenUnreachable::Repair] {
-        let mut shop = surging("auto", |desk| {
-            let now = Timestamp(desk.now);
+        let mut shop = surging("auto", |world| {
+            let now = Timestamp(world.now);
             let mut alertmanager = answering(now, &[], &["shop"]);
             let mut answer = alertmanager.answer().clone();
             answer.silences[0].span.end = now.plus(Seconds(600));
             alertmanager.polled(Ok(answer));
-            desk.hear(alertmanager);
+            world.hear(alertmanager);
         });
         let mut down = starting();
         down.coverage.when_unreachable = choice;
         down.polled(Err("connection refused".to_owned()));
-        assert!(!commits(&shop.desk.hear(down)));
+        assert!(!commits(&shop.hear(down)));
         minutes(&mut shop, 5, 160.0, 2.0);
-        assert_eq!(steps(&shop.desk), "Opened Silenced");
-        let asked = minutes(&mut shop, 3, 160.0, 2.0);
-        assert!(steps(&shop.desk).starts_with("Opened Silenced Unsilenced "));
-        assert_eq!(commits(&asked), choice == WhenUnreachable::Repair);
+        assert_eq!(steps(&shop), "Opened Silenced");
+        let effects = minutes(&mut shop, 3, 160.0, 2.0);
+        assert!(steps(&shop).starts_with("Opened Silenced Unsilenced "));
+        assert_eq!(commits(&effects), choice == WhenUnreachable::Repair);
     }
 }
 
@@ -194,14 +193,14 @@ fn another_alertmanager_that_is_down_does_not_prolong_a_silence() {
     other.name = "other".to_owned();
     other.coverage.when_unreachable = WhenUnreachable::Repair;
     other.polled(Err("connection refused".to_owned()));
-    assert!(commits(&shop.desk.hear(other)));
+    assert!(commits(&shop.hear(other)));
 }
 
 #[test]
 fn a_forgotten_silence_escalates_after_a_week() {
     let mut shop = silenced("auto");
-    shop.desk.wait(7 * 24 * 3_600_000);
-    let outcome = only(&shop.desk).outcome.as_ref().unwrap();
+    shop.advance(7 * 24 * 3_600_000);
+    let outcome = only(&shop).outcome.as_ref().unwrap();
     assert_eq!(outcome.kind, OutcomeKind::Escalated);
     assert!(outcome.message.contains("ada silenced web"), "{outcome:?}");
 }
@@ -209,10 +208,10 @@ fn a_forgotten_silence_escalates_after_a_week() {
 #[test]
 fn unknown_silences_hold_the_repair_and_escalate_at_the_deadline() {
     let mut shop = surging("auto", unreachable);
-    let asked = minutes(&mut shop, PATIENCE_MINUTES - 5, 160.0, 2.0);
-    assert!(!commits(&asked) && !pages(&asked), "{asked:?}");
+    let effects = minutes(&mut shop, PATIENCE_MINUTES - 5, 160.0, 2.0);
+    assert!(!commits(&effects) && !pages(&effects), "{effects:?}");
     assert!(pages(&minutes(&mut shop, 6, 160.0, 2.0)));
-    let message = &only(&shop.desk).outcome.as_ref().unwrap().message;
+    let message = &only(&shop).outcome.as_ref().unwrap().message;
     let why = "the silences of Alertmanager main are not known: connection refused";
     assert!(message.contains(why), "{message}");
 }
@@ -221,11 +220,11 @@ fn unknown_silences_hold_the_repair_and_escalate_at_the_deadline() {
 fn the_deadline_starts_anew_when_a_silence_ends() {
     let mut shop = silenced("auto");
     minutes(&mut shop, 30, 160.0, 2.0);
-    let mut alertmanager = answering(Timestamp(shop.desk.now), &[], &[]);
+    let mut alertmanager = answering(Timestamp(shop.now), &[], &[]);
     alertmanager.polled(Err("connection refused".to_owned()));
-    shop.desk.hear(alertmanager);
+    shop.hear(alertmanager);
     minutes(&mut shop, PATIENCE_MINUTES - 5, 160.0, 2.0);
-    assert_eq!(steps(&shop.desk), "Opened Silenced Unsilenced Waiting");
+    assert_eq!(steps(&shop), "Opened Silenced Unsilenced Waiting");
     minutes(&mut shop, 6, 160.0, 2.0);
     assert_eq!(phase(&shop).2, Some(OutcomeKind::Escalated));
 }
@@ -233,60 +232,60 @@ fn the_deadline_starts_anew_when_a_silence_ends() {
 #[test]
 fn a_silence_that_comes_after_the_plan_stops_it_unless_a_person_approved_it() {
     for is_approved in [false, true] {
-        let mut desk = Desk::new("main");
-        let incident = desk.with_incident(TREE, Seconds(3600));
+        let mut world = World::new();
+        let incident = world.with_incident(TREE, Seconds(3600));
         if is_approved {
-            let plan = Box::new(desk.plan(&incident, vec![]));
-            let (diff_hash, deadline) = (plan.diff_hash.clone(), only(&desk).deadline);
+            let plan = Box::new(world.plan(&incident, vec![]));
+            let (diff_hash, deadline) = (plan.diff_hash.clone(), only(&world).deadline);
             let proposal = Transition::Propose {
                 plan,
                 pushed_to: "regraft/web".into(),
                 revision: SECOND.into(),
                 deadline,
             };
-            desk.advance(&incident, proposal);
+            world.transition(&incident, proposal);
             let incident = incident.clone();
-            desk.replicate(&Command::Approve {
+            world.replicate(&Command::Approve {
                 incident,
                 diff_hash,
             });
         }
-        hear(&mut desk, &[], &["shop"]);
-        assert_eq!(commits(&desk.planned(&incident, vec![])), is_approved);
+        hear(&mut world, &[], &["shop"]);
+        assert_eq!(commits(&world.planned(&incident, vec![])), is_approved);
         let expected = if is_approved {
             Phase::Locked
         } else {
             Phase::Open
         };
-        assert_eq!(only(&desk).phase, expected);
+        assert_eq!(only(&world).phase, expected);
     }
 }
 
 #[test]
 fn a_silence_of_another_application_stops_a_plan_only_if_the_plan_changes_that_too() {
     for is_shared in [false, true] {
-        let mut desk = Desk::new("main");
+        let mut world = World::new();
         let cart = CONFIGURATION.split("---").nth(1).unwrap();
         let cart = cart.replace("web", "cart").replace("shop", "cart");
-        desk.configuration = format!("{CONFIGURATION}---{cart}");
-        let incident = desk.with_incident(TREE, Seconds(3600));
-        hear(&mut desk, &[], &["cart"]);
-        let mut plan = Box::new(desk.plan(&incident, vec![]));
+        world.configuration = format!("{CONFIGURATION}---{cart}");
+        let incident = world.with_incident(TREE, Seconds(3600));
+        hear(&mut world, &[], &["cart"]);
+        let mut plan = Box::new(world.plan(&incident, vec![]));
         if let (Action::Rollback(rollback), true) = (&mut plan.action, is_shared) {
             rollback.also_restores.insert("cart".into(), [].into());
         }
-        let deadline = only(&desk).deadline;
-        let asked = desk.advance(&incident, Transition::Plan { plan, deadline });
-        assert_eq!(commits(&asked), !is_shared, "{}", steps(&desk));
+        let deadline = only(&world).deadline;
+        let effects = world.transition(&incident, Transition::Plan { plan, deadline });
+        assert_eq!(commits(&effects), !is_shared, "{}", steps(&world));
     }
 }
 
 #[test]
 fn an_application_shows_the_alerts_and_silences_of_its_healthy_workloads_too() {
     let shop = Shop::verified();
-    let now = Timestamp(shop.desk.now);
+    let now = Timestamp(shop.now);
     let known = [answering(now, &["Slow", "Slow"], &["shop", "cart"])];
-    let shown = of_application(&known, now, shop.desk.view(), &"web".into());
+    let shown = of_application(&known, now, shop.view(), &"web".into());
     let alerts: Vec<_> = shown
         .alerts
         .iter()
@@ -305,12 +304,12 @@ fn an_application_shows_the_alerts_and_silences_of_its_healthy_workloads_too() {
 #[test]
 fn an_alert_alone_opens_nothing_and_writes_nothing() {
     let mut shop = Shop::verified_with(", mode: auto");
-    let proposed = shop.desk.proposed.len();
-    hear(&mut shop.desk, &["HighErrorRate"], &[]);
+    let proposed = shop.state.proposed.len();
+    hear(&mut shop, &["HighErrorRate"], &[]);
     shop.wait(30);
-    assert_eq!(shop.desk.proposed[proposed..], []);
+    assert_eq!(shop.state.proposed[proposed..], []);
     assert_eq!(
-        (shop.incidents(), shop.status().health),
+        (shop.incidents().len(), shop.status().health),
         (0, Health::Healthy)
     );
 }
@@ -318,13 +317,13 @@ fn an_alert_alone_opens_nothing_and_writes_nothing() {
 #[test]
 fn an_incident_takes_each_alert_once_also_a_late_one_and_five_at_most() {
     let alerts = |shop: &Shop| -> Vec<String> {
-        let findings = only(&shop.desk).targets.values().flatten();
+        let findings = only(shop).targets.values().flatten();
         let evidence = findings.flat_map(|it| &it.symptom.evidence);
         let alerts = evidence.filter(|it| it.field == "alert");
         alerts.map(|it| it.text.clone()).collect()
     };
     let mut shop = Shop::verified();
-    hear(&mut shop.desk, &["Early"], &[]);
+    hear(&mut shop, &["Early"], &[]);
     shop.push(SECOND, "u", &manifest(1, 2));
     shop.crash("1");
     shop.wait(5);
@@ -332,39 +331,40 @@ fn an_incident_takes_each_alert_once_also_a_late_one_and_five_at_most() {
     let told = "Early fires since 1970-01-01T00:00:00.000Z (critical): it is ";
     assert!(early.len() == 1 && early[0].starts_with(told), "{early:?}");
 
-    let proposed = shop.desk.proposed.len();
+    let proposed = shop.state.proposed.len();
     for firing in [&["Late", "Late"][..], &[], &["Early", "Late"]] {
-        hear(&mut shop.desk, firing, &[]);
+        hear(&mut shop, firing, &[]);
     }
-    let written = &shop.desk.proposed[proposed..];
+    let written = &shop.state.proposed[proposed..];
     assert!(matches!(written, [Command::OpenIncident(_)]), "{written:?}");
     assert_eq!((alerts(&shop).len(), &alerts(&shop)[0]), (2, &early[0]));
 
-    hear(&mut shop.desk, &["A", "B", "C", "D", "E"], &[]);
+    hear(&mut shop, &["A", "B", "C", "D", "E"], &[]);
     assert_eq!(alerts(&shop).len(), 5);
-    assert_eq!(steps(&shop.desk), "Opened");
+    assert_eq!(steps(&shop), "Opened");
 }
 
 #[test]
 fn a_late_alert_needs_a_majority_and_brings_no_deadline_that_is_over() {
     let mut shop = silenced("auto");
     minutes(&mut shop, PATIENCE_MINUTES + 5, 160.0, 2.0);
-    let (proposed, now) = (shop.desk.proposed.len(), Timestamp(shop.desk.now));
-    let deadlines = |desk: &Desk| -> Vec<Timestamp> {
+    let (proposed, now) = (shop.state.proposed.len(), Timestamp(shop.now));
+    let deadlines = |world: &World| -> Vec<Timestamp> {
         let deadline = |command: &Command| match command {
             Command::OpenIncident(fault) => Some(fault.deadline),
             _ => None,
         };
-        desk.proposed[proposed..]
+        world.state.proposed[proposed..]
             .iter()
             .filter_map(deadline)
             .collect()
     };
     let firing = answering(now, &["Late"], &["shop"]);
-    shop.desk.hear_unconfirmed(firing.clone());
-    assert_eq!(deadlines(&shop.desk), []);
-    shop.desk.hear(firing);
-    let sent = deadlines(&shop.desk);
+    shop.engine.hear(vec![firing.clone()]);
+    shop.advance_unconfirmed(5000);
+    assert_eq!(deadlines(&shop), []);
+    shop.hear(firing);
+    let sent = deadlines(&shop);
     assert!(matches!(sent[..], [deadline] if deadline > now), "{sent:?}");
 }
 
@@ -372,9 +372,9 @@ fn a_late_alert_needs_a_majority_and_brings_no_deadline_that_is_over() {
 fn an_incident_of_metrics_takes_alerts_too() {
     let mut shop = silenced("auto");
     for _ in 0..2 {
-        hear(&mut shop.desk, &["Saturated"], &["shop"]);
+        hear(&mut shop, &["Saturated"], &["shop"]);
     }
-    let mut signals = only(&shop.desk).signals.values().flatten();
+    let mut signals = only(&shop).signals.values().flatten();
     let evidence = &signals.next().unwrap().evidence;
     let told = "in 3 days; alert Saturated fires since 1970-01-01T00:00:00.000Z (critical)";
     assert!(evidence.ends_with(told), "{evidence}");

@@ -1,6 +1,6 @@
 //! Slow answers that no release explains: each cause gets its answer, and most get none.
 
-use crate::ward::{MANIFEST, MINUTE_MS, Now, Vitals, WELL, Ward};
+use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Now, Vitals, WELL};
 use regraft_model::Object;
 use regraft_model::apply::{ClusterEvent, KindScope, KindVersion};
 use serde_json::{Value, json};
@@ -12,10 +12,10 @@ const CALLEE: &str = "---
   template: {metadata: {labels: {app: wms}}, spec: {containers: [{name: wms, image: 'wms:1'}]}}}}
 ";
 
-fn learned(text: &str, policy: &str) -> Ward {
-    let mut ward = Ward::new(text, policy);
-    ward.remember(72, WELL).play(2, |_| WELL);
-    ward
+fn learned(text: &str, policy: &str) -> MonitoredShop {
+    let mut shop = MonitoredShop::new(text, policy);
+    shop.remember(72, WELL).play(2, |_| WELL);
+    shop
 }
 
 fn slow(latency: f64) -> Vitals {
@@ -39,25 +39,25 @@ pub(crate) fn spinning(_: Now<'_>) -> Vitals {
     }
 }
 
-pub(crate) fn with_istio(ward: &mut Ward) {
-    ward.dress = |pod| {
+pub(crate) fn with_istio(shop: &mut MonitoredShop) {
+    shop.edit_pod = |pod| {
         pod["status"]["initContainerStatuses"] = json!([{"name": "istio-proxy", "ready": true, "started": true, "state": {"running": {}}}])
     };
-    ward.show_pods();
-    ward.cluster_tells(ClusterEvent::Foreign(Box::new(ClusterEvent::Listed {
+    shop.show_pods();
+    shop.cluster_event(ClusterEvent::Foreign(Box::new(ClusterEvent::Listed {
         kind: KindVersion::new("networking.istio.io/v1", "DestinationRule"),
         scope: KindScope::Namespaced,
     })));
 }
 
 /// The shop with a second workload, which has one pod on the first node.
-fn with_other(text: &str) -> Ward {
-    let mut ward = Ward::new(&format!("{text}{CALLEE}"), "");
-    let mut other = ward.shop.desk.would_ask(&json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "wms", "namespace": "shop"},
+fn with_other(text: &str) -> MonitoredShop {
+    let mut shop = MonitoredShop::new(&format!("{text}{CALLEE}"), "");
+    let mut other = shop.would_apply(&json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "wms", "namespace": "shop"},
         "spec": {"replicas": 1, "selector": {"matchLabels": {"app": "wms"}},
             "template": {"metadata": {"labels": {"app": "wms"}}, "spec": {"containers": [{"name": "wms", "image": "wms:1"}]}}}}));
     other["metadata"]["uid"] = json!("wms");
-    other["status"] = ward.shop.deployment()["status"].clone();
+    other["status"] = shop.deployment()["status"].clone();
     for count in [
         "replicas",
         "updatedReplicas",
@@ -66,55 +66,55 @@ fn with_other(text: &str) -> Ward {
     ] {
         other["status"][count] = json!(1);
     }
-    ward.shop.desk.cluster_sees(other);
-    ward.shop.desk.cluster_sees(json!({"apiVersion": "v1", "kind": "Pod", "spec": {"nodeName": "node-0"},
+    shop.see(other);
+    shop.see(json!({"apiVersion": "v1", "kind": "Pod", "spec": {"nodeName": "node-0"},
         "metadata": {"name": "wms-bcdfg-a", "namespace": "shop", "uid": "wms-a",
             "ownerReferences": [{"kind": "Deployment", "name": "wms", "uid": "wms", "controller": true}]},
         "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}));
-    ward.others = vec![("wms-bcdfg", WELL)];
-    ward.remember(72, WELL).play(12, |_| WELL);
-    ward
+    shop.others = vec![("wms-bcdfg", WELL)];
+    shop.remember(72, WELL).play(12, |_| WELL);
+    shop
 }
 
 #[test]
 fn more_load_gets_more_pods_within_five_minutes_and_they_go_back() {
-    let mut ward = learned(MANIFEST, "");
-    let began = ward.shop.desk.now;
-    ward.play(15, crowded);
-    assert_eq!(ward.subjects(), [SCALED]);
-    assert_eq!(ward.stories(), ["Slow, load: Verified"]);
+    let mut shop = learned(MANIFEST, "");
+    let began = shop.now;
+    shop.play(15, crowded);
+    assert_eq!(shop.subjects(), [SCALED]);
+    assert_eq!(shop.stories(), ["Slow, load: Verified"]);
     // A scrape may take another minute.
-    assert!(ward.commits[0].0 - began < 4 * MINUTE_MS);
-    assert!(!ward.is_focused);
-    ward.play(35, |_| WELL);
-    assert_eq!(ward.text(), MANIFEST);
+    assert!(shop.commits[0].0 - began < 4 * MINUTE_MS);
+    assert!(!shop.is_focused);
+    shop.play(35, |_| WELL);
+    assert_eq!(shop.text(), MANIFEST);
 }
 
 #[test]
 fn without_a_close_look_slowness_has_to_outlast_the_window_of_rates() {
-    let mut ward = learned(MANIFEST, "");
-    ward.has_pods = false;
-    ward.play(5, crowded);
-    assert_eq!(ward.stories(), NOTHING);
-    ward.play(2, crowded);
-    assert_eq!(ward.subjects(), [SCALED]);
+    let mut shop = learned(MANIFEST, "");
+    shop.has_pods = false;
+    shop.play(5, crowded);
+    assert_eq!(shop.stories(), NOTHING);
+    shop.play(2, crowded);
+    assert_eq!(shop.subjects(), [SCALED]);
 }
 
 #[test]
 fn a_spike_that_only_rates_still_show_is_nothing() {
-    let mut ward = learned(MANIFEST, "");
-    ward.play(12, |now| {
+    let mut shop = learned(MANIFEST, "");
+    shop.play(12, |now| {
         match now.minutes <= now.pod.map_or(4.0, |_| 1.5) {
             true => crowded(now),
             false => WELL,
         }
     });
-    assert_eq!(ward.stories(), NOTHING);
+    assert_eq!(shop.stories(), NOTHING);
 }
 
 #[test]
 fn slowness_needs_a_day_of_metrics_and_fresh_ones() {
-    let mut young = Ward::new(MANIFEST, "");
+    let mut young = MonitoredShop::new(MANIFEST, "");
     young.remember(12, WELL).play(10, crowded);
     let mut blind = learned(MANIFEST, "");
     blind.play(2, crowded);
@@ -129,13 +129,13 @@ fn a_monday_that_is_as_slow_as_other_weekdays_is_no_incident() {
         cpu: 1.2,
         ..slow(latency)
     };
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember_between(96, 50, weekday(0.3))
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember_between(96, 50, weekday(0.3))
         .remember(50, WELL);
-    ward.play(15, |_| weekday(0.3));
-    assert_eq!(ward.stories(), NOTHING);
-    ward.play(6, |_| weekday(2.0));
-    assert_eq!(ward.stories(), ["Slow, unknown: Escalated"]);
+    shop.play(15, |_| weekday(0.3));
+    assert_eq!(shop.stories(), NOTHING);
+    shop.play(6, |_| weekday(2.0));
+    assert_eq!(shop.stories(), ["Slow, unknown: Escalated"]);
 }
 
 #[test]
@@ -145,29 +145,29 @@ fn idle_pods_that_answer_slowly_get_no_more_pods() {
         cpu: 0.01,
         ..slow(latency)
     };
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(72, quiet(1.2, 0.1))
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(72, quiet(1.2, 0.1))
         .play(10, |_| quiet(1.8, 0.3));
-    assert_eq!(ward.stories(), ["Slow, unknown: Escalated"]);
+    assert_eq!(shop.stories(), ["Slow, unknown: Escalated"]);
 }
 
 #[test]
 fn a_surge_that_is_slow_is_one_incident() {
-    let mut ward = learned(MANIFEST, "");
-    ward.play(15, |now| Vitals {
+    let mut shop = learned(MANIFEST, "");
+    shop.play(15, |now| Vitals {
         requests: 160.0,
         cpu: 1.6,
         ..crowded(now)
     });
-    assert_eq!(ward.stories(), ["Surge, load: Verified"]);
+    assert_eq!(shop.stories(), ["Surge, load: Verified"]);
 }
 
 #[test]
 fn the_ladder_climbs_from_more_pods_to_a_restart_to_a_circuit_breaker() {
-    let mut ward = learned(MANIFEST, "");
-    with_istio(&mut ward);
-    ward.play(40, spinning);
-    let actions = ward
+    let mut shop = learned(MANIFEST, "");
+    with_istio(&mut shop);
+    shop.play(40, spinning);
+    let actions = shop
         .commits
         .iter()
         .filter_map(|(_, it)| it.message.rsplit_once("Regraft-Action: "));
@@ -176,8 +176,8 @@ fn the_ladder_climbs_from_more_pods_to_a_restart_to_a_circuit_breaker() {
         actions,
         ["scale up", "take back", "restart", "break circuit"]
     );
-    assert!(ward.text().contains("replicas: 2"));
-    let plan = ward.incidents()[0].plan.clone().unwrap();
+    assert!(shop.text().contains("replicas: 2"));
+    let plan = shop.incidents()[0].plan.clone().unwrap();
     let task = serde_json::to_value(&plan.action.operation().unwrap().task).unwrap();
     let rule: &Value = &task["breakCircuit"]["object"]["spec"];
     assert_eq!(rule["host"], "web");
@@ -198,12 +198,12 @@ fn a_breaker_limits_each_proxy_and_changes_no_routing() {
     };
     for (pods, limit) in [(3, 40), (8, 30)] {
         let manifest = MANIFEST.replace("replicas: 2", &format!("replicas: {pods}"));
-        let mut ward = Ward::new(&manifest, ONLY_BREAKER);
+        let mut shop = MonitoredShop::new(&manifest, ONLY_BREAKER);
         let usual = busy(slow(0.125));
-        ward.remember(30, usual).play(2, |_| usual);
-        with_istio(&mut ward);
-        ward.play(6, |now| busy(spinning(now)));
-        let plan = ward.incidents()[0].plan.clone().unwrap();
+        shop.remember(30, usual).play(2, |_| usual);
+        with_istio(&mut shop);
+        shop.play(6, |now| busy(spinning(now)));
+        let plan = shop.incidents()[0].plan.clone().unwrap();
         let task = serde_json::to_value(&plan.action.operation().unwrap().task).unwrap();
         assert_eq!(
             task["breakCircuit"]["object"]["spec"]["trafficPolicy"],
@@ -219,17 +219,17 @@ fn a_host_with_a_rule_of_its_own_or_without_istio_gets_no_breaker() {
     with_istio(&mut covered);
     let rule = json!({"apiVersion": "networking.istio.io/v1", "kind": "DestinationRule",
         "metadata": {"name": "tls", "namespace": "istio-system"}, "spec": {"host": "*.local"}});
-    covered.cluster_tells(ClusterEvent::Foreign(Box::new(ClusterEvent::Seen(Object(
+    covered.cluster_event(ClusterEvent::Foreign(Box::new(ClusterEvent::Seen(Object(
         rule,
     )))));
-    for (mut ward, why) in [
+    for (mut shop, why) in [
         (covered, "istio-system/tls already covers Service web"),
         (learned(MANIFEST, ONLY_BREAKER), "no Istio sidecar"),
     ] {
-        ward.play(6, spinning);
-        let outcome = ward.incidents()[0].outcome.clone().unwrap();
+        shop.play(6, spinning);
+        let outcome = shop.incidents()[0].outcome.clone().unwrap();
         assert!(
-            ward.commits.is_empty() && outcome.message.contains(why),
+            shop.commits.is_empty() && outcome.message.contains(why),
             "{outcome:?}"
         );
     }
@@ -237,46 +237,46 @@ fn a_host_with_a_rule_of_its_own_or_without_istio_gets_no_breaker() {
 
 #[test]
 fn latency_that_creeps_up_pages_first_and_then_gets_a_restart_but_no_pods() {
-    let mut ward = learned(MANIFEST, "");
-    ward.play(75, |now| {
+    let mut shop = learned(MANIFEST, "");
+    shop.play(75, |now| {
         slow(if now.age < now.minutes {
             0.1
         } else {
             0.1 + 0.008 * now.age
         })
     });
-    assert_eq!(ward.subjects(), ["restart(web): web, which answers slowly"]);
+    assert_eq!(shop.subjects(), ["restart(web): web, which answers slowly"]);
     assert_eq!(
-        ward.stories(),
+        shop.stories(),
         ["Slow, process: Escalated", "Slow, process: Verified"]
     );
 }
 
 #[test]
 fn a_step_at_the_usual_load_pages_once_and_teaches_no_baseline() {
-    let mut ward = learned(MANIFEST, "");
-    ward.play(5 * 60, |_| slow(2.0));
-    assert_eq!(ward.stories(), ["Slow, unknown: Escalated"]);
-    assert_eq!(ward.subjects(), NOTHING);
-    assert_eq!(ward.shop.status().signals.unwrap().len(), 1);
+    let mut shop = learned(MANIFEST, "");
+    shop.play(5 * 60, |_| slow(2.0));
+    assert_eq!(shop.stories(), ["Slow, unknown: Escalated"]);
+    assert_eq!(shop.subjects(), NOTHING);
+    assert_eq!(shop.status().signals.unwrap().len(), 1);
 }
 
 #[test]
 fn a_slow_callee_is_named_and_its_caller_left_alone() {
-    let mut ward = with_other(MANIFEST);
-    ward.others[0].1.latency = 1.0;
-    ward.play(15, spinning);
-    assert_eq!(ward.subjects(), NOTHING);
-    assert_eq!(ward.stories(), ["Slow, dependency shop/wms: Escalated"]);
+    let mut shop = with_other(MANIFEST);
+    shop.others[0].1.latency = 1.0;
+    shop.play(15, spinning);
+    assert_eq!(shop.subjects(), NOTHING);
+    assert_eq!(shop.stories(), ["Slow, dependency shop/wms: Escalated"]);
 }
 
 #[test]
 fn a_busy_neighbour_is_named_and_its_victim_left_alone() {
-    let mut ward = with_other(&MANIFEST.replace("http://wms:8080", "none"));
-    ward.others[0].1.cpu = 6.0;
-    ward.play(10, |now| slow(if now.pod == Some(1) { 0.1 } else { 1.0 }));
-    assert_eq!(ward.subjects(), NOTHING);
-    assert_eq!(ward.stories(), ["Slow, neighbour shop/wms: Escalated"]);
+    let mut shop = with_other(&MANIFEST.replace("http://wms:8080", "none"));
+    shop.others[0].1.cpu = 6.0;
+    shop.play(10, |now| slow(if now.pod == Some(1) { 0.1 } else { 1.0 }));
+    assert_eq!(shop.subjects(), NOTHING);
+    assert_eq!(shop.stories(), ["Slow, neighbour shop/wms: Escalated"]);
 }
 
 #[test]
@@ -286,34 +286,34 @@ fn an_autoscaler_gets_a_higher_minimum_and_loses_it_again() {
         MANIFEST.replace("  replicas: 2\n", ""),
         crate::upkeep::AUTOSCALER
     );
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.push(&autoscaled, "Add an autoscaler\n");
-    ward.shop.autoscaler_runs(2, false);
-    ward.remember(26, WELL).play(12, |_| WELL);
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.push(&autoscaled, "Add an autoscaler\n");
+    shop.autoscaler_runs(2, false);
+    shop.remember(26, WELL).play(12, |_| WELL);
     // The baseline has learned the higher load by the end.
-    ward.play(6 * 60, |now| {
+    shop.play(6 * 60, |now| {
         crowded(Now {
             pods: if now.text == autoscaled { 2.0 } else { 3.0 },
             ..now
         })
     });
     assert_eq!(
-        ward.text(),
+        shop.text(),
         autoscaled.replace("minReplicas: 2", "minReplicas: 3")
     );
-    assert_eq!(ward.commits.len(), 1);
-    ward.play(35, |_| WELL);
-    assert_eq!(ward.text(), autoscaled);
+    assert_eq!(shop.commits.len(), 1);
+    shop.play(35, |_| WELL);
+    assert_eq!(shop.text(), autoscaled);
 }
 
 #[test]
 fn throttling_raises_the_cpu_limit_only_with_slow_answers_and_a_revert_is_a_veto() {
-    let mut ward = learned(MANIFEST, "");
-    ward.play(10, |_| Vitals {
+    let mut shop = learned(MANIFEST, "");
+    shop.play(10, |_| Vitals {
         throttling: 0.6,
         ..WELL
     });
-    assert_eq!(ward.stories(), NOTHING);
+    assert_eq!(shop.stories(), NOTHING);
     let throttled = |now: Now<'_>| match now.text == MANIFEST {
         true => Vitals {
             throttling: 0.6,
@@ -321,67 +321,64 @@ fn throttling_raises_the_cpu_limit_only_with_slow_answers_and_a_revert_is_a_veto
         },
         false => WELL,
     };
-    ward.play(20, throttled);
-    assert_eq!(ward.text(), MANIFEST.replace("cpu: 1,", "cpu: 1500m,"));
-    assert_eq!(ward.stories(), ["Throttled, CPU limit: Verified"]);
-    ward.push(MANIFEST, "Revert the limit\n");
-    ward.play(40, throttled);
-    assert_eq!(
-        (ward.commits.len(), ward.shop.desk.view().vetoes.len()),
-        (1, 1)
-    );
+    shop.play(20, throttled);
+    assert_eq!(shop.text(), MANIFEST.replace("cpu: 1,", "cpu: 1500m,"));
+    assert_eq!(shop.stories(), ["Throttled, CPU limit: Verified"]);
+    shop.push(MANIFEST, "Revert the limit\n");
+    shop.play(40, throttled);
+    assert_eq!((shop.commits.len(), shop.view().vetoes.len()), (1, 1));
 }
 
 #[test]
 fn a_cpu_limit_that_does_not_help_goes_back_and_is_no_veto() {
-    let mut ward = learned(MANIFEST, "");
-    ward.play(30, |_| Vitals {
+    let mut shop = learned(MANIFEST, "");
+    shop.play(30, |_| Vitals {
         throttling: 0.6,
         ..slow(0.4)
     });
     assert_eq!(
-        ward.subjects(),
+        shop.subjects(),
         [
             "heal(web): raise CPU limit for web",
             "heal(web): take back increase_cpu_limit for web"
         ]
     );
-    assert_eq!(ward.text(), MANIFEST);
-    assert!(ward.shop.desk.view().vetoes.is_empty());
+    assert_eq!(shop.text(), MANIFEST);
+    assert!(shop.view().vetoes.is_empty());
 }
 
 #[test]
 fn a_policy_caps_the_cpu_limit() {
-    let mut ward = learned(MANIFEST, "scaleCpuLimit: 1");
-    ward.play(6, |_| Vitals {
+    let mut shop = learned(MANIFEST, "scaleCpuLimit: 1");
+    shop.play(6, |_| Vitals {
         throttling: 0.6,
         ..slow(0.4)
     });
-    assert_eq!(ward.subjects(), NOTHING);
-    assert_eq!(ward.stories(), ["Throttled, CPU limit: Escalated"]);
+    assert_eq!(shop.subjects(), NOTHING);
+    assert_eq!(shop.stories(), ["Throttled, CPU limit: Escalated"]);
 }
 
 #[test]
 fn slowness_that_came_with_a_release_gets_no_pods() {
     // One day is too little to blame the release, and enough for a baseline.
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(25, WELL).play(2, |_| WELL);
-    ward.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
-    ward.play(25, spinning);
-    assert_eq!(ward.subjects(), NOTHING);
-    assert_eq!(ward.stories(), ["Slow, change: Escalated"]);
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(25, WELL).play(2, |_| WELL);
+    shop.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
+    shop.play(25, spinning);
+    assert_eq!(shop.subjects(), NOTHING);
+    assert_eq!(shop.stories(), ["Slow, change: Escalated"]);
 }
 
 #[test]
 fn slowness_that_is_not_confirmed_again_after_a_gap_verifies_no_repair() {
-    let mut ward = learned(MANIFEST, "");
-    ward.play(4, spinning);
-    ward.pass(6 * MINUTE_MS);
-    ward.play(2, spinning);
-    assert_eq!(ward.stories(), ["Slow, process: Committed"]);
-    ward.play(3, spinning);
+    let mut shop = learned(MANIFEST, "");
+    shop.play(4, spinning);
+    shop.pass(6 * MINUTE_MS);
+    shop.play(2, spinning);
+    assert_eq!(shop.stories(), ["Slow, process: Committed"]);
+    shop.play(3, spinning);
     assert_eq!(
-        ward.subjects()[1],
+        shop.subjects()[1],
         "heal(web): take back scale_horizontal for web"
     );
 }

@@ -1,20 +1,20 @@
 //! What leaves one application's files and may be in another's, or in something that is not read.
 
-use crate::desk::{CONFIGURATION, Desk, MANIFEST, REPOSITORY, file, target};
 use crate::replacing::plan;
-use crate::shop::{Shop, configuration, manifest, running};
-use crate::{SECOND, THIRD, is_applying};
-use regraft_engine::{Effect, Event};
+use crate::scenarios::shop::{Shop, configuration, manifest};
+use crate::world::git::{source_read, tree};
+use crate::world::objects::running;
+use crate::world::{
+    CONFIGURATION, FOURTH, MANIFEST, REPOSITORY, SECOND, THIRD, World, is_applying, target,
+};
+use regraft_engine::Effect;
 use regraft_model::apply::{ApplyRequest, ClusterEvent, KindVersion};
 use regraft_model::finding::{Change, SyncState};
-use regraft_model::git::Relation;
 use regraft_model::id::TargetKey;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::object::Object;
-use regraft_model::source::{SourceTree, TreeId, Unread};
+use regraft_model::source::Unread;
 use serde_json::json;
-
-const FOURTH: &str = "6666666666666666666666666666666666666666";
 
 /// Both applications may delete.
 fn two_applications() -> String {
@@ -41,63 +41,46 @@ fn one(name: &str) -> String {
     format!("{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}}}, data: {{a: '1'}}}}\n")
 }
 
-fn applied(asked: &[Effect]) -> Vec<&ApplyRequest> {
-    let applied = asked.iter().filter_map(|effect| match effect {
+fn applied(effects: &[Effect]) -> Vec<&ApplyRequest> {
+    let applied = effects.iter().filter_map(|effect| match effect {
         Effect::Apply(request) => Some(&**request),
         _ => None,
     });
     applied.collect()
 }
 
-fn reads(asked: &[Effect], name: &str) -> bool {
-    let mut asked = asked.iter();
-    asked.any(
+fn reads(effects: &[Effect], name: &str) -> bool {
+    let mut effects = effects.iter();
+    effects.any(
         |effect| matches!(effect, Effect::Read { application, .. } if application.name.as_str() == name),
     )
 }
 
-impl Desk {
+impl World {
     /// The application `web` is live; `api` is another member's.
     fn with_a_neighbour() -> Self {
-        let mut desk = Desk::new("main");
-        desk.configuration = two_applications();
-        desk.until_applying();
-        desk.apply_succeeds();
-        desk.assign_target(api(), 2);
-        desk.wait(1000);
-        desk
+        let mut world = World::new();
+        world.configuration = two_applications();
+        world.start();
+        world.apply_succeeds();
+        world.assign_target(api(), 2);
+        world.wait(1);
+        world
     }
 
     fn commits(&mut self, revision: &str, web: &str, api: &str) -> Vec<Effect> {
-        let mut asked = self.wait(60_000);
-        asked.extend(self.tell(Event::Fetched {
-            repository: REPOSITORY.into(),
-            outcome: Ok((revision.into(), Some(Relation::Descends))),
-        }));
-        let trees = [("apps/web", web), ("apps/api", api)];
-        let trees = trees.map(|(path, tree)| (path.to_owned(), TreeId(tree.to_owned())));
-        asked.extend(self.load_trees(REPOSITORY, revision, &two_applications(), trees.into()));
-        asked
+        self.move_on(revision, &[("apps/web", web), ("apps/api", api)])
     }
 
-    fn reads_api(&mut self, revision: &str, tree: &str, text: &str) -> Vec<Effect> {
-        let id = TreeId(tree.to_owned());
-        let files = [("apps/api/api.yaml".to_owned(), file(text))];
-        let tree = SourceTree {
-            revision: revision.into(),
-            id: id.clone(),
-            files: files.into(),
-            ..SourceTree::default()
-        };
-        self.tell(Event::SourceRead {
-            application: "api".into(),
-            revision: revision.into(),
-            outcome: Ok((id, tree)),
-        })
+    fn reads_api(&mut self, revision: &str, id: &str, text: &str) -> Vec<Effect> {
+        self.send(source_read(
+            "api",
+            tree(revision, id, &[("apps/api/api.yaml", text)]),
+        ))
     }
 
     fn sees_third_of(&mut self, application: &str) -> Vec<Effect> {
-        self.cluster_sees(json!({
+        self.see(json!({
             "apiVersion": "v1", "kind": "ConfigMap",
             "metadata": {
                 "name": "third", "namespace": "shop", "uid": "u", "resourceVersion": "7",
@@ -116,66 +99,66 @@ impl Desk {
 
 #[test]
 fn an_object_that_moved_to_an_application_of_another_member_is_let_go_and_not_deleted() {
-    let mut desk = Desk::with_a_neighbour();
-    desk.commits(SECOND, "t2", "a2");
-    let asked = desk.read_tree(SECOND, "t2", &without("third"));
-    assert!(reads(&asked, "api"), "{asked:?}");
-    assert!(!is_applying(&asked), "nobody knows yet: {asked:?}");
-    let asked = desk.reads_api(SECOND, "a2", &one("third"));
-    let pruned = applied(&asked)
+    let mut world = World::with_a_neighbour();
+    world.commits(SECOND, "t2", "a2");
+    let effects = world.read_tree(SECOND, "t2", &without("third"));
+    assert!(reads(&effects, "api"), "{effects:?}");
+    assert!(!is_applying(&effects), "nobody knows yet: {effects:?}");
+    let effects = world.reads_api(SECOND, "a2", &one("third"));
+    let pruned = applied(&effects)
         .iter()
         .any(|request| !request.prune.is_empty());
-    assert!(!pruned, "{asked:?}");
-    let (state, told) = desk.sync(&target());
+    assert!(!pruned, "{effects:?}");
+    let (state, told) = world.sync(&target());
     assert_eq!(state, SyncState::Synced);
     assert_eq!(
         told,
         "HandedOver: ConfigMap shop/third goes to the application `api`, which asks for it"
     );
-    let asked = desk.sees_third_of("api");
-    let [request] = applied(&asked)[..] else {
-        panic!("{asked:?}");
+    let effects = world.sees_third_of("api");
+    let [request] = applied(&effects)[..] else {
+        panic!("{effects:?}");
     };
     assert!(request.prune.is_empty() && request.orphan.is_empty());
     assert!(request.inventory.entries.len() < request.inventory_before.entries.len());
-    desk.apply_succeeds();
-    assert_eq!(desk.sync(&target()).1, "Synced: ");
+    world.apply_succeeds();
+    assert_eq!(world.sync(&target()).1, "Synced: ");
 }
 
 #[test]
 fn an_object_that_nobody_asks_for_is_deleted_once_that_is_known() {
-    let mut desk = Desk::with_a_neighbour();
-    desk.commits(SECOND, "t2", "a2");
-    desk.read_tree(SECOND, "t2", &without("third"));
-    let asked = desk.reads_api(SECOND, "a2", &one("fourth"));
-    let [request] = applied(&asked)[..] else {
-        panic!("{asked:?}");
+    let mut world = World::with_a_neighbour();
+    world.commits(SECOND, "t2", "a2");
+    world.read_tree(SECOND, "t2", &without("third"));
+    let effects = world.reads_api(SECOND, "a2", &one("fourth"));
+    let [request] = applied(&effects)[..] else {
+        panic!("{effects:?}");
     };
     assert_eq!(request.prune.len(), 1);
 }
 
 #[test]
 fn an_object_that_a_broken_file_of_another_application_names_stays() {
-    let mut desk = Desk::with_a_neighbour();
-    desk.commits(SECOND, "t2", "a2");
-    desk.read_tree(SECOND, "t2", &without("third"));
+    let mut world = World::with_a_neighbour();
+    world.commits(SECOND, "t2", "a2");
+    world.read_tree(SECOND, "t2", &without("third"));
     let broken = one("third").replace('}', "");
-    let asked = desk.reads_api(SECOND, "a2", &broken);
-    let pruned = applied(&asked)
+    let effects = world.reads_api(SECOND, "a2", &broken);
+    let pruned = applied(&effects)
         .iter()
         .any(|request| !request.prune.is_empty());
-    assert!(!pruned, "{asked:?}");
+    assert!(!pruned, "{effects:?}");
 }
 
 #[test]
 fn an_object_is_taken_over_once_the_files_of_who_has_it_do_not_ask_for_it() {
-    let mut desk = Desk::with_a_neighbour();
-    desk.sees_third_of("api");
-    desk.commits(SECOND, "t2", "a2");
-    let asked = desk.read_tree(SECOND, "t2", MANIFEST);
-    assert!(reads(&asked, "api"), "{asked:?}");
-    let asked = desk.reads_api(SECOND, "a2", &one("fourth"));
-    let request = applied(&asked)[0];
+    let mut world = World::with_a_neighbour();
+    world.sees_third_of("api");
+    world.commits(SECOND, "t2", "a2");
+    let effects = world.read_tree(SECOND, "t2", MANIFEST);
+    assert!(reads(&effects, "api"), "{effects:?}");
+    let effects = world.reads_api(SECOND, "a2", &one("fourth"));
+    let request = applied(&effects)[0];
     let staged = request.stages.iter().flat_map(|stage| &stage.objects);
     let names: Vec<_> = staged.map(|it| it.object.name()).collect();
     assert_eq!(names, ["third"]);
@@ -183,34 +166,23 @@ fn an_object_is_taken_over_once_the_files_of_who_has_it_do_not_ask_for_it() {
 
 #[test]
 fn a_folder_that_became_a_submodule_leaves_its_objects_and_a_question() {
-    let mut desk = Desk::new("main");
-    desk.configuration = CONFIGURATION.replace("namespace: shop", "namespace: shop, prune: true");
-    desk.until_applying();
-    desk.apply_succeeds();
-    let configuration = desk.configuration.clone();
-    desk.reconfigure(&configuration);
-    let id = TreeId("t2".to_owned());
-    let trees = [("apps/web".to_owned(), id.clone())].into();
-    desk.load_trees(REPOSITORY, SECOND, &configuration, trees);
-    let mut tree = SourceTree {
-        revision: SECOND.into(),
-        id: id.clone(),
-        files: [("apps/web/web.yaml".to_owned(), file(&without("third")))].into(),
-        ..SourceTree::default()
-    };
+    let mut world = World::new();
+    world.configuration = CONFIGURATION.replace("namespace: shop", "namespace: shop, prune: true");
+    world.start();
+    world.apply_succeeds();
+    let configuration = world.configuration.clone();
+    world.reconfigure(&configuration);
+    world.load_trees(REPOSITORY, SECOND, &configuration, &[("apps/web", "t2")]);
+    let mut tree = tree(SECOND, "t2", &[("apps/web/web.yaml", &without("third"))]);
     tree.unread
         .insert("apps/web/boards".to_owned(), Unread::Submodule);
-    let asked = desk.tell(Event::SourceRead {
-        application: "web".into(),
-        revision: SECOND.into(),
-        outcome: Ok((id, tree)),
-    });
+    let effects = world.send(source_read("web", tree));
     assert!(
-        applied(&asked)
+        applied(&effects)
             .iter()
             .all(|request| request.prune.is_empty())
     );
-    let status = desk.view().statuses[&target()].clone();
+    let status = world.status();
     assert_eq!(status.sync.reason, "DeleteNeedsConfirmation");
     assert!(
         status.sync.message.contains("is a submodule"),
@@ -223,49 +195,42 @@ fn a_folder_that_became_a_submodule_leaves_its_objects_and_a_question() {
 #[test]
 fn a_job_that_ran_and_removed_itself_is_neither_missing_nor_made_again_by_the_next_member() {
     const JOB: &str = "{apiVersion: batch/v1, kind: Job, metadata: {name: move}, spec: {ttlSecondsAfterFinished: 5}}\n";
-    let mut desk = Desk::new("main");
-    desk.until_applying();
-    desk.apply_succeeds();
-    desk.move_on(SECOND, &[("apps/web", "t2")]);
-    desk.read_tree(SECOND, "t2", &format!("{MANIFEST}---\n{JOB}"));
+    let mut world = World::new();
+    world.start();
+    world.apply_succeeds();
+    world.move_on(SECOND, &[("apps/web", "t2")]);
+    world.read_tree(SECOND, "t2", &format!("{MANIFEST}---\n{JOB}"));
     let kind = KindVersion::new("batch/v1", "Job");
     let listed = ClusterEvent::Listed {
         kind: kind.clone(),
         scope: regraft_model::apply::KindScope::Namespaced,
     };
-    let cluster = || "eu".into();
-    let asked = desk.tell(Event::Cluster {
-        cluster: cluster(),
-        event: listed,
-    });
-    let request = applied(&asked)[0].clone();
+    let effects = world.cluster_event(listed);
+    let request = applied(&effects)[0].clone();
     let staged = request.stages.iter().flat_map(|stage| &stage.objects);
     let job: Vec<Object> = staged.map(|it| it.object.clone()).collect();
     assert_eq!(job.len(), 1);
     assert_eq!(request.inventory.notes.ran.len(), 1);
-    desk.apply_succeeds();
+    world.apply_succeeds();
     let gone = ClusterEvent::Gone {
         kind,
         key: job[0].key(),
     };
-    let asked = desk.tell(Event::Cluster {
-        cluster: cluster(),
-        event: gone,
-    });
-    assert!(!is_applying(&asked), "{asked:?}");
-    let status = &desk.view().statuses[&target()];
+    let effects = world.cluster_event(gone);
+    assert!(!is_applying(&effects), "{effects:?}");
+    let status = &world.view().statuses[&target()];
     assert_eq!(status.sync.state, SyncState::Synced);
     assert_eq!(status.health, regraft_model::health::Health::Healthy);
 }
 
 #[test]
 fn a_folder_that_is_gone_deletes_nothing_and_says_what_to_do() {
-    let mut desk = Desk::new("main");
-    desk.until_applying();
-    desk.apply_succeeds();
-    let asked = desk.move_on(THIRD, &[("apps/WEB", "t2")]);
-    assert!(!is_applying(&asked), "{asked:?}");
-    let (state, told) = desk.sync(&target());
+    let mut world = World::new();
+    world.start();
+    world.apply_succeeds();
+    let effects = world.move_on(THIRD, &[("apps/WEB", "t2")]);
+    assert!(!is_applying(&effects), "{effects:?}");
+    let (state, told) = world.sync(&target());
     assert_eq!(state, SyncState::Blocked);
     assert!(!told.contains(".;"), "{told}");
     for part in [
@@ -277,11 +242,8 @@ fn a_folder_that_is_gone_deletes_nothing_and_says_what_to_do() {
     }
     // Nobody has to wait for the cluster to hear of it.
     let reason = "it refuses connections".to_owned();
-    desk.tell(Event::Cluster {
-        cluster: "eu".into(),
-        event: ClusterEvent::Lost { reason },
-    });
-    let (state, told) = desk.sync(&target());
+    world.cluster_event(ClusterEvent::Lost { reason });
+    let (state, told) = world.sync(&target());
     assert_eq!(state, SyncState::Unreachable);
     assert!(
         told.contains("it refuses connections; there is no folder `apps/web`"),
@@ -292,7 +254,7 @@ fn a_folder_that_is_gone_deletes_nothing_and_says_what_to_do() {
 #[test]
 fn a_service_that_fails_is_healed_while_a_person_is_asked_about_deletions() {
     let mut shop = Shop::verified();
-    shop.desk.configuration = configuration(", prune: true");
+    shop.configuration = configuration(", prune: true");
     // Three of five objects leave with the commit that brings the image: more than may go unasked.
     let extra = format!(
         "{}---\n{}---\n{}---\n{}",
@@ -312,15 +274,15 @@ fn a_service_that_fails_is_healed_while_a_person_is_asked_about_deletions() {
     assert_eq!(shop.status().verified.unwrap().revision.0, SECOND);
 
     // The question stays, and the repair is verified all the same.
-    let incident = shop.desk.view().incidents.keys().next().unwrap().clone();
+    let incident = shop.view().incidents.keys().next().unwrap().clone();
     let good = shop.status().verified_inputs;
     plan(&mut shop, &incident, good);
-    shop.desk.committed(&incident, FOURTH);
+    shop.committed(&incident, FOURTH);
     shop.push(FOURTH, "w", &manifest(1, 1));
     shop.restarts = 0;
     shop.pod("3", running(), true);
     shop.wait(20);
     assert_eq!(shop.status().sync.reason, "DeleteNeedsConfirmation");
-    let outcome = shop.desk.view().incidents[&incident].outcome.clone();
+    let outcome = shop.view().incidents[&incident].outcome.clone();
     assert_eq!(outcome.unwrap().kind, OutcomeKind::Verified);
 }

@@ -1,18 +1,18 @@
 //! A member that starts anew in the middle of an incident calls nothing over before it has judged the metrics.
 
+use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Now, Vitals, WELL};
 use crate::slowness::spinning;
-use crate::ward::{MANIFEST, MINUTE_MS, Now, Vitals, WELL, Ward};
 
 #[test]
 fn slow_answers_that_outlast_a_restart_fail_their_rung() {
-    let mut ward = Ward::new(MANIFEST, "confirmFor: 4m, verifyFor: 3m");
-    ward.remember(72, WELL).play(6, spinning);
-    ward.restart().pass(4 * MINUTE_MS);
-    ward.remember(72, WELL).play(3, spinning);
-    assert_eq!(ward.stories(), ["Slow, process: Committed"]);
-    ward.play(4, spinning);
+    let mut shop = MonitoredShop::new(MANIFEST, "confirmFor: 4m, verifyFor: 3m");
+    shop.remember(72, WELL).play(6, spinning);
+    shop.restart().pass(4 * MINUTE_MS);
+    shop.remember(72, WELL).play(3, spinning);
+    assert_eq!(shop.stories(), ["Slow, process: Committed"]);
+    shop.play(4, spinning);
     assert_eq!(
-        ward.subjects()[1],
+        shop.subjects()[1],
         "heal(web): take back scale_horizontal for web"
     );
 }
@@ -25,13 +25,13 @@ fn a_leak_is_not_over_before_the_new_member_can_see_growth() {
             ..WELL
         }
     };
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.remember(26, WELL).play(19, leak(0.4, 0.02));
-    assert_eq!(ward.stories(), ["HighMemory, leak: Committed"]);
-    ward.restart().play(7, leak(0.76, 0.01));
-    assert_eq!(ward.stories(), ["HighMemory, leak: Committed"]);
-    ward.play(2, |_| WELL);
-    assert_eq!(ward.stories(), ["HighMemory, leak: Verified"]);
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.remember(26, WELL).play(19, leak(0.4, 0.02));
+    assert_eq!(shop.stories(), ["HighMemory, leak: Committed"]);
+    shop.restart().play(7, leak(0.76, 0.01));
+    assert_eq!(shop.stories(), ["HighMemory, leak: Committed"]);
+    shop.play(2, |_| WELL);
+    assert_eq!(shop.stories(), ["HighMemory, leak: Verified"]);
 }
 
 #[test]
@@ -41,13 +41,13 @@ fn a_surge_is_not_over_before_the_new_member_has_confirmed_it() {
         cpu: 1.6,
         ..WELL
     };
-    let mut ward = Ward::new(
+    let mut shop = MonitoredShop::new(
         &MANIFEST.replace("replicas: 2", "replicas: 1"),
         "confirmFor: 30s",
     );
-    ward.remember(72, WELL).play(5, surge);
-    ward.restart().remember(72, WELL).play(5, surge);
-    assert_eq!(ward.stories(), ["Surge, load: Proposed"]);
-    ward.play(3, |_| WELL);
-    assert_eq!(ward.stories(), ["Surge, load: Recovered"]);
+    shop.remember(72, WELL).play(5, surge);
+    shop.restart().remember(72, WELL).play(5, surge);
+    assert_eq!(shop.stories(), ["Surge, load: Proposed"]);
+    shop.play(3, |_| WELL);
+    assert_eq!(shop.stories(), ["Surge, load: Recovered"]);
 }

@@ -1,11 +1,8 @@
 //! Missing resources, full volumes, wrong clocks and autoscalers that thrash.
 
-use crate::desk::listed;
-use crate::ward::{MANIFEST, MINUTE_MS, Vitals, WELL, Ward};
-use regraft_engine::Event;
+use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Vitals, WELL};
+use crate::world::objects::listed;
 use regraft_model::Timestamp;
-use regraft_model::apply::KindVersion;
-use regraft_model::config::MetricsSpec;
 use regraft_model::measure::{Gauge, Sample};
 use serde_json::json;
 
@@ -24,7 +21,7 @@ const CLAIM: &str = "---
 ";
 
 /// So many surveys with these gauges.
-pub(crate) fn survey(ward: &mut Ward, times: usize, gauges: &[(&str, Gauge, f64)]) {
+pub(crate) fn survey(shop: &mut MonitoredShop, times: usize, gauges: &[(&str, Gauge, f64)]) {
     let sample = |(name, gauge, value): &(&str, Gauge, f64)| Sample {
         namespace: if *gauge == Gauge::ClockOffset {
             ""
@@ -38,27 +35,23 @@ pub(crate) fn survey(ward: &mut Ward, times: usize, gauges: &[(&str, Gauge, f64)
         value: *value,
     };
     for _ in 0..times {
-        ward.tell(Event::Surveyed {
-            cluster: "eu".into(),
-            spec: MetricsSpec::default(),
-            samples: gauges.iter().map(sample).collect(),
-        });
-        ward.pass(5 * MINUTE_MS);
+        shop.survey(gauges.iter().map(sample).collect());
+        shop.pass(5 * MINUTE_MS);
     }
 }
 
-pub(crate) fn with_claim() -> Ward {
-    let mut ward = Ward::new(&format!("{MANIFEST}{CLAIM}"), "");
-    bind_claim(&mut ward);
-    ward.pass(6 * MINUTE_MS);
-    ward
+pub(crate) fn with_claim() -> MonitoredShop {
+    let mut shop = MonitoredShop::new(&format!("{MANIFEST}{CLAIM}"), "");
+    bind_claim(&mut shop);
+    shop.pass(6 * MINUTE_MS);
+    shop
 }
 
-fn bind_claim(ward: &mut Ward) {
-    let mut claim = ward.shop.desk.would_ask(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+fn bind_claim(shop: &mut MonitoredShop) {
+    let mut claim = shop.would_apply(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
         "metadata": {"name": "data", "namespace": "shop"}, "spec": {"resources": {"requests": {"storage": "10Gi"}}}}));
     claim["status"] = json!({"phase": "Bound", "capacity": {"storage": "10Gi"}});
-    ward.shop.desk.cluster_sees(claim);
+    shop.see(claim);
 }
 
 /// The shop without requests and limits.
@@ -71,16 +64,17 @@ pub(crate) fn bare() -> String {
 
 #[test]
 fn a_proposal_of_resources_outlasts_a_restart_with_its_values() {
-    let mut ward = Ward::new(&bare(), "duties: [resources]");
-    ward.remember(26, WELL).play(3, |_| WELL);
+    let mut shop = MonitoredShop::new(&bare(), "duties: [resources]");
+    shop.remember(26, WELL).play(3, |_| WELL);
     let busier = Vitals { cpu: 0.5, ..WELL };
-    ward.restart().remember(72, busier).play(10, |_| busier);
-    assert_eq!(ward.stories(), ["MissingResources, resources: Proposed"]);
-    assert_eq!(ward.commits.len(), 1);
-    ward.shop.desk.escalate(&ward.incidents()[0].id);
-    ward.restart().remember(72, busier).play(10, |_| busier);
-    assert_eq!(ward.stories(), ["MissingResources, resources: Escalated"]);
-    assert_eq!(ward.shop.status().signals.unwrap().len(), 1);
+    shop.restart().remember(72, busier).play(10, |_| busier);
+    assert_eq!(shop.stories(), ["MissingResources, resources: Proposed"]);
+    assert_eq!(shop.commits.len(), 1);
+    let incident = shop.incidents().remove(0).id;
+    shop.escalate(&incident);
+    shop.restart().remember(72, busier).play(10, |_| busier);
+    assert_eq!(shop.stories(), ["MissingResources, resources: Escalated"]);
+    assert_eq!(shop.status().signals.unwrap().len(), 1);
 }
 
 #[test]
@@ -89,15 +83,15 @@ fn a_proposal_for_a_filling_volume_outlasts_a_restart() {
         ("data", Gauge::VolumeUsed, 0.9),
         ("data", Gauge::VolumeExpected, 1.2),
     ];
-    let mut ward = with_claim();
-    survey(&mut ward, 13, &filling);
-    ward.restart();
-    bind_claim(&mut ward);
-    survey(&mut ward, 3, &filling);
-    assert_eq!(ward.stories(), ["VolumeFull, volume shop/data: Proposed"]);
-    survey(&mut ward, 2, &[("data", Gauge::VolumeUsed, 0.5)]);
-    assert_eq!(ward.stories(), ["VolumeFull, volume shop/data: Recovered"]);
-    let signals = ward.shop.status().signals;
+    let mut shop = with_claim();
+    survey(&mut shop, 13, &filling);
+    shop.restart();
+    bind_claim(&mut shop);
+    survey(&mut shop, 3, &filling);
+    assert_eq!(shop.stories(), ["VolumeFull, volume shop/data: Proposed"]);
+    survey(&mut shop, 2, &[("data", Gauge::VolumeUsed, 0.5)]);
+    assert_eq!(shop.stories(), ["VolumeFull, volume shop/data: Recovered"]);
+    let signals = shop.status().signals;
     assert_eq!(signals, Some(vec![]), "the status shows that it is over");
 }
 
@@ -112,18 +106,17 @@ spec:
   maxReplicaCount: 10
 ";
     let text = format!("{}{scaled}", MANIFEST.replace("  replicas: 2\n", ""));
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.shop
-        .lists
-        .push(listed(KindVersion::new("keda.sh/v1alpha1", "ScaledObject")));
-    ward.push(&text, "Add KEDA\n");
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.lists.push(listed("keda.sh/v1alpha1", "ScaledObject"));
+    shop.push(&text, "Add KEDA\n");
     for wanted in [3, 9].repeat(4) {
-        ward.shop.desk.cluster_sees(json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
+        let now = Timestamp(shop.now).to_rfc3339();
+        shop.see(json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
             "metadata": {"name": "keda-hpa-web", "namespace": "shop", "uid": "h",
                 "ownerReferences": [{"kind": "ScaledObject", "name": "web", "uid": "s", "controller": true}]},
             "spec": {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "maxReplicas": 10},
-            "status": {"desiredReplicas": wanted, "lastScaleTime": Timestamp(ward.shop.desk.now).to_rfc3339()}}));
-        ward.pass(3 * MINUTE_MS);
+            "status": {"desiredReplicas": wanted, "lastScaleTime": now}}));
+        shop.pass(3 * MINUTE_MS);
     }
     let window = "  advanced:
     horizontalPodAutoscalerConfig:
@@ -131,16 +124,16 @@ spec:
         scaleDown:
           stabilizationWindowSeconds: 900
 ";
-    assert_eq!(ward.text(), format!("{text}{window}"));
+    assert_eq!(shop.text(), format!("{text}{window}"));
 }
 
 #[test]
 fn missing_resources_are_proposed_after_a_day_and_only_on_request() {
     let bare = bare();
     let after = |hours, policy| {
-        let mut ward = Ward::new(&bare, policy);
-        ward.remember(hours, WELL).play(3, |_| WELL);
-        ward
+        let mut shop = MonitoredShop::new(&bare, policy);
+        shop.remember(hours, WELL).play(3, |_| WELL);
+        shop
     };
     assert_eq!(
         [
@@ -149,9 +142,9 @@ fn missing_resources_are_proposed_after_a_day_and_only_on_request() {
         ],
         [NOTHING; 2]
     );
-    let ward = after(26, "duties: [resources]");
-    assert_eq!(ward.stories(), ["MissingResources, resources: Proposed"]);
-    let (_, proposal) = &ward.commits[0];
+    let shop = after(26, "duties: [resources]");
+    assert_eq!(shop.stories(), ["MissingResources, resources: Proposed"]);
+    let (_, proposal) = &shop.commits[0];
     let values = "web:1
           resources:
             requests:
@@ -160,7 +153,7 @@ fn missing_resources_are_proposed_after_a_day_and_only_on_request() {
             limits:
               memory: 416Mi
 ";
-    let made = ward.made_by(proposal);
+    let made = shop.made_by(proposal);
     assert_eq!(made.lines().count(), bare.lines().count() + 6, "{made}");
     let lines: Vec<&str> = made.lines().collect();
     assert!(
@@ -181,9 +174,9 @@ fn a_full_volume_gets_a_proposal_and_one_that_only_is_large_nothing() {
     let (used, expected) = (("data", Gauge::VolumeUsed, 0.9), |share| {
         ("data", Gauge::VolumeExpected, share)
     });
-    let mut ward = with_claim();
+    let mut shop = with_claim();
     survey(
-        &mut ward,
+        &mut shop,
         14,
         &[
             used,
@@ -191,16 +184,16 @@ fn a_full_volume_gets_a_proposal_and_one_that_only_is_large_nothing() {
             ("of-another", Gauge::VolumeUsed, 0.99),
         ],
     );
-    survey(&mut ward, 11, &[used, expected(1.2)]);
-    assert_eq!(ward.stories(), NOTHING);
-    survey(&mut ward, 2, &[used, expected(1.2)]);
+    survey(&mut shop, 11, &[used, expected(1.2)]);
+    assert_eq!(shop.stories(), NOTHING);
+    survey(&mut shop, 2, &[used, expected(1.2)]);
     let mut full = with_claim();
     survey(&mut full, 2, &[("data", Gauge::VolumeUsed, 0.98)]);
-    for ward in [ward, full] {
-        assert_eq!(ward.stories(), ["VolumeFull, volume shop/data: Proposed"]);
+    for shop in [shop, full] {
+        assert_eq!(shop.stories(), ["VolumeFull, volume shop/data: Proposed"]);
         assert_eq!(
-            ward.made_by(&ward.commits[0].1),
-            ward.text().replace("10Gi", "15Gi")
+            shop.made_by(&shop.commits[0].1),
+            shop.text().replace("10Gi", "15Gi")
         );
     }
 }
@@ -208,11 +201,11 @@ fn a_full_volume_gets_a_proposal_and_one_that_only_is_large_nothing() {
 #[test]
 fn a_wrong_clock_pages_the_application_that_looks_after_the_nodes() {
     let after = |policy| {
-        let mut ward = Ward::new(MANIFEST, policy);
-        ward.shop.desk.cluster_sees(json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-0", "uid": "n"},
+        let mut shop = MonitoredShop::new(MANIFEST, policy);
+        shop.see(json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-0", "uid": "n"},
             "status": {"addresses": [{"type": "InternalIP", "address": "10.0.0.7"}], "conditions": [{"type": "Ready", "status": "True"}]}}));
-        survey(&mut ward, 3, &[("10.0.0.7:9100", Gauge::ClockOffset, 0.4)]);
-        ward.stories()
+        survey(&mut shop, 3, &[("10.0.0.7:9100", Gauge::ClockOffset, 0.4)]);
+        shop.stories()
     };
     assert_eq!(after(""), NOTHING);
     assert_eq!(
@@ -224,30 +217,27 @@ fn a_wrong_clock_pages_the_application_that_looks_after_the_nodes() {
 #[test]
 fn only_an_autoscaler_that_thrashes_gets_a_longer_window_and_a_revert_is_a_veto() {
     let autoscaled = format!("{}{AUTOSCALER}", MANIFEST.replace("  replicas: 2\n", ""));
-    let mut ward = Ward::new(MANIFEST, "");
-    ward.push(&autoscaled, "Add an autoscaler\n");
-    let swing = |ward: &mut Ward, replicas: [u32; 2]| {
-        let mut autoscaler = ward.shop.desk.would_ask(&json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
+    let mut shop = MonitoredShop::new(MANIFEST, "");
+    shop.push(&autoscaled, "Add an autoscaler\n");
+    let swing = |shop: &mut MonitoredShop, replicas: [u32; 2]| {
+        let mut autoscaler = shop.would_apply(&json!({"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler",
             "metadata": {"name": "web", "namespace": "shop"},
             "spec": {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}, "minReplicas": 2, "maxReplicas": 10}}));
         for wanted in replicas.repeat(5) {
-            if ward.text() == autoscaled {
-                autoscaler["status"] = json!({"desiredReplicas": wanted, "lastScaleTime": Timestamp(ward.shop.desk.now).to_rfc3339(),
+            if shop.text() == autoscaled {
+                autoscaler["status"] = json!({"desiredReplicas": wanted, "lastScaleTime": Timestamp(shop.now).to_rfc3339(),
                     "conditions": [{"type": "AbleToScale", "status": "True"}]});
-                ward.shop.desk.cluster_sees(autoscaler.clone());
+                shop.see(autoscaler.clone());
             }
-            ward.pass(3 * MINUTE_MS);
+            shop.pass(3 * MINUTE_MS);
         }
     };
-    swing(&mut ward, [8, 9]);
-    assert_eq!(ward.stories(), NOTHING);
-    swing(&mut ward, [3, 9]);
+    swing(&mut shop, [8, 9]);
+    assert_eq!(shop.stories(), NOTHING);
+    swing(&mut shop, [3, 9]);
     let window = "  behavior:\n    scaleDown:\n      stabilizationWindowSeconds: 900\n";
-    assert_eq!(ward.text(), format!("{autoscaled}{window}"));
-    ward.push(&autoscaled, "Revert the window\n");
-    swing(&mut ward, [3, 9]);
-    assert_eq!(
-        (ward.commits.len(), ward.shop.desk.view().vetoes.len()),
-        (1, 1)
-    );
+    assert_eq!(shop.text(), format!("{autoscaled}{window}"));
+    shop.push(&autoscaled, "Revert the window\n");
+    swing(&mut shop, [3, 9]);
+    assert_eq!((shop.commits.len(), shop.view().vetoes.len()), (1, 1));
 }

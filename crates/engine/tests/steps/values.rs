@@ -1,9 +1,10 @@
 //! Several values in one commit, and their way back.
 
-use crate::desk::{REPOSITORY, file, target};
-use crate::shop::Shop;
+use crate::scenarios::monitored::{MonitoredShop, WELL};
+use crate::scenarios::shop::Shop;
 use crate::upkeep::bare;
-use crate::ward::{WELL, Ward};
+use crate::world::git::file;
+use crate::world::{REPOSITORY, target};
 use regraft_model::git::History;
 use regraft_model::plan::{Adjustment, Part};
 use regraft_model::source::{Built, FileMode, SourceFile, SourceTree};
@@ -47,7 +48,7 @@ fn change(field: &str, from: Value, to: Value) -> Adjustment {
 #[test]
 fn values_come_in_one_edit_and_go_back_to_the_same_bytes() {
     let shop = Shop::verified();
-    let application = shop.desk.view().application(&"web".into()).unwrap();
+    let application = shop.view().application(&"web".into()).unwrap();
     let resource = |path: &str, to: &str| {
         change(
             &format!(".spec.template.spec.containers[name=web].resources.{path}"),
@@ -163,9 +164,9 @@ impl Revisions for Chart<'_> {
 
 #[test]
 fn several_values_of_a_chart_come_in_one_edit_of_its_values() {
-    let mut ward = Ward::new(&bare(), "duties: [resources]");
-    ward.remember(26, WELL).play(3, |_| WELL);
-    let (view, incident) = (ward.shop.desk.view(), &ward.incidents()[0]);
+    let mut shop = MonitoredShop::new(&bare(), "duties: [resources]");
+    shop.remember(26, WELL).play(3, |_| WELL);
+    let (view, incident) = (shop.view(), &shop.incidents()[0]);
     let application = view.application(&"web".into()).unwrap();
     let applied = view.statuses[&target()].applied.clone().unwrap();
     let tree = |files: &[(&str, &str)]| SourceTree {
@@ -177,7 +178,7 @@ fn several_values_of_a_chart_come_in_one_edit_of_its_values() {
             .collect(),
         ..SourceTree::default()
     };
-    let configuration = &tree(&[(".regraft/fleet.yaml", &ward.shop.desk.configuration)]);
+    let configuration = &tree(&[(".regraft/fleet.yaml", &shop.configuration)]);
     let tip = &built(tree(&[
         ("apps/web/Chart.yaml", "name: web\n"),
         (VALUES, "resources: {} # none\nport: 80\n"),
@@ -192,7 +193,7 @@ fn several_values_of_a_chart_come_in_one_edit_of_its_values() {
     let mut trials = Trials::new();
     let plan = loop {
         let decision = decide(&Case {
-            now: Timestamp(ward.shop.desk.now),
+            now: Timestamp(shop.now),
             installation: "i",
             incident,
             application,

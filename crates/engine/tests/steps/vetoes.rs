@@ -1,14 +1,11 @@
 //! A person reverts a repair, and the same trouble comes back. The filter `revert_is_a_veto` also runs the tests of the other
 //! actions.
 
-use crate::desk::listed;
+use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Now, Vitals, WELL};
+use crate::scenarios::node_pool::{node, pod};
 use crate::slowness::with_istio;
 use crate::upkeep::{survey, with_claim};
-use crate::ward::{MANIFEST, MINUTE_MS, Now, Vitals, WELL, Ward};
-use crate::yard::{node, pod};
-use regraft_engine::Event;
-use regraft_model::apply::KindVersion;
-use regraft_model::git::CommitOutcome;
+use crate::world::objects::listed;
 use regraft_model::measure::Gauge;
 use regraft_model::plan::assemble;
 use regraft_model::{Phase, Timestamp};
@@ -18,65 +15,62 @@ use serde_json::json;
 const ROUNDS: usize = 40;
 
 /// A shop with a day of metrics, whose playbook has one rule. No cooldown holds a second repair back.
-fn ruled(issue: &str, action: &str) -> Ward {
+fn ruled(issue: &str, action: &str) -> MonitoredShop {
     let policy = format!(
         "cooldown: 0s, playbook: one}}}}\n---\n{{apiVersion: regraft.dev/v1alpha1, kind: Playbook, metadata: {{name: one}}, \
          spec: {{rules: [{{issue: {issue}, action: {action}, confidence: 0.5}}]"
     );
-    let mut ward = Ward::new(MANIFEST, &policy);
-    ward.remember(26, WELL).play(2, |_| WELL);
-    ward
+    let mut shop = MonitoredShop::new(MANIFEST, &policy);
+    shop.remember(26, WELL).play(2, |_| WELL);
+    shop
 }
 
 /// Plays a trouble until regraft commits or proposes an action. A person merges and reverts that, and the trouble comes back.
 #[track_caller]
-fn check(mut ward: Ward, action: &str, trouble: impl Fn(&mut Ward, usize)) {
-    let (text, configuration) = (ward.text().to_owned(), ward.shop.desk.configuration.clone());
+fn check(mut shop: MonitoredShop, action: &str, trouble: impl Fn(&mut MonitoredShop, usize)) {
+    let (text, configuration) = (shop.text().to_owned(), shop.configuration.clone());
     (0..ROUNDS).find(|round| {
-        trouble(&mut ward, *round);
-        !ward.commits.is_empty()
+        trouble(&mut shop, *round);
+        !shop.commits.is_empty()
     });
-    assert_eq!(ward.commits.len(), 1, "{:#?}", ward.incidents());
-    let request = ward.commits[0].1.clone();
+    assert_eq!(shop.commits.len(), 1, "{:#?}", shop.incidents());
+    let request = shop.commits[0].1.clone();
     let trailer = format!("Regraft-Action: {action}\n");
     assert!(request.message.contains(&trailer), "{}", request.message);
     if request.edits[0].path.starts_with(".regraft") {
         let file = assemble(&request.edits[0].parts, |_| None).unwrap();
-        ward.shop.desk.configuration += &format!("\n---\n{}", str::from_utf8(&file).unwrap());
-        ward.tell(Event::Committed {
-            incident: ward.incidents().pop().unwrap().id,
-            key: request.key,
-            outcome: CommitOutcome::Committed(ward.next_revision()),
-        });
-        ward.push_configuration(&request.message);
+        shop.configuration += &format!("\n---\n{}", str::from_utf8(&file).unwrap());
+        let revision = shop.next_revision();
+        shop.push_succeeds(&request.key, &revision);
+        shop.push_configuration(&request.message);
     } else if request.push_to != request.branch {
-        ward.push(&ward.made_by(&request), &request.message);
+        shop.push(&shop.made_by(&request), &request.message);
     }
-    ward.pass(MINUTE_MS);
-    ward.shop.desk.configuration = configuration;
-    match ward.text() == text {
-        true => ward.push_configuration("Revert\n"),
-        false => ward.push(&text, "Revert\n"),
+    shop.pass(MINUTE_MS);
+    shop.configuration = configuration;
+    match shop.text() == text {
+        true => shop.push_configuration("Revert\n"),
+        false => shop.push(&text, "Revert\n"),
     }
-    ward.play(30, |_| WELL);
-    assert_eq!(ward.shop.desk.view().vetoes.len(), 1);
-    (0..ROUNDS).for_each(|round| trouble(&mut ward, round));
-    assert_eq!(ward.commits.len(), 1, "{:?}", ward.subjects());
+    shop.play(30, |_| WELL);
+    assert_eq!(shop.view().vetoes.len(), 1);
+    (0..ROUNDS).for_each(|round| trouble(&mut shop, round));
+    assert_eq!(shop.commits.len(), 1, "{:?}", shop.subjects());
     if action == "set resources" {
         // A standing fact opens no second incident.
-        return assert_eq!(ward.stories(), ["MissingResources, resources: Vetoed"]);
+        return assert_eq!(shop.stories(), ["MissingResources, resources: Vetoed"]);
     }
-    let last = ward.incidents().pop().unwrap();
+    let last = shop.incidents().pop().unwrap();
     let told = format!("{:?} {:?}", last.outcome, last.rejected);
     assert!(
         told.contains("a person undid"),
         "{:?} {told}",
-        ward.stories()
+        shop.stories()
     );
 }
 
-fn spins(ward: &mut Ward, _: usize) {
-    ward.play(1, |_| Vitals {
+fn spins(shop: &mut MonitoredShop, _: usize) {
+    shop.play(1, |_| Vitals {
         cpu: 1.6,
         latency: 1.2,
         ..WELL
@@ -91,45 +85,45 @@ fn a_revert_is_a_veto_of_more_pods() {
 #[test]
 fn a_revert_is_a_veto_of_a_push_that_landed_after_its_incident() {
     for (lands, commits) in [(true, 1), (false, 2)] {
-        let mut ward = ruled("high_latency", "scale_horizontal");
-        ward.hangs = true;
-        (0..ROUNDS).for_each(|round| spins(&mut ward, round));
-        let first = ward.incidents().remove(0);
+        let mut shop = ruled("high_latency", "scale_horizontal");
+        shop.hangs = true;
+        (0..ROUNDS).for_each(|round| spins(&mut shop, round));
+        let first = shop.incidents().remove(0);
         assert_eq!((first.is_open(), &first.committed), (false, &None));
-        ward.hangs = false;
-        let request = ward.commits[0].1.clone();
+        shop.hangs = false;
+        let request = shop.commits[0].1.clone();
         let message = if lands { &request.message } else { "Try\n" };
-        ward.push(&ward.made_by(&request), message);
-        ward.push(MANIFEST, "Revert\n");
-        ward.play(30, |_| WELL);
+        shop.push(&shop.made_by(&request), message);
+        shop.push(MANIFEST, "Revert\n");
+        shop.play(30, |_| WELL);
         (0..ROUNDS).find(|round| {
-            spins(&mut ward, *round);
-            ward.commits.len() > 1
+            spins(&mut shop, *round);
+            shop.commits.len() > 1
         });
-        assert_eq!(ward.commits.len(), commits, "{:?}", ward.stories());
-        assert_eq!(ward.shop.desk.view().vetoes.len(), usize::from(lands));
+        assert_eq!(shop.commits.len(), commits, "{:?}", shop.stories());
+        assert_eq!(shop.view().vetoes.len(), usize::from(lands));
     }
 }
 
 #[test]
 fn a_push_that_landed_unnoticed_is_adopted_though_the_trouble_is_over() {
-    let mut ward = ruled("high_latency", "scale_horizontal");
-    ward.hangs = true;
+    let mut shop = ruled("high_latency", "scale_horizontal");
+    shop.hangs = true;
     (0..ROUNDS).find(|round| {
-        spins(&mut ward, *round);
-        !ward.commits.is_empty()
+        spins(&mut shop, *round);
+        !shop.commits.is_empty()
     });
     (0..ROUNDS).find(|_| {
-        ward.play(1, |_| WELL);
-        ward.incidents()[0].phase == Phase::Open
+        shop.play(1, |_| WELL);
+        shop.incidents()[0].phase == Phase::Open
     });
-    let request = ward.commits[0].1.clone();
-    ward.push(&ward.made_by(&request), &request.message);
-    ward.play(10, |_| WELL);
+    let request = shop.commits[0].1.clone();
+    shop.push(&shop.made_by(&request), &request.message);
+    shop.play(10, |_| WELL);
     assert!(
-        ward.incidents()[0].committed.is_some(),
+        shop.incidents()[0].committed.is_some(),
         "{:?}",
-        ward.stories()
+        shop.stories()
     );
 }
 
@@ -144,17 +138,17 @@ fn a_revert_is_a_veto_of_a_restart() {
 
 #[test]
 fn a_revert_is_a_veto_of_a_circuit_breaker() {
-    let mut ward = ruled("high_latency", "enable_circuit_breaker");
-    with_istio(&mut ward);
-    check(ward, "break circuit", spins);
+    let mut shop = ruled("high_latency", "enable_circuit_breaker");
+    with_istio(&mut shop);
+    check(shop, "break circuit", spins);
 }
 
 #[test]
 fn a_revert_is_a_veto_of_a_replaced_pod() {
-    let ward = ruled("high_memory_usage", "restart_pod");
-    check(ward, "replace pod", |ward, round| {
+    let shop = ruled("high_memory_usage", "restart_pod");
+    check(shop, "replace pod", |shop, round| {
         let share = (0.4 + 0.018 * round as f64).min(0.99);
-        ward.play(1, |now: Now<'_>| match now.pod {
+        shop.play(1, |now: Now<'_>| match now.pod {
             Some(0) => WELL,
             _ => Vitals { share, ..WELL },
         });
@@ -163,59 +157,55 @@ fn a_revert_is_a_veto_of_a_replaced_pod() {
 
 #[test]
 fn a_revert_is_a_veto_of_a_higher_memory_limit() {
-    let ward = Ward::new(MANIFEST, "cooldown: 0s");
-    check(ward, "raise memory limit", |ward, round| {
+    let shop = MonitoredShop::new(MANIFEST, "cooldown: 0s");
+    check(shop, "raise memory limit", |shop, round| {
         if round == 0 {
-            let killed = json!({"exitCode": 137, "reason": "OOMKilled", "finishedAt": Timestamp(ward.shop.desk.now).to_rfc3339()});
-            for mut pod in ward.pods().to_vec() {
+            let killed = json!({"exitCode": 137, "reason": "OOMKilled", "finishedAt": Timestamp(shop.now).to_rfc3339()});
+            for mut pod in shop.pods().to_vec() {
                 let status = &mut pod["status"]["containerStatuses"][0];
                 status["restartCount"] = json!(2);
                 status["lastState"] = json!({"terminated": killed});
-                ward.shop.desk.cluster_sees(pod);
+                shop.see(pod);
             }
         }
-        ward.play(1, |_| Vitals { share: 0.9, ..WELL });
+        shop.play(1, |_| Vitals { share: 0.9, ..WELL });
     });
 }
 
 #[test]
 fn a_revert_is_a_veto_of_requests_and_limits() {
     let resources = "          resources:\n            limits: {cpu: 1, memory: 512Mi}\n";
-    let mut ward = Ward::new(
+    let mut shop = MonitoredShop::new(
         &MANIFEST.replace(resources, ""),
         "cooldown: 0s, duties: [resources]",
     );
-    ward.remember(26, WELL);
-    check(ward, "set resources", |ward, _| ward.play(1, |_| WELL));
+    shop.remember(26, WELL);
+    check(shop, "set resources", |shop, _| shop.play(1, |_| WELL));
 }
 
 #[test]
 fn a_revert_is_a_veto_of_a_larger_volume() {
-    check(with_claim(), "grow volume", |ward, _| {
-        survey(ward, 1, &[("data", Gauge::VolumeUsed, 0.98)]);
+    check(with_claim(), "grow volume", |shop, _| {
+        survey(shop, 1, &[("data", Gauge::VolumeUsed, 0.98)]);
     });
 }
 
 #[test]
 fn a_revert_is_a_veto_of_more_nodes() {
     let version = "cluster.x-k8s.io/v1beta1";
-    let mut ward = Ward::new(MANIFEST, "cooldown: 0s, duties: [nodes]");
-    ward.shop
-        .lists
-        .push(listed(KindVersion::new(version, "MachineDeployment")));
+    let mut shop = MonitoredShop::new(MANIFEST, "cooldown: 0s, duties: [nodes]");
+    shop.lists.push(listed(version, "MachineDeployment"));
     let machines = format!(
         "{{apiVersion: {version}, kind: MachineDeployment, metadata: {{name: workers}}, spec: {{replicas: 2}}}}"
     );
-    ward.push(&format!("{MANIFEST}---\n{machines}\n"), "Add machines\n");
-    ward.pass(6 * MINUTE_MS);
-    check(ward, "add nodes", |ward, round| {
+    shop.push(&format!("{MANIFEST}---\n{machines}\n"), "Add machines\n");
+    shop.pass(6 * MINUTE_MS);
+    check(shop, "add nodes", |shop, round| {
         let memory = if round == 0 { "1Gi" } else { "7500Mi" };
         for name in ["node-0", "node-1"] {
-            ward.shop.desk.cluster_sees(node(name));
-            ward.shop
-                .desk
-                .cluster_sees(pod(&format!("api-{name}"), name, memory));
+            shop.see(node(name));
+            shop.see(pod(&format!("api-{name}"), name, memory));
         }
-        ward.pass(MINUTE_MS);
+        shop.pass(MINUTE_MS);
     });
 }

@@ -1,9 +1,8 @@
 //! Objects that wait, or never settle, beside workloads that run.
 
-use crate::desk::{Desk, listed, target};
-use crate::shop::{GOOD, Shop, configuration, manifest, running};
-use crate::{SECOND, THIRD};
-use regraft_engine::Event;
+use crate::scenarios::shop::{GOOD, Shop, configuration, manifest};
+use crate::world::objects::{listed, running};
+use crate::world::{MANIFEST, SECOND, THIRD, World, target};
 use regraft_model::apply::{ClusterEvent, KindVersion};
 use regraft_model::finding::{Change, FailureClass};
 use regraft_model::incident::OutcomeKind;
@@ -25,13 +24,12 @@ fn with_database(web: u32, database: u32) -> String {
 /// A shop whose database has been stuck since the commit that added both.
 fn stuck_from_the_start() -> Shop {
     let mut shop = Shop::unverified("");
-    shop.lists
-        .push(listed(KindVersion::new("apps/v1", "StatefulSet")));
+    shop.lists.push(listed("apps/v1", "StatefulSet"));
     shop.push(GOOD, "s", &with_database(1, 1));
     shop.pod("1", running(), true);
     shop.wait(30);
     assert_ne!(verified(&shop), GOOD, "it may only be slow");
-    shop.desk.wait(600_000);
+    shop.advance(600_000);
     shop.wait(30);
     shop
 }
@@ -47,7 +45,7 @@ fn database_settles(shop: &mut Shop) {
         .remove(0)
         .0;
     live["status"] = json!({"replicas": 1, "readyReplicas": 1, "currentReplicas": 1});
-    shop.desk.cluster_sees(live);
+    shop.see(live);
 }
 
 #[test]
@@ -82,21 +80,20 @@ fn a_bad_release_beside_a_workload_that_never_settles_is_blamed_and_its_repair_i
     );
     assert_eq!(verified(&shop), GOOD);
 
-    let incident = shop.desk.view().incidents.keys().next().unwrap().clone();
-    let mut plan = Box::new(shop.desk.plan(&incident, vec![]));
+    let incident = shop.view().incidents.keys().next().unwrap().clone();
+    let mut plan = Box::new(shop.plan(&incident, vec![]));
     plan.parent = SECOND.into();
     if let Action::Rollback(rollback) = &mut plan.action {
         rollback.restored_inputs = good;
     }
-    let deadline = Timestamp(shop.desk.now).plus(Seconds(900));
-    shop.desk
-        .advance(&incident, Transition::Plan { plan, deadline });
-    shop.desk.committed(&incident, THIRD);
+    let deadline = Timestamp(shop.now).plus(Seconds(900));
+    shop.transition(&incident, Transition::Plan { plan, deadline });
+    shop.committed(&incident, THIRD);
     shop.push(THIRD, "s", &with_database(1, 1));
     shop.restarts = 0;
     shop.pod("2", running(), true);
     shop.wait(30);
-    let ended = &shop.desk.view().incidents[&incident];
+    let ended = &shop.view().incidents[&incident];
     let outcome = ended.outcome.as_ref().map(|outcome| outcome.kind);
     assert_eq!(outcome, Some(OutcomeKind::Verified), "{}", ended.waits_for);
 }
@@ -106,10 +103,10 @@ fn a_failure_beside_a_workload_that_never_settles_recovers_by_itself() {
     let mut shop = stuck_from_the_start();
     shop.crash("1");
     shop.wait(20);
-    assert_eq!(shop.incidents(), 1);
+    assert_eq!(shop.incidents().len(), 1);
     shop.pod("1", running(), true);
     shop.wait(120);
-    let ended = shop.desk.view().incidents.values().next().cloned().unwrap();
+    let ended = shop.view().incidents.values().next().cloned().unwrap();
     let outcome = ended.outcome.map(|outcome| outcome.kind);
     assert_eq!(outcome, Some(OutcomeKind::Recovered), "{}", ended.waits_for);
 }
@@ -130,8 +127,7 @@ fn a_workload_that_hangs_since_its_release_keeps_its_way_back() {
 #[test]
 fn a_claim_that_waits_for_its_first_consumer_is_healthy_unless_its_class_is_missing() {
     let mut shop = Shop::verified();
-    shop.lists
-        .push(listed(KindVersion::new("v1", "PersistentVolumeClaim")));
+    shop.lists.push(listed("v1", "PersistentVolumeClaim"));
     let git = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim",
         "metadata": {"name": "backup", "namespace": "shop"}, "spec": {"storageClassName": "local"}});
     shop.push(SECOND, "u", &format!("{}---\n{git}", manifest(1, 1)));
@@ -139,12 +135,11 @@ fn a_claim_that_waits_for_its_first_consumer_is_healthy_unless_its_class_is_miss
         .remove(0)
         .0;
     (live["metadata"]["uid"], live["status"]) = (json!("backup"), json!({"phase": "Pending"}));
-    shop.desk.cluster_sees(live);
+    shop.see(live);
     shop.wait(10);
     assert_eq!(shop.status().health, Health::Healthy);
     assert_eq!(verified(&shop), SECOND);
-    shop.desk
-        .cluster_sees(json!({"kind": "Event", "metadata": {"name": "e"},
+    shop.see(json!({"kind": "Event", "metadata": {"name": "e"},
         "involvedObject": {"uid": "backup", "name": "backup", "namespace": "shop"},
         "reason": "ProvisioningFailed", "message": "no such class"}));
     shop.wait(1);
@@ -158,39 +153,38 @@ fn the_status_names_what_waits_for_its_readers_and_regraft_deletes_it_after_them
     // The first ConfigMaps stay, so that only one object leaves Git.
     let files = |settings: &str| {
         let shop = manifest(1, 1).replace("settings", settings);
-        format!("{}---{shop}", crate::desk::MANIFEST)
+        format!("{}---{shop}", MANIFEST)
     };
     shop.push(GOOD, "s", &files("settings"));
     let reader = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "old", "namespace": "shop"},
         "spec": {"references": ["ConfigMap/settings"]}});
-    shop.desk.cluster_sees(reader.clone());
+    shop.see(reader.clone());
     shop.push(SECOND, "u", &files("newer"));
     shop.wait(10);
     assert_eq!(shop.status().sync.reason, "StillInUse");
     assert_eq!(verified(&shop), SECOND);
     let (kind, key) = (KindVersion::new("v1", "Pod"), Object(reader).key());
-    let (cluster, event) = ("eu".into(), ClusterEvent::Gone { kind, key });
-    shop.desk.tell(Event::Cluster { cluster, event });
+    shop.cluster_event(ClusterEvent::Gone { kind, key });
     shop.wait(6);
-    assert_eq!(shop.desk.applying.unwrap().prune[0].0.name, "settings");
+    assert_eq!(
+        shop.cluster.applying.as_ref().unwrap().prune[0].0.name,
+        "settings"
+    );
 }
 
 #[test]
 fn a_first_apply_that_never_succeeded_still_notes_the_files() {
-    let mut desk = Desk::new("main");
-    desk.configuration = configuration("");
-    desk.until_applying();
+    let mut world = World::new();
+    world.configuration = configuration("");
+    world.start();
     let inventories = ClusterEvent::Inventories(Default::default());
-    desk.tell(Event::Cluster {
-        cluster: "eu".into(),
-        event: inventories,
-    });
+    world.cluster_event(inventories);
     for (revision, tree) in [(SECOND, "u"), (THIRD, "v")] {
-        desk.move_on(revision, &[("apps/web", tree)]);
-        desk.read_tree(revision, tree, crate::desk::MANIFEST);
-        desk.wait(1000);
+        world.move_on(revision, &[("apps/web", tree)]);
+        world.read_tree(revision, tree, MANIFEST);
+        world.wait(1);
     }
-    let request = desk.applying.unwrap();
+    let request = world.cluster.applying.unwrap();
     assert_eq!(request.target, target());
     assert!(request.inventory_before.notes.files.is_some());
 }

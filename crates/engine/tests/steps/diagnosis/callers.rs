@@ -1,69 +1,75 @@
 //! Services that fail because a service that they call is down.
 
 use super::causes::{BUG, CALLERS, REFUSED, check_paged, check_rolled_back, market, released};
-use super::town::{Town, ready, server, unready, waiting};
+use crate::scenarios::services::{Services, ready, server, unready, waiting};
 use regraft_model::Cause;
 use regraft_model::incident::OutcomeKind;
 
-fn outcome(town: &Town, application: &str) -> Option<OutcomeKind> {
-    Some(town.incidents(application)[0].outcome.as_ref()?.kind)
+fn outcome(world: &Services, application: &str) -> Option<OutcomeKind> {
+    Some(world.incidents_of(application)[0].outcome.as_ref()?.kind)
 }
 
 #[test]
 fn a_release_that_meets_an_outage_of_its_database_stays_and_only_the_database_pages() {
-    let mut town = released();
-    town.crash("web", "");
-    town.wait(2);
-    town.pods("db", &unready());
-    town.wait(90);
+    let mut world = released();
+    world.crash("web", "");
+    world.wait(2);
+    world.pods("db", &unready());
+    world.wait(90);
     check_paged(
-        &town,
+        &world,
         (Cause::Dependency, "shop/db"),
         "shop/db in eu: 0 of 2 pods are ready",
     );
-    assert_eq!(outcome(&town, "web"), Some(OutcomeKind::Expired));
+    assert_eq!(outcome(&world, "web"), Some(OutcomeKind::Expired));
 }
 
 #[test]
 fn a_release_that_panics_is_rolled_back_although_its_database_is_down() {
-    let mut town = released();
-    town.crash("web", BUG);
-    town.pods("db", &unready());
-    town.wait(8);
-    assert_eq!(town.pushes, ["main"]);
+    let mut world = released();
+    world.crash("web", BUG);
+    world.pods("db", &unready());
+    world.wait(8);
+    assert_eq!(world.git.pushes(), ["main"]);
 }
 
 #[test]
 fn a_caller_that_waits_for_its_next_start_is_not_rolled_back_when_the_database_returns() {
-    let mut town = released();
-    town.pods("db", &unready());
-    town.wait(1);
-    town.crash("web", "");
-    town.wait(2);
-    town.pods("db", &ready());
-    town.wait(20);
-    assert_eq!((town.pushes.len(), town.pages.len()), (0, 0));
+    let mut world = released();
+    world.pods("db", &unready());
+    world.wait(1);
+    world.crash("web", "");
+    world.wait(2);
+    world.pods("db", &ready());
+    world.wait(20);
+    assert_eq!((world.git.pushes().len(), world.pages.len()), (0, 0));
     // It crashes again, with the database there.
-    town.crash("web", "");
-    town.wait(30);
-    check_rolled_back(&mut town, "web");
+    world.crash("web", "");
+    world.wait(30);
+    check_rolled_back(&mut world, "web");
 }
 
 #[test]
 fn a_verified_release_is_a_likely_cause_unless_the_database_is_gone() {
     for (is_gone, pushes) in [(false, 1), (true, 0)] {
-        let mut town = released();
-        town.settle("web");
-        town.wait(30);
+        let mut world = released();
+        world.settle("web");
+        world.wait(30);
         if is_gone {
-            town.pods("db", &unready());
+            world.pods("db", &unready());
         }
-        town.crash("web", "");
-        town.wait(30);
-        assert_eq!(town.pushes.len(), pushes);
-        assert!(town.pushes.iter().all(|it| it.starts_with("regraft/")));
+        world.crash("web", "");
+        world.wait(30);
+        assert_eq!(world.git.pushes().len(), pushes);
+        assert!(
+            world
+                .git
+                .pushes()
+                .iter()
+                .all(|it| it.starts_with("regraft/"))
+        );
         assert_eq!(
-            town.cause("web").0,
+            world.cause("web").0,
             if is_gone {
                 Cause::Dependency
             } else {
@@ -75,68 +81,68 @@ fn a_verified_release_is_a_likely_cause_unless_the_database_is_gone() {
 
 #[test]
 fn a_bad_release_of_the_database_is_rolled_back_and_its_callers_are_no_storm() {
-    let mut town = market();
-    town.push(&[("db", server("db", 2, ""))]);
-    town.drop_older_pods("db");
+    let mut world = market();
+    world.push(&[("db", server("db", 2, ""))]);
+    world.drop_older_pods("db");
     for name in CALLERS {
-        town.crash(name, REFUSED);
+        world.crash(name, REFUSED);
     }
-    town.wait(3);
-    town.crash("db", BUG);
-    check_rolled_back(&mut town, "db");
-    town.wait(60);
+    world.wait(3);
+    world.crash("db", BUG);
+    check_rolled_back(&mut world, "db");
+    world.wait(60);
     for name in CALLERS.into_iter().chain(["db"]) {
-        town.settle(name);
+        world.settle(name);
     }
-    town.wait(30);
-    assert_eq!(outcome(&town, "db"), Some(OutcomeKind::Verified));
+    world.wait(30);
+    assert_eq!(outcome(&world, "db"), Some(OutcomeKind::Verified));
     for name in CALLERS {
-        assert_eq!(town.cause(name), (Cause::Dependency, "shop/db".to_owned()));
-        assert_eq!(outcome(&town, name), Some(OutcomeKind::Recovered));
+        assert_eq!(world.cause(name), (Cause::Dependency, "shop/db".to_owned()));
+        assert_eq!(outcome(&world, name), Some(OutcomeKind::Recovered));
     }
     assert_eq!(
-        (town.pushes.len(), town.pages.len()),
+        (world.git.pushes().len(), world.pages.len()),
         (1, 0),
         "{:?}",
-        town.pages
+        world.pages
     );
 
     // A person who wants that release has the last word.
-    town.push(&[("db", server("db", 2, ""))]);
-    town.drop_older_pods("db");
-    town.crash("db", BUG);
-    town.wait(700);
+    world.push(&[("db", server("db", 2, ""))]);
+    world.drop_older_pods("db");
+    world.crash("db", BUG);
+    world.wait(700);
     assert_eq!(
-        (town.pushes.len(), town.file("db")),
+        (world.git.pushes().len(), world.file("db")),
         (1, &*server("db", 2, ""))
     );
-    assert!(!town.desk.view().vetoes.is_empty());
+    assert!(!world.view().vetoes.is_empty());
 }
 
 #[test]
 fn failures_that_no_callee_explains_are_still_a_storm() {
-    let mut town = market();
-    town.push(&[("db", server("db", 2, ""))]);
+    let mut world = market();
+    world.push(&[("db", server("db", 2, ""))]);
     for name in CALLERS {
-        town.pods(name, &waiting("CreateContainerError", "no runtime"));
+        world.pods(name, &waiting("CreateContainerError", "no runtime"));
     }
-    town.crash("db", BUG);
-    town.wait(8);
-    assert_eq!(town.pushes, [""; 0]);
-    let message = town.incidents("db")[0].waits_for.clone();
+    world.crash("db", BUG);
+    world.wait(8);
+    assert_eq!(world.git.pushes(), [""; 0]);
+    let message = world.incidents_of("db")[0].waits_for.clone();
     assert!(message.contains("a storm"), "{message}");
 }
 
 #[test]
 fn many_callers_of_a_database_outside_the_cluster_page_once() {
-    let mut town = market();
-    town.push(&[("web", server("web", 2, ""))]);
+    let mut world = market();
+    world.push(&[("web", server("web", 2, ""))]);
     for name in CALLERS {
-        town.crash(name, REFUSED);
+        world.crash(name, REFUSED);
     }
-    town.wait(30);
+    world.wait(30);
     check_paged(
-        &town,
+        &world,
         (Cause::Dependency, "10.96.0.7:5432"),
         "restore 10.96.0.7:5432",
     );
@@ -151,14 +157,14 @@ fn a_database_is_rolled_back_although_a_caller_in_its_application_fails_first() 
             server("db", version, "")
         )
     };
-    let mut town = Town::of(&[("shop", both(1))]);
-    town.push(&[("shop", both(2))]);
-    town.drop_older_pods("db");
-    town.crash("web", REFUSED);
-    town.wait(4);
-    town.crash("db", BUG);
-    town.wait(4);
-    check_rolled_back(&mut town, "shop");
+    let mut world = Services::of(&[("shop", both(1))]);
+    world.push(&[("shop", both(2))]);
+    world.drop_older_pods("db");
+    world.crash("web", REFUSED);
+    world.wait(4);
+    world.crash("db", BUG);
+    world.wait(4);
+    check_rolled_back(&mut world, "shop");
 }
 
 #[test]
@@ -170,11 +176,11 @@ fn services_that_call_each_other_do_not_excuse_the_commit_that_broke_both() {
             server("api", version, "web")
         )
     };
-    let mut town = Town::of(&[("shop", both(1))]);
-    town.push(&[("shop", both(2))]);
+    let mut world = Services::of(&[("shop", both(1))]);
+    world.push(&[("shop", both(2))]);
     for name in ["web", "api"] {
-        town.drop_older_pods(name);
-        town.crash(name, "");
+        world.drop_older_pods(name);
+        world.crash(name, "");
     }
-    check_rolled_back(&mut town, "shop");
+    check_rolled_back(&mut world, "shop");
 }

@@ -1,6 +1,6 @@
 //! Failures that come with a commit, and whether the commit is to blame.
 
-use super::town::{NODES, Town, ready, server, unready, waiting};
+use crate::scenarios::services::{NODES, Services, ready, server, unready, waiting};
 use regraft_model::{Cause, Ratio, Remedy};
 use serde_json::json;
 
@@ -10,48 +10,56 @@ pub(super) const BUG: &str = "panic: assignment to entry in nil map\n\ngoroutine
 pub(super) const CALLERS: [&str; 6] = ["web", "cart", "search", "orders", "prices", "pictures"];
 
 /// `web` calls `db`.
-fn shop() -> Town {
-    Town::of(&[
+fn shop() -> Services {
+    Services::of(&[
         ("web", server("web", 1, "db:5432")),
         ("db", server("db", 1, "")),
     ])
 }
 
 /// The same, after a release of `web` that has no pods yet.
-pub(super) fn released() -> Town {
-    let mut town = shop();
-    town.push(&[("web", server("web", 2, "db:5432"))]);
-    town
+pub(super) fn released() -> Services {
+    let mut world = shop();
+    world.push(&[("web", server("web", 2, "db:5432"))]);
+    world
 }
 
 /// Six services call `db`.
-pub(super) fn market() -> Town {
+pub(super) fn market() -> Services {
     let callers = CALLERS.map(|name| {
         (
             name,
             server(name, 1, "postgres://db.shop.svc.cluster.local/shop"),
         )
     });
-    Town::of(&[&callers[..], &[("db", server("db", 1, ""))]].concat())
+    Services::of(&[&callers[..], &[("db", server("db", 1, ""))]].concat())
 }
 
 #[track_caller]
-pub(super) fn check_rolled_back(town: &mut Town, application: &str) {
-    town.wait(8);
-    assert_eq!(town.pushes, ["main"], "{:?}", town.incidents(application));
-    assert_eq!(town.cause(application).0, Cause::Change);
-    let diagnosis = town.incidents(application)[0].diagnosis.clone().unwrap();
+pub(super) fn check_rolled_back(world: &mut Services, application: &str) {
+    world.wait(8);
+    assert_eq!(
+        world.git.pushes(),
+        ["main"],
+        "{:?}",
+        world.incidents_of(application)
+    );
+    assert_eq!(world.cause(application).0, Cause::Change);
+    let diagnosis = world.incidents_of(application)[0]
+        .diagnosis
+        .clone()
+        .unwrap();
     assert!(diagnosis.confidence_in(Remedy::RollbackDeployment) >= Ratio::percent(90));
-    assert_eq!(town.pages, []);
+    assert_eq!(world.pages, []);
 }
 
 /// One page with these words has come, and nothing was pushed.
 #[track_caller]
-pub(super) fn check_paged(town: &Town, cause: (Cause, &str), words: &str) {
-    assert_eq!(town.pushes, [""; 0]);
-    assert_eq!(town.cause("web"), (cause.0, cause.1.to_owned()));
-    let [(_, page)] = &town.pages[..] else {
-        unreachable!("{:?} {:?}", town.pages, town.incidents("web"));
+pub(super) fn check_paged(world: &Services, cause: (Cause, &str), words: &str) {
+    assert_eq!(world.git.pushes(), [""; 0]);
+    assert_eq!(world.cause("web"), (cause.0, cause.1.to_owned()));
+    let [(_, page)] = &world.pages[..] else {
+        unreachable!("{:?} {:?}", world.pages, world.incidents_of("web"));
     };
     assert!(page.contains(words), "{page}");
 }
@@ -61,9 +69,9 @@ fn a_release_that_brings_its_own_trouble_is_rolled_back() {
     let misspelt = "dial tcp: lookup bd.shop on 10.96.0.10:53: no such host";
     let without_upstream = "dial tcp: lookup bd on 10.96.0.10:53: server misbehaving";
     for words in ["", BUG, misspelt, without_upstream, REFUSED] {
-        let mut town = released();
-        town.crash("web", words);
-        check_rolled_back(&mut town, "web");
+        let mut world = released();
+        world.crash("web", words);
+        check_rolled_back(&mut world, "web");
     }
 }
 
@@ -80,11 +88,11 @@ fn a_release_that_meets_broken_dns_or_an_expired_certificate_is_paged_at_once() 
             "renew the certificate",
         ),
     ] {
-        let mut town = released();
-        town.crash("web", words);
-        town.wait(8);
-        check_paged(&town, cause, next);
-        assert!(!format!("{:?}", town.desk.proposed).contains("hunter2"));
+        let mut world = released();
+        world.crash("web", words);
+        world.wait(8);
+        check_paged(&world, cause, next);
+        assert!(!format!("{:?}", world.state.proposed).contains("hunter2"));
     }
 }
 
@@ -92,168 +100,168 @@ fn a_release_that_meets_broken_dns_or_an_expired_certificate_is_paged_at_once() 
 fn a_registry_that_is_down_is_waited_for_and_then_paged() {
     let down = "failed to pull and unpack image \"r.example.com/web:2\": failed to resolve reference: failed to do request: Head \
                 \"https://r.example.com/v2/web/manifests/2\": dial tcp 10.0.0.9:443: connect: connection refused";
-    let mut town = released();
-    town.pods("web", &waiting("ErrImagePull", down));
-    town.wait(50);
-    assert_eq!(town.pages, []);
-    town.wait(20);
+    let mut world = released();
+    world.pods("web", &waiting("ErrImagePull", down));
+    world.wait(50);
+    assert_eq!(world.pages, []);
+    world.wait(20);
     check_paged(
-        &town,
+        &world,
         (Cause::Registry, "r.example.com"),
         "connection refused",
     );
 
-    let mut town = shop();
-    town.push(&[(
+    let mut world = shop();
+    world.push(&[(
         "web",
         server("web", 2, "").replace("r.example", "typo.example"),
     )]);
-    town.pods("web", &waiting("ErrImagePull", down));
-    check_rolled_back(&mut town, "web");
+    world.pods("web", &waiting("ErrImagePull", down));
+    check_rolled_back(&mut world, "web");
 }
 
 #[test]
 fn a_quota_is_paged_once_unless_the_release_asks_for_more() {
-    let refuse = |town: &mut Town| {
+    let refuse = |world: &mut Services| {
         let message = "pods \"web-2-x\" is forbidden: exceeded quota: compute, requested: requests.cpu=1, used: requests.cpu=2, \
                        limited: requests.cpu=2";
         let failure = json!({"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate", "message": message});
-        town.change("ReplicaSet", "web-2", |it| {
+        world.change("ReplicaSet", "web-2", |it| {
             it["status"] = json!({"conditions": [failure]})
         });
-        town.wait(8);
+        world.wait(8);
     };
-    let mut town = released();
-    refuse(&mut town);
+    let mut world = released();
+    refuse(&mut world);
     check_paged(
-        &town,
+        &world,
         (Cause::Quota, "shop/compute"),
         "raise ResourceQuota shop/compute",
     );
-    town.give_up("web");
-    town.wait(90);
+    world.give_up("web");
+    world.wait(90);
     assert_eq!(
-        (town.pages.len(), town.pushes.len()),
+        (world.pages.len(), world.git.pushes().len()),
         (1, 0),
         "{:?}",
-        town.pages
+        world.pages
     );
 
-    let mut town = shop();
+    let mut world = shop();
     let greedy = "- name: main\n          resources: {requests: {cpu: '1'}}";
-    town.push(&[("web", server("web", 2, "").replace("- name: main", greedy))]);
-    refuse(&mut town);
-    town.give_up("web");
-    check_rolled_back(&mut town, "web");
+    world.push(&[("web", server("web", 2, "").replace("- name: main", greedy))]);
+    refuse(&mut world);
+    world.give_up("web");
+    check_rolled_back(&mut world, "web");
 }
 
 #[test]
 fn a_missing_secret_and_liveness_kills_need_no_progress_deadline() {
-    let mut town = released();
-    let pod = town.pod("web", "n1", waiting("ContainerCreating", ""));
-    town.warn(
+    let mut world = released();
+    let pod = world.pod("web", "n1", waiting("ContainerCreating", ""));
+    world.warn(
         &pod,
         "FailedMount",
         "MountVolume.SetUp failed for volume \"keys\" : secret \"keys\" not found",
     );
-    check_rolled_back(&mut town, "web");
+    check_rolled_back(&mut world, "web");
 
     // The program ends without an error on SIGTERM, and runs again at once.
-    let mut town = released();
-    let (mut killed, now) = (ready(), town.now());
+    let mut world = released();
+    let (mut killed, now) = (ready(), world.time());
     killed["restartCount"] = json!(2);
     killed["state"]["running"]["startedAt"] = json!(now);
     killed["lastState"] = json!({"terminated": {"exitCode": 0, "reason": "Completed", "startedAt": now, "finishedAt": now}});
-    let pod = format!("{}-n1", town.set("web"));
-    town.warn(
+    let pod = format!("{}-n1", world.set("web"));
+    world.warn(
         &pod,
         "Unhealthy",
         "Liveness probe failed: HTTP probe failed with statuscode: 503",
     );
-    town.pod("web", "n1", killed);
-    check_rolled_back(&mut town, "web");
+    world.pod("web", "n1", killed);
+    check_rolled_back(&mut world, "web");
 }
 
 #[test]
 fn a_rollout_gets_time_to_go_on_when_its_node_returns() {
     for recovers in [true, false] {
-        let mut town = released();
-        town.node("n1", "Unknown");
-        town.pod("web", "n1", waiting("ContainerCreating", ""));
-        town.give_up("web");
-        town.wait(10);
-        town.node("n1", "True");
-        town.pod("web", "n1", waiting("ContainerCreating", ""));
-        town.wait(20);
-        assert_eq!(town.pushes, [""; 0]);
+        let mut world = released();
+        world.node("n1", "Unknown");
+        world.pod("web", "n1", waiting("ContainerCreating", ""));
+        world.give_up("web");
+        world.wait(10);
+        world.node("n1", "True");
+        world.pod("web", "n1", waiting("ContainerCreating", ""));
+        world.wait(20);
+        assert_eq!(world.git.pushes(), [""; 0]);
         if recovers {
-            town.settle("web");
+            world.settle("web");
         }
-        town.wait(20);
-        assert_eq!(town.pushes.len(), usize::from(!recovers));
+        world.wait(20);
+        assert_eq!(world.git.pushes().len(), usize::from(!recovers));
     }
 }
 
 #[test]
 fn pods_that_get_ready_later_than_their_node_say_nothing_against_the_last_release() {
-    let mut town = released();
-    town.settle("web");
-    town.wait(30);
-    town.node("n1", "Unknown");
-    town.pod("web", "n1", unready());
-    town.wait(20);
-    town.node("n1", "True");
-    town.pod("web", "n2", ready());
-    town.wait(3);
-    town.pod("web", "n1", ready());
-    town.wait(30);
-    assert_eq!(town.incidents("web"), []);
+    let mut world = released();
+    world.settle("web");
+    world.wait(30);
+    world.node("n1", "Unknown");
+    world.pod("web", "n1", unready());
+    world.wait(20);
+    world.node("n1", "True");
+    world.pod("web", "n2", ready());
+    world.wait(3);
+    world.pod("web", "n1", ready());
+    world.wait(30);
+    assert_eq!(world.incidents_of("web"), []);
 }
 
 #[test]
 fn failures_that_gather_on_one_node_blame_the_node_and_page_once() {
-    let mut town = market();
-    town.push(&[("web", server("web", 2, ""))]);
-    town.pod("cart", "n2", unready());
-    town.pod("search", "n2", town.crashing(""));
-    town.pod("web", "n2", town.crashing(""));
-    town.wait(80);
-    check_paged(&town, (Cause::Node, "n2"), "kubectl describe node n2");
+    let mut world = market();
+    world.push(&[("web", server("web", 2, ""))]);
+    world.pod("cart", "n2", unready());
+    world.pod("search", "n2", world.crashing(""));
+    world.pod("web", "n2", world.crashing(""));
+    world.wait(80);
+    check_paged(&world, (Cause::Node, "n2"), "kubectl describe node n2");
 
     // The release fails on the other node too.
-    let mut town = market();
-    town.push(&[("web", server("web", 2, ""))]);
-    town.pod("cart", "n2", unready());
-    town.pod("search", "n2", unready());
-    town.crash("web", "");
-    town.wait(8);
-    assert_eq!(town.pushes, ["main"]);
+    let mut world = market();
+    world.push(&[("web", server("web", 2, ""))]);
+    world.pod("cart", "n2", unready());
+    world.pod("search", "n2", unready());
+    world.crash("web", "");
+    world.wait(8);
+    assert_eq!(world.git.pushes(), ["main"]);
 }
 
 #[test]
 fn a_rollout_into_an_outage_of_the_zone_is_not_rolled_back() {
-    let mut town = released();
-    town.pods("web", &waiting("ContainerCreating", ""));
+    let mut world = released();
+    world.pods("web", &waiting("ContainerCreating", ""));
     for node in NODES {
-        town.node(node, "Unknown");
+        world.node(node, "Unknown");
     }
-    town.give_up("web");
-    town.wait(70);
-    check_paged(&town, (Cause::Zone, ""), "drain none");
+    world.give_up("web");
+    world.wait(70);
+    check_paged(&world, (Cause::Zone, ""), "drain none");
 }
 
 #[test]
 fn a_crash_loop_that_goes_on_writes_nothing_new_to_the_state() {
-    let mut town = shop();
-    town.crash("web", REFUSED);
-    town.wait(20);
-    let before = town.desk.proposed.len();
+    let mut world = shop();
+    world.crash("web", REFUSED);
+    world.wait(20);
+    let before = world.state.proposed.len();
     for second in 0..10 {
-        town.crash(
+        world.crash(
             "web",
             &REFUSED.replace("12:00:00", &format!("12:01:0{second}")),
         );
-        town.wait(3);
+        world.wait(3);
     }
-    assert_eq!(town.desk.proposed[before..], []);
+    assert_eq!(world.state.proposed[before..], []);
 }

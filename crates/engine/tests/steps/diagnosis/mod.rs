@@ -4,4 +4,3 @@ mod callers;
 mod causes;
 mod notices;
 mod storms;
-mod town;

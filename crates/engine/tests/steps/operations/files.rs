@@ -1,12 +1,12 @@
 //! The files of regraft's own operations: their text, and when they leave Git.
 
 use super::incidents::{helped, outcome, pressed, vetoes};
-use super::yard::{CONFIGURATION, FLEET, Yard};
-use crate::desk::file;
-use regraft_engine::{Event, Moment};
-use regraft_model::config::MetricsSpec;
+use crate::scenarios::operations::{CONFIGURATION, Operations};
+use crate::world::git::{FLEET, Remote, file};
+use crate::world::metrics;
+use regraft_engine::Moment;
 use regraft_model::incident::OutcomeKind;
-use regraft_model::measure::{Metric, Series};
+use regraft_model::measure::Metric;
 use regraft_model::operation::{Incarnation, Operation, Stage, Task};
 use regraft_model::{Object, Seconds, SourceTree, Timestamp};
 use serde_json::json;
@@ -15,115 +15,114 @@ const PLAYBOOK: &str = "---\n{apiVersion: regraft.dev/v1alpha1, kind: Playbook, 
                         spec: {rules: [{issue: node_pressure, action: evict_low_priority, confidence: 0.5}]}}";
 
 /// A shop in this mode that answers pressure by evicting `web-1`.
-fn evicting(mode: &str) -> Yard {
-    let mut yard = Yard::configured(&format!(
+fn evicting(mode: &str) -> Operations {
+    let mut world = Operations::configured(&format!(
         "{}{PLAYBOOK}",
         CONFIGURATION.replace("auto", mode)
     ));
-    yard.patch("web-2", &json!({"spec": {"priority": 1000}}));
-    pressed(yard)
+    world.patch("web-2", &json!({"spec": {"priority": 1000}}));
+    pressed(world)
 }
 
 #[test]
 fn the_file_of_an_eviction_leaves_git_after_a_day_without_a_page() {
-    let mut yard = helped(evicting("auto"));
-    yard.skip(23);
-    assert_eq!(yard.commits.len(), 2);
-    yard.skip(1);
-    assert_eq!(outcome(&mut yard, 1), OutcomeKind::Verified);
-    assert_eq!(yard.files().len(), 2);
-    yard.revert();
-    yard.wait(120);
-    yard.skip(25);
-    assert_eq!((yard.commits.len(), yard.pages.len()), (4, 0));
-    assert_eq!(yard.writes, ["evict web-1"]);
+    let mut world = helped(evicting("auto"));
+    world.skip(23);
+    assert_eq!(world.git.commits.len(), 2);
+    world.skip(1);
+    assert_eq!(outcome(&mut world, 1), OutcomeKind::Verified);
+    assert_eq!(world.git.tip().files.len(), 2);
+    world.revert();
+    world.wait(120);
+    world.skip(25);
+    assert_eq!((world.git.commits.len(), world.pages.len()), (4, 0));
+    assert_eq!(world.cluster.writes, ["evict web-1"]);
 }
 
 #[test]
 fn a_spent_file_is_never_a_proposal_and_a_person_may_delete_it_without_a_veto() {
-    let mut yard = helped(evicting("auto"));
-    yard.commit(|files| {
+    let mut world = helped(evicting("auto"));
+    world.commit(|files| {
         let text = files.get_mut(FLEET).unwrap();
         *text = text.replace("auto", "propose");
     });
-    yard.skip(25);
-    assert_eq!((yard.proposals.len(), yard.incidents().len()), (0, 1));
-    yard.commit(|files| files.retain(|path, _| !path.contains("operations")));
-    yard.wait(30);
-    assert_eq!(vetoes(&yard), 0);
+    world.skip(25);
+    assert_eq!(
+        (world.git.proposals().len(), world.incidents().len()),
+        (0, 1)
+    );
+    world.commit(|files| files.retain(|path, _| !path.contains("operations")));
+    world.wait(30);
+    assert_eq!(vetoes(&world), 0);
 }
 
 #[test]
 fn a_spent_file_stays_quietly_on_a_protected_branch() {
-    let mut yard = helped(evicting("auto"));
-    yard.is_protected = true;
-    yard.skip(25);
-    assert_eq!(outcome(&mut yard, 1), OutcomeKind::Expired);
-    yard.skip(25);
+    let mut world = helped(evicting("auto"));
+    world.git.remote = Remote::Protected;
+    world.skip(25);
+    assert_eq!(outcome(&mut world, 1), OutcomeKind::Expired);
+    world.skip(25);
     let counts = (
-        yard.proposals.len(),
-        yard.pages.len(),
-        yard.incidents().len(),
+        world.git.proposals().len(),
+        world.pages.len(),
+        world.incidents().len(),
     );
     assert_eq!(counts, (0, 0, 2));
 }
 
 /// Git has an operation of regraft whose incident is forgotten.
-fn inherited(task: &str) -> Yard {
-    let mut yard = Yard::new();
-    yard.operate("web-1.1", task);
-    yard.commit(|files| {
+fn inherited(task: &str) -> Operations {
+    let mut world = Operations::new();
+    world.operate("web-1.1", task);
+    world.commit(|files| {
         let text = files.remove(".regraft/web-1.1.yaml").unwrap();
         files.insert(Operation::path("web-1.1"), text);
     });
-    yard.reaches("web-1.1", Stage::Done);
-    yard
+    world.reaches("web-1.1", Stage::Done);
+    world
 }
 
 #[test]
 fn an_operation_whose_incident_a_restore_has_lost_evicts_nothing() {
-    let mut yard = inherited("drain: {node: {name: a, uid: uid-a}}");
+    let mut world = inherited("drain: {node: {name: a, uid: uid-a}}");
     let pods = "pods: [{name: web-1, uid: web-1}]";
-    yard.operate(
+    world.operate(
         "web-2.1",
         &format!("evict: {{node: {{name: a, uid: uid-a}}, {pods}}}"),
     );
-    yard.reaches("web-2.1", Stage::Expired);
-    assert_eq!(yard.writes, ["cordon a"]);
+    world.reaches("web-2.1", Stage::Expired);
+    assert_eq!(world.cluster.writes, ["cordon a"]);
 }
 
 #[test]
 fn a_cordon_without_a_known_reason_stays_until_its_node_is_gone() {
-    let mut yard = inherited("cordon: {node: {name: b, uid: uid-b}}");
-    yard.skip(48);
-    assert!(yard.is_cordoned("b"));
-    yard.delete("b");
-    assert_eq!(outcome(&mut yard, 0), OutcomeKind::Verified);
-    assert_eq!(yard.files().len(), 2);
+    let mut world = inherited("cordon: {node: {name: b, uid: uid-b}}");
+    world.skip(48);
+    assert!(world.cluster.is_cordoned("b"));
+    world.delete("b");
+    assert_eq!(outcome(&mut world, 0), OutcomeKind::Verified);
+    assert_eq!(world.git.tip().files.len(), 2);
 }
 
 /// Metrics of the last minutes.
-fn answers_well(yard: &mut Yard, moment: Moment, minutes: i64) {
+fn answers_well(world: &mut Operations, moment: Moment, minutes: i64) {
     let times = (0..minutes)
         .rev()
-        .map(|it| Timestamp(yard.desk.now - it * 60_000));
+        .map(|it| Timestamp(world.now - it * 60_000));
     let values = [
         (Metric::Requests, 50.0),
         (Metric::Latency, 0.1),
         (Metric::Pods, 2.0),
     ];
-    let series = values.map(|(metric, value)| Series {
-        namespace: "shop".to_owned(),
-        controller: "web-5d4f9".to_owned(),
-        metric,
-        values: times.clone().map(|at| (at, value)).collect(),
+    let series = values.map(|(metric, value)| {
+        metrics::series(
+            "web-5d4f9",
+            metric,
+            times.clone().map(|at| (at, value)).collect(),
+        )
     });
-    yard.tell(Event::Measured {
-        cluster: "eu".into(),
-        spec: MetricsSpec::default(),
-        moment,
-        outcome: Ok(series.into()),
-    });
+    world.measure(moment, Ok(series.into()));
 }
 
 #[test]
@@ -137,20 +136,20 @@ fn a_circuit_breaker_goes_once_metrics_show_good_answers_and_an_isolation_never_
         ("isolate", "networking.k8s.io/v1, kind: NetworkPolicy", true),
     ] {
         let object = format!("{{apiVersion: {kind}, metadata: {{name: wall}}}}");
-        let mut yard = inherited(&format!(
+        let mut world = inherited(&format!(
             "{task}: {{workload: {{name: web}}, object: {object}}}"
         ));
-        yard.skip(1);
+        world.skip(1);
         assert!(
-            yard.object("wall").is_some(),
+            world.cluster.object("wall").is_some(),
             "nobody can tell without metrics"
         );
-        answers_well(&mut yard, Moment::Past, 26 * 60);
+        answers_well(&mut world, Moment::Past, 26 * 60);
         for _ in 0..6 {
-            yard.wait(60);
-            answers_well(&mut yard, Moment::Now, 1);
+            world.wait(60);
+            answers_well(&mut world, Moment::Now, 1);
         }
-        assert_eq!(yard.object("wall").is_some(), stays, "{task}");
+        assert_eq!(world.cluster.object("wall").is_some(), stays, "{task}");
     }
 }
 

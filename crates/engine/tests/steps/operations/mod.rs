@@ -5,9 +5,8 @@ mod files;
 mod incidents;
 mod quarantine;
 mod workloads;
-mod yard;
 
-use yard::Yard;
+use crate::scenarios::operations::Operations;
 
 /// The ways in which a member loses what it remembers.
-const MISHAPS: [fn(&mut Yard); 2] = [Yard::restart, Yard::take_over];
+const MISHAPS: [fn(&mut Operations); 2] = [Operations::restart, Operations::take_over];

@@ -1,7 +1,8 @@
 //! Dry runs before a plan is pushed, proposed or reported.
 
 use super::{Scene, object, outcome, said};
-use crate::yard::{Yard, pod, says};
+use crate::scenarios::node_pool::{NodePool, pod};
+use crate::world::assert_contains;
 use regraft_model::Guard;
 use regraft_model::admission::{AdmissionRequest, Ground, Objection};
 use regraft_model::apply::Act;
@@ -20,7 +21,7 @@ fn objection(ground: Ground, words: &str) -> Vec<Objection> {
 
 fn scene(mode: &str, policy: &str, admission: Admission) -> Scene {
     let mut scene = Scene::new(mode, policy, "");
-    scene.shop.desk.admission = admission;
+    scene.shop.cluster.admission = admission;
     scene
 }
 
@@ -28,8 +29,8 @@ fn scene(mode: &str, policy: &str, admission: Admission) -> Scene {
 fn a_rollback_is_tried_once_with_only_the_objects_that_it_changes() {
     let scene = scene("auto", "", ACCEPTS).crashes();
     assert!(scene.has_pushed());
-    assert_eq!(scene.dry_runs.len(), 1);
-    let objects = &scene.dry_runs[0].rehearsals[0].objects;
+    assert_eq!(scene.shop.cluster.dry_runs.len(), 1);
+    let objects = &scene.shop.cluster.dry_runs[0].rehearsals[0].objects;
     let image = "/spec/template/spec/containers/0/image";
     assert_eq!(
         Vec::from_iter(objects.iter().map(|it| it.text(image))),
@@ -50,16 +51,20 @@ fn a_denied_rollback_is_neither_pushed_nor_proposed_nor_reported() {
             outcome(&incident),
             "Escalated: Admission: the dry run is refused in eu: no token=[redacted] here"
         );
-        assert_eq!((incident.plan, scene.pushes.len()), (None, 0), "{mode}");
+        assert_eq!(
+            (incident.plan, scene.shop.git.pushes().len()),
+            (None, 0),
+            "{mode}"
+        );
     }
 }
 
 #[test]
 fn a_plan_that_is_only_reported_is_not_tried_again_and_again() {
     let mut scene = scene("observe", "", ACCEPTS).crashes();
-    scene.wait(300);
-    says(&scene.incident().waits_for, "would commit");
-    assert_eq!(scene.dry_runs.len(), 1);
+    scene.shop.wait(300);
+    assert_contains(&scene.incident().waits_for, "would commit");
+    assert_eq!(scene.shop.cluster.dry_runs.len(), 1);
 }
 
 #[test]
@@ -71,22 +76,28 @@ fn a_refusal_by_no_policy_stops_a_rollback_and_a_new_value_alike() {
         scene("auto", "", unfit).runs_out_of_memory(),
     ] {
         let incident = scene.incident();
-        says(
+        assert_contains(
             &outcome(&incident),
             "the dry run is refused in eu: exceeded quota",
         );
-        assert_eq!((incident.plan, scene.pushes.len()), (None, 0));
+        assert_eq!((incident.plan, scene.shop.git.pushes().len()), (None, 0));
     }
 }
 
 #[test]
 fn a_lost_answer_is_asked_for_again() {
     let mut scene = scene("auto", "", |_| None).crashes();
-    scene.wait(20);
-    assert_eq!((scene.dry_runs.len(), scene.has_pushed()), (1, false));
-    scene.shop.desk.admission = ACCEPTS;
-    scene.wait(20);
-    assert_eq!((scene.dry_runs.len(), scene.has_pushed()), (2, true));
+    scene.shop.wait(20);
+    assert_eq!(
+        (scene.shop.cluster.dry_runs.len(), scene.has_pushed()),
+        (1, false)
+    );
+    scene.shop.cluster.admission = ACCEPTS;
+    scene.shop.wait(20);
+    assert_eq!(
+        (scene.shop.cluster.dry_runs.len(), scene.has_pushed()),
+        (2, true)
+    );
 }
 
 #[test]
@@ -94,7 +105,7 @@ fn a_webhook_that_is_down_holds_a_new_value_until_it_answers_or_a_person_is_page
     let waiting = || {
         let mut scene = scene("auto", "rolloutWait: 1m, ", IS_DOWN).runs_out_of_memory();
         let steps = scene.incident().steps.len();
-        scene.wait(30);
+        scene.shop.wait(30);
         let incident = scene.incident();
         assert_eq!(
             incident.waits_for,
@@ -104,12 +115,12 @@ fn a_webhook_that_is_down_holds_a_new_value_until_it_answers_or_a_person_is_page
         scene
     };
     let mut back = waiting();
-    back.shop.desk.admission = ACCEPTS;
-    back.wait(7);
+    back.shop.cluster.admission = ACCEPTS;
+    back.shop.wait(7);
     assert!(back.has_pushed());
     let mut gone = waiting();
-    gone.wait(30);
-    says(
+    gone.shop.wait(30);
+    assert_contains(
         &outcome(&gone.incident()),
         "Escalated: Admission: the dry run gets no answer",
     );
@@ -118,13 +129,13 @@ fn a_webhook_that_is_down_holds_a_new_value_until_it_answers_or_a_person_is_page
 #[test]
 fn a_rollback_waits_for_a_webhook_that_is_down_and_then_pages() {
     let mut scene = scene("auto", "rolloutWait: 1m, ", IS_DOWN).crashes();
-    scene.wait(40);
-    says(
+    scene.shop.wait(40);
+    assert_contains(
         &scene.incident().waits_for,
         "the dry run gets no answer in eu",
     );
-    scene.wait(30);
-    says(
+    scene.shop.wait(30);
+    assert_contains(
         &outcome(&scene.incident()),
         "Escalated: Admission: the dry run gets no answer",
     );
@@ -151,21 +162,20 @@ fn a_rollback_that_nobody_can_try_goes_on_and_has_not_passed_admission() {
 #[test]
 fn an_approved_plan_waits_for_a_policy_that_came_during_the_review() {
     let mut scene = scene("propose", "", ACCEPTS).crashes();
-    scene.wait(60);
-    scene.shop.desk.admission = DENIES;
+    scene.shop.wait(60);
+    scene.shop.cluster.admission = DENIES;
     let incident = scene.incident();
-    let asked = scene.shop.desk.replicate(&Command::Approve {
+    scene.shop.replicate(&Command::Approve {
         incident: incident.id,
         diff_hash: incident.plan.unwrap().diff_hash,
     });
-    scene.answer(asked);
-    scene.wait(5);
+    scene.shop.wait(5);
     let incident = scene.incident();
-    says(&incident.waits_for, "Admission: the dry run is refused");
+    assert_contains(&incident.waits_for, "Admission: the dry run is refused");
     assert!(incident.is_open() && regraft_engine::is_blocked(&incident));
     assert!(!scene.has_pushed());
-    scene.shop.desk.admission = ACCEPTS;
-    scene.wait(40);
+    scene.shop.cluster.admission = ACCEPTS;
+    scene.shop.wait(40);
     assert!(scene.has_pushed(), "{:#?}", scene.incident().steps);
 }
 
@@ -174,7 +184,7 @@ fn a_denied_rule_is_a_rejected_alternative_and_the_next_one_follows() {
     let rules = "rules: [{issue: high_memory_usage, action: increase_memory_limit, confidence: 0}, \
                  {issue: high_memory_usage, action: restart_deployment, confidence: 0}]";
     let mut scene = Scene::new("auto", "", &object("Playbook", "default", rules));
-    scene.shop.desk.admission = |request| {
+    scene.shop.cluster.admission = |request| {
         let is_larger = request.rehearsals[0].objects[0]
             .0
             .to_string()
@@ -199,8 +209,8 @@ fn a_denied_rule_is_a_rejected_alternative_and_the_next_one_follows() {
 
 #[test]
 fn a_drain_tries_its_cordon_in_the_cluster_of_the_node() {
-    let mut yard = Yard::of(3);
-    yard.desk.admission = |request| {
+    let mut world = NodePool::of(3);
+    world.cluster.admission = |request| {
         let rehearsal = &request.rehearsals[0];
         assert_eq!(rehearsal.clusters, ["eu".into()]);
         Some(match rehearsal.acts[0] {
@@ -208,9 +218,9 @@ fn a_drain_tries_its_cordon_in_the_cluster_of_the_node() {
             _ => Vec::new(),
         })
     };
-    yard.sees(pod("api-1", "n1", "1Gi"));
-    yard.press("n1", "MemoryPressure");
-    let incident = yard.incident();
+    world.see(pod("api-1", "n1", "1Gi"));
+    world.press("n1", "MemoryPressure");
+    let incident = world.incident();
     assert_eq!(incident.rejected[0].alternative, "drain_and_cordon");
-    says(&incident.rejected[0].message, "nobody cordons");
+    assert_contains(&incident.rejected[0].message, "nobody cordons");
 }

@@ -1,8 +1,8 @@
 //! A rollback among other applications: their boundaries, their dry runs, and their share of its record.
 
 use super::Scene;
-use crate::SECOND;
-use crate::desk::target;
+use crate::scenarios::shop::GOOD;
+use crate::world::{SECOND, target};
 use regraft_model::boundary::Boundary;
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
@@ -30,10 +30,19 @@ struct Facts {
 impl Facts {
     fn new() -> Self {
         let scene = Scene::new("observe", "", "").crashes();
-        let view = scene.shop.desk.view();
+        let view = scene.shop.view();
         Self {
-            now: Timestamp(scene.shop.desk.now),
-            history: scene.history(),
+            now: Timestamp(scene.shop.now),
+            history: scene
+                .shop
+                .git
+                .history(
+                    &GOOD.into(),
+                    &SECOND.into(),
+                    "apps/web",
+                    Timestamp::default(),
+                )
+                .unwrap(),
             fleet: Fleet::clone(&view.configurations.values().next().unwrap().fleet),
             statuses: view.statuses.clone(),
             incidents: vec![scene.incident()],

@@ -1,8 +1,8 @@
 //! Proposals that nobody answers.
 
 use super::{Scene, boundary, outcome};
-use crate::shop::running;
-use crate::yard::says;
+use crate::world::assert_contains;
+use crate::world::objects::running;
 use regraft_model::incident::Phase;
 use regraft_state::command::Command;
 use regraft_state::memo::MemoWrite;
@@ -15,7 +15,8 @@ const PROCEEDS: &str = "approvalTimeout: 1m, onApprovalTimeout: Proceed, ";
 fn proposed(mode: &str, policy: &str, objects: &str) -> Scene {
     let mut scene = Scene::new(mode, policy, objects).crashes();
     let until = scene.incident().phase_since.0 + 59_000;
-    scene.wait((until - scene.shop.desk.now) / 1000);
+    let seconds = (until - scene.shop.now) / 1000;
+    scene.shop.wait(seconds);
     assert_eq!(
         (scene.incident().phase, scene.has_pushed()),
         (Phase::Proposed, false)
@@ -26,7 +27,7 @@ fn proposed(mode: &str, policy: &str, objects: &str) -> Scene {
 #[test]
 fn a_proposal_escalates_after_its_timeout() {
     let mut scene = proposed("propose", ESCALATES, "");
-    scene.wait(3);
+    scene.shop.wait(3);
     assert_eq!(
         outcome(&scene.incident()),
         "Escalated: nobody approved the proposal in time (approvalTimeout of policy quick)"
@@ -37,16 +38,16 @@ fn a_proposal_escalates_after_its_timeout() {
 #[test]
 fn proceed_commits_it_after_a_new_dry_run_and_counts_as_no_person() {
     let mut scene = proposed("propose", PROCEEDS, "");
-    scene.wait(3);
+    scene.shop.wait(3);
     let incident = scene.incident();
     assert_eq!((incident.phase, scene.has_pushed()), (Phase::Locked, true));
     assert_eq!(
         (incident.is_approved(), incident.has_timed_out()),
         (false, true)
     );
-    assert_eq!(scene.dry_runs.len(), 2);
+    assert_eq!(scene.shop.cluster.dry_runs.len(), 2);
     let message = incident.plan.unwrap().message;
-    says(
+    assert_contains(
         &message,
         "Nobody answered in time, and the policy lets it proceed",
     );
@@ -57,12 +58,11 @@ fn proceed_commits_it_after_a_new_dry_run_and_counts_as_no_person() {
 fn record_pull_request(scene: &mut Scene, unanswered_at: Option<i64>) {
     let key = format!("forge/pull/{}", scene.incident().id);
     let write = MemoWrite {
-        expected: scene.shop.desk.memo_revision(&key),
+        expected: scene.shop.state.memo_revision(&key),
         text: Some(json!({"number": 7, "unansweredAt": unanswered_at}).to_string()),
         key,
     };
-    let asked = scene.shop.desk.replicate(&Command::WriteMemo(write));
-    scene.answer(asked);
+    scene.shop.replicate(&Command::WriteMemo(write));
 }
 
 #[test]
@@ -70,11 +70,11 @@ fn proceed_waits_until_the_forge_shows_the_pull_request_open_after_the_deadline(
     let mut scene = proposed("propose", PROCEEDS, "");
     let deadline = scene.incident().deadline.0;
     record_pull_request(&mut scene, Some(deadline - 1));
-    scene.wait(30);
-    says(&scene.incident().waits_for, "pull request 7 is still open");
+    scene.shop.wait(30);
+    assert_contains(&scene.incident().waits_for, "pull request 7 is still open");
     assert!(!scene.has_pushed());
     record_pull_request(&mut scene, Some(deadline + 29_000));
-    scene.wait(3);
+    scene.shop.wait(3);
     assert!(scene.has_pushed(), "{:#?}", scene.incident().steps);
 }
 
@@ -82,8 +82,8 @@ fn proceed_waits_until_the_forge_shows_the_pull_request_open_after_the_deadline(
 fn proceed_never_commits_a_pull_request_whose_closing_stays_unresolved() {
     let mut scene = proposed("propose", PROCEEDS, "");
     record_pull_request(&mut scene, None);
-    scene.wait(605);
-    says(
+    scene.shop.wait(605);
+    assert_contains(
         &outcome(&scene.incident()),
         "it cannot proceed without a person: the forge has not confirmed that pull request 7 is still open",
     );
@@ -94,8 +94,8 @@ fn proceed_never_commits_a_pull_request_whose_closing_stays_unresolved() {
 fn proceed_never_settles_a_critical_boundary() {
     for mode in ["propose", "auto"] {
         let mut scene = proposed(mode, PROCEEDS, &boundary("critical: true"));
-        scene.wait(3);
-        says(
+        scene.shop.wait(3);
+        assert_contains(
             &outcome(&scene.incident()),
             "it cannot proceed without a person: boundary b is critical",
         );
@@ -108,7 +108,7 @@ fn proceed_commits_nothing_for_a_service_that_works_again() {
     let mut scene = proposed("propose", PROCEEDS, "");
     scene.shop.restarts = 0;
     scene.shop.pod("2", running(), true);
-    scene.wait(120);
+    scene.shop.wait(120);
     assert!(!scene.has_pushed(), "{:#?}", scene.incident().steps);
 }
 
@@ -116,12 +116,11 @@ fn proceed_commits_nothing_for_a_service_that_works_again() {
 fn an_approval_in_the_last_second_has_time_for_its_push() {
     let mut scene = proposed("propose", ESCALATES, "");
     let incident = scene.incident();
-    let asked = scene.shop.desk.replicate(&Command::Approve {
+    scene.shop.replicate(&Command::Approve {
         incident: incident.id,
         diff_hash: incident.plan.unwrap().diff_hash,
     });
-    scene.answer(asked);
-    scene.wait(10);
+    scene.shop.wait(10);
     assert_eq!(
         (scene.incident().phase, scene.has_pushed()),
         (Phase::Locked, true)

@@ -1,23 +1,14 @@
 //! What clusters learn, through the replicated machine, to a cluster that is new: from samples to a band, as bytes.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-
-use prost::Message as _;
+use crate::world::state::ReplicatedState;
 use regraft_engine::baselines::{Unusable, peers, share};
 use regraft_model::id::{ClusterName, MemberId, TargetKey};
 use regraft_model::time::Timestamp;
 use regraft_signals::metrics::{
     Learning, METRICS_MAX, NAME_BYTES_MAX, SERVICE_ENTRY, SUMMARY_FORMAT, Settings, Summary, Watch,
 };
-use regraft_state::command::{
-    COMMAND_FORMAT, Command, Envelope, RejectionReason, Response, SharedBaselines, Stamped,
-};
+use regraft_state::command::{Command, RejectionReason, Response, SharedBaselines};
 use regraft_state::record::Assignment;
-use regraft_state::store::Memory;
 use regraft_state::table::prefix;
 use regraft_state::view::{self, Baselines, View};
 use std::collections::BTreeMap;
@@ -69,18 +60,16 @@ fn observe(watch: &mut Watch, cluster: &str, steps: Range<i64>) {
 
 /// The replicated machine with the application `shop` in every cluster, its workload `cart`.
 struct Machine {
-    store: Memory,
+    state: ReplicatedState,
     view: View,
-    index: u64,
     now: Timestamp,
 }
 
 impl Machine {
     fn new() -> Self {
         let mut machine = Self {
-            store: Memory::default(),
+            state: ReplicatedState::default(),
             view: View::default(),
-            index: 0,
             now: at(0),
         };
         for (cluster, _) in SIZES {
@@ -100,32 +89,16 @@ impl Machine {
         machine
     }
 
-    /// Applies a command the way it lies in the log: as bytes.
     fn run(&mut self, command: &Command) -> Response {
-        self.index += 1;
-        let envelope = Envelope {
-            client: "test".to_owned(),
-            sequence: self.index,
-            actor: "member/1".to_owned(),
-            format: COMMAND_FORMAT,
-            command: serde_json::to_vec(command).unwrap(),
-            operation: None,
-        };
-        let entry = Stamped {
-            stamped_ms: self.now.0,
-            command: envelope.encode_to_vec(),
-        };
-        let applied =
-            regraft_state::apply(&self.store, self.index, &entry.encode_to_vec()).unwrap();
-        self.view.apply(&applied.batch.writes).unwrap();
-        self.store.write(applied.batch);
-        serde_json::from_slice(&applied.response).unwrap()
+        let (response, writes) = self.state.apply(command, self.now);
+        self.view.apply(&writes).unwrap();
+        response
     }
 
     fn refused(&mut self, command: &Command) -> RejectionReason {
         match self.run(command) {
             Response::Rejected(rejection) => rejection.reason,
-            other => panic!("expected a refusal, got {other:?}"),
+            other => unreachable!("expected a refusal, got {other:?}"),
         }
     }
 
@@ -138,7 +111,7 @@ impl Machine {
     }
 
     fn baselines(&self) -> Baselines {
-        view::baselines(&self.store, &"shop".into(), "cart").unwrap()
+        view::baselines(&self.state.store, &"shop".into(), "cart").unwrap()
     }
 
     /// What the other clusters know, as one of them reads it.
@@ -150,7 +123,7 @@ impl Machine {
 
     /// Every byte kept of baselines.
     fn stored(&self) -> BTreeMap<Vec<u8>, Vec<u8>> {
-        let pairs = self.store.0.iter();
+        let pairs = self.state.store.0.iter();
         pairs
             .filter(|(key, _)| key.starts_with(prefix::BASELINES.as_bytes()))
             .map(|(key, value)| (key.clone(), value.clone()))
@@ -377,7 +350,7 @@ fn what_cannot_be_used_is_named_and_hinders_nothing_else() {
     assert_eq!(unusable, expected);
     // One bad record of a cluster leaves its others.
     let key = b"baselines/shop/cart/us/requests".to_vec();
-    assert!(machine.store.0.insert(key, b"{".to_vec()).is_some());
+    assert!(machine.state.store.0.insert(key, b"{".to_vec()).is_some());
     let baselines = machine.baselines();
     assert_eq!(baselines.unreadable.len(), 1);
     let (summaries, _) = peers(&baselines.known, &NEW.into());
@@ -393,7 +366,7 @@ fn told(unusable: &Unusable) -> String {
 fn shared(command: Command) -> SharedBaselines {
     match command {
         Command::ShareBaselines(shared) => shared,
-        other => panic!("{other:?}"),
+        other => unreachable!("{other:?}"),
     }
 }
 

@@ -1,17 +1,19 @@
-//! Incidents that a test opens and moves by hand.
+//! Incidents that a test opens and moves itself.
 
-use super::*;
+use super::{FIRST, INSTALLATION, REPOSITORY, World, target};
+use regraft_engine::Effect;
 use regraft_model::config::Mode;
 use regraft_model::finding::FailureClass;
 use regraft_model::id::IncidentId;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Action, Delivery, Edit, Plan, Rollback};
-use regraft_state::command::{Fault, Transition};
+use regraft_model::{MemberId, Seconds, Timestamp, TreeId};
+use regraft_state::command::{Command, Fault, Transition};
 
-impl Desk {
-    /// An incident that this member executes, of inputs that may not be what runs, and how long it has.
+impl World {
+    /// Starts the world, and opens an incident that this member executes. It suspects a tree, and times out after `lasts`.
     pub(crate) fn with_incident(&mut self, tree: &str, lasts: Seconds) -> IncidentId {
-        self.until_applying();
+        self.start();
         self.apply_succeeds();
         let command = Command::OpenIncident(Fault {
             application: "web".into(),
@@ -64,7 +66,7 @@ impl Desk {
         let plan = self.plan(incident, edits);
         let deadline = Timestamp(self.now).plus(Seconds(900));
         let plan = Box::new(plan);
-        self.advance(incident, Transition::Plan { plan, deadline })
+        self.transition(incident, Transition::Plan { plan, deadline })
     }
 
     /// The incident's plan is committed as this revision, and the head is that commit.
@@ -75,11 +77,15 @@ impl Desk {
             lock,
             deadline: Timestamp(self.now).plus(Seconds(900)),
         };
-        self.advance(incident, transition);
+        self.transition(incident, transition);
     }
 
     /// The incident's executor moves it on.
-    pub(crate) fn advance(&mut self, incident: &IncidentId, transition: Transition) -> Vec<Effect> {
+    pub(crate) fn transition(
+        &mut self,
+        incident: &IncidentId,
+        transition: Transition,
+    ) -> Vec<Effect> {
         self.replicate(&Command::Advance {
             incident: incident.clone(),
             fence: self.view().incidents[incident].executor_fence,
@@ -90,7 +96,7 @@ impl Desk {
     /// An incident is handed to a person.
     pub(crate) fn escalate(&mut self, incident: &IncidentId) {
         let tree = self.view().incidents[incident].suspect_tree.clone();
-        self.advance(
+        self.transition(
             incident,
             Transition::End {
                 outcome: OutcomeKind::Escalated,
