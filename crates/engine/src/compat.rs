@@ -1,5 +1,5 @@
-//! Members of an older version. During an upgrade, the state keeps the newest format that all members read, and nobody may
-//! propose what one of them would drop or refuse. No other module of the engine compares formats.
+//! Compatibility with members of an older version. During an upgrade, the state keeps the newest format that all members
+//! read, and no member may propose what another would drop or reject. No other module of the engine compares formats.
 
 use crate::MemberState;
 use regraft_model::boundary::Review;
@@ -22,7 +22,7 @@ impl MemberState {
     }
 }
 
-/// A configuration without what members of before format 3 would lose: all have to record the same.
+/// A configuration without the fields that members before format 3 would drop: all members must record the same.
 pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<'a, Fleet> {
     if state.supports(Feature::Policies) {
         return Cow::Borrowed(fleet);
@@ -76,8 +76,8 @@ pub(crate) fn downgrade_outcome(state: &MemberState, transition: &mut Transition
     }
 }
 
-/// The files of an incident whose repair did not help. What the repair restored is not among them: it is good, and
-/// heals like any other when it fails later. Members of before format 3 cannot tell that from the failure that goes on.
+/// The trees of an incident whose repair did not help. They exclude the restored tree: it is good, and is healed if it fails
+/// later. Members before format 3 cannot distinguish that from the ongoing failure.
 pub(crate) fn closed_trees(
     state: &MemberState,
     incident: &Incident,

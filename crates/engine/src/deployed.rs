@@ -26,7 +26,7 @@ pub(crate) struct SyncResult {
     pub(crate) unfinished: Option<Occasion>,
 }
 
-/// What has not reached the cluster yet.
+/// The part of a sync that has not reached the cluster yet.
 #[derive(Clone, Copy)]
 pub(crate) struct Rollout<'a> {
     /// Objects that still run on older inputs.
@@ -34,20 +34,20 @@ pub(crate) struct Rollout<'a> {
     pub(crate) is_applying: bool,
 }
 
-/// What runs in one target.
+/// The deployed state of one target.
 pub(crate) struct Deployed<'a> {
     /// The revision and the tree that were applied last, and when.
     pub(crate) inputs: Option<&'a AppliedInputs>,
     pub(crate) phase: DeployPhase<'a>,
     /// Deletions wait for a person's confirmation.
     pub(crate) awaits_pruning: bool,
-    /// regraft has lost sight of the cluster or of its pods.
+    /// regraft cannot watch the cluster or its pods.
     pub(crate) is_lost: bool,
 }
 
 #[derive(PartialEq, Eq)]
 pub(crate) enum DeployPhase<'a> {
-    /// The cluster has all that Git says.
+    /// All desired objects are applied.
     Complete,
     /// Only a person can remove this obstacle.
     Blocked(&'a str),
@@ -63,9 +63,9 @@ impl<'a> Deployed<'a> {
             SyncState::Synced => (DeployPhase::Complete, is_unjudged),
             SyncState::OutOfSync => (DeployPhase::Pending, is_unjudged),
             SyncState::Blocked => (DeployPhase::Blocked(&sync.message), is_unjudged),
-            // Nobody decided by a cluster that a person paused.
+            // No decision rests on a suspended cluster.
             SyncState::Suspended => (DeployPhase::Suspended, false),
-            // It is read or listed again, unless somebody took a permission away.
+            // A read or a list ends by itself, but a missing permission does not.
             SyncState::Unknown => (DeployPhase::Pending, sync.reason == KIND_UNSEEN),
             SyncState::Unreachable => (DeployPhase::Pending, true),
         };
@@ -120,7 +120,7 @@ pub(crate) fn has_effect(plan: &Plan, rendered: &Rendered) -> bool {
     }
 }
 
-/// Whether the repaired workloads run on what the plan gave back to them.
+/// Whether the repaired workloads run on the inputs that the plan restored.
 pub(crate) fn runs_on(restored: &BTreeMap<String, String>, rendered: &Rendered) -> bool {
     let now: BTreeMap<String, &String> = rendered
         .inputs
@@ -142,20 +142,21 @@ pub(crate) fn rollback_of<'a>(
     let name = &rendered.application.name;
     let incidents = state.incidents.values();
     incidents
-        .filter(|it| it.phase == Phase::Committed)
+        .filter(|incident| incident.phase == Phase::Committed)
         .find_map(|incident| {
             let rollback = incident.plan.as_ref()?.undoes();
-            let restored = match incident.application == *name {
-                true => &rollback.restored_inputs,
-                false => rollback.also_restores.get(name)?,
+            let restored = if incident.application == *name {
+                &rollback.restored_inputs
+            } else {
+                rollback.also_restores.get(name)?
             };
             runs_on(restored, rendered).then_some((incident, restored))
         })
 }
 
-/// What Git says where a plan changes a value; none where it does not have the object.
+/// The value in Git of the field that a plan changes; none if Git lacks the object.
 pub(crate) fn value_of(rendered: &Rendered, change: &Adjustment) -> Option<Value> {
     let mut objects = rendered.objects.iter();
-    let found = objects.find(|it| it.key() == change.object)?;
+    let found = objects.find(|object| object.key() == change.object)?;
     Some(change.value_in(found))
 }

@@ -1,4 +1,4 @@
-//! What an engine asks for.
+//! The engine's output: requests that the shell performs.
 
 use crate::event::ProposalId;
 use regraft_model::admission::AdmissionRequest;
@@ -14,13 +14,13 @@ use regraft_remedy::TrialRequest;
 use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Everything an engine can ask for. Where an event answers an effect, it comes once, or never when the member dies;
-/// asking twice is harmless.
+/// A request of the engine. Its answer, if it has one, comes once, or never if the member dies. Repeating a request is
+/// harmless.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     /// Propose a command under this engine's session. Answered by `Proposed`.
     Propose {
-        /// Names the answer.
+        /// Identifies the answer.
         id: ProposalId,
         /// The command.
         command: Box<Command>,
@@ -29,7 +29,7 @@ pub enum Effect {
     Fetch {
         /// Repository.
         repository: RepositoryName,
-        /// The recorded head, to tell the relation.
+        /// The recorded head, to compare the tip with.
         known: Option<Revision>,
     },
     /// Read a revision's configuration and tree ids; fetch it first when it is not here. Answered by `Loaded`.
@@ -38,7 +38,7 @@ pub enum Effect {
         repository: RepositoryName,
         /// Revision.
         revision: Revision,
-        /// Applications as they were configured last: they count where the revision's configuration is broken.
+        /// The last recorded applications. They apply if the revision's configuration is broken.
         recorded: Vec<Application>,
     },
     /// Read an application's files, and build them where a tool has to. Answered by `SourceRead`.
@@ -50,9 +50,9 @@ pub enum Effect {
     },
     /// Build a chart for one release in one cluster. Answered by `Built`.
     Build(Box<BuildRequest>),
-    /// Ask a cluster what a new release has to know. Answered by `Inspected`.
+    /// Read a cluster's capabilities and earlier releases. Answered by `Inspected`.
     Inspect(Box<InspectRequest>),
-    /// Read what changed of an application between two revisions. Answered by `HistoryRead`.
+    /// Read an application's changes between two revisions. Answered by `HistoryRead`.
     History {
         /// Incident it is for.
         incident: IncidentId,
@@ -69,7 +69,7 @@ pub enum Effect {
     Try {
         /// Incident it is for.
         incident: IncidentId,
-        /// The edits, and who may read them.
+        /// The edits, and the applications that may read them.
         request: Box<TrialRequest>,
     },
     /// Dry-run the writes of a plan in every cluster that would get them. Answered by `Admitted`.
@@ -78,13 +78,12 @@ pub enum Effect {
         incident: IncidentId,
         /// The writes.
         request: Box<AdmissionRequest>,
-        /// Id of this installation, for the marks of objects.
+        /// Id of this installation, for the labels of objects.
         installation: String,
         /// The members that work on the targets.
         holders: BTreeMap<TargetKey, MemberId>,
     },
-    /// Keep exactly these kinds of ours watched in a cluster; connects it when it is new. What it shows comes as
-    /// `Cluster` events for as long as it is watched.
+    /// Watch exactly these kinds in a cluster, and connect to it if needed. `Cluster` events follow while the watch lasts.
     Watch {
         /// Cluster.
         cluster: ClusterName,
@@ -98,32 +97,32 @@ pub enum Effect {
         /// Cluster.
         cluster: ClusterName,
     },
-    /// Read the metrics of the workloads in these namespaces, their history first, for as long as it is not asked otherwise.
-    /// Answered by `Measured`, again and again.
+    /// Read the metrics of the workloads in these namespaces, history first, until another request replaces this one.
+    /// Answered repeatedly by `Measured`.
     Measure {
         /// Cluster.
         cluster: ClusterName,
-        /// Where they come from.
+        /// The source of the metrics.
         spec: MetricsSpec,
         /// The namespaces, with the applications that have workloads there.
         namespaces: BTreeMap<String, BTreeSet<ApplicationName>>,
-        /// How far back to read at first; less than the history where much is known from before.
+        /// How much history to read at first; less if baselines were restored.
         back: Seconds,
     },
-    /// Also read the single pods of exactly these workloads, several times an interval. Answered by `MeasuredClosely`, if the
-    /// source of the metrics can tell.
+    /// Also read the single pods of exactly these workloads, several times an interval. Answered by `MeasuredClosely`, if
+    /// the source supports it.
     Focus {
         /// Cluster.
         cluster: ClusterName,
         /// The suspects; none to stop.
         workloads: BTreeSet<ObjectKey>,
     },
-    /// Read no more metrics of a cluster. Not answered.
+    /// Stop reading the metrics of a cluster. Not answered.
     Unmeasure {
         /// Cluster.
         cluster: ClusterName,
     },
-    /// Read what clusters told of a workload (`state::view::baselines`). Answered by `Recalled`.
+    /// Read the baselines that clusters shared for a workload (`state::view::baselines`). Answered by `Recalled`.
     Recall {
         /// Target.
         target: TargetKey,
@@ -134,8 +133,7 @@ pub enum Effect {
     Apply(Box<ApplyRequest>),
     /// Carry out steps of an operation. `Stop` ends them too. Answered by `Acted`.
     Act(Box<ActRequest>),
-    /// Stop the writes of an apply under way, when there is one: they may not go on. Not answered: the
-    /// apply is.
+    /// Cancel the apply in flight, if there is one. Not answered, but the apply is.
     Stop {
         /// Target.
         target: TargetKey,
@@ -150,8 +148,7 @@ pub enum Effect {
         /// The commit.
         request: Box<CommitRequest>,
     },
-    /// Remove the branch of a proposal that nobody waits for any more, unless somebody else has committed to it. Answered
-    /// by `Removed`.
+    /// Delete the branch of an ended proposal, unless somebody else has committed to it. Answered by `Removed`.
     Remove {
         /// Repository.
         repository: RepositoryName,
@@ -160,18 +157,18 @@ pub enum Effect {
     },
     /// Keep the record of a decision, so that it can be replayed. Not answered.
     Record(Box<regraft_remedy::Record>),
-    /// Tell people. Not answered.
+    /// Log a message. Not answered.
     Say {
-        /// How loud.
+        /// The severity.
         level: Level,
-        /// What it is about.
+        /// The target, incident or repository.
         subject: String,
-        /// For people.
+        /// The message.
         message: String,
     },
-    /// What keeps an invariant stopped something that would have broken it: counts in `/metrics`. Not answered.
+    /// A guard prevented the violation of an invariant: count it in `/metrics`. Not answered.
     Prevented {
-        /// Which.
+        /// The invariant.
         invariant: InvariantId,
     },
 }
@@ -181,7 +178,7 @@ pub enum Effect {
 pub struct BuildRequest {
     /// The target.
     pub target: TargetKey,
-    /// Tells it from the engine's other requests.
+    /// Identifies the request.
     pub number: u64,
     /// Its application, with the context among its Helm options.
     pub application: Application,
@@ -189,13 +186,13 @@ pub struct BuildRequest {
     pub revision: Revision,
 }
 
-/// How loud.
+/// The severity of a log message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Level {
     /// For the record.
     Info,
-    /// A person may want to look.
+    /// May need a person's attention.
     Warning,
-    /// A person has to look.
+    /// Needs a person's attention.
     Page,
 }

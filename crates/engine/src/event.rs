@@ -1,4 +1,4 @@
-//! What can happen to an engine.
+//! The engine's input: events.
 
 use crate::effect::BuildRequest;
 use regraft_model::admission::{AdmissionRequest, Objection};
@@ -20,7 +20,7 @@ use regraft_state::store::Write;
 use regraft_state::view::Baselines;
 use std::collections::BTreeMap;
 
-/// Everything an engine reacts to. Late, doubled and lost events are part of life: no event is a promise.
+/// An input of the engine. Events may be late, duplicated or lost.
 #[derive(Clone, Debug)]
 #[expect(
     clippy::large_enum_variant,
@@ -34,7 +34,7 @@ pub enum Event {
         /// Every pair of the store.
         pairs: Vec<(Vec<u8>, Vec<u8>)>,
     },
-    /// The clock of this member was set, or its machine slept: spans that began before mean nothing.
+    /// The clock of this member was set, or its machine slept: running timers are invalid.
     ClockSet,
     /// One command was applied on this member.
     Replicated {
@@ -43,13 +43,13 @@ pub enum Event {
         /// Its writes.
         writes: Vec<Write>,
     },
-    /// What this member knows about the trio.
+    /// This member's role in the Raft group.
     Role(Role),
     /// The answer to [`crate::Effect::Propose`].
     Proposed {
         /// The proposal.
         id: ProposalId,
-        /// What came of it.
+        /// The result.
         outcome: ProposeOutcome,
     },
     /// A forge reports a push. The next poll comes at once; nothing else follows from it.
@@ -61,21 +61,21 @@ pub enum Event {
         /// The remote tip and how it relates to the revision given in the effect, or the error chain.
         outcome: Result<(Revision, Option<Relation>), String>,
     },
-    /// All branches for proposals that a remote has, whoever made them: told with the answer to [`crate::Effect::Fetch`],
-    /// when there are any or have been.
+    /// All proposal branches of a remote, by any author. Comes with the answer to [`crate::Effect::Fetch`], if there are or
+    /// were any.
     Branches {
         /// Repository.
         repository: RepositoryName,
-        /// Where they are.
+        /// Their tips.
         tips: BTreeMap<BranchName, Revision>,
     },
     /// The answer to [`crate::Effect::Remove`].
     Removed {
         /// Repository.
         repository: RepositoryName,
-        /// What was asked for.
+        /// The request.
         removal: Removal,
-        /// What came of it.
+        /// The result.
         outcome: RemovalOutcome,
     },
     /// The answer to [`crate::Effect::Load`].
@@ -98,7 +98,7 @@ pub enum Event {
     },
     /// The answer to [`crate::Effect::Build`].
     Built {
-        /// What was asked for.
+        /// The request.
         request: Box<BuildRequest>,
         /// The files with their build, or its errors.
         outcome: Result<SourceTree, String>,
@@ -109,7 +109,7 @@ pub enum Event {
         target: TargetKey,
         /// The number of the request.
         number: u64,
-        /// What the cluster has, or the error chain.
+        /// The findings, or the error chain.
         outcome: Result<Inspection, String>,
     },
     /// The answer to [`crate::Effect::History`].
@@ -127,7 +127,7 @@ pub enum Event {
     Tried {
         /// Incident.
         incident: IncidentId,
-        /// What was asked for.
+        /// The request.
         request: Box<TrialRequest>,
         /// The builds, or the error chain.
         outcome: Result<Box<Trial>, String>,
@@ -136,43 +136,43 @@ pub enum Event {
     Admitted {
         /// Incident.
         incident: IncidentId,
-        /// What was asked for.
+        /// The request.
         request: Box<AdmissionRequest>,
         /// The dry runs that did not succeed.
         objections: Vec<Objection>,
     },
-    /// A cluster tells.
+    /// An event from a cluster's connection or watches.
     Cluster {
-        /// Which.
+        /// Cluster.
         cluster: ClusterName,
-        /// What.
+        /// The event.
         event: ClusterEvent,
     },
-    /// The answer to [`crate::Effect::Measure`], again and again.
+    /// A repeated answer to [`crate::Effect::Measure`].
     Measured {
         /// Which cluster.
         cluster: ClusterName,
-        /// Where they come from: what came from elsewhere before is late.
+        /// Their source. The engine ignores late answers from an earlier one.
         spec: MetricsSpec,
-        /// Whether it is history, told oldest first, or new.
+        /// Whether they are history, which comes oldest first, or current.
         moment: Moment,
-        /// The metrics, or why there are none, for people.
+        /// The metrics, or an error message.
         outcome: Result<Vec<Series>, String>,
     },
-    /// What people's own queries gave, beside it.
+    /// The results of custom queries.
     MeasuredOwn {
         /// Which cluster.
         cluster: ClusterName,
-        /// The queries are those of this one.
+        /// The source that defines the queries.
         spec: MetricsSpec,
         /// The metrics by name.
         series: Vec<Series<String>>,
     },
-    /// The answer to [`crate::Effect::Focus`], again and again.
+    /// A repeated answer to [`crate::Effect::Focus`].
     MeasuredClosely {
         /// Which cluster.
         cluster: ClusterName,
-        /// Where they come from.
+        /// Their source.
         spec: MetricsSpec,
         /// The gauges of pods.
         samples: Vec<Sample>,
@@ -181,16 +181,16 @@ pub enum Event {
     Surveyed {
         /// Which cluster.
         cluster: ClusterName,
-        /// Where they come from.
+        /// Their source.
         spec: MetricsSpec,
         /// Their gauges.
         samples: Vec<Sample>,
     },
-    /// What [`crate::Engine::kept`] gave before this member started.
+    /// The baselines that [`crate::Engine::kept`] returned before this member restarted.
     Kept {
         /// Which cluster it is about.
         cluster: ClusterName,
-        /// What it gave.
+        /// The encoded baselines.
         bytes: Vec<u8>,
     },
     /// The answer to [`crate::Effect::Recall`].
@@ -199,7 +199,7 @@ pub enum Event {
         target: TargetKey,
         /// The workload.
         workload: ObjectKey,
-        /// What clusters told of it.
+        /// The baselines that clusters shared for it.
         told: Baselines,
     },
     /// The answer to [`crate::Effect::Apply`].
@@ -212,14 +212,14 @@ pub enum Event {
         incident: IncidentId,
         /// The key asked for (`Regraft-Plan`).
         key: String,
-        /// What came of it.
+        /// The result.
         outcome: CommitOutcome,
     },
-    /// Nothing happened; time went on. At least once a second.
+    /// Time has passed. Comes at least once a second.
     Tick,
 }
 
-/// What this member knows about the trio.
+/// This member's view of the Raft group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Role {
     /// The leader, when one is known.
@@ -232,7 +232,7 @@ pub struct Role {
     pub confirmed: Option<Proof>,
 }
 
-/// A proof that what is applied up to an index is what the majority has.
+/// Proof that the state up to a log index is the majority's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proof {
     /// The moment before the majority was asked, in this member's own clock.
@@ -245,7 +245,7 @@ pub struct Proof {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ProposalId(pub u64);
 
-/// What came of a proposal.
+/// The result of a proposal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProposeOutcome {
     /// It was applied.
@@ -258,6 +258,6 @@ pub enum ProposeOutcome {
     /// It is not known whether it was or will be applied. The runner has already tried again with the same
     /// sequence within its bound.
     Unknown(String),
-    /// It was not applied and as it is never will be: for people, why.
+    /// It was not applied and never will be. Holds the reason.
     Invalid(String),
 }

@@ -1,4 +1,4 @@
-//! What the deciding parts are handed to read. Nothing here is mutable, and nothing here belongs to such a part.
+//! The read-only inputs of the deciding parts. They hold no state of those parts.
 
 use crate::cache::kinds_of;
 use crate::fleet::TrackedBranch;
@@ -93,7 +93,7 @@ impl<'a> Target<'a> {
         observed.inventory(&self.key.application)
     }
 
-    /// The inventory of a target; where it has none, an empty one of this installation.
+    /// The inventory of a target, or else an empty one of this installation.
     pub(crate) fn inventory_or_empty(&self) -> Inventory {
         let empty = || Inventory {
             installation: self.state.installation.clone().unwrap_or_default(),
@@ -111,6 +111,7 @@ impl<'a> Target<'a> {
             .application()
             .is_some_and(|application| application.clusters.contains(&self.key.cluster));
         let retiring = self.state.retiring.get(&self.key.application);
-        !configured && retiring.is_some_and(|it| it.clusters.contains(&self.key.cluster))
+        !configured
+            && retiring.is_some_and(|retiring| retiring.clusters.contains(&self.key.cluster))
     }
 }

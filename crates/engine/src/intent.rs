@@ -1,9 +1,9 @@
-//! What a proposal is for: at most one proposal is under way for each intent.
+//! The purpose of a proposal. At most one proposal is in flight for each intent.
 
 use regraft_model::{ApplicationName, ClusterName, IncidentId, RepositoryName, TargetKey};
 use std::fmt;
 
-/// What a proposal is for. Shown to people where it comes to nothing.
+/// The purpose of a proposal. It is the subject of the log line if the proposal fails.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Intent {
     /// Name the installation.
@@ -12,23 +12,23 @@ pub(crate) enum Intent {
     Head(RepositoryName),
     /// Record a configuration.
     Configuration(RepositoryName),
-    /// Say that the remote was asked after a request for a sync.
+    /// Acknowledge a sync request after a poll.
     RemoteAsked(ApplicationName),
-    /// Spread targets over members.
+    /// Assign targets to members.
     Assign,
     /// Give an incident to another member.
     Executor(IncidentId),
     /// Register a cluster.
     Cluster(ClusterName),
-    /// Report where a target stands.
+    /// Report a target's status.
     Report(TargetKey),
-    /// Tell other clusters what is usual for a workload of a target.
+    /// Share the baselines of a target's workload with other clusters.
     Share(TargetKey),
-    /// Say that a target is cleared.
+    /// Report that a target has no objects left.
     Retired(TargetKey),
     /// Open or join an incident.
     Open(TargetKey),
-    /// Move an incident on.
+    /// Advance an incident.
     Incident(IncidentId),
     /// Renew an incident's lock.
     Renew(IncidentId),

@@ -52,7 +52,11 @@ pub use regraft_model::report::Report;
 #[doc(hidden)]
 pub use regraft_model::waiting::{is_blocked, is_held_by_storm};
 pub use regraft_signals::monitor::Moment;
-pub use sync::Wanted;
+pub use sync::SyncPreview;
+
+// Released names.
+#[doc(hidden)]
+pub use sync::SyncPreview as Wanted;
 
 use alerts::Alertmanager;
 use cache::{Cache, ObservedCluster};
@@ -74,20 +78,20 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Trailer of the commits that begin and end a drill.
 pub const DRILL_TRAILER: &str = "Regraft-Drill";
 
-/// How long a proof that this member's state is the majority's is good for. Less than [`fleet::SILENT_MS`]: a member
-/// that is cut off stops before its work is given to another.
+/// Lifetime of a proof that this member's state is the majority's. Less than [`fleet::SILENT_MS`], so a partitioned member
+/// stops before its work is reassigned.
 pub const CONFIRMED_MS: i64 = 3000;
-/// Pause before an effect whose answer never came is asked for again.
+/// Time after which an unanswered effect is requested again.
 const ASK_AGAIN_MS: i64 = 15_000;
-/// Pause before something unreadable is read again.
-const READ_AGAIN_MS: i64 = 2000;
+/// Pause before a failed read is retried.
+const READ_RETRY_MS: i64 = 2000;
 
 /// The configuration of an engine.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// This member.
     pub member: MemberId,
-    /// Id for the installation, random; used by whoever initialises it first.
+    /// A random id for the installation. The first leader records its own.
     pub installation: String,
     /// The repositories it tracks.
     pub repositories: Vec<TrackedRepository>,
@@ -100,7 +104,7 @@ pub struct TrackedRepository {
     pub name: RepositoryName,
     /// The branch.
     pub branch: BranchName,
-    /// How often the leader asks the remote for its tip; one that cannot be read no more often than every 2 s.
+    /// The poll interval; at least 2 s while the remote cannot be read.
     pub poll: Seconds,
 }
 
@@ -145,7 +149,7 @@ impl Engine {
         std::mem::take(&mut self.out.effects)
     }
 
-    /// Takes what this member knows of its Alertmanagers, in place of what it knew. It acts on that with the next event.
+    /// Replaces the alerts and silences of this member's Alertmanagers. The engine acts on them with the next event.
     ///
     /// Call it before the first event, and after each poll. Without a call, the engine heeds no silence.
     pub fn hear(&mut self, alertmanagers: Vec<Alertmanager>) {
@@ -230,7 +234,7 @@ impl Engine {
         }
     }
 
-    /// The facts to read, beside what a decision changes.
+    /// Splits the engine into the read-only facts and the parts that a decision changes.
     fn lend(&mut self, now: Timestamp) -> (Facts<'_>, &mut Healer, &mut Outbox) {
         let facts = Facts {
             now,

@@ -26,7 +26,7 @@ pub(crate) struct MemberState {
     pub(crate) applied: u64,
     pub(crate) journals: Journals,
     pub(crate) pull_requests: PullRequests,
-    /// Targets of all members that ask for an object of another application.
+    /// Targets of all members that declare an object of another application.
     pub(crate) contesting: BTreeSet<TargetKey>,
     pub(crate) role: Role,
     /// The newest proof that the view has caught up with; the one in `role` may be ahead of it.
@@ -82,7 +82,7 @@ impl MemberState {
         self.view.apply(writes)
     }
 
-    /// Follows a new status. Returns whether its target began or ceased to ask for another's object.
+    /// Indexes a new status. Returns whether its target began or ceased to declare another application's object.
     pub(crate) fn follow_contest(&mut self, target: &TargetKey) -> bool {
         if self.statuses.get(target).is_some_and(contests) {
             return self.contesting.insert(target.clone());
@@ -101,7 +101,7 @@ impl MemberState {
         needs_resync
     }
 
-    /// The clock was set: no proof counts, and a leader begins anew.
+    /// The clock was set: proofs are invalid, and a leader's settling time restarts.
     pub(crate) fn reset(&mut self, now: Timestamp) {
         (self.role.confirmed, self.proved) = (None, None);
         self.leading_since = self.is_leader().then_some(now);
@@ -109,7 +109,9 @@ impl MemberState {
 
     /// The targets of this member.
     pub(crate) fn my_targets(&self) -> impl Iterator<Item = &TargetKey> {
-        self.assignments.values().filter_map(|it| self.if_mine(it))
+        self.assignments
+            .values()
+            .filter_map(|assignment| self.if_mine(assignment))
     }
 
     pub(crate) fn owns(&self, target: &TargetKey) -> bool {
@@ -119,19 +121,20 @@ impl MemberState {
 
     /// Its targets of one application.
     pub(crate) fn my_targets_of(&self, name: &ApplicationName) -> impl Iterator<Item = &TargetKey> {
-        self.assignments_of(name).filter_map(|it| self.if_mine(it))
+        self.assignments_of(name)
+            .filter_map(|assignment| self.if_mine(assignment))
     }
 
     /// Its targets in one cluster.
     pub(crate) fn my_targets_in(&self, cluster: &ClusterName) -> impl Iterator<Item = &TargetKey> {
         let all = &self.assignments;
         // The first assignment of each application: no name lies between a name and the same with a NUL.
-        let firsts = std::iter::successors(all.values().next(), |it| {
-            let next = ApplicationName(format!("{}\0", it.target.application));
+        let firsts = std::iter::successors(all.values().next(), |assignment| {
+            let next = ApplicationName(format!("{}\0", assignment.target.application));
             self.assignments_from(next).next()
         });
-        firsts.filter_map(move |it| {
-            self.if_mine(all.get(&TargetKey::new(&it.target.application, cluster))?)
+        firsts.filter_map(move |assignment| {
+            self.if_mine(all.get(&TargetKey::new(&assignment.target.application, cluster))?)
         })
     }
 
@@ -141,7 +144,7 @@ impl MemberState {
         name: &ApplicationName,
     ) -> impl Iterator<Item = &Assignment> {
         let own = self.assignments_from(name.clone());
-        own.take_while(move |it| it.target.application == *name)
+        own.take_while(move |assignment| assignment.target.application == *name)
     }
 
     fn assignments_from(&self, application: ApplicationName) -> impl Iterator<Item = &Assignment> {
@@ -149,25 +152,26 @@ impl MemberState {
             application,
             cluster: ClusterName::default(),
         };
-        self.assignments.range(first..).map(|(_, it)| it)
+        self.assignments
+            .range(first..)
+            .map(|(_, assignment)| assignment)
     }
 
     fn if_mine<'a>(&self, assignment: &'a Assignment) -> Option<&'a TargetKey> {
         (assignment.member == self.member).then_some(&assignment.target)
     }
 
-    /// Members that do their work, as far as the leader knows. A new leader has heard of nobody yet: it waits as
-    /// long as for one that fell silent.
+    /// The live members, as far as the leader knows. A new leader gives each member [`SILENT_MS`] to answer.
     pub(crate) fn alive(&self, now: Timestamp) -> BTreeSet<MemberId> {
-        let patient = self
+        let is_new_leader = self
             .leading_since
             .is_some_and(|since| now.millis_since(since).unsigned_abs() < SILENT_MS);
-        let speaks = |member: &&MemberId| match self.role.silent_ms.get(member) {
+        let is_alive = |member: &&MemberId| match self.role.silent_ms.get(member) {
             _ if **member == self.member => true,
             Some(silent) => *silent < SILENT_MS,
-            None => patient,
+            None => is_new_leader,
         };
-        self.role.members.iter().filter(speaks).copied().collect()
+        self.role.members.iter().filter(is_alive).copied().collect()
     }
 
     pub(crate) fn has_settled(&self, now: Timestamp) -> bool {
@@ -179,7 +183,7 @@ impl MemberState {
         self.role.leader == Some(self.member)
     }
 
-    /// Takes the newest proof as this engine's own once everything it speaks of was told.
+    /// Accepts the newest proof once the view has reached its index.
     fn catch_up_with_proof(&mut self) {
         let is_reached = |proof: Proof| self.applied >= proof.index;
         if self.role.confirmed.is_none_or(is_reached) {
@@ -198,7 +202,7 @@ impl MemberState {
 
     /// Whether this member may still write to the outside: its state was the majority's a moment ago.
     pub(crate) fn is_confirmed(&self, now: Timestamp) -> bool {
-        // A proof from later than now is by a clock that was set back since.
+        // A proof from the future means that the clock was set back.
         self.proved
             .is_some_and(|proof| proof.at <= now && now.millis_since(proof.at) < CONFIRMED_MS)
     }
@@ -208,7 +212,7 @@ impl MemberState {
         self.my_targets_of(name).next().is_some()
     }
 
-    /// Why a person stopped work on an application, and what ends that.
+    /// Why a person suspended an application, and how to resume it.
     pub(crate) fn why_suspended(&self, application: &ApplicationName) -> Option<String> {
         let suspension = self.suspension_of(application)?;
         let lifted_by = suspension.lifted_by();
@@ -223,17 +227,19 @@ impl MemberState {
     /// The kinds of the objects that the operations of a target keep.
     pub(crate) fn operation_kinds(&self, target: &TargetKey) -> impl Iterator<Item = KindVersion> {
         let recorded = self.recorded_operations(target);
-        recorded.filter_map(|it| it.operation.task.object().map(KindVersion::of))
+        recorded.filter_map(|progress| progress.operation.task.object().map(KindVersion::of))
     }
 
     fn recorded_operations(&self, target: &TargetKey) -> impl Iterator<Item = &Progress> {
         let status = self.statuses.get(target);
-        let all = status.into_iter().flat_map(|it| it.operations.values());
-        all.filter(|it| it.stage != Stage::Undone)
+        let all = status
+            .into_iter()
+            .flat_map(|status| status.operations.values());
+        all.filter(|progress| progress.stage != Stage::Undone)
     }
 }
 
-/// Whether a target asks for an object of another application.
+/// Whether a target declares an object of another application.
 fn contests(status: &TargetStatus) -> bool {
     status.sync.reason == "OtherApplication"
 }

@@ -1,4 +1,4 @@
-//! All that a part can ask for: effects, proposals, and another reconcile. Effects keep the order of the calls.
+//! The output of all parts: effects, proposals and requeues. Effects keep the order of the calls.
 
 use crate::proposal::Proposals;
 use crate::queue::WorkQueue;
@@ -12,8 +12,8 @@ pub(crate) struct Outbox {
     /// The effects of the current batch of events.
     pub(crate) effects: Vec<Effect>,
     pub(crate) proposals: Proposals,
-    /// Requests under way, with the moment after which they may be repeated.
-    pub(crate) asked: BTreeMap<String, Timestamp>,
+    /// Requests in flight, with the time after which they may be retried.
+    pub(crate) in_flight: BTreeMap<String, Timestamp>,
     pub(crate) queue: WorkQueue,
     /// Counts the numbered requests to clusters and builds.
     requests: u64,
@@ -43,12 +43,17 @@ impl Outbox {
         self.push(Effect::Prevented { invariant });
     }
 
-    /// Whether a request may be sent now; notes that it is.
-    pub(crate) fn may_request(&mut self, now: Timestamp, question: String) -> bool {
-        if self.asked.get(&question).is_some_and(|until| *until > now) {
+    /// Whether a request may be sent now. If so, records it as in flight.
+    pub(crate) fn may_request(&mut self, now: Timestamp, request: String) -> bool {
+        if self
+            .in_flight
+            .get(&request)
+            .is_some_and(|until| *until > now)
+        {
             return false;
         }
-        self.asked.insert(question, Timestamp(now.0 + ASK_AGAIN_MS));
+        self.in_flight
+            .insert(request, Timestamp(now.0 + ASK_AGAIN_MS));
         true
     }
 

@@ -1,5 +1,5 @@
-//! Known bugs that the simulation puts back, to prove that its checkers see them. Without the feature `planted` every
-//! question about them is answered no at compile time.
+//! Known bugs that the simulation plants, to prove that its checkers find them. Without the feature `planted`, every check
+//! is false at compile time.
 
 use crate::{Engine, MemberState};
 use regraft_model::apply::{ClusterEvent, KindScope};
@@ -32,17 +32,17 @@ pub enum Bug {
     ReleasesAreStorm,
     /// A storm ends the incidents that it holds.
     StormIsFinal,
-    /// What is to be proposed is committed.
+    /// A plan that needs approval is committed.
     ConsentIgnored,
-    /// A failure is put down to whatever was applied last.
+    /// A failure is blamed on the last applied commit.
     NewestBlamed,
-    /// What a remote refused is pushed again and again.
+    /// A push that the remote refused is repeated for ever.
     RefusalForgotten,
     /// A proposal that a person merged is taken for any other commit.
     MergeUnseen,
-    /// What stands in the files and is not read counts as gone.
+    /// An object in an unread file counts as deleted.
     UnreadIsGone,
-    /// What other applications ask for is not looked at before something is deleted.
+    /// Pruning ignores the claims of other applications.
     MovedIsGone,
     /// A kind that cannot be seen counts as listed.
     UnseenIsListed,
@@ -52,7 +52,7 @@ pub enum Bug {
     OldMetricsCount,
     /// Memory that grows counts as nearly full.
     GrowthIsFull,
-    /// A rung that did not help counts as taken back.
+    /// A failed attempt counts as reverted.
     RungLeft,
 }
 
@@ -100,7 +100,7 @@ pub(crate) fn hide_own_commits<'h>(
     Cow::Owned(hidden)
 }
 
-/// A cluster event as the cache gets it: a bug may miss that something is out of sight.
+/// A cluster event as the cache gets it: a bug may hide a lost connection or watch.
 pub(crate) fn hide_lost_sight(state: &MemberState, event: ClusterEvent) -> Option<ClusterEvent> {
     match event {
         ClusterEvent::Lost { .. } if state.is_planted(Bug::LostIsReady) => None,
@@ -112,7 +112,7 @@ pub(crate) fn hide_lost_sight(state: &MemberState, event: ClusterEvent) -> Optio
     }
 }
 
-/// What metrics say, as it is taken in: a bug may be in a hurry.
+/// A signal as healing gets it: a bug may treat a leak as at its limit already.
 pub(crate) fn hurry_leak(state: &MemberState, now: Timestamp, signal: &Signal) -> Signal {
     let is_hurried = state.is_planted(Bug::GrowthIsFull);
     let hurried = signal.limit_at.filter(|_| is_hurried).map(|_| now);
@@ -122,7 +122,7 @@ pub(crate) fn hurry_leak(state: &MemberState, now: Timestamp, signal: &Signal) -
     }
 }
 
-/// What a storm is recognised by: a bug may forget that releases explain failures.
+/// The inputs of storm detection: a bug may forget that releases explain failures.
 pub(crate) fn storm_inputs<'a>(
     state: &'a MemberState,
     policy: &'a Policy,
@@ -139,13 +139,13 @@ pub(crate) fn storm_inputs<'a>(
     (statuses, policy)
 }
 
-/// An incident as `remedy` gets it: a bug may pass its last rung off as taken back.
+/// An incident as `remedy` gets it: a bug may show its last attempt as reverted.
 pub(crate) fn hide_last_rung<'i>(state: &MemberState, incident: &'i Incident) -> Cow<'i, Incident> {
     if !state.is_planted(Bug::RungLeft) {
         return Cow::Borrowed(incident);
     }
     let mut changed = incident.clone();
-    if let Some(plan) = changed.attempts.last_mut().map(|it| &mut it.plan)
+    if let Some(plan) = changed.attempts.last_mut().map(|attempt| &mut attempt.plan)
         && let Some((remedy, subject)) = plan.action.remedy().zip(plan.action.subject())
     {
         plan.action = Action::TakeBack(TakeBack {
@@ -158,13 +158,16 @@ pub(crate) fn hide_last_rung<'i>(state: &MemberState, incident: &'i Incident) ->
     Cow::Owned(changed)
 }
 
-/// The incidents as `remedy` gets them: a bug may hide what earlier ones were about.
+/// The incidents as `remedy` gets them: a bug may hide their suspect inputs.
 pub(crate) fn hide_suspects(state: &MemberState) -> Cow<'_, BTreeMap<IncidentId, Incident>> {
     if !state.is_planted(Bug::VetoForgotten) {
         return Cow::Borrowed(&state.incidents);
     }
     let mut incidents = state.incidents.clone();
-    for plan in incidents.values_mut().filter_map(|it| it.plan.as_mut()) {
+    for plan in incidents
+        .values_mut()
+        .filter_map(|incident| incident.plan.as_mut())
+    {
         if let Action::Rollback(rollback) = &mut plan.action {
             rollback.suspect_inputs.clear();
         }
@@ -172,7 +175,7 @@ pub(crate) fn hide_suspects(state: &MemberState) -> Cow<'_, BTreeMap<IncidentId,
     Cow::Owned(incidents)
 }
 
-/// What the branch is searched for before committing, and the message that carries it as a trailer.
+/// A plan's idempotency key, and the commit message that carries it as a trailer.
 pub(crate) fn commit_key(state: &MemberState, plan: &Plan) -> (String, String) {
     let (key, message) = (plan.id.0.clone(), plan.message.clone());
     if !state.is_planted(Bug::DoubleRevertAfterCrash) {
@@ -184,7 +187,7 @@ pub(crate) fn commit_key(state: &MemberState, plan: &Plan) -> (String, String) {
     (another, message)
 }
 
-/// Where every target stands.
+/// The statuses as `remedy` gets them: a bug may show unknown targets as healthy.
 pub(crate) fn hide_unknown(state: &MemberState) -> Cow<'_, BTreeMap<TargetKey, TargetStatus>> {
     if !state.is_planted(Bug::ActOnUnknown) {
         return Cow::Borrowed(&state.statuses);

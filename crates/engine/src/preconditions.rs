@@ -1,4 +1,4 @@
-//! Why regraft must leave a target alone: it is misconfigured or suspended, or Git or the cluster is not seen whole.
+//! The preconditions of a sync: the target is configured and not suspended, and Git and the cluster are fully read.
 
 use crate::cache::Connection;
 use crate::deployed::sync_status;
@@ -10,19 +10,19 @@ use regraft_model::{Application, ClusterName, Revision};
 use regraft_state::command::Command;
 use regraft_state::record::ClusterIdentity;
 
-/// Reason of what is Blocked because another cluster answers under its name.
+/// Reason of a target whose cluster has another UID than the registered one.
 pub(crate) const CLUSTER_CHANGED: &str = "ClusterChanged";
 
-/// Why a target must be left alone now.
+/// The status of a target that must not be synced now.
 pub(crate) fn check_preconditions(target: Target<'_>, out: &mut Outbox) -> Option<SyncStatus> {
     let application = target.application()?;
-    let misplaced = misplaced(target, application);
-    if let Some(status) = misplaced.or_else(|| suspended(target, application)) {
+    let misconfigured = misconfigured(target, application);
+    if let Some(status) = misconfigured.or_else(|| suspended(target, application)) {
         return Some(status);
     }
-    let stranger = check_cluster_identity(target, out);
+    let unidentified = check_cluster_identity(target, out);
     let application = target.application()?;
-    match stranger {
+    match unidentified {
         Some(status) => Some(with_missing_folder(target, status, application)),
         None => incomplete_view(target, application),
     }
@@ -51,11 +51,11 @@ pub(crate) fn operable(target: Target<'_>) -> Option<&ObservedCluster> {
         .as_ref()?
         .get(target.key.application.as_str());
     let installation = target.state.installation.as_ref();
-    let is_ours = inventory.is_none_or(|it| Some(&it.installation) == installation);
+    let is_ours = inventory.is_none_or(|inventory| Some(&inventory.installation) == installation);
     (!is_paused && !is_ambiguous && is_known && is_ours).then_some(observed)
 }
 
-/// What is wrong in Git is told while the cluster is away, too: nobody has to wait for it to correct that.
+/// Reports a missing folder even while the cluster is unreachable, so that people can fix it at once.
 fn with_missing_folder(
     target: Target<'_>,
     mut status: SyncStatus,
@@ -73,8 +73,7 @@ fn with_missing_folder(
     status
 }
 
-/// That an application has no folder at the head, and what to do about it: somebody may have moved it as well as
-/// removed it.
+/// The message about an application without a folder at the head. The folder may have been moved or removed.
 fn path_missing(target: Target<'_>, tracked: &TrackedBranch, application: &Application) -> String {
     let path = &application.path;
     let revision = tracked.revision();
@@ -82,14 +81,17 @@ fn path_missing(target: Target<'_>, tracked: &TrackedBranch, application: &Appli
         let revision = revision.map_or("the head", Revision::short);
         format!("there is no folder `{path}` at {revision}")
     };
-    // Something else may stand there. The reader's own advice is its last sentence.
+    // The path may be something other than a folder. Drops the read error's advice, which is its last sentence.
     let reason = target.sources.unreadable_files.get(&application.name);
     let reason = reason.filter(|(at, _)| Some(at) == revision);
     let reason =
         reason.map(|(_, reason)| reason.rsplit_once(". ").map_or(&**reason, |(what, _)| what));
     let what = reason.map_or_else(missing, str::to_owned);
-    let mut folders = tracked.snapshot.iter().flat_map(|it| it.trees.keys());
-    let like = folders.find(|it| it.eq_ignore_ascii_case(path));
+    let mut folders = tracked
+        .snapshot
+        .iter()
+        .flat_map(|snapshot| snapshot.trees.keys());
+    let like = folders.find(|folder| folder.eq_ignore_ascii_case(path));
     let hint = like.map_or_else(String::new, |like| format!(" (there is `{like}`)"));
     format!(
         "{what}{hint}; nothing is deleted: correct `spec.path` in {}, or remove the Application there",
@@ -97,8 +99,8 @@ fn path_missing(target: Target<'_>, tracked: &TrackedBranch, application: &Appli
     )
 }
 
-/// Why the configuration says nothing of a target that could be followed.
-fn misplaced(target: Target<'_>, application: &Application) -> Option<SyncStatus> {
+/// The status of a target whose configuration is ambiguous, or no longer names it.
+fn misconfigured(target: Target<'_>, application: &Application) -> Option<SyncStatus> {
     let repositories = target.sources.configured_in(&target.key.application);
     if repositories.len() > 1 {
         let named: Vec<_> = repositories.iter().map(|name| name.as_str()).collect();
@@ -126,7 +128,7 @@ fn misplaced(target: Target<'_>, application: &Application) -> Option<SyncStatus
         .map(|message| sync_status(SyncState::Blocked, "AmbiguousCluster", message))
 }
 
-/// Who suspended a target: Git for the application or the cluster, or a person.
+/// The status of a target that its Application, its Cluster or a person has suspended.
 fn suspended(target: Target<'_>, application: &Application) -> Option<SyncStatus> {
     let suspended =
         |reason: &str, message: &str| Some(sync_status(SyncState::Suspended, reason, message));
@@ -146,13 +148,12 @@ fn suspended(target: Target<'_>, application: &Application) -> Option<SyncStatus
     suspended("Suspended", &suspension)
 }
 
-/// Why it is not sure that the cluster registered under this name answers. One seen for the first time is
-/// registered.
+/// Checks that the connected cluster is the one registered under this name, and registers a new one.
 fn check_cluster_identity(target: Target<'_>, out: &mut Outbox) -> Option<SyncStatus> {
     let unknown =
         |reason: &str, message: String| Some(sync_status(SyncState::Unknown, reason, message));
-    let sight = target.observed.map(|observed| observed.connection.clone());
-    let uid = match sight.unwrap_or_default() {
+    let connection = target.observed.map(|observed| observed.connection.clone());
+    let uid = match connection.unwrap_or_default() {
         Connection::Unknown => {
             return unknown("Connecting", format!("connecting {}", target.key.cluster));
         }
@@ -194,22 +195,23 @@ fn check_cluster_identity(target: Target<'_>, out: &mut Outbox) -> Option<SyncSt
     }
 }
 
-/// The name under which a cluster was registered before it was under this one.
+/// An earlier name under which the same cluster is registered.
 fn same_cluster<'a>(target: Target<'a>, known: &ClusterIdentity) -> Option<&'a ClusterName> {
-    let order = |it: &ClusterIdentity| (it.since, it.cluster.clone());
+    let order = |identity: &ClusterIdentity| (identity.since, identity.cluster.clone());
     let mut all = target.state.clusters.values();
-    let before = all.find(|it| it.uid == known.uid && order(it) < order(known))?;
+    let before =
+        all.find(|identity| identity.uid == known.uid && order(identity) < order(known))?;
     Some(&before.cluster)
 }
 
-/// Whether what runs in a target, and what should, can be seen now.
+/// Whether both the live and the desired state of a target are known.
 pub(crate) fn is_seen(target: Target<'_>) -> bool {
     let Some(application) = target.application() else {
         return false;
     };
     let known = target.state.clusters.get(&target.key.cluster);
-    let sight = target.observed.map(|observed| &observed.connection);
-    match (sight, known) {
+    let connection = target.observed.map(|observed| &observed.connection);
+    match (connection, known) {
         (Some(Connection::Up { uid }), Some(known)) if *uid == known.uid => {
             incomplete_view(target, application).is_none()
         }
@@ -217,7 +219,7 @@ pub(crate) fn is_seen(target: Target<'_>) -> bool {
     }
 }
 
-/// Why what is known of Git or the cluster is not complete. Missing is never empty.
+/// Why Git or the cluster is not fully read. Missing is never empty.
 pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> Option<SyncStatus> {
     let unknown =
         |reason: &str, message: String| Some(sync_status(SyncState::Unknown, reason, message));
@@ -259,9 +261,9 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
     }
     let mut kinds = rendered.kinds.clone();
     kinds.extend(target.inventory_kinds());
-    let hidden = observed.hidden(&kinds)?;
+    let gap = observed.cache_gap(&kinds)?;
     unknown(
-        hidden.reason,
-        format!("{}: {}", target.key.cluster, hidden.message),
+        gap.reason,
+        format!("{}: {}", target.key.cluster, gap.message),
     )
 }

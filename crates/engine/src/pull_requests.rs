@@ -1,4 +1,4 @@
-//! What the engine knows of the pull requests of proposals. The leader asks the forge, and writes a memo for each.
+//! The pull requests of proposals. The leader polls the forge, and writes a memo for each.
 
 use regraft_model::{PlanId, Timestamp};
 use regraft_state::memo::Memo;

@@ -1,11 +1,11 @@
-//! What the shell may ask an engine between events.
+//! The shell's queries between events.
 
 use crate::Engine;
 use crate::assess::{ObjectHealth, objects};
 use crate::cache::Connection;
 use crate::experiments::drill_ground;
 use crate::metrics::{Scope, ServiceMetrics, services};
-use crate::sync::{Wanted, wanted};
+use crate::sync::{SyncPreview, preview};
 use regraft_model::drill::DrillGround;
 use regraft_model::report::Report;
 use regraft_model::{Application, ClusterName, Object, TargetKey, Timestamp};
@@ -17,10 +17,10 @@ impl Engine {
         &self.state
     }
 
-    /// How the objects of a target are, in the order of their files.
+    /// The health of a target's objects, in the order of their files.
     ///
     /// # Errors
-    /// Why this member does not know, for people.
+    /// A message that says why this member does not know it.
     pub fn objects(&self, now: Timestamp, target: &TargetKey) -> Result<Vec<ObjectHealth>, String> {
         objects(self.facts(now).target(target))
     }
@@ -43,19 +43,19 @@ impl Engine {
         drill_ground(self.facts(now).target(target))
     }
 
-    /// What a sync would ask a cluster for, were an application's objects these. Of a cluster whose inventories this
-    /// member was not told, no deletions are known; what another installation reconciles there is not ours to delete.
+    /// Previews a sync of an application with these objects. It lists no deletions for a cluster whose inventories are not
+    /// loaded, or for objects of another installation.
     pub fn wanted(
         &self,
         application: &Application,
         cluster: &ClusterName,
         objects: &[Object],
-    ) -> Wanted {
+    ) -> SyncPreview {
         let parts = self
             .targets
             .get(&TargetKey::new(&application.name, cluster));
-        let (state, sources, sync) = (&self.state, &self.sources, parts.map(|it| &it.sync));
-        wanted(
+        let (state, sources, sync) = (&self.state, &self.sources, parts.map(|parts| &parts.sync));
+        preview(
             state,
             sources,
             &self.cache,
@@ -66,13 +66,13 @@ impl Engine {
         )
     }
 
-    /// What takes days to learn of each cluster's metrics, to be handed back after a restart.
+    /// The baselines of each cluster, which take days to learn. Pass them back as [`crate::Event::Kept`] after a restart.
     #[must_use]
     pub fn kept(&self) -> Vec<(ClusterName, Vec<u8>)> {
         self.metrics.kept()
     }
 
-    /// What this member waits for and why.
+    /// This member's local status.
     pub fn report(&self) -> Report {
         let mut report = Report {
             applied: self.state.applied,
@@ -84,11 +84,12 @@ impl Engine {
             }
             let mut problems = tracked.problems.clone();
             let rendered = self.sources.rendered.values();
-            let here = rendered.filter(|it| {
-                // Of a folder that is gone nothing can be mended.
-                it.application.repository == *repository && tracked.tree(&it.application).is_some()
+            let here = rendered.filter(|rendered| {
+                // The problems of a deleted folder no longer matter.
+                rendered.application.repository == *repository
+                    && tracked.tree(&rendered.application).is_some()
             });
-            problems.extend(here.flat_map(|it| it.problems.iter().cloned()));
+            problems.extend(here.flat_map(|rendered| rendered.problems.iter().cloned()));
             if !problems.is_empty() {
                 report.problems.insert(repository.clone(), problems);
             }

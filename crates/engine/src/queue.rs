@@ -8,18 +8,18 @@ use std::collections::{BTreeMap, BTreeSet};
 const REQUEUE_MS: i64 = 10_000;
 const REQUEUE_HEALTHY_MS: i64 = 60_000;
 
-/// What has to be reconciled.
+/// The pending work.
 #[derive(Debug, Default)]
 pub(crate) struct WorkQueue {
     pub(crate) targets: BTreeSet<TargetKey>,
-    /// Applies under way that this member may not, or cannot, look after any more.
+    /// Targets whose apply in flight must be stopped.
     pub(crate) lost: BTreeSet<TargetKey>,
     /// Clusters whose connection was given up during this batch. The rest of the batch still comes from that connection.
     pub(crate) closed: BTreeSet<ClusterName>,
     pub(crate) incidents: bool,
     /// An Alertmanager was polled.
     pub(crate) alerts: bool,
-    /// What is due by now.
+    /// Due work must run.
     pub(crate) tick: bool,
     pub(crate) resync: bool,
     /// A full resync at the next tick: a thousand answers in a row share one.
@@ -63,7 +63,7 @@ impl WorkQueue {
         self.due.remove(target);
     }
 
-    /// Queues the targets that waited for the files of others, once all of them have answered.
+    /// Requeues the targets that wait for other applications' files, once all of those are read.
     pub(crate) fn neighbour_read(&mut self, name: &ApplicationName) {
         let was_last = self.neighbours.remove(name) && self.neighbours.is_empty();
         if was_last {
@@ -86,9 +86,9 @@ impl WorkQueue {
     }
 }
 
-/// A pause that doubles from try to try.
-pub(crate) fn backoff_ms(tries: u32, first_ms: i64, most_ms: i64) -> i64 {
+/// An exponential backoff.
+pub(crate) fn backoff_ms(tries: u32, first_ms: i64, max_ms: i64) -> i64 {
     first_ms
         .saturating_mul(1 << tries.saturating_sub(1).min(20))
-        .min(most_ms)
+        .min(max_ms)
 }

@@ -14,7 +14,7 @@ pub(crate) struct TargetParts {
     pub(crate) sync: Syncer,
     pub(crate) assess: Assessor,
     pub(crate) operate: OperationRunner,
-    /// It was in sync at the last reconcile, and waited for nothing: commits to other applications do not concern it.
+    /// It was in sync at the last reconcile, and waited for nothing: commits to other applications do not affect it.
     pub(crate) is_at_rest: bool,
 }
 
@@ -47,7 +47,7 @@ impl TargetParts {
         Some(status)
     }
 
-    /// The cluster went away or came back: what held does not hold any more (I7).
+    /// The cluster disconnected or reconnected: earlier observations no longer count (I7).
     pub(crate) fn interrupt(&mut self) {
         self.sync.interrupt();
         self.assess.interrupt();
@@ -89,15 +89,15 @@ impl Engine {
         self.targets.insert(key.clone(), parts);
     }
 
-    /// Stops applies that were allowed when they began and are not any more: this member lost the target or the proof
-    /// that its state is current, or a person suspended it (I2).
+    /// Stops the applies that are no longer allowed: this member lost the target or the proof that its state is current, or
+    /// a person suspended the target (I2).
     pub(crate) fn stop_applies(&mut self, now: Timestamp) {
         let confirmed = self.state.is_confirmed(now);
         let mut stopped: Vec<TargetKey> = std::mem::take(&mut self.out.queue.lost)
             .into_iter()
             .collect();
-        let under_way = self.targets.iter().filter(|(_, parts)| parts.is_writing());
-        let forbidden = under_way.filter(|(target, _)| {
+        let in_flight = self.targets.iter().filter(|(_, parts)| parts.is_writing());
+        let forbidden = in_flight.filter(|(target, _)| {
             !confirmed || self.state.why_suspended(&target.application).is_some()
         });
         stopped.extend(forbidden.map(|(target, _)| target.clone()));
@@ -111,17 +111,17 @@ impl Engine {
         }
     }
 
-    /// Has the applies under way stopped that are about to be forgotten: nobody could stop them later (I2).
-    pub(crate) fn lose_applies(&mut self, is_forgotten: impl Fn(&TargetKey) -> bool) {
-        let under_way = self
+    /// Marks applies in flight for stopping before their state is dropped: nothing could stop them later (I2).
+    pub(crate) fn abandon_applies(&mut self, is_forgotten: impl Fn(&TargetKey) -> bool) {
+        let in_flight = self
             .targets
             .iter()
             .filter(|(target, parts)| parts.is_writing() && is_forgotten(target));
-        let lost = under_way.map(|(target, _)| target.clone());
+        let lost = in_flight.map(|(target, _)| target.clone());
         self.out.queue.lost.extend(lost);
     }
 
-    /// Forgets what was remembered of a target that another member has now; it would be old if it ever came back.
+    /// Drops the state of a target that moved to another member. It would be stale if the target came back.
     pub(crate) fn forget_target(&mut self, target: &TargetKey) {
         self.sources.rendered.forget_build(target);
         self.out.queue.forget(target);

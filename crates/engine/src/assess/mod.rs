@@ -237,7 +237,7 @@ fn why_health_unknown(target: Target<'_>, state: SyncState) -> Option<String> {
     if rendered.inputs.is_empty() || is_unseen {
         return None;
     }
-    let hidden = target.observed?.hidden_pods()?;
+    let hidden = target.observed?.pod_cache_gap()?;
     Some(format!("nothing is healed: {}", hidden.message))
 }
 

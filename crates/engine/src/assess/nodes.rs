@@ -25,7 +25,7 @@ pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
     let observed = target.observed.filter(|it| {
         it.keeper.as_ref() == Some(&target.key.application)
             && it.sees_nodes()
-            && it.hidden_pods().is_none()
+            && it.pod_cache_gap().is_none()
     });
     let (Some(observed), Some(rendered)) = (observed, target.rendered()) else {
         return Vec::new();

@@ -2,7 +2,9 @@
 
 mod observed;
 
-pub(crate) use observed::{Affected, Autoscaler, Connection, Hidden, KIND_UNSEEN, ObservedCluster};
+pub(crate) use observed::{
+    Affected, Autoscaler, CacheGap, Connection, KIND_UNSEEN, ObservedCluster,
+};
 
 use crate::{Effect, MemberState, Outbox, Sources};
 use regraft_detect::WorkloadView;
@@ -35,15 +37,15 @@ impl Cache {
             return false;
         };
         let tracked = sources.read_head(state, &application.repository);
-        tracked.and_then(|it| it.tree(application)) == Some(&rendered.tree)
+        tracked.and_then(|tracked| tracked.tree(application)) == Some(&rendered.tree)
             && state.my_targets_of(&application.name).all(|target| {
                 let observed = self.observed.get(&target.cluster);
-                let watched = observed.and_then(|it| it.watched.as_ref());
+                let watched = observed.and_then(|observed| observed.watched.as_ref());
                 watched.is_some_and(|(_, kinds)| kinds.is_superset(&rendered.kinds))
             })
     }
 
-    /// The edge tells inventories once. Until the apply succeeds, what may be there is the union.
+    /// The edge sends inventories only once. Until the apply succeeds, the cluster may hold the old and the new objects.
     pub(crate) fn expect_inventory(&mut self, request: &ApplyRequest) {
         let target = &request.target;
         let Some(observed) = self.observed.get_mut(&target.cluster) else {
@@ -63,13 +65,13 @@ impl Cache {
         inventories.insert(target.application.0.clone(), union);
     }
 
-    /// Tells the edges which kinds to watch where this member works.
+    /// Requests the watches that this member's targets need, and ends the others.
     pub(crate) fn watch(&mut self, state: &MemberState, sources: &Sources, out: &mut Outbox) {
         let mut wanted: BTreeMap<_, (String, BTreeSet<_>)> = BTreeMap::new();
         for target in state.my_targets() {
             let named = sources.credentials_of(&target.cluster);
             if named.len() > 1 {
-                // Nobody knows which cluster is meant: none is seen, let alone written to.
+                // The cluster is ambiguous, so it is neither watched nor written to.
                 continue;
             }
             let credentials = named.into_keys().next();
@@ -86,8 +88,11 @@ impl Cache {
         }
         let mut keepers = BTreeMap::new();
         for (cluster, keeper) in sources.keepers() {
-            let is_mine =
-                |it: &ApplicationName| state.my_targets_of(it).any(|it| it.cluster == cluster);
+            let is_mine = |name: &ApplicationName| {
+                state
+                    .my_targets_of(name)
+                    .any(|target| target.cluster == cluster)
+            };
             if let (Some(keeper), Some(watched)) =
                 (keeper.filter(is_mine), wanted.get_mut(&cluster))
             {
@@ -98,7 +103,7 @@ impl Cache {
         }
         for (cluster, watched) in &wanted {
             let observed = self.observed.entry(cluster.clone()).or_default();
-            observed.keep_nodes_for(keepers.remove(cluster));
+            observed.set_keeper(keepers.remove(cluster));
             if observed.watched.as_ref() != Some(watched) {
                 observed.watch_only(&watched.1);
                 observed.watched = Some(watched.clone());

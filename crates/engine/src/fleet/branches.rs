@@ -1,11 +1,9 @@
-//! Removes the branches of proposals that nobody waits for any more.
+//! Deletes the branches of ended proposals.
 //!
-//! Expected flow: with its tip, a remote tells the leader which branches for proposals it has; those whose incident has
-//! ended are removed, one at a time.
-//! Guarantees: decided from what the remote has now, so that a crash leaves nothing for good; nothing is asked for where
-//! there is nothing to remove, and a remote that refuses is asked [`MAX_TRIES`] times as long as nobody moves the branch
-//! and the leader stays.
-//! Assumptions: the edge removes only what we wrote and nobody changed, and only from where it was seen.
+//! Expected flow: each poll lists the remote's proposal branches; those whose incident has ended are deleted, one at a time.
+//! Guarantees: the remote's current list decides, so a crash leaks no branch. Without a stale branch, no request is sent. A
+//! refused deletion is tried [`MAX_TRIES`] times for each tip and leader.
+//! Assumptions: the edge deletes only a branch that regraft wrote, that nobody changed, and that is still at the listed tip.
 
 use super::Sources;
 use super::lead::Leader;
@@ -17,43 +15,47 @@ use std::collections::BTreeMap;
 
 /// Times that a remote may refuse to remove a branch; then it is left alone.
 const MAX_TRIES: u32 = 3;
-/// Pause before it is asked again.
-const AGAIN_MS: i64 = 30_000;
+/// Pause before a retry.
+const RETRY_MS: i64 = 30_000;
 
-/// A branch for a proposal that a remote has.
+/// A proposal branch on a remote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ProposalBranch {
     tip: Revision,
     tries: u32,
-    again: Timestamp,
+    retry_at: Timestamp,
 }
 
 /// By repository and name.
 pub(super) type Branches = BTreeMap<(RepositoryName, BranchName), ProposalBranch>;
 
 impl Leader {
-    /// A remote told all branches for proposals that it has.
+    /// Takes a remote's full list of proposal branches.
     pub(crate) fn branches_listed(
         &mut self,
         repository: &RepositoryName,
         mut tips: BTreeMap<BranchName, Revision>,
     ) {
-        self.branches.retain(|(held_by, name), seen| {
-            // One that was moved begins anew.
-            held_by != repository
+        self.branches.retain(|(remote, name), seen| {
+            // A branch that moved starts over.
+            remote != repository
                 || (tips.get(name) == Some(&seen.tip) && tips.remove(name).is_some())
         });
         let new = tips.into_iter().map(|(name, tip)| {
-            let (tries, again) = (0, Timestamp::default());
+            let (tries, retry_at) = (0, Timestamp::default());
             (
                 (repository.clone(), name),
-                ProposalBranch { tip, tries, again },
+                ProposalBranch {
+                    tip,
+                    tries,
+                    retry_at,
+                },
             )
         });
         self.branches.extend(new);
     }
 
-    /// Asks each remote to remove one branch that nobody waits for.
+    /// Requests the deletion of one stale branch on each remote.
     pub(crate) fn remove_branches(
         &mut self,
         state: &MemberState,
@@ -70,11 +72,11 @@ impl Leader {
         let repositories: Vec<RepositoryName> = sources.tracked.keys().cloned().collect();
         for repository in repositories {
             let mut seen = self.branches.iter();
-            let next = seen.find(|((held_by, name), seen)| {
-                *held_by == repository
+            let next = seen.find(|((remote, name), seen)| {
+                *remote == repository
                     && seen.tries < MAX_TRIES
-                    && seen.again <= now
-                    && is_over(state, name)
+                    && seen.retry_at <= now
+                    && is_stale(state, name)
             });
             let Some(((_, branch), seen)) = next else {
                 continue;
@@ -102,7 +104,7 @@ impl Leader {
         outcome: RemovalOutcome,
         out: &mut Outbox,
     ) {
-        out.asked.remove(&format!("remove/{repository}"));
+        out.in_flight.remove(&format!("remove/{repository}"));
         let key = (repository.clone(), removal.branch.clone());
         let Some(seen) = self
             .branches
@@ -123,10 +125,10 @@ impl Leader {
                 let message = format!("{branch} stays: {reason}");
                 out.log(Level::Info, repository.as_str(), message);
             }
-            RemovalOutcome::Failed { .. } => seen.again = Timestamp(now.0 + AGAIN_MS),
+            RemovalOutcome::Failed { .. } => seen.retry_at = Timestamp(now.0 + RETRY_MS),
             RemovalOutcome::Refused { reason } => {
                 seen.tries += 1;
-                seen.again = Timestamp(now.0 + AGAIN_MS);
+                seen.retry_at = Timestamp(now.0 + RETRY_MS);
                 if seen.tries == MAX_TRIES {
                     let message = format!(
                         "{branch} cannot be removed, though its incident has ended: delete it by hand: {reason}"
@@ -138,8 +140,8 @@ impl Leader {
     }
 }
 
-/// Whether nobody waits for a proposal's branch: its incident has ended, and nobody paused healing.
-fn is_over(state: &MemberState, branch: &BranchName) -> bool {
+/// Whether a proposal's incident has ended, and healing is not suspended.
+fn is_stale(state: &MemberState, branch: &BranchName) -> bool {
     let id = plan_of(branch).rsplit_once('.').map(|(id, _)| id);
     let Some(id) = id.map(IncidentId::from) else {
         return false;
@@ -151,8 +153,7 @@ fn is_over(state: &MemberState, branch: &BranchName) -> bool {
         Some(incident) => {
             !incident.is_open() && state.suspension_of(&incident.application).is_none()
         }
-        // The number in its name is the index of the entry that opened it. One that this member was told of and does
-        // not know has ended so long ago that it is not kept.
+        // The id ends with the log index that opened the incident. If that is applied, the incident has ended and expired.
         None => {
             let number = id.as_str().rsplit_once('-').map(|(_, number)| number);
             let opened_at = number.and_then(|number| number.parse::<u64>().ok());

@@ -1,21 +1,21 @@
-//! What only the leader does: asks remotes, records heads and configurations, spreads the work.
+//! The leader's work: polls remotes, records heads and configurations, and assigns targets.
 
 use super::Sources;
+use super::assign::assign_targets;
 use super::branches::Branches;
-use super::spread::spread_targets;
-use crate::{Effect, Intent, Level, MemberState, Outbox, READ_AGAIN_MS, TrackedRepository, compat};
+use crate::{Effect, Intent, Level, MemberState, Outbox, READ_RETRY_MS, TrackedRepository, compat};
 use regraft_model::git::Relation;
 use regraft_model::{RepositoryName, Revision, Timestamp};
 use regraft_state::command::{Command, HeadRelation, NewHead};
 use std::collections::BTreeSet;
 
-/// A member that did not answer the leader for this long is taken for dead, and its work is given to others.
-/// More than [`crate::CONFIRMED_MS`] plus the interval of its proofs: by then it has stopped by itself.
+/// After this long without an answer, the leader considers a member dead and reassigns its work. More than
+/// [`crate::CONFIRMED_MS`] plus the interval of its proofs: by then the member has stopped writing.
 pub const SILENT_MS: u64 = 5000;
-/// Shortest pause between two questions to a remote, when people ask for syncs or forges report pushes.
-const REQUESTED_MS: i64 = 1000;
+/// Shortest interval between two polls, when people request syncs or forges report pushes.
+const MIN_POLL_MS: i64 = 1000;
 
-/// What the leader does for the whole fleet.
+/// The state of the leader's work.
 #[derive(Debug)]
 pub(crate) struct Leader {
     /// The id that it gives a new installation.
@@ -49,10 +49,10 @@ impl Leader {
             return;
         }
         sources.poll_remotes(state, now, out);
-        answer_requests(state, sources, now, out);
+        acknowledge_sync_requests(state, sources, now, out);
         record_configurations(state, sources, now, out);
         forget_repositories(state, sources, now, out);
-        spread_targets(state, sources, now, out);
+        assign_targets(state, sources, now, out);
         replace_executors(state, now, out);
         self.remove_branches(state, sources, now, out);
     }
@@ -73,7 +73,7 @@ impl Sources {
         outcome: Result<(Revision, Option<Relation>), String>,
         out: &mut Outbox,
     ) {
-        out.asked.remove(&format!("fetch/{repository}"));
+        out.in_flight.remove(&format!("fetch/{repository}"));
         let Some(tracked) = self.tracked.get_mut(repository) else {
             return;
         };
@@ -88,14 +88,14 @@ impl Sources {
             }
         };
         tracked.unreadable = None;
-        tracked.remote_tip = Some((tracked.asked_with, revision.clone()));
+        tracked.remote_tip = Some((tracked.polled_index, revision.clone()));
         out.queue.resync |= state.syncs.values().any(|request| !request.asked);
         let previous = self.tracked_head(state, repository);
         let Some(tracked) = self.tracked.get(repository) else {
             return;
         };
-        if tracked.asked_about != previous {
-            // The relation was told for another head: the next answer will fit.
+        if tracked.polled_head != previous {
+            // The relation refers to another head. The next poll corrects that.
             return;
         }
         let head = state.heads.get(repository);
@@ -120,7 +120,7 @@ impl Sources {
         out.propose(now, Intent::Head(repository.clone()), command);
     }
 
-    /// The recorded head of the branch that is tracked now; a head of a branch that was tracked before is none.
+    /// The recorded head, unless it belongs to a branch that is no longer tracked.
     fn tracked_head(&self, state: &MemberState, repository: &RepositoryName) -> Option<Revision> {
         let head = state.heads.get(repository)?;
         (head.branch == self.branch_of(repository)).then(|| head.revision.clone())
@@ -143,32 +143,33 @@ impl Sources {
                 (tracked.repaired_at, tracked.is_pushed) = (repaired_at, true);
             }
             let poll = match tracked.unreadable {
-                Some(_) => poll.as_millis().max(READ_AGAIN_MS),
+                Some(_) => poll.as_millis().max(READ_RETRY_MS),
                 None => poll.as_millis(),
             };
-            let is_requested = requested.is_some_and(|index| index > tracked.asked_with);
-            let poll = match is_requested || tracked.is_pushed {
-                true => poll.min(REQUESTED_MS),
-                false => poll,
+            let is_requested = requested.is_some_and(|index| index > tracked.polled_index);
+            let poll = if is_requested || tracked.is_pushed {
+                poll.min(MIN_POLL_MS)
+            } else {
+                poll
             };
             let due = tracked
-                .asked_at
-                .is_none_or(|asked| now.millis_since(asked) >= poll);
+                .polled_at
+                .is_none_or(|at| now.millis_since(at) >= poll);
             if !due || !out.may_request(now, format!("fetch/{repository}")) {
                 continue;
             }
             let known = self.tracked_head(state, &repository);
             if let Some(tracked) = self.tracked.get_mut(&repository) {
-                tracked.asked_at = Some(now);
+                tracked.polled_at = Some(now);
                 tracked.is_pushed = false;
-                tracked.asked_with = applied;
-                tracked.asked_about.clone_from(&known);
+                tracked.polled_index = applied;
+                tracked.polled_head.clone_from(&known);
             }
             out.push(Effect::Fetch { repository, known });
         }
     }
 
-    /// The index of the newest sync that a person asked for in a repository and that waits for its remote.
+    /// The log index of the newest sync request that waits for a poll of this repository.
     fn requested(&self, state: &MemberState, repository: &RepositoryName) -> Option<u64> {
         let waiting = state.syncs.values().filter(|request| !request.asked);
         waiting
@@ -183,14 +184,22 @@ impl Sources {
 
 /// When another member committed the newest repair that is being verified. It must not wait for the next poll.
 fn repaired_by_others(state: &MemberState, repository: &RepositoryName) -> Option<Timestamp> {
-    let open = state.incidents.values().filter(|it| it.is_open());
-    open.filter(|it| it.repository == *repository && it.executor != state.member)
-        .filter_map(|it| it.committed_at)
+    let open = state
+        .incidents
+        .values()
+        .filter(|incident| incident.is_open());
+    open.filter(|incident| incident.repository == *repository && incident.executor != state.member)
+        .filter_map(|incident| incident.committed_at)
         .max()
 }
 
-/// Says which requests for a sync came before the remote told what is the recorded head.
-fn answer_requests(state: &MemberState, sources: &Sources, now: Timestamp, out: &mut Outbox) {
+/// Acknowledges the sync requests for which a later poll has confirmed the recorded head.
+fn acknowledge_sync_requests(
+    state: &MemberState,
+    sources: &Sources,
+    now: Timestamp,
+    out: &mut Outbox,
+) {
     for request in state.syncs.values().filter(|request| !request.asked) {
         let Some(application) = sources.application(&request.application) else {
             continue;
@@ -229,9 +238,9 @@ fn record_configurations(state: &MemberState, sources: &Sources, now: Timestamp,
     }
 }
 
-/// Lets go of what was recorded of repositories that are not configured any more: it would answer for ever.
+/// Deletes the records of repositories that are no longer configured; otherwise they would stay in effect for ever.
 fn forget_repositories(state: &MemberState, sources: &Sources, now: Timestamp, out: &mut Outbox) {
-    // Members are configured one after the other: who leads for a moment only decides nothing.
+    // Members are reconfigured one by one, so a brief leader must not decide this.
     if !state.has_settled(now) {
         return;
     }
@@ -265,8 +274,8 @@ fn replace_executors(state: &MemberState, now: Timestamp, out: &mut Outbox) {
         let holders = state.assignments.values().filter(|known| {
             known.target.application == incident.application && alive.contains(&known.member)
         });
-        let heir = holders.map(|known| known.member).next();
-        if let Some(member) = heir.or_else(|| alive.first().copied()) {
+        let successor = holders.map(|known| known.member).next();
+        if let Some(member) = successor.or_else(|| alive.first().copied()) {
             let incident = incident.id.clone();
             let intent = Intent::Executor(incident.clone());
             out.propose(now, intent, Command::AssignExecutor { incident, member });

@@ -1,12 +1,12 @@
 //! Reads Git, and assigns its targets to members.
 
+mod assign;
 mod branches;
 mod lead;
 mod neighbours;
 mod reading;
 mod renderings;
 mod source;
-mod spread;
 
 pub use lead::SILENT_MS;
 
@@ -27,10 +27,10 @@ use renderings::Renderings;
 use source::Effective;
 use std::collections::BTreeMap;
 
-/// Steps that a source may be behind before nobody can tell.
-const STEPS_BEHIND: u64 = 3;
-/// What asking takes, beside that.
-const ASKING: Seconds = Seconds(10);
+/// Intervals that a metrics source may lag before its values are stale.
+const MAX_LAG_INTERVALS: u64 = 3;
+/// Extra time for the query itself.
+const QUERY_TIME: Seconds = Seconds(10);
 
 /// What this member has read from Git: heads, configurations and rendered applications.
 #[derive(Debug, Default)]
@@ -39,7 +39,7 @@ pub(crate) struct Sources {
     pub(crate) tracked: BTreeMap<RepositoryName, TrackedBranch>,
     pub(crate) effective: BTreeMap<RepositoryName, Effective>,
     pub(crate) rendered: Renderings,
-    /// Why an application's files cannot be read, and of which revision. A branch that cannot be read says so itself.
+    /// Why an application's files cannot be read, and at which revision. `tracked` has the errors of whole branches.
     pub(crate) unreadable_files: BTreeMap<ApplicationName, (Revision, String)>,
 }
 
@@ -58,7 +58,7 @@ impl Sources {
     /// Polls the chosen repositories at the next chance.
     pub(crate) fn poll_now(&mut self, is_chosen: impl Fn(&RepositoryName) -> bool) {
         for (_, tracked) in self.tracked.iter_mut().filter(|(name, _)| is_chosen(name)) {
-            tracked.asked_at = None;
+            tracked.polled_at = None;
         }
     }
 
@@ -79,7 +79,7 @@ impl Sources {
             .cloned()
     }
 
-    /// The repositories that configure an application: more than one is a mistake that only a person can mend.
+    /// The repositories that configure an application. More than one is an error that needs a person.
     pub(crate) fn configured_in(&self, name: &ApplicationName) -> Vec<&RepositoryName> {
         let known = self.effective.iter();
         known
@@ -88,8 +88,7 @@ impl Sources {
             .collect()
     }
 
-    /// Whether an application with this name may hold objects that carry its label. What was let go as it is, with
-    /// its repository, holds nothing any more.
+    /// Whether an application of this name may still own the objects with its label. Those of a removed repository own none.
     fn holds(&self, state: &MemberState, name: &str) -> bool {
         let name = ApplicationName::from(name);
         let recorded = &state.configurations;
@@ -97,7 +96,7 @@ impl Sources {
         let all_read = tracked.all(|repository| recorded.contains_key(repository));
         let is_in = |fleet: &Fleet| fleet.applications.contains_key(&name);
         !all_read
-            || recorded.values().any(|it| is_in(&it.fleet))
+            || recorded.values().any(|recorded| is_in(&recorded.fleet))
             || self.fleets().any(is_in)
             || state.retiring.contains_key(&name)
     }
@@ -126,8 +125,13 @@ impl Sources {
     }
 
     fn branch_of(&self, repository: &RepositoryName) -> BranchName {
-        let known = self.repositories.iter().find(|it| it.name == *repository);
-        known.map(|it| it.branch.clone()).unwrap_or_default()
+        let known = self
+            .repositories
+            .iter()
+            .find(|tracked| tracked.name == *repository);
+        known
+            .map(|tracked| tracked.branch.clone())
+            .unwrap_or_default()
     }
 
     pub(crate) fn metrics_of(&self, cluster: &ClusterName) -> MetricsSpec {
@@ -136,23 +140,25 @@ impl Sources {
             .filter_map(|fleet| fleet.clusters.get(cluster));
         specs
             .next()
-            .map(|it| it.metrics.clone())
+            .map(|spec| spec.metrics.clone())
             .unwrap_or_default()
     }
 
     /// How old the newest metrics of a cluster may be.
     pub(crate) fn patience(&self, cluster: &ClusterName) -> Seconds {
         let interval = self.metrics_of(cluster).interval;
-        Seconds(interval.0.saturating_mul(STEPS_BEHIND) + ASKING.0)
+        Seconds(interval.0.saturating_mul(MAX_LAG_INTERVALS) + QUERY_TIME.0)
     }
 
-    /// How a repository wants objects to be judged.
+    /// The health rules of a repository.
     pub(crate) fn rules(&self, repository: &RepositoryName) -> Rules {
         let effective = self.effective.get(repository);
-        effective.map(|it| it.rules.clone()).unwrap_or_default()
+        effective
+            .map(|effective| effective.rules.clone())
+            .unwrap_or_default()
     }
 
-    /// Why nobody knows which cluster a name is for.
+    /// The error if repositories give a cluster different credentials.
     pub(crate) fn ambiguous_cluster(&self, cluster: &ClusterName) -> Option<String> {
         let named = self.credentials_of(cluster);
         let described =
@@ -173,13 +179,17 @@ impl Sources {
             .is_some_and(TrackedBranch::is_valid)
     }
 
-    /// The application that looks after the nodes of each cluster. If two have the duty, neither does.
+    /// The application that manages the nodes of each cluster. If two have the duty, neither does.
     pub(crate) fn keepers(&self) -> BTreeMap<ClusterName, Option<ApplicationName>> {
         let mut keepers = BTreeMap::new();
-        let all = self.fleets().flat_map(|it| it.applications.values());
-        for application in all.filter(|it| it.policy.duties.contains(&Duty::Nodes)) {
+        let all = self.fleets().flat_map(|fleet| fleet.applications.values());
+        for application in
+            all.filter(|application| application.policy.duties.contains(&Duty::Nodes))
+        {
             for cluster in &application.clusters {
-                let keeper = keepers.entry(cluster.clone()).and_modify(|it| *it = None);
+                let keeper = keepers
+                    .entry(cluster.clone())
+                    .and_modify(|keeper| *keeper = None);
                 keeper.or_insert_with(|| Some(application.name.clone()));
             }
         }

@@ -1,5 +1,5 @@
-//! What the other applications ask for in the cluster of a target, as Git says at the recorded heads: whoever works on
-//! them, the answer is the same.
+//! The objects that other applications declare in a target's cluster. Every member gets the same answer, because it comes
+//! from the recorded heads.
 
 use super::Sources;
 use crate::{Bug, MemberState};
@@ -9,16 +9,18 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 impl Sources {
-    /// The other applications that are for the cluster of a target.
+    /// The other applications that target the same cluster.
     pub(crate) fn neighbours_of<'a>(
         &'a self,
         target: &'a TargetKey,
     ) -> impl Iterator<Item = &'a Application> {
         let all = self.fleets().flat_map(|fleet| fleet.applications.values());
-        all.filter(|it| it.name != target.application && it.clusters.contains(&target.cluster))
+        all.filter(|other| {
+            other.name != target.application && other.clusters.contains(&target.cluster)
+        })
     }
 
-    /// What they ask for, for one reconcile of the target.
+    /// Their claims, for one reconcile of the target.
     pub(crate) fn others<'a>(
         &'a self,
         state: &'a MemberState,
@@ -32,8 +34,12 @@ impl Sources {
         }
     }
 
-    /// What is known of an application's files at the head.
-    fn asked(&self, state: &MemberState, application: &Application) -> NeighbourFiles<'_> {
+    /// The state of an application's files at the head.
+    fn neighbour_files(
+        &self,
+        state: &MemberState,
+        application: &Application,
+    ) -> NeighbourFiles<'_> {
         let Some(tracked) = self.read_head(state, &application.repository) else {
             return NeighbourFiles::NotRead;
         };
@@ -52,9 +58,9 @@ impl Sources {
     }
 }
 
-/// What is known of an application's files.
+/// The state of an application's files.
 enum NeighbourFiles<'a> {
-    /// All of them, and words of those with errors.
+    /// All are read. Holds the words of those with errors.
     Known(&'a BTreeSet<String>),
     /// It has no folder.
     Nothing,
@@ -74,14 +80,14 @@ impl Others<'_> {
     fn claim_of(
         &self,
         name: &ApplicationName,
-        asked: &NeighbourFiles<'_>,
+        files: &NeighbourFiles<'_>,
         key: &ObjectKey,
     ) -> Claim {
         let maybe = |why: String| Claim::Maybe {
             by: name.to_string(),
             why,
         };
-        match asked {
+        match files {
             NeighbourFiles::Known(_) if self.sources.rendered.asks(name, key) => {
                 Claim::By(name.to_string())
             }
@@ -105,15 +111,15 @@ impl Neighbours for Others<'_> {
         let known = self.known.get_or_init(|| {
             let others = self.sources.neighbours_of(self.target);
             others
-                .map(|it| (&it.name, self.sources.asked(self.state, it)))
+                .map(|other| (&other.name, self.sources.neighbour_files(self.state, other)))
                 .collect()
         });
         let mut found = Claim::Nobody;
-        for (name, asked) in known {
-            match self.claim_of(name, asked, key) {
+        for (name, files) in known {
+            match self.claim_of(name, files, key) {
                 Claim::Nobody => {}
                 claim @ Claim::By(_) => return claim,
-                // Whoever is still to be read may say for certain.
+                // An application that is not read yet may still claim it for certain.
                 claim if found != Claim::NotRead => found = claim,
                 _ => {}
             }
@@ -124,8 +130,10 @@ impl Neighbours for Others<'_> {
     fn asks(&self, application: &str, key: &ObjectKey) -> Claim {
         let name = ApplicationName::from(application);
         let mut others = self.sources.neighbours_of(self.target);
-        match others.find(|it| it.name == name) {
-            Some(other) => self.claim_of(&name, &self.sources.asked(self.state, other), key),
+        match others.find(|other| other.name == name) {
+            Some(other) => {
+                self.claim_of(&name, &self.sources.neighbour_files(self.state, other), key)
+            }
             None if self.sources.holds(self.state, application) => Claim::Maybe {
                 by: application.to_owned(),
                 why: "it has not let go of it yet".to_owned(),

@@ -1,9 +1,9 @@
-//! What is read from Git: asked for as heads move on, and taken in.
+//! Requests snapshots and files from Git as heads move, and stores the results.
 
 use super::Sources;
 use super::renderings::Claimed;
 use super::source::{Rendered, TrackedBranch};
-use crate::{Bug, Effect, MemberState, Outbox, READ_AGAIN_MS, TrackedRepository};
+use crate::{Bug, Effect, MemberState, Outbox, READ_RETRY_MS, TrackedRepository};
 use regraft_model::git::Snapshot;
 use regraft_model::{
     Application, ApplicationName, RepositoryName, Revision, SourceTree, TargetKey, Timestamp,
@@ -11,14 +11,14 @@ use regraft_model::{
 };
 use std::collections::BTreeSet;
 
-/// Pause before the files of another member's application are read again that could not be read.
-const READ_NEIGHBOUR_AGAIN_MS: i64 = 60_000;
+/// Pause before unreadable files of another member's application are read again.
+const NEIGHBOUR_RETRY_MS: i64 = 60_000;
 
 impl Sources {
-    /// Brings what is read from Git up to the recorded heads.
+    /// Brings snapshots and rendered files up to the recorded heads.
     pub(crate) fn refresh(&mut self, state: &MemberState, now: Timestamp, out: &mut Outbox) {
-        // What may be asked again needs no record: applications come and go.
-        out.asked.retain(|_, until| *until > now);
+        // Drops expired requests: applications come and go.
+        out.in_flight.retain(|_, until| *until > now);
         for TrackedRepository {
             name: repository, ..
         } in self.repositories.clone()
@@ -34,7 +34,8 @@ impl Sources {
                 .and_then(TrackedBranch::revision);
             if read != Some(&revision) && out.may_request(now, format!("load/{repository}")) {
                 let recorded = state.configurations.get(&repository);
-                let recorded = recorded.map(|it| it.fleet.applications.values().cloned());
+                let recorded =
+                    recorded.map(|recorded| recorded.fleet.applications.values().cloned());
                 out.push(Effect::Load {
                     repository: repository.clone(),
                     revision,
@@ -57,7 +58,9 @@ impl Sources {
             }
             let effective = tracked.effective(recorded, basis);
             let known = self.effective.get(repository);
-            if known.is_none_or(|it| it.fleet != effective.fleet || it.kept != effective.kept) {
+            if known
+                .is_none_or(|known| known.fleet != effective.fleet || known.kept != effective.kept)
+            {
                 let all = state.assignments.keys().cloned();
                 out.queue.targets.extend(all);
             }
@@ -69,20 +72,20 @@ impl Sources {
             .collect();
         let effective = &self.effective;
         let is_configured = |name: &ApplicationName| {
-            let mut fleets = effective.values().map(|it| &it.fleet);
+            let mut fleets = effective.values().map(|effective| &effective.fleet);
             fleets.any(|fleet| fleet.applications.contains_key(name))
         };
         out.queue.neighbours.retain(is_configured);
         self.rendered.keep_only(&mine, is_configured);
         self.unreadable_files.retain(|name, _| mine.contains(name));
-        // Somebody waits for what these ask for.
+        // A target waits for the claims of these applications.
         let failed: Vec<_> = self.rendered.failed.keys().cloned().collect();
         for name in mine.into_iter().chain(failed) {
             self.read_source(state, now, &name, out);
         }
     }
 
-    /// What is read of a repository, once that is its recorded head.
+    /// A tracked branch, once its recorded head is read.
     pub(crate) fn read_head(
         &self,
         state: &MemberState,
@@ -116,14 +119,14 @@ impl Sources {
                 && Some(&rendered.installation) == state.installation.as_ref()
         });
         if current {
-            // Whatever could not be read was another tree.
+            // Any read error was about another tree.
             self.unreadable_files.remove(name);
             return;
         }
-        self.ask_for_files(now, name, revision, out);
+        self.request_files(now, name, revision, out);
     }
 
-    fn ask_for_files(
+    fn request_files(
         &self,
         now: Timestamp,
         name: &ApplicationName,
@@ -142,7 +145,7 @@ impl Sources {
         }
     }
 
-    /// Reads what other applications ask for in a cluster, as far as it is not known: a target waits for it.
+    /// Reads the missing files of the cluster's other applications, and requeues the target afterwards.
     pub(crate) fn read_neighbours(
         &self,
         state: &MemberState,
@@ -164,12 +167,12 @@ impl Sources {
             .collect();
         out.queue.waiting.insert(target.clone());
         for (name, revision) in missing {
-            self.ask_for_files(now, &name, revision, out);
+            self.request_files(now, &name, revision, out);
             out.queue.neighbours.insert(name);
         }
     }
 
-    /// A build may read more at one time than at another, as when a machine was too slow: the newest counts.
+    /// Two builds of a revision may read different files, for example on a slow machine. The newest counts.
     fn note_built(
         &mut self,
         application: &Application,
@@ -178,8 +181,8 @@ impl Sources {
         files: &SourceTree,
     ) {
         let tracked = self.tracked.get_mut(&application.repository);
-        let snapshot = tracked.and_then(|it| it.snapshot.as_mut());
-        let snapshot = snapshot.filter(|it| it.revision == *revision);
+        let snapshot = tracked.and_then(|tracked| tracked.snapshot.as_mut());
+        let snapshot = snapshot.filter(|snapshot| snapshot.revision == *revision);
         if let (Some(snapshot), Some(_)) = (snapshot, &files.built) {
             let name = application.name.clone();
             snapshot.built.insert(name, tree.clone());
@@ -199,10 +202,10 @@ impl Sources {
         let Some(tracked) = self.tracked.get_mut(repository) else {
             return false;
         };
-        let question = format!("load/{repository}");
+        let request = format!("load/{repository}");
         match outcome {
             Ok(snapshot) => {
-                out.asked.remove(&question);
+                out.in_flight.remove(&request);
                 let was_valid = tracked.is_valid();
                 tracked.take(repository, snapshot);
                 if was_valid && tracked.is_valid() {
@@ -211,7 +214,8 @@ impl Sources {
             }
             Err(reason) => {
                 tracked.unreadable = Some(format!("{} cannot be read: {reason}", revision.short()));
-                out.asked.insert(question, Timestamp(now.0 + READ_AGAIN_MS));
+                out.in_flight
+                    .insert(request, Timestamp(now.0 + READ_RETRY_MS));
             }
         }
         out.queue.add_all(state);
@@ -227,14 +231,14 @@ impl Sources {
         outcome: Result<(TreeId, SourceTree), String>,
         out: &mut Outbox,
     ) {
-        let question = format!("read/{name}");
+        let request = format!("read/{name}");
         let Some(application) = self.application(name).cloned() else {
-            out.asked.remove(&question);
+            out.in_flight.remove(&request);
             return;
         };
         match outcome {
             Ok((tree, files)) => {
-                out.asked.remove(&question);
+                out.in_flight.remove(&request);
                 self.unreadable_files.remove(name);
                 self.rendered.failed.remove(name);
                 self.note_built(&application, &revision, &tree, &files);
@@ -246,20 +250,20 @@ impl Sources {
                     }
                     self.rendered.insert(name.clone(), rendered);
                 } else {
-                    let asked = Claimed::new(&application, tree, &files);
-                    self.rendered.note(name.clone(), asked);
+                    let claims = Claimed::new(&application, tree, &files);
+                    self.rendered.note(name.clone(), claims);
                 }
             }
             Err(reason) => {
                 let failure = (revision, reason);
                 let pause_ms = if state.is_mine(name) {
                     self.unreadable_files.insert(name.clone(), failure);
-                    READ_AGAIN_MS
+                    READ_RETRY_MS
                 } else {
                     self.rendered.failed.insert(name.clone(), failure);
-                    READ_NEIGHBOUR_AGAIN_MS
+                    NEIGHBOUR_RETRY_MS
                 };
-                out.asked.insert(question, Timestamp(now.0 + pause_ms));
+                out.in_flight.insert(request, Timestamp(now.0 + pause_ms));
             }
         }
         out.queue.neighbour_read(name);

@@ -1,4 +1,4 @@
-//! What the files of all applications ask for, found by application and by object.
+//! The rendered objects of all applications, indexed by application and by object.
 
 use super::source::Rendered;
 use regraft_model::release::ChartContext;
@@ -19,8 +19,8 @@ pub(crate) struct Renderings {
     by_target: BTreeMap<ApplicationName, BTreeMap<ClusterName, TargetBuild>>,
     /// Of applications that only other members work on.
     elsewhere: BTreeMap<ApplicationName, Claimed>,
-    /// Who asks for an object: whatever labels the live one has, it concerns them.
-    wanted_by: BTreeMap<ObjectKey, BTreeSet<ApplicationName>>,
+    /// The applications that declare each object. Its events concern them, whatever its live labels say.
+    declared_by: BTreeMap<ObjectKey, BTreeSet<ApplicationName>>,
     /// Applications of other members that cannot be read: at which revision, and why.
     pub(crate) failed: BTreeMap<ApplicationName, (Revision, String)>,
     /// Uses since the last sweep.
@@ -34,7 +34,7 @@ pub(crate) struct TargetBuild {
     pub(crate) rendered: Rendered,
 }
 
-/// What an application asks for, without what that is.
+/// The keys of an application's objects, without their content.
 #[derive(Debug)]
 pub(crate) struct Claimed {
     tree: TreeId,
@@ -89,23 +89,22 @@ impl Renderings {
         self.by_application.values()
     }
 
-    /// The applications that this member works on and that ask for an object.
-    pub(crate) fn wanting(&self, key: &ObjectKey) -> impl Iterator<Item = &ApplicationName> {
-        let names = self.wanted_by.get(key).into_iter().flatten();
+    /// This member's applications that declare an object.
+    pub(crate) fn declaring(&self, key: &ObjectKey) -> impl Iterator<Item = &ApplicationName> {
+        let names = self.declared_by.get(key).into_iter().flatten();
         names.filter(|name| self.by_application.contains_key(*name))
     }
 
-    /// Words of an application's files that have errors; none when what is known of it is not of this tree and this
-    /// configuration.
+    /// The words in an application's files with errors; none unless it was rendered from this tree and configuration.
     pub(crate) fn known(
         &self,
         application: &Application,
         tree: &TreeId,
     ) -> Option<&BTreeSet<String>> {
         let own = self.by_application.get(&application.name);
-        let own = own.map(|it| (&it.tree, &*it.application, &it.unclear));
+        let own = own.map(|rendered| (&rendered.tree, &*rendered.application, &rendered.unclear));
         let other = self.elsewhere.get(&application.name);
-        let other = other.map(|it| (&it.tree, &it.application, &it.unclear));
+        let other = other.map(|claims| (&claims.tree, &claims.application, &claims.unclear));
         let (_, _, unclear) = own
             .into_iter()
             .chain(other)
@@ -113,17 +112,17 @@ impl Renderings {
         Some(unclear)
     }
 
-    /// Whether an application asks for an object. One outside of namespaces has none in its key, though nobody may have
-    /// known that when it was rendered.
+    /// Whether an application declares an object. A cluster-scoped key has no namespace, but may have been rendered with
+    /// one.
     pub(crate) fn asks(&self, name: &ApplicationName, key: &ObjectKey) -> bool {
         let asks = |names: &BTreeSet<ApplicationName>| names.contains(name);
         if !key.namespace.is_empty() {
-            return self.wanted_by.get(key).is_some_and(asks);
+            return self.declared_by.get(key).is_some_and(asks);
         }
-        let of_kind = self.wanted_by.range(key.clone()..);
+        let of_kind = self.declared_by.range(key.clone()..);
         let mut of_kind =
-            of_kind.take_while(|(it, _)| it.group == key.group && it.kind == key.kind);
-        of_kind.any(|(it, names)| it.name == key.name && asks(names))
+            of_kind.take_while(|(other, _)| other.group == key.group && other.kind == key.kind);
+        of_kind.any(|(other, names)| other.name == key.name && asks(names))
     }
 
     pub(crate) fn insert(&mut self, name: ApplicationName, rendered: Rendered) {
@@ -151,21 +150,24 @@ impl Renderings {
         }
     }
 
-    /// Takes in what an application of another member asks for.
-    pub(crate) fn note(&mut self, name: ApplicationName, asked: Claimed) {
+    /// Stores the claims of another member's application.
+    pub(crate) fn note(&mut self, name: ApplicationName, claims: Claimed) {
         self.remove(&name);
-        self.index(&name, asked.keys.iter().cloned());
-        self.elsewhere.insert(name, asked);
+        self.index(&name, claims.keys.iter().cloned());
+        self.elsewhere.insert(name, claims);
     }
 
-    /// Forgets all but these of this member, and all of applications that are not configured any more.
+    /// Drops the renderings that are not in `mine`, and the claims of applications that are no longer configured.
     pub(crate) fn keep_only(
         &mut self,
         mine: &BTreeSet<ApplicationName>,
         is_configured: impl Fn(&ApplicationName) -> bool,
     ) {
-        let own = self.by_application.keys().filter(|it| !mine.contains(*it));
-        let others = self.elsewhere.keys().filter(|it| !is_configured(it));
+        let own = self
+            .by_application
+            .keys()
+            .filter(|name| !mine.contains(*name));
+        let others = self.elsewhere.keys().filter(|name| !is_configured(name));
         let gone: Vec<_> = own.chain(others).cloned().collect();
         for name in gone {
             self.remove(&name);
@@ -176,23 +178,28 @@ impl Renderings {
 
     fn index(&mut self, name: &ApplicationName, keys: impl Iterator<Item = ObjectKey>) {
         for key in keys {
-            self.wanted_by.entry(key).or_default().insert(name.clone());
+            self.declared_by
+                .entry(key)
+                .or_default()
+                .insert(name.clone());
         }
     }
 
     fn remove(&mut self, name: &ApplicationName) {
         self.by_target.remove(name);
         let own = self.by_application.remove(name);
-        let own = own.into_iter().flat_map(|it| it.locations.into_keys());
+        let own = own
+            .into_iter()
+            .flat_map(|rendered| rendered.locations.into_keys());
         let other = self.elsewhere.remove(name);
-        let other = other.into_iter().flat_map(|it| it.keys);
+        let other = other.into_iter().flat_map(|claims| claims.keys);
         for key in own.chain(other) {
-            let Some(names) = self.wanted_by.get_mut(&key) else {
+            let Some(names) = self.declared_by.get_mut(&key) else {
                 continue;
             };
             names.remove(name);
             if names.is_empty() {
-                self.wanted_by.remove(&key);
+                self.declared_by.remove(&key);
             }
         }
     }

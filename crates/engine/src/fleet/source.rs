@@ -1,4 +1,4 @@
-//! What Git says now: heads, the configuration that holds, and each application's rendered objects.
+//! The desired state: heads, the effective configuration, and each application's rendered objects.
 
 use regraft_detect::selector;
 use regraft_diff::health::Rules;
@@ -26,35 +26,35 @@ const MAX_UNSET_NAMED: usize = 10;
 pub(crate) struct TrackedBranch {
     /// The snapshot of the newest revision that could be read.
     pub(crate) snapshot: Option<Snapshot>,
-    /// What its configuration says, valid or not.
+    /// Its parsed configuration, valid or not.
     pub(crate) parsed: Arc<Fleet>,
-    /// What is wrong with its configuration.
+    /// The problems of its configuration.
     pub(crate) problems: Vec<Problem>,
-    /// Why the remote or a revision cannot be read: what is known of Git may be old. One application's files that
-    /// cannot be read are told of with the application, and stop only that.
+    /// Why the remote or a revision cannot be read, so the snapshot may be stale. An application with unreadable files
+    /// reports that itself, and blocks no other.
     pub(crate) unreadable: Option<String>,
-    /// Whether a forge has reported a push since the remote was last asked.
+    /// Whether a forge has reported a push since the last poll.
     pub(crate) is_pushed: bool,
     /// When another member committed the newest repair that the leader has fetched for.
     pub(crate) repaired_at: Option<Timestamp>,
-    /// When the remote was last asked.
-    pub(crate) asked_at: Option<Timestamp>,
-    /// The recorded head it was asked about.
-    pub(crate) asked_about: Option<Revision>,
-    /// The log index that was applied when it was last asked.
-    pub(crate) asked_with: u64,
-    /// The tip it told last, and the log index that was applied when it was asked for that.
+    /// The time of the last poll.
+    pub(crate) polled_at: Option<Timestamp>,
+    /// The recorded head at the last poll.
+    pub(crate) polled_head: Option<Revision>,
+    /// The applied log index at the last poll.
+    pub(crate) polled_index: u64,
+    /// The last fetched tip, and the applied log index at that poll.
     pub(crate) remote_tip: Option<(u64, Revision)>,
 }
 
 impl TrackedBranch {
     pub(crate) fn take(&mut self, repository: &RepositoryName, snapshot: Snapshot) {
         let (known, new) = (
-            self.snapshot.as_ref().map(|it| &it.config),
+            self.snapshot.as_ref().map(|snapshot| &snapshot.config),
             &snapshot.config,
         );
-        if known.is_none_or(|it| {
-            (&it.files, &it.beyond, &it.unread) != (&new.files, &new.beyond, &new.unread)
+        if known.is_none_or(|old| {
+            (&old.files, &old.beyond, &old.unread) != (&new.files, &new.beyond, &new.unread)
         }) {
             let (parsed, problems) = configuration(repository, new);
             (self.parsed, self.problems) = (Arc::new(parsed), problems);
@@ -73,14 +73,14 @@ impl TrackedBranch {
         self.snapshot.as_ref().map(|snapshot| &snapshot.revision)
     }
 
-    /// What an application is made from: the tree at its path, or what a tool reads to build it.
+    /// The id of an application's inputs: the tree at its path, or all that its build reads.
     pub(crate) fn tree(&self, application: &Application) -> Option<&TreeId> {
         let snapshot = self.snapshot.as_ref()?;
         let built = snapshot.built.get(&application.name);
         built.or_else(|| snapshot.trees.get(&application.path))
     }
 
-    /// The configuration that holds: what is valid now, and for what is not, its last valid form.
+    /// The effective configuration: the valid objects, and the last valid form of the others.
     pub(crate) fn effective(&self, recorded: Option<&Configuration>, basis: Basis) -> Effective {
         let mut effective = Effective {
             basis,
@@ -100,14 +100,14 @@ impl TrackedBranch {
         let stop = self
             .problems
             .iter()
-            .find(|it| it.reason == HEALING_STOPPED)?;
+            .find(|problem| problem.reason == HEALING_STOPPED)?;
         Some(format!(
             "{}: {}; `regraft validate` names the mistake",
             stop.location, stop.message
         ))
     }
 
-    /// What has a problem now holds in its last valid form.
+    /// Restores the last valid form of each object that has a problem now.
     fn keep_valid(&self, effective: &mut Effective, recorded: &Fleet) {
         let why = match self.problems.iter().find(|p| p.severity == Severity::Error) {
             Some(problem) => problem.to_string(),
@@ -148,18 +148,18 @@ impl TrackedBranch {
 /// The revision that was read, and that of the last valid configuration.
 pub(crate) type Basis = (Option<Revision>, Option<Revision>);
 
-/// The configuration that holds for one repository.
+/// The effective configuration of one repository.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Effective {
-    /// What it was derived from.
+    /// The revisions that it was derived from.
     pub(crate) basis: Basis,
-    /// What it says.
+    /// Its objects.
     pub(crate) fleet: Arc<Fleet>,
     /// Applications kept in their last valid form, and why: their healing is stopped.
     pub(crate) kept: BTreeMap<ApplicationName, String>,
-    /// Why regraft cannot tell the limits of healing, which stops it for all applications.
+    /// Why the limits of healing are unknown, which stops healing for all applications.
     pub(crate) stopped: Option<String>,
-    /// How it wants objects to be judged.
+    /// Its health rules.
     pub(crate) rules: Rules,
 }
 
@@ -187,19 +187,19 @@ pub(crate) struct Rendered {
     pub(crate) digest: String,
     /// Where each is written.
     pub(crate) locations: BTreeMap<ObjectKey, Location>,
-    /// What is wrong.
+    /// The problems in the files.
     pub(crate) problems: Vec<Problem>,
     /// Their kinds.
     pub(crate) kinds: BTreeSet<KindVersion>,
     /// Digest of the inputs of each workload, and of each Service that selects pods.
     pub(crate) inputs: BTreeMap<ObjectKey, String>,
-    /// Blob by path, to see that a person put something back.
+    /// The blob id of each path, to detect that a person reverted a repair.
     pub(crate) files: SourceTree,
     /// The files that gave objects, by their path below the application's.
     pub(crate) sources: BTreeSet<String>,
-    /// What gave none there, though it may have given some before.
+    /// Files or documents that gave no object, but may have before.
     pub(crate) doubts: Vec<Doubt>,
-    /// Words of what has errors: an object with such a name may be in it.
+    /// The words in files with errors: such a file may hide an object of that name.
     pub(crate) unclear: BTreeSet<String>,
 }
 
@@ -212,7 +212,7 @@ impl Rendered {
     ) -> Self {
         let rendered = manifests(application, &files);
         let found = rendered.objects.iter();
-        let locations = found.map(|it| (it.object.key(), it.location.clone()));
+        let locations = found.map(|found| (found.object.key(), found.location.clone()));
         let locations = locations.collect();
         let bare: Vec<Object> = rendered
             .objects
@@ -236,7 +236,7 @@ impl Rendered {
         let is_ordered = waves::is_ordered(&bare, application.hands_off.waves_and_hooks);
         let shape = (is_ordered || !files.reads.is_nothing()).then(|| waves::shape(&bare));
         let objects = stamp(&application.name, installation, bare);
-        let namesakes = rendered.namesakes.into_iter().map(|it| it.object);
+        let namesakes = rendered.namesakes.into_iter().map(|found| found.object);
         let namesakes = stamp(&application.name, installation, namesakes.collect());
         let digest = shape.as_ref();
         let digest = digest.map(|_| waves::content(objects.iter().chain(&namesakes)));
@@ -337,12 +337,12 @@ pub(crate) fn credentials_of<'a>(fleet: &'a Fleet, cluster: &'a ClusterName) -> 
 pub(crate) enum InGit<'a> {
     Yes(&'a Operation),
     No,
-    /// The configuration has errors, and one of them may hide it.
+    /// The configuration has errors, which may hide it.
     Unclear,
 }
 
 impl TrackedBranch {
-    /// An operation as the revision that was read has it.
+    /// Looks an operation up in the revision that was read.
     pub(crate) fn operation(&self, name: &str) -> InGit<'_> {
         match self.parsed.operations.get(name) {
             Some(operation) => InGit::Yes(operation),

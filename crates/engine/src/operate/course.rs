@@ -136,7 +136,7 @@ fn begin(site: &Site<'_>, progress: Progress) -> Progress {
         let message = format!("{} ended before the operation could begin", incident.id);
         return enter(scene, Stage::Expired, message);
     }
-    if let Some(hidden) = site.hidden(operation) {
+    if let Some(hidden) = site.cache_gap(operation) {
         let is_final = hidden.reason == KIND_UNSEEN && site.now >= progress.since.plus(UNSEEN_FOR);
         let stage = match is_final {
             true => Stage::Failed,
@@ -176,7 +176,7 @@ fn stranger(scene: &Scene<'_>) -> Option<String> {
 
 fn work(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
     let (site, operation) = (scene.site, scene.operation());
-    let work = match (site.hidden(operation), &operation.task) {
+    let work = match (site.cache_gap(operation), &operation.task) {
         (Some(hidden), _) => Work::Going(Vec::new(), hidden.message),
         (_, Task::Cordon { node } | Task::Drain { node }) => node::work(scene, node),
         (_, Task::Evict { node, pods }) => evict::named(scene, node, pods),
@@ -233,7 +233,7 @@ fn with_failure(message: String, failure: Option<&ApplyFailure>) -> String {
 fn upkeep(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
     let (operation, stage) = (scene.operation(), scene.progress.stage);
     let mut next = scene.progress.clone();
-    if scene.site.hidden(operation).is_some() {
+    if scene.site.cache_gap(operation).is_some() {
         next.calm_since = None;
         return (next, Vec::new());
     }
@@ -267,8 +267,8 @@ fn upkeep(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
 fn undo(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
     let (site, stage) = (scene.site, scene.progress.stage);
     let acts: Vec<Act> = undoing(scene).into_iter().collect();
-    let may_be_refused =
-        matches!(stage, Stage::Failed | Stage::Expired) || site.hidden(scene.operation()).is_none();
+    let may_be_refused = matches!(stage, Stage::Failed | Stage::Expired)
+        || site.cache_gap(scene.operation()).is_none();
     let is_answered = |act: &Act| match site.operating.result(&scene.operation().name, act) {
         Some(Ok(())) => true,
         // Without the permission it could not have written either.

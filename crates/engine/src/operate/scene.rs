@@ -1,7 +1,7 @@
 //! The facts that decide the next step of an operation.
 
 use super::sending::OperationRunner;
-use crate::cache::Hidden;
+use crate::cache::CacheGap;
 use crate::{ObservedCluster, Target};
 use regraft_model::apply::{Act, ApplyFailure, KindVersion};
 use regraft_model::finding::TargetStatus;
@@ -46,17 +46,17 @@ impl<'a> Site<'a> {
     }
 
     /// Why regraft cannot see all objects that an operation is about.
-    pub(super) fn hidden(&self, operation: &Operation) -> Option<Hidden> {
+    pub(super) fn cache_gap(&self, operation: &Operation) -> Option<CacheGap> {
         let kind = match (operation.task.node(), operation.task.object()) {
             (Some(_), _) => KindVersion::new("v1", "Node"),
             (_, Some(object)) => return self.unseen(KindVersion::of(object)),
             _ => operation.task.subject().workload_kind().kind_version(),
         };
-        self.observed.hidden_pods().or_else(|| self.unseen(kind))
+        self.observed.pod_cache_gap().or_else(|| self.unseen(kind))
     }
 
-    fn unseen(&self, kind: KindVersion) -> Option<Hidden> {
-        self.observed.hidden(&BTreeSet::from([kind]))
+    fn unseen(&self, kind: KindVersion) -> Option<CacheGap> {
+        self.observed.cache_gap(&BTreeSet::from([kind]))
     }
 
     /// The incident that pushed an operation and has ended since, with or without an answer to that push.

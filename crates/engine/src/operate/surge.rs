@@ -75,7 +75,7 @@ pub(super) fn undoing(scene: &Scene<'_>, workload: &ObjectKey, pod: &Incarnation
     let is_orphan = template.is_some_and(|template| {
         let name = format!("{}-{template}", workload.name);
         let replica_set = REPLICA_SET.key(&workload.namespace, &name);
-        observed.hidden_pods().is_none() && !observed.live.contains_key(&replica_set)
+        observed.pod_cache_gap().is_none() && !observed.live.contains_key(&replica_set)
     });
     match is_orphan {
         true => Act::Evict(pod.clone()),

@@ -7,8 +7,8 @@ use regraft_model::apply::{ApplyOutcome, ClusterEvent, Written};
 use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
 use std::collections::BTreeSet;
 
-/// The changes of pods within this time share one reconcile at the nodes.
-const POD_NEWS_MS: i64 = 1000;
+/// Pod changes within this time share one reconcile of the keeper.
+const POD_DEBOUNCE_MS: i64 = 1000;
 
 impl Engine {
     pub(crate) fn cluster_event(
@@ -36,7 +36,7 @@ impl Engine {
         let observed = self.cache.observed.entry(cluster.clone()).or_default();
         observed.census.set_time(now);
         let affected = observed.observe(event);
-        self.wake_keeper(now, cluster);
+        self.enqueue_keeper(now, cluster);
         if lost {
             self.interrupt_targets(now, cluster);
         }
@@ -47,14 +47,14 @@ impl Engine {
         if let (Some(key), true) = (&key, gone) {
             for target in &affected {
                 if let Some(parts) = self.targets.get_mut(target) {
-                    parts.sync.lose(key);
+                    parts.sync.evict(key);
                 }
             }
         }
         self.out.queue.targets.extend(affected);
     }
 
-    /// The targets in a cluster that an event means something for; an object concerns also who asks for it.
+    /// The targets that an event affects, including those that declare its object.
     fn affected_targets(
         &self,
         cluster: &ClusterName,
@@ -68,14 +68,14 @@ impl Engine {
             }
             Affected::All => self.state.my_targets_in(cluster).cloned().collect(),
         };
-        let wanting = object
+        let declaring = object
             .into_iter()
-            .flat_map(|key| self.sources.rendered.wanting(key));
-        targets.extend(wanting.map(|name| TargetKey::new(name, cluster)));
+            .flat_map(|key| self.sources.rendered.declaring(key));
+        targets.extend(declaring.map(|name| TargetKey::new(name, cluster)));
         targets
     }
 
-    /// What held in a cluster does not hold any more (I7).
+    /// Discards what the targets of a cluster have observed so far, and requeues them (I7).
     pub(crate) fn interrupt_targets(&mut self, now: Timestamp, cluster: &ClusterName) {
         let targets = self.targets.iter_mut();
         for (key, parts) in targets.filter(|(target, _)| target.cluster == *cluster) {
@@ -102,16 +102,16 @@ impl Engine {
     }
 
     /// Queues the target that keeps the nodes of a cluster, if its pods have changed.
-    pub(super) fn wake_keeper(&mut self, now: Timestamp, cluster: &ClusterName) {
+    pub(super) fn enqueue_keeper(&mut self, now: Timestamp, cluster: &ClusterName) {
         let keeper = self
             .cache
             .observed
             .get_mut(cluster)
-            .and_then(|it| it.take_pod_news());
-        if let Some(target) = keeper.map(|it| TargetKey::new(it, cluster)) {
+            .and_then(|observed| observed.take_pod_change());
+        if let Some(target) = keeper.map(|name| TargetKey::new(name, cluster)) {
             self.out
                 .queue
-                .add_at(&target, Timestamp(now.0 + POD_NEWS_MS));
+                .add_at(&target, Timestamp(now.0 + POD_DEBOUNCE_MS));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Routes what Git answers.
+//! Routes the results of Git requests.
 
 use crate::Engine;
 use regraft_model::git::CommitOutcome;
@@ -14,10 +14,10 @@ impl Engine {
     ) {
         let (facts, healer, out) = self.lend(now);
         let remediation = healer.remediation(id);
-        if let Some(moved) =
-            remediation.and_then(|it| it.commit_answered(facts, id, key, outcome, out))
+        if let Some(moved) = remediation
+            .and_then(|remediation| remediation.commit_answered(facts, id, key, outcome, out))
         {
-            // Everybody learns of the new head at the next poll; do not wait for it.
+            // Polls now, so that all members get the new head without delay.
             self.sources.poll_now(|repository| *repository == moved);
         }
     }
@@ -30,7 +30,7 @@ impl Engine {
         }
     }
 
-    /// Queues the targets that a new head may concern: their files changed, or they wait for something.
+    /// Queues the targets that a new head may affect: their files changed, or they wait for something.
     pub(super) fn enqueue_changed(&mut self) {
         let is_untouched = |target: &TargetKey| {
             let rendered = self.sources.rendered.get(&target.application)?;
@@ -43,7 +43,7 @@ impl Engine {
         let affected = self
             .state
             .my_targets()
-            .filter(|it| is_untouched(it) != Some(true));
+            .filter(|target| is_untouched(target) != Some(true));
         let affected: Vec<TargetKey> = affected.cloned().collect();
         self.out.queue.targets.extend(affected);
         self.out.queue.resync = true;

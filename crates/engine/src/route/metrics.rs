@@ -9,7 +9,7 @@ use regraft_signals::monitor::{Moment, Workload};
 use std::collections::BTreeMap;
 
 impl Engine {
-    /// Has the metrics read of the clusters in which this member works.
+    /// Requests the metrics of the clusters in which this member works.
     pub(crate) fn measure(&mut self, now: Timestamp) {
         let (state, sources) = (&self.state, &self.sources);
         for cluster in self
@@ -18,7 +18,7 @@ impl Engine {
         {
             let workloads = self.measured_workloads(now, &cluster);
             let measured = self.metrics.measured.get(&cluster);
-            let request = measured.and_then(|it| it.request(now, cluster, &workloads));
+            let request = measured.and_then(|measured| measured.request(now, cluster, &workloads));
             self.out.effects.extend(request);
         }
     }
@@ -76,8 +76,10 @@ impl Engine {
         if let Some(measured) = self.metrics.of_source(cluster, spec) {
             let suspects = measured.take_closely(now, samples);
             let has_suspect =
-                |it: &Rendered| suspects.iter().any(|key| it.inputs.contains_key(key));
-            self.enqueue_changed_signals(now, cluster, |it| it.base().is_some_and(has_suspect));
+                |rendered: &Rendered| suspects.iter().any(|key| rendered.inputs.contains_key(key));
+            self.enqueue_changed_signals(now, cluster, |target| {
+                target.base().is_some_and(has_suspect)
+            });
         }
     }
 
@@ -96,18 +98,18 @@ impl Engine {
         }
     }
 
-    /// Queues those of some targets whose signals differ from their status.
+    /// Queues the selected targets whose signals differ from their status.
     fn enqueue_changed_signals(
         &mut self,
         now: Timestamp,
         cluster: &ClusterName,
-        is_meant: impl Fn(Target<'_>) -> bool,
+        is_selected: impl Fn(Target<'_>) -> bool,
     ) {
-        let meant = self
+        let selected = self
             .state
             .my_targets_in(cluster)
-            .filter(|key| is_meant(self.facts(now).target(key)));
-        for key in Vec::from_iter(meant.cloned()) {
+            .filter(|key| is_selected(self.facts(now).target(key)));
+        for key in Vec::from_iter(selected.cloned()) {
             let target = self.facts(now).target(&key);
             let reported = target.reported().and_then(|status| status.signals.as_ref());
             if reported != signals(target).as_ref() {
@@ -117,7 +119,7 @@ impl Engine {
         }
     }
 
-    /// What the monitor has to know of the workloads in a cluster.
+    /// The workloads of a cluster, as the monitor needs them.
     pub(super) fn measured_workloads(
         &mut self,
         now: Timestamp,

@@ -1,4 +1,4 @@
-//! Hands each event to the part that it is for, and queues the work that follows. No route decides anything.
+//! Routes each event to its part, and queues the work that follows. No route decides anything.
 
 mod cluster;
 mod git;
@@ -151,9 +151,9 @@ impl Engine {
         }
     }
 
-    /// Begins all spans anew: nothing is confirmed, due, or paused by a clock that does not go any more (I7).
+    /// Restarts all timers: proofs, deadlines and backoffs from the old clock are invalid (I7).
     fn clock_set(&mut self, now: Timestamp) {
-        self.lose_applies(|_| true);
+        self.abandon_applies(|_| true);
         for (key, parts) in &mut self.targets {
             parts.interrupt();
             parts.sync.reset(now);
@@ -164,7 +164,7 @@ impl Engine {
         self.sources.poll_now(|_| true);
         self.metrics.reset();
         self.healer.reset();
-        self.out.asked.clear();
+        self.out.in_flight.clear();
         self.out.proposals.forget();
         self.out.queue.add_all(&self.state);
     }
@@ -172,7 +172,7 @@ impl Engine {
     /// Due work runs at each tick. A full resync, which makes up for lost events, runs once in a while.
     fn tick(&mut self, now: Timestamp) {
         self.out.proposals.expire(now);
-        let period_ms = if self.is_calm(now) {
+        let period_ms = if self.is_idle(now) {
             RESYNC_IDLE_MS
         } else {
             RESYNC_BUSY_MS
@@ -184,12 +184,12 @@ impl Engine {
     }
 
     /// Whether time alone changes nothing soon: no request is open, no member is silent, and the leader is not new.
-    fn is_calm(&self, now: Timestamp) -> bool {
-        let speaks = |silent: &u64| *silent < SILENT_MS / 2;
+    fn is_idle(&self, now: Timestamp) -> bool {
+        let is_responsive = |silent: &u64| *silent < SILENT_MS / 2;
         let is_old = |since| now.millis_since(since) > RESYNC_IDLE_MS;
-        self.out.asked.is_empty()
+        self.out.in_flight.is_empty()
             && self.sources.are_readable()
-            && self.state.role.silent_ms.values().all(speaks)
+            && self.state.role.silent_ms.values().all(is_responsive)
             && self.state.leading_since.is_none_or(is_old)
     }
 }

@@ -14,14 +14,14 @@ impl Engine {
     pub(crate) fn restored(&mut self, now: Timestamp, index: u64, pairs: &[(Vec<u8>, Vec<u8>)]) {
         match self.state.restore(index, pairs) {
             Ok(before) => {
-                // What happened to a target in between was not told.
+                // A snapshot does not show what happened to a target in between.
                 let changed =
                     |key: &&TargetKey| before.get(*key) != self.state.assignments.get(*key);
                 let changed: Vec<TargetKey> = before.keys().filter(changed).cloned().collect();
                 let assigned = self.state.assignments.keys();
                 let gained = assigned.filter(|key| !before.contains_key(*key));
-                let afresh: Vec<TargetKey> = gained.chain(&changed).cloned().collect();
-                self.reconnect(now, &afresh);
+                let reassigned: Vec<TargetKey> = gained.chain(&changed).cloned().collect();
+                self.reconnect(now, &reassigned);
                 for target in changed {
                     self.forget_target(&target);
                 }
@@ -49,15 +49,14 @@ impl Engine {
             self.follow_journal(key, value);
             self.state.pull_requests.follow(key, value);
             let key = String::from_utf8_lossy(key);
-            self.out.queue.resync |= concerns_everything(&key);
+            self.out.queue.resync |= needs_resync(&key);
             self.enqueue_written(&key);
         }
         self.out.queue.incidents = true;
     }
 
-    /// Targets whose assignment is being written and that another member may have written to since this one was told of
-    /// their inventory: another one holds them, or nobody does although there was an inventory. What has none is new
-    /// here.
+    /// Reassigned targets whose cached inventory may be stale: another member owns them, or nobody does although they have
+    /// an inventory.
     fn targets_from_elsewhere(&self, writes: &[Write]) -> Vec<TargetKey> {
         writes
             .iter()
@@ -74,8 +73,8 @@ impl Engine {
             .collect()
     }
 
-    /// Connects clusters anew where a target came to this member: inventories are told once for each connection, and
-    /// whoever held the target before may have written to it since. Missing is never empty (I5).
+    /// Reconnects the clusters in which this member gained a target. Each connection loads the inventories once, and the
+    /// previous owner may have written since. Missing is never empty (I5).
     fn reconnect(&mut self, now: Timestamp, others: &[TargetKey]) {
         let mine = others.iter().filter(|target| self.state.owns(target));
         for cluster in BTreeSet::from_iter(mine.map(|target| target.cluster.clone())) {
@@ -85,12 +84,12 @@ impl Engine {
                     cluster: cluster.clone(),
                 });
             }
-            self.lose_applies(|target| target.cluster == cluster);
+            self.abandon_applies(|target| target.cluster == cluster);
             self.interrupt_targets(now, &cluster);
         }
     }
 
-    /// Targets whose next step may depend on a record. Heads are followed where they are read.
+    /// Queues the targets that depend on a written record. `fleet` handles heads.
     fn enqueue_written(&mut self, key: &str) {
         let Some(end) = key.find('/') else {
             return;
@@ -113,7 +112,7 @@ impl Engine {
                 }
             }
             prefix::SYNCS => self.out.queue.add_application(&self.state, &rest.into()),
-            // Who is let go may leave objects that another application asks for.
+            // A removed application may leave objects that another one declares.
             prefix::RETIRING | prefix::CONFIGURATIONS | prefix::SUSPENSIONS => {
                 self.out.queue.add_all(&self.state)
             }
@@ -121,7 +120,7 @@ impl Engine {
         }
     }
 
-    /// Takes note of a refusal that somebody should know of.
+    /// Logs a rejected command, and passes it to its incident.
     pub(super) fn refused(&mut self, now: Timestamp, intent: &Intent, rejection: &Rejection) {
         let level = match rejection.reason {
             RejectionReason::ClusterChanged => Level::Page,
@@ -171,7 +170,9 @@ impl Engine {
         };
         let is_concerned = |target: &&TargetKey| {
             let rendered = self.sources.rendered.get(&target.application);
-            rendered.is_some_and(|it| it.inputs.keys().any(|key| key.namespace == namespace))
+            rendered.is_some_and(|rendered| {
+                rendered.inputs.keys().any(|key| key.namespace == namespace)
+            })
         };
         let concerned = self.state.my_targets_in(&cluster).filter(is_concerned);
         self.out.queue.targets.extend(concerned.cloned());
@@ -180,9 +181,9 @@ impl Engine {
 
 /// Whether a write calls for a full resync. Statuses are by far the most frequent, and only incidents need them at
 /// once. The engine reads nothing outside of its view.
-fn concerns_everything(key: &str) -> bool {
-    let mut tables = TABLES.iter().filter(|it| **it != prefix::STATUSES);
-    tables.any(|it| key.starts_with(it))
+fn needs_resync(key: &str) -> bool {
+    let mut tables = TABLES.iter().filter(|prefix| **prefix != prefix::STATUSES);
+    tables.any(|prefix| key.starts_with(prefix))
         || [table::INSTALLATION, table::SPREAD, table::FORMAT].contains(&key)
 }
 

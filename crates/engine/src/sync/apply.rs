@@ -1,8 +1,8 @@
-//! Writes to a cluster: when, how often, and what came of them.
+//! Sends applies, backs off after failures and in fights, and records the results.
 
-use super::rivals::left_to_others;
+use super::conflicts::ceded_warning;
 use super::{
-    APPLY_FORGOTTEN_MS, FIGHT_WINDOW_MS, FIRST_BACKOFF_MS, InFlight, Inputs, MAX_BACKOFF_MS, Syncer,
+    APPLY_TIMEOUT_MS, FIGHT_WINDOW_MS, FIRST_BACKOFF_MS, InFlight, Inputs, MAX_BACKOFF_MS, Syncer,
 };
 use crate::deployed::sync_status;
 use crate::queue::backoff_ms;
@@ -16,47 +16,48 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Reason of a target that is being written to.
 pub(super) const APPLYING: &str = "Applying";
-/// Most failures or objects that one status names...
+/// Most failures or objects that one status names.
 const MAX_REPORTED: usize = 20;
-/// ... and most bytes of what it says of them: statuses are replicated.
+/// Most bytes of that list: statuses are replicated.
 const MAX_REPORTED_BYTES: usize = 16 * 1024;
 /// Most objects that are named as waiting for one that failed.
 const MAX_WAITING_NAMED: usize = 3;
 
 impl Syncer {
-    /// Nobody committed, yet it differs again: drift. Put back at once, but do not fight for ever.
+    /// Records a drift correction. The first is immediate, and repeated ones back off.
     fn note_drift(&mut self, now: Timestamp) {
         let soon = self
             .corrected_at
             .is_some_and(|at| now.millis_since(at) < FIGHT_WINDOW_MS);
-        self.fights = match soon {
-            true => self.fights.saturating_add(1),
-            false => 0,
+        self.fights = if soon {
+            self.fights.saturating_add(1)
+        } else {
+            0
         };
         self.corrected_at = Some(now);
         if self.fights > 0 {
-            let calm = backoff_ms(self.fights, FIRST_BACKOFF_MS, MAX_BACKOFF_MS);
-            self.backoff_until = Timestamp(now.0 + calm);
+            let fight_pause = backoff_ms(self.fights, FIRST_BACKOFF_MS, MAX_BACKOFF_MS);
+            self.backoff_until = Timestamp(now.0 + fight_pause);
         }
     }
 
-    /// Takes in what the server answered of each object, but not of what went away since.
+    /// Caches the objects that the server returned, except those that were deleted since.
     fn note_written(&mut self, objects: Vec<(Object, Written)>, observed: &mut ObservedCluster) {
         for (object, written) in objects {
             let key = object.key();
 
             if written == Written::Unchanged {
-                self.rivals.forget_rounds(&key);
+                self.conflicts.forget_rounds(&key);
             }
             let sent = self.in_flight.as_ref();
             if sent.is_none_or(|sent| !sent.gone.contains(&key)) {
                 self.known_equal.insert(key, KnownEqual::of(&object));
-                observed.see(object);
+                observed.upsert(object);
             }
         }
     }
 
-    /// Sends a request out when the target may be written to now; says how it stands.
+    /// Sends a request if the target may be written to now, and returns the sync status.
     pub(super) fn apply(
         &mut self,
         target: Target<'_>,
@@ -68,41 +69,41 @@ impl Syncer {
             tree: rendered.tree.clone(),
             application: rendered.application.clone(),
         });
-        let asked = target.state.syncs.get(&target.key.application);
-        let asked = asked.map_or(0, |sync| sync.fence.0);
-        let under_way = self.in_flight.as_ref().filter(|sent| {
-            // Other inputs do not wait for these: the runner lets them take their place.
-            sent.inputs == inputs && target.now.millis_since(sent.since) < APPLY_FORGOTTEN_MS
+        let requested = target.state.syncs.get(&target.key.application);
+        let requested = requested.map_or(0, |sync| sync.fence.0);
+        let in_flight = self.in_flight.as_ref().filter(|sent| {
+            // New inputs do not wait: the runner replaces the apply in flight.
+            sent.inputs == inputs && target.now.millis_since(sent.since) < APPLY_TIMEOUT_MS
         });
-        if let Some(sent) = under_way {
+        if let Some(sent) = in_flight {
             return sync_status(SyncState::OutOfSync, APPLYING, sent.writes.clone());
         }
         if !target.state.is_confirmed(target.now) {
             let message = "this member has no proof that its state is current: it does not write";
             out.queue.add_at(target.key, target.now);
-            if !std::mem::replace(&mut self.unproven, true) {
+            if !std::mem::replace(&mut self.awaits_proof, true) {
                 out.prevented(InvariantId::I2);
             }
             return sync_status(SyncState::OutOfSync, "NotConfirmed", message);
         }
-        if self.tried != inputs {
+        if self.last_inputs != inputs {
             self.failed.clear();
             self.pods.clear();
-        } else if asked <= self.tried_for
-            && let Some(describe) = self.paused(target, &work, out)
+        } else if requested <= self.last_sync_request
+            && let Some(status) = self.paused(target, &work, out)
         {
-            return describe;
+            return status;
         }
-        // Pods that are replaced are no drift.
+        // Replacing pods is no drift correction.
         if was_synced && !work.request.only_replaces() {
             self.note_drift(target.now);
             let ceded = self
-                .rivals
-                .note(target.now, FIGHT_WINDOW_MS, &work.out_of_sync);
+                .conflicts
+                .record(target.now, FIGHT_WINDOW_MS, &work.out_of_sync);
             if !ceded.is_empty() {
                 let subject = work.request.target.to_string();
                 for (object, path) in &ceded {
-                    out.log(Level::Warning, &subject, left_to_others(object, path));
+                    out.log(Level::Warning, &subject, ceded_warning(object, path));
                 }
                 // The fight is over. The next apply notes the fields in their objects, and must not wait.
                 self.backoff_until = target.now;
@@ -110,23 +111,27 @@ impl Syncer {
                 return sync_status(SyncState::OutOfSync, APPLYING, work.differs);
             }
         }
-        self.tried_for = asked;
-        self.tried.clone_from(&inputs);
+        self.last_sync_request = requested;
+        self.last_inputs.clone_from(&inputs);
         self.send(target, inputs, work, out)
     }
 
-    /// What there is to say while nothing is tried, after a failure or in a fight.
+    /// The status during a backoff, after a failure or in a fight.
     fn paused(&mut self, target: Target<'_>, work: &Work, out: &mut Outbox) -> Option<SyncStatus> {
         let observed = target.observed?;
         let replaces = work.request.only_replaces();
-        let failed_before = match replaces {
-            true => &mut self.pods,
-            false => &mut self.failed,
+        let failed_before = if replaces {
+            &mut self.pods
+        } else {
+            &mut self.failed
         };
-        let calm = (!replaces && self.backoff_until > target.now).then_some(self.backoff_until);
-        let until = failed_before.left(target.now, observed).max(calm)?;
+        let fight_pause =
+            (!replaces && self.backoff_until > target.now).then_some(self.backoff_until);
+        let until = failed_before
+            .paused_until(target.now, observed)
+            .max(fight_pause)?;
         out.queue.add_at(target.key, until);
-        Some(failed(&failed_before.failures, work))
+        Some(backoff_status(&failed_before.failures, work))
     }
 
     fn send(
@@ -141,10 +146,14 @@ impl Syncer {
             differs,
             ..
         } = work;
-        self.unproven = false;
+        self.awaits_proof = false;
         request.number = out.next_request();
         let name = &request.target.application;
-        let retiring = target.state.retiring.get(name).map(|it| &it.application);
+        let retiring = target
+            .state
+            .retiring
+            .get(name)
+            .map(|retiring| &retiring.application);
         if let Some(application) = target.sources.application(name).or(retiring) {
             request.access = application.access.clone();
         }
@@ -179,13 +188,17 @@ impl Syncer {
         if outcome.objects.iter().any(is_equal) {
             out.prevented(InvariantId::I6);
         }
-        let made: Vec<ObjectKey> = outcome.objects.iter().map(|(it, _)| it.key()).collect();
+        let made: Vec<ObjectKey> = outcome
+            .objects
+            .iter()
+            .map(|(object, _)| object.key())
+            .collect();
         for key in outcome.pruned.iter().filter(|key| !made.contains(key)) {
-            // The watch will say so, too.
-            observed.lose(key);
+            // The watch will report the deletion too.
+            observed.evict(key);
         }
         self.note_written(outcome.objects, observed);
-        // The answer to an apply that another one has replaced settles nothing but what was seen.
+        // The result of a superseded apply only updates the cache.
         let sent = self.in_flight.take_if(|sent| sent.number == outcome.number);
         let Some(sent) = sent else {
             return;
@@ -193,7 +206,7 @@ impl Syncer {
 
         let Some(inventory) = sent.inventory else {
             // It only replaced pods.
-            return self.pods.note(now, outcome.failures, observed);
+            return self.pods.record(now, outcome.failures, observed);
         };
         let succeeded = outcome.failures.is_empty();
         self.released = succeeded && inventory.entries.is_empty();
@@ -204,7 +217,7 @@ impl Syncer {
                 known.note_made(&inventory, &made);
             }
         }
-        self.failed.note(now, outcome.failures, observed);
+        self.failed.record(now, outcome.failures, observed);
         if self.failed.tries() == 1 {
             for failure in &self.failed.failures {
                 out.log(Level::Warning, &target.to_string(), describe(failure));
@@ -213,9 +226,12 @@ impl Syncer {
     }
 }
 
-/// Adds where an object is written that only a person can mend.
+/// Adds the file and line to each failure that needs a person.
 fn locate(failures: &mut [ApplyFailure], locations: &BTreeMap<ObjectKey, Location>) {
-    for failure in failures.iter_mut().filter(|it| it.retry == Retry::Stalled) {
+    for failure in failures
+        .iter_mut()
+        .filter(|failure| failure.retry == Retry::Stalled)
+    {
         let location = failure.key.as_ref().and_then(|key| locations.get(key));
         if let Some(location) = location {
             failure.message += &format!(" ({location})");
@@ -223,7 +239,7 @@ fn locate(failures: &mut [ApplyFailure], locations: &BTreeMap<ObjectKey, Locatio
     }
 }
 
-fn failed(failures: &[ApplyFailure], work: &Work) -> SyncStatus {
+fn backoff_status(failures: &[ApplyFailure], work: &Work) -> SyncStatus {
     let Some(worst) = failures.iter().max_by_key(|failure| failure.retry) else {
         let message = format!(
             "somebody else keeps changing what Git says, and regraft puts it back ever more rarely: {}; remove the field \
@@ -236,16 +252,19 @@ fn failed(failures: &[ApplyFailure], work: &Work) -> SyncStatus {
         Retry::Stalled => SyncState::Blocked,
         Retry::Transient | Retry::Waiting => SyncState::OutOfSync,
     };
-    let mut message = first_of(failures.iter().map(describe), "; ");
+    let mut message = join_limited(failures.iter().map(describe), "; ");
     if let Some(waiting) = waiting(failures, work) {
         message = format!("{message}; {waiting}");
     }
     sync_status(state, &worst.reason, message)
 }
 
-/// What is not written because something else failed.
+/// Names the objects that wait for a failed one.
 fn waiting(failures: &[ApplyFailure], work: &Work) -> Option<String> {
-    let failed: BTreeSet<&ObjectKey> = failures.iter().filter_map(|it| it.key.as_ref()).collect();
+    let failed: BTreeSet<&ObjectKey> = failures
+        .iter()
+        .filter_map(|failure| failure.key.as_ref())
+        .collect();
     let objects = work.out_of_sync.iter().map(|(key, _)| key);
     let rest = objects.filter(|key| !failed.contains(key));
     let rest: Vec<String> = rest.map(ToString::to_string).collect();
@@ -259,14 +278,14 @@ fn waiting(failures: &[ApplyFailure], work: &Work) -> Option<String> {
     }
 }
 
-/// The first texts of a list, and how many more there are: a status is replicated.
-fn first_of(texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+/// Joins the first texts of a list and counts the rest: statuses are replicated.
+fn join_limited(texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
     let more = texts.len().saturating_sub(MAX_REPORTED);
-    let mut describe: Vec<_> = texts.take(MAX_REPORTED).collect();
+    let mut texts: Vec<_> = texts.take(MAX_REPORTED).collect();
     if more > 0 {
-        describe.push(format!("and {more} more"));
+        texts.push(format!("and {more} more"));
     }
-    truncate(&describe.join(separator), MAX_REPORTED_BYTES)
+    truncate(&texts.join(separator), MAX_REPORTED_BYTES)
 }
 
 fn describe(failure: &ApplyFailure) -> String {
@@ -279,12 +298,12 @@ fn describe(failure: &ApplyFailure) -> String {
     }
 }
 
-/// What a target lacks.
+/// The pending writes of a target.
 pub(super) struct Work {
     request: ApplyRequest,
-    /// What is to be written, with the paths that differ.
+    /// The objects to write, with the paths that differ.
     out_of_sync: Vec<(ObjectKey, Vec<String>)>,
-    /// What differs, what is replaced and what is deleted, for people.
+    /// Describes the writes, replacements and deletions.
     differs: String,
 }
 
@@ -301,7 +320,7 @@ impl Work {
         let replaced = pods.map(|pod| format!("replace Pod {}/{}", pod.namespace, pod.name));
         let deleted = request.prune.iter().map(|(key, _)| format!("delete {key}"));
         let all: Vec<_> = written.chain(replaced).chain(deleted).collect();
-        let differs = first_of(all.into_iter(), ", ");
+        let differs = join_limited(all.into_iter(), ", ");
         Self {
             request,
             out_of_sync,
@@ -310,7 +329,7 @@ impl Work {
     }
 
     /// The status of drift that the application only wants reported.
-    pub(super) fn left_alone(&self) -> SyncStatus {
+    pub(super) fn drift_warning(&self) -> SyncStatus {
         let message = format!(
             "changed by nobody's commit, and left as it is (`drift: Warn`): {}; `regraft sync` puts it back",
             self.differs
@@ -325,14 +344,14 @@ mod tests {
     use regraft_model::apply::PodToReplace;
 
     #[test]
-    fn what_differs_is_told_with_the_first_path_of_each_object() {
+    fn the_summary_names_the_first_path_of_each_object() {
         let key = |name: &str| ObjectKey {
             group: "apps".to_owned(),
             kind: "Deployment".to_owned(),
             namespace: "shop".to_owned(),
             name: name.to_owned(),
         };
-        let paths = |paths: &[&str]| paths.iter().map(|it| (*it).to_owned()).collect();
+        let paths = |paths: &[&str]| paths.iter().map(|path| (*path).to_owned()).collect();
         let differs = [
             (key("new"), paths(&[])),
             (key("web"), paths(&[".spec.replicas"])),
@@ -357,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_an_object_that_failed_is_named_with_it() {
+    fn a_failure_names_the_objects_that_wait_for_it() {
         let key = |name: &str| ObjectKey {
             kind: "ConfigMap".to_owned(),
             name: name.to_owned(),
@@ -372,7 +391,7 @@ mod tests {
             };
             let differs: Vec<_> = names.iter().map(|name| (key(name), vec![])).collect();
             let work = Work::new(ApplyRequest::default(), differs);
-            failed(&[failure], &work).message
+            backoff_status(&[failure], &work).message
         };
         let alone = "ConfigMap a: Immutable: delete it";
         assert_eq!(describe(Some(key("a")), &["a"]), alone);
@@ -397,15 +416,15 @@ mod tests {
         };
         let work = Work::new(ApplyRequest::default(), vec![]);
         let few: Vec<_> = (0..20).map(|at| failure(at.to_string())).collect();
-        let describe = failed(&few, &work).message;
-        assert!(describe.ends_with("; Invalid: 19"), "{describe}");
+        let message = backoff_status(&few, &work).message;
+        assert!(message.ends_with("; Invalid: 19"), "{message}");
         let many: Vec<_> = (0..3_000).map(|at| failure(at.to_string())).collect();
-        let describe = failed(&many, &work).message;
+        let message = backoff_status(&many, &work).message;
         assert!(
-            describe.ends_with("; Invalid: 19; and 2980 more"),
-            "{describe}"
+            message.ends_with("; Invalid: 19; and 2980 more"),
+            "{message}"
         );
         let long = vec![failure("x".repeat(2_000)); 20];
-        assert!(failed(&long, &work).message.len() <= MAX_REPORTED_BYTES);
+        assert!(backoff_status(&long, &work).message.len() <= MAX_REPORTED_BYTES);
     }
 }

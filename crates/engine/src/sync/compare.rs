@@ -1,10 +1,10 @@
-//! What one target lacks to be what Git says.
+//! Compares one target with Git, and decides what to write.
 
 use super::Syncer;
 use super::apply::{APPLYING, Work};
-use super::release::{being_prepared, record};
-use super::rivals::is_drift;
-use super::waves::{between_waves, is_at_work};
+use super::conflicts::is_drift;
+use super::release::{record, release_not_ready};
+use super::waves::{between_waves, has_running_container};
 use crate::deployed::SyncResult;
 use crate::preconditions::check_preconditions;
 use crate::{Bug, Effect, Level, Outbox, Rendered, Target};
@@ -27,19 +27,19 @@ const OCCASION_CHARS: usize = 12;
 const CHECK_READERS: Seconds = Seconds(5);
 
 impl Syncer {
-    /// What Git does not name any more stays, as long as not all of Git could be read (I5).
-    fn note_kept(&mut self, rendered: &Rendered, inventory: &Inventory, out: &mut Outbox) {
-        if self.kept_for.as_ref() == Some(&rendered.tree) {
+    /// Counts, once for each tree, that errors in the files prevented pruning (I5).
+    fn note_skipped_prune(&mut self, rendered: &Rendered, inventory: &Inventory, out: &mut Outbox) {
+        if self.prune_skipped_for.as_ref() == Some(&rendered.tree) {
             return;
         }
         let named: BTreeSet<_> = rendered.objects.iter().map(|object| object.key()).collect();
         if inventory.entries.keys().any(|key| !named.contains(key)) {
-            self.kept_for = Some(rendered.tree.clone());
+            self.prune_skipped_for = Some(rendered.tree.clone());
             out.prevented(InvariantId::I5);
         }
     }
 
-    /// Keeps which paths differ only in how they are written: they are no drift when another one is.
+    /// Remembers the paths that differ only in notation, so that they do not count as drift when another path does.
     fn note_equal(&mut self, comparison: &mut Comparison) {
         for (key, paths) in comparison.written_otherwise.drain(..) {
             if let Some(known) = self.known_equal.get_mut(&key) {
@@ -56,7 +56,7 @@ impl Syncer {
             return result;
         }
         if let Some(rendered) = target.rendered() {
-            self.read_anew(rendered);
+            self.note_inputs(rendered);
         }
         let Some((rendered, inventory, mut comparison, unfinished)) = self.compared(target) else {
             return SyncResult::of(
@@ -67,19 +67,19 @@ impl Syncer {
         };
         self.note_equal(&mut comparison);
         if completeness(target, rendered) == Complete::WithProblems {
-            self.note_kept(rendered, &inventory, out);
+            self.note_skipped_prune(rendered, &inventory, out);
         }
         if (unfinished.is_some() || changes_something(&comparison))
             && let Some(held) = self.held(target, rendered, out)
         {
             self.release.note_held();
-            return unrendered(rendered).unwrap_or(held);
+            return render_errors(rendered).unwrap_or(held);
         }
         if self.release.forget_stale_inspection() {
             out.queue.add_at(target.key, target.now);
-            return being_prepared();
+            return release_not_ready();
         }
-        let (shared, is_known) = shared(target, rendered);
+        let (shared, is_known) = shared_objects(target, rendered);
         comparison.notices.extend(shared);
         comparison.notices.extend(rendered.unset_variables());
         if let Some(request) = &mut comparison.request {
@@ -93,13 +93,15 @@ impl Syncer {
             out.queue.add_at(target.key, target.now.plus(CHECK_READERS));
         }
         let waits = comparison.waits_for_neighbours || !is_known;
-        let mut result = judge(rendered, &comparison);
+        let mut result = sync_result(rendered, &comparison);
         if let Some(unfinished) = &unfinished {
             between_waves(target, self.release.occasion(), unfinished, &mut result);
         }
-        self.unsent = unfinished.map(|it| it.later).unwrap_or_default();
+        self.unsent = unfinished
+            .map(|unfinished| unfinished.later)
+            .unwrap_or_default();
         if rendered.has_errors() && (rendered.release.is_some() || self.release.is_known()) {
-            // The file with the mistake may hold an earlier wave.
+            // The file with the error may hold an earlier wave.
             return result;
         }
         if waits {
@@ -121,17 +123,17 @@ impl Syncer {
         let Some(request) = comparison.request else {
             if result.in_sync_with.is_some() {
                 self.failed.clear();
-                self.rivals.forget_ceded();
+                self.conflicts.forget_ceded();
             }
             return result;
         };
         let rendered = target.rendered();
-        let was_synced = rendered.is_some_and(|it| {
-            (has_applied(target, &it.tree) && self.release.occasion().is_none())
-                || repeats_waves(target, &request, &it.tree)
+        let was_synced = rendered.is_some_and(|rendered| {
+            (has_applied(target, &rendered.tree) && self.release.occasion().is_none())
+                || repeats_waves(target, &request, &rendered.tree)
         });
         let has_errors = rendered.is_some_and(Rendered::has_errors);
-        // Only an object that is not what it was is drift; what leaves is handed over or ends in its own time.
+        // Only a changed object is drift. A removed one is handed over or pruned.
         let is_drift = was_synced
             && comparison
                 .out_of_sync
@@ -139,7 +141,7 @@ impl Syncer {
                 .any(|(_, paths)| is_drift(paths));
         let work = Work::new(request, comparison.out_of_sync);
         if is_drift && self.leaves_drift(target) {
-            result.sync = work.left_alone();
+            result.sync = work.drift_warning();
             return result;
         }
         let before = out.effects.len();
@@ -149,9 +151,9 @@ impl Syncer {
         }
         let is_sent = |effect: &Effect| matches!(effect, Effect::Apply(_));
         if out.effects[before..].iter().any(is_sent) {
-            // Nothing is left to tell it by afterwards.
-            let let_go = comparison.notices.into_iter();
-            for notice in let_go.filter(|notice| notice.is_final) {
+            // No later comparison repeats these notices.
+            let notices = comparison.notices.into_iter();
+            for notice in notices.filter(|notice| notice.is_final) {
                 let subject = target.key.to_string();
                 out.log(Level::Warning, &subject, notice.message);
             }
@@ -162,16 +164,15 @@ impl Syncer {
         result
     }
 
-    /// Whether changes that nobody committed stay until a person asks for a sync.
+    /// Whether drift stays until a person requests a sync.
     fn leaves_drift(&self, target: Target<'_>) -> bool {
         let application = target.application();
-        let asked = target.state.syncs.get(&target.key.application);
-        application.is_some_and(|it| it.hands_off.drift == Drift::Warn)
-            && asked.is_none_or(|asked| asked.fence.0 <= self.tried_for)
+        let request = target.state.syncs.get(&target.key.application);
+        application.is_some_and(|application| application.hands_off.drift == Drift::Warn)
+            && request.is_none_or(|request| request.fence.0 <= self.last_sync_request)
     }
 
-    /// What Git says of a target, its inventory, and how the cluster differs from both; none when its files are not
-    /// read.
+    /// A target's desired objects, its inventory, and their comparison with the cluster; none until its files are read.
     fn compared<'a>(
         &self,
         target: Target<'a>,
@@ -196,10 +197,10 @@ impl Syncer {
             unseen: &|key| observed.is_unseen(key),
             scaled: &observed.scaled,
             known_equal: &self.known_equal,
-            ceded: self.rivals.ceded(),
+            ceded: self.conflicts.ceded(),
         };
         let token = confirmed_token(target, &occasion_of(rendered));
-        let mut release = self.release.wanted.clone();
+        let mut release = self.release.desired.clone();
         let ordered = release.as_ref().filter(|_| rendered.release.is_some());
         let (mut comparison, unfinished) = match ordered {
             None => (compare(&desired, &cluster, &inventory, token), None),
@@ -211,7 +212,7 @@ impl Syncer {
                     is_retry: release.number > 1,
                     inputs: &rendered.tree,
                     occasion: release.due(),
-                    is_at_work: &|hook| is_at_work(observed, hook),
+                    is_at_work: &|hook| has_running_container(observed, hook),
                     judge: &|live| rules.judge(live, Profile::Regraft, target.now).health,
                 };
                 compare_in_waves(&desired, &cluster, &inventory, token, &progress)
@@ -228,40 +229,47 @@ impl Syncer {
     }
 }
 
-/// Whether a request only writes again what earlier waves of these files have written.
+/// Whether a request only repeats writes of earlier waves of these files.
 fn repeats_waves(target: Target<'_>, request: &ApplyRequest, tree: &TreeId) -> bool {
     let status = target.reported();
     let mut written = request.stages.iter().flat_map(|stage| &stage.objects);
     status
-        .and_then(|it| it.applied.as_ref())
-        .is_some_and(|it| it.tree == *tree)
+        .and_then(|status| status.applied.as_ref())
+        .is_some_and(|applied| applied.tree == *tree)
         && written.all(|staged| {
             let live = target
                 .observed
-                .and_then(|it| it.live.get(&staged.object.key()));
-            live.and_then(|it| it.annotation(DIGEST_ANNOTATION))
+                .and_then(|observed| observed.live.get(&staged.object.key()));
+            live.and_then(|object| object.annotation(DIGEST_ANNOTATION))
                 == staged.object.annotation(DIGEST_ANNOTATION)
         })
 }
 
-/// Objects of this target that another application waits for, and whether all that ask are known. What is live stays
-/// with who has it until a person says whose it is; both report it.
-fn shared(target: Target<'_>, rendered: &Rendered) -> (Vec<Notice>, bool) {
-    let is_rival = |it: &&TargetKey| it.cluster == target.key.cluster && *it != target.key;
-    let mut rivals = target.state.contesting.iter().filter(is_rival).peekable();
-    let live = target.observed.map(|it| &it.live);
-    let (Some(live), true) = (live, rivals.peek().is_some()) else {
+/// Notices for this target's objects that another application also declares, and whether all those applications are read. A
+/// live object stays with its owner until a person decides; both applications report it.
+fn shared_objects(target: Target<'_>, rendered: &Rendered) -> (Vec<Notice>, bool) {
+    let is_contender = |key: &&TargetKey| key.cluster == target.key.cluster && *key != target.key;
+    let mut contenders = target
+        .state
+        .contesting
+        .iter()
+        .filter(is_contender)
+        .peekable();
+    let live = target.observed.map(|observed| &observed.live);
+    let (Some(live), true) = (live, contenders.peek().is_some()) else {
         return (Vec::new(), true);
     };
     let (mut notices, mut is_known) = (Vec::new(), true);
     let others = target.sources.others(target.state, target.key);
     let held = rendered.objects.iter().map(Object::key).filter(|key| {
-        let label = live.get(key).and_then(|it| it.label(APPLICATION_LABEL));
+        let label = live
+            .get(key)
+            .and_then(|object| object.label(APPLICATION_LABEL));
         label == Some(target.key.application.as_str())
     });
     let held: Vec<ObjectKey> = held.collect();
-    for rival in rivals {
-        let name = &rival.application;
+    for contender in contenders {
+        let name = &contender.application;
         for key in &held {
             match others.asks(name.as_str(), key) {
                 Claim::By(_) => notices.push(Notice {
@@ -287,30 +295,31 @@ pub(super) fn has_applied(target: Target<'_>, tree: &TreeId) -> bool {
     applied.is_some_and(|applied| applied.tree == *tree)
 }
 
-/// Whether what Git says of an application is all of it. A configuration with errors may hide where an object went,
-/// just as a manifest with errors may hide the object.
+/// Whether the desired objects are complete. Errors in the configuration may hide that an object moved, and errors in a
+/// manifest may hide the object.
 fn completeness(target: Target<'_>, rendered: &Rendered) -> Complete {
     let repository = &rendered.application.repository;
     let broken = rendered.has_errors() || target.sources.is_configuration_broken(repository);
-    match broken && !target.state.is_planted(Bug::PruneAfterProblems) {
-        true => Complete::WithProblems,
-        false => Complete::Yes,
+    if broken && !target.state.is_planted(Bug::PruneAfterProblems) {
+        Complete::WithProblems
+    } else {
+        Complete::Yes
     }
 }
 
-/// How a target stands, by what is wrong with its files and by what differs.
-fn judge(rendered: &Rendered, comparison: &Comparison) -> SyncResult {
+/// The sync result, from the errors in the files and from the comparison.
+fn sync_result(rendered: &Rendered, comparison: &Comparison) -> SyncResult {
     let mut result = judge_comparison(comparison, &occasion_of(rendered));
-    if let Some(unrendered) = unrendered(rendered) {
-        result.sync = unrendered.sync;
+    if let Some(errors) = render_errors(rendered) {
+        result.sync = errors.sync;
     } else if comparison.request.is_none() && is_applied(&result, comparison) {
         result.in_sync_with = Some((rendered.revision.clone(), rendered.tree.clone()));
     }
     result
 }
 
-/// The mistakes in the files of a target, if there are any.
-fn unrendered(rendered: &Rendered) -> Option<SyncResult> {
+/// The errors in the files of a target, if there are any.
+fn render_errors(rendered: &Rendered) -> Option<SyncResult> {
     let errors = rendered.problems.iter();
     let errors = errors.filter(|problem| problem.severity == Severity::Error);
     let errors: Vec<_> = errors.map(ToString::to_string).collect();
@@ -318,29 +327,29 @@ fn unrendered(rendered: &Rendered) -> Option<SyncResult> {
         .then(|| SyncResult::of(SyncState::Blocked, "RenderProblems", errors.join("; ")))
 }
 
-/// Whether a commit changes objects of the cluster, now or after a question.
+/// Whether a commit changes objects of the cluster, now or after a confirmation.
 fn changes_something(comparison: &Comparison) -> bool {
     let request = comparison.request.as_ref();
-    request.is_some_and(|it| !it.stages.is_empty() || !it.prune.is_empty())
+    request.is_some_and(|request| !request.stages.is_empty() || !request.prune.is_empty())
         || !comparison.blocked.is_empty()
         || comparison.waits_for_neighbours
 }
 
-/// Whether all that Git says is in the cluster. What left Git and waits for a person may stay for days: what is applied
-/// beside it is judged and healed like any other.
+/// Whether all desired objects are applied. A deletion may wait days for its confirmation; assessing and healing go on
+/// meanwhile.
 fn is_applied(result: &SyncResult, comparison: &Comparison) -> bool {
     let mut blocked = comparison.blocked.iter();
-    let only_leaving = !comparison.waits_for_neighbours && blocked.all(|it| it.token.is_some());
+    let only_leaving =
+        !comparison.waits_for_neighbours && blocked.all(|blocked| blocked.token.is_some());
     result.sync.state == SyncState::Synced || only_leaving
 }
 
-/// What a confirmation of deletions is given for besides their list: the same list at other files is another question.
+/// Ties a confirmation of deletions to the files: the same list with other files needs a new confirmation.
 fn occasion_of(rendered: &Rendered) -> String {
     rendered.tree.0.chars().take(OCCASION_CHARS).collect()
 }
 
-/// How a target stands by what differs. What waits for a person is told with the `occasion` that the answer is good
-/// for.
+/// The sync result of a comparison. The token of a pending deletion includes `occasion`.
 pub(super) fn judge_comparison(comparison: &Comparison, occasion: &str) -> SyncResult {
     let Some(blocked) = comparison.blocked.first() else {
         if comparison.waits_for_neighbours {
@@ -348,27 +357,30 @@ pub(super) fn judge_comparison(comparison: &Comparison, occasion: &str) -> SyncR
             return SyncResult::of(SyncState::OutOfSync, "ReadingOthers", message);
         }
         let notices = comparison.notices.iter();
-        let reason = notices.clone().next().map_or("Synced", |it| it.reason);
+        let reason = notices
+            .clone()
+            .next()
+            .map_or("Synced", |notice| notice.reason);
         let status: Vec<_> = notices.map(|notice| notice.message.as_str()).collect();
         return SyncResult::of(SyncState::Synced, reason, status.join("; "));
     };
     let messages: Vec<_> = comparison
         .blocked
         .iter()
-        .map(|it| it.message.as_str())
+        .map(|blocked| blocked.message.as_str())
         .collect();
     let mut result = SyncResult::of(SyncState::Blocked, &blocked.reason, messages.join("; "));
-    result.pending_deletion = comparison.blocked.iter().find_map(|it| {
-        let token = it.token.as_ref()?;
+    result.pending_deletion = comparison.blocked.iter().find_map(|blocked| {
+        let token = blocked.token.as_ref()?;
         Some(PendingDeletion {
             token: format!("{token}-{occasion}"),
-            objects: it.objects.clone(),
+            objects: blocked.objects.clone(),
         })
     });
     result
 }
 
-/// The list of deletions that a person confirmed for what Git says now.
+/// The token of the deletions that a person confirmed for this `occasion`.
 pub(crate) fn confirmed_token<'a>(target: Target<'a>, occasion: &str) -> Option<&'a str> {
     let confirmation = target.state.confirmations.get(target.key)?;
     let token = confirmation.token.strip_suffix(occasion)?;

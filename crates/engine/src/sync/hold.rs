@@ -1,7 +1,7 @@
-//! Keeps a commit from a cluster until its window is open, its dependencies are ready, and it is the cluster's turn.
+//! Holds a commit back until the sync window is open, the dependencies are ready, and it is the cluster's turn.
 //!
-//! Guarantees: every member decides alike, from the recorded head and the replicated statuses. A missing or old status holds
-//! the commit (I7). Nothing holds the way back to the verified revision, or a repair for a cluster that needs it.
+//! Guarantees: every member decides alike, from the recorded head and the replicated statuses. A missing or stale status
+//! holds the commit (I7). A return to the verified revision is never held, nor is a repair for a cluster that needs it.
 
 use super::Syncer;
 use super::rollout::{runs, turn};
@@ -13,12 +13,12 @@ use regraft_model::{Application, Health, Incident, Object, Seconds, TargetKey, T
 use regraft_render::closed;
 
 /// Pause before a target checks the targets that it waits for again.
-const ASK_AGAIN: Seconds = Seconds(2);
+const RECHECK_AFTER: Seconds = Seconds(2);
 /// How long `regraft sync` overrides a window: a forgotten request must not open it hours later.
 const MANUAL_SYNC: Seconds = Seconds(300);
 
 impl Syncer {
-    /// Why a target does not get these inputs now.
+    /// Why these inputs are held back from a target.
     pub(super) fn held(
         &mut self,
         target: Target<'_>,
@@ -29,14 +29,14 @@ impl Syncer {
         let status = target.reported();
         if application.order.is_nothing()
             || self.is_applying(&rendered.tree)
-            || status.is_some_and(|status| passes(target, status, rendered))
+            || status.is_some_and(|status| is_exempt(target, status, rendered))
         {
             return None;
         }
         let fleet = &target.sources.effective.get(&application.repository)?.fleet;
         let mut dependencies = application.order.depends_on.iter();
         let (hold, message) = outside_window(target, application)
-            .or_else(|| dependencies.find_map(|it| unready(target, it)))
+            .or_else(|| dependencies.find_map(|dependency| unready_dependency(target, dependency)))
             .or_else(|| {
                 turn(
                     target.now,
@@ -47,39 +47,39 @@ impl Syncer {
                 )
             })?;
         if matches!(hold, Hold::Dependency | Hold::Turn) {
-            out.queue.add_at(target.key, target.now.plus(ASK_AGAIN));
+            out.queue.add_at(target.key, target.now.plus(RECHECK_AFTER));
         }
         self.unsent = rendered.objects.iter().map(Object::key).collect();
         Some(SyncResult::of(SyncState::OutOfSync, hold.as_str(), message))
     }
 }
 
-/// Whether the target has begun with the inputs, goes back to them, or runs what regraft has just repaired.
-fn passes(target: Target<'_>, status: &TargetStatus, rendered: &Rendered) -> bool {
+/// Whether the target has begun to apply the inputs, returns to them, or runs the inputs that regraft has just repaired.
+fn is_exempt(target: Target<'_>, status: &TargetStatus, rendered: &Rendered) -> bool {
     let mut known = status.applied.iter().chain(&status.verified);
-    let runs = status.applied.as_ref().map(|it| &it.tree);
+    let runs = status.applied.as_ref().map(|applied| &applied.tree);
     let mut incidents = target.open_incidents();
     let head = target.state.heads.get(&rendered.application.repository);
     // A commit after the repair waits like any other.
     let is_its_commit = |incident: &Incident| {
         let committed = incident.committed.as_ref();
-        committed.is_some_and(|it| {
-            *it == rendered.revision || head.is_some_and(|head| head.revision == *it)
+        committed.is_some_and(|commit| {
+            *commit == rendered.revision || head.is_some_and(|head| head.revision == *commit)
         })
     };
-    known.any(|it| it.tree == rendered.tree)
-        || incidents.any(|it| is_its_commit(it) && runs == Some(&it.suspect_tree))
+    known.any(|inputs| inputs.tree == rendered.tree)
+        || incidents.any(|incident| is_its_commit(incident) && runs == Some(&incident.suspect_tree))
         || rollback_of(target.state, rendered).is_some_and(|(incident, restored)| {
-            is_its_commit(incident) && restored.keys().any(|it| status.troubles.contains_key(it))
+            is_its_commit(incident) && restored.keys().any(|key| status.troubles.contains_key(key))
         })
 }
 
 fn outside_window(target: Target<'_>, application: &Application) -> Option<(Hold, String)> {
     let closed = closed(&application.order.windows, &target.key.cluster, target.now)?;
-    let answered = target.reported().map(|it| it.answered_sync);
+    let answered = target.reported().map(|status| status.answered_sync);
     let request = target.state.syncs.get(&target.key.application);
-    let is_requested = request.is_some_and(|it| {
-        it.asked && Some(it.fence) > answered && target.now < it.at.plus(MANUAL_SYNC)
+    let is_requested = request.is_some_and(|request| {
+        request.asked && Some(request.fence) > answered && target.now < request.at.plus(MANUAL_SYNC)
     });
     if closed.manual_sync && is_requested {
         return None;
@@ -91,9 +91,10 @@ fn outside_window(target: Target<'_>, application: &Application) -> Option<(Hold
         WindowKind::Deny => "a sync window denies commits until",
         WindowKind::Allow => "the next sync window opens at",
     };
-    let way = match closed.manual_sync {
-        true => format!("run `regraft sync {}`", application.name),
-        false => format!("change `syncWindows` in {}", application.location),
+    let way = if closed.manual_sync {
+        format!("run `regraft sync {}`", application.name)
+    } else {
+        format!("change `syncWindows` in {}", application.location)
     };
     Some((
         Hold::Window,
@@ -101,13 +102,13 @@ fn outside_window(target: Target<'_>, application: &Application) -> Option<(Hold
     ))
 }
 
-fn unready(target: Target<'_>, dependency: &Dependency) -> Option<(Hold, String)> {
+fn unready_dependency(target: Target<'_>, dependency: &Dependency) -> Option<(Hold, String)> {
     let name = &dependency.name;
     let cluster = dependency.cluster.as_ref().unwrap_or(&target.key.cluster);
     let tree = target
         .sources
         .application(name)
-        .and_then(|it| target.read_head(&it.repository)?.tree(it));
+        .and_then(|application| target.read_head(&application.repository)?.tree(application));
     let status = target.state.statuses.get(&TargetKey::new(name, cluster));
     let state = match status.zip(tree).filter(|(status, tree)| runs(status, tree)) {
         None => "is not synced".to_owned(),

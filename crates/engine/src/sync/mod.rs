@@ -1,45 +1,45 @@
-//! Brings one target to what Git says.
+//! Syncs one target with Git.
 //!
 //! Expected flow: compare -> Apply -> watch event -> compare finds nothing.
-//! Guarantees: nothing is written while the cluster cannot be seen whole, the head is not read, the member is not
-//! confirmed, or a person suspended it; nothing is pruned after problems (I5); no write when nothing differs (I6).
-//! Errors: every state that is not Synced says what it waits for.
+//! Guarantees: nothing is written while the cache is incomplete, the head is not read, the member is not confirmed, or the
+//! target is suspended. Nothing is pruned after problems (I5). Nothing is written when nothing differs (I6).
+//! Errors: every state other than Synced says what it waits for.
 
 mod apply;
 mod backoff;
 mod compare;
+mod conflicts;
 mod hold;
+mod preview;
 mod release;
 mod replace;
 mod retire;
-mod rivals;
 mod rollout;
-mod wanted;
 mod waves;
 
-pub use wanted::Wanted;
+pub use preview::SyncPreview;
 
-pub(crate) use wanted::wanted;
+pub(crate) use preview::preview;
 
 use crate::Rendered;
 use crate::deployed::Rollout;
 use backoff::Backoff;
+use conflicts::FieldConflicts;
 use regraft_diff::KnownEqual;
 use regraft_model::apply::Inventory;
 use regraft_model::{Application, ObjectKey, Timestamp, TreeId};
 use release::ReleaseState;
-use rivals::Rivals;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// First pause before drift that comes again and again is put back, and the longest one; as Argo CD does (5 s x 2, at
-/// most 3 min), with a shorter first step.
+/// First and longest pause before recurring drift is corrected; as in Argo CD (5 s x 2, at most 3 min), with a shorter first
+/// step.
 const FIRST_BACKOFF_MS: i64 = 1000;
 const MAX_BACKOFF_MS: i64 = 180_000;
-/// Corrections of drift within this time of each other count as a fight with somebody else.
+/// Drift corrections within this time of each other count as a fight with another writer.
 const FIGHT_WINDOW_MS: i64 = 600_000;
-/// An apply without an answer is forgotten after this; the edge gives one up after 300 s.
-const APPLY_FORGOTTEN_MS: i64 = 330_000;
+/// An apply without a result times out after this; the edge gives up after 300 s.
+const APPLY_TIMEOUT_MS: i64 = 330_000;
 
 /// Syncs one target. All of its state can be lost.
 #[derive(Debug, Default)]
@@ -51,27 +51,27 @@ pub(crate) struct Syncer {
     released: bool,
     /// Writes that failed.
     failed: Backoff,
-    /// For what the newest apply was: other files, or another configuration, are tried at once.
-    tried: Option<Inputs>,
-    /// Fence of the newest requested sync for which a failed apply was tried again.
-    tried_for: u64,
+    /// The inputs of the last apply: new files or a new configuration skip the backoff.
+    last_inputs: Option<Inputs>,
+    /// Fence of the newest requested sync that retried a failed apply.
+    last_sync_request: u64,
     /// Pods that could not be replaced.
     pods: Backoff,
-    /// Who writes the same fields again and again.
-    rivals: Rivals,
+    /// Fields that another writer keeps changing.
+    conflicts: FieldConflicts,
     corrected_at: Option<Timestamp>,
     fights: u32,
-    /// Until when drift stays as it is, in a fight.
+    /// In a fight, drift is not corrected before this time.
     backoff_until: Timestamp,
-    /// Something is to be written, and there is no proof yet that this member may.
-    unproven: bool,
-    /// The tree for which deletions are held back because not all of it could be read.
-    kept_for: Option<TreeId>,
+    /// A write is waiting for proof that this member's state is current.
+    awaits_proof: bool,
+    /// The tree for which pruning is skipped because it has errors.
+    prune_skipped_for: Option<TreeId>,
     /// Objects that still run on older inputs, because a hold or a wave keeps the newest from them.
     unsent: BTreeSet<ObjectKey>,
 }
 
-/// What Git says of an application: its files, and how they are to be applied.
+/// An application's files and its configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Inputs {
     tree: TreeId,
@@ -84,11 +84,11 @@ struct InFlight {
     since: Timestamp,
     number: u64,
     inputs: Option<Inputs>,
-    /// What holds once it has succeeded; absent where it says nothing of that.
+    /// The inventory after a success; none if the request only replaces pods.
     inventory: Option<Inventory>,
-    /// What it writes, for people; as it was sent, so that not every object on its way is news.
+    /// Describes the writes as they were sent, so that the status does not change with each object.
     writes: String,
-    /// Objects that went away since: what the apply answers of them is older than that.
+    /// Objects that were deleted since: the apply's result for them is stale.
     gone: BTreeSet<ObjectKey>,
 }
 
@@ -100,12 +100,12 @@ impl Syncer {
         }
     }
 
-    /// The apply under way was stopped.
+    /// The apply in flight was stopped.
     pub(crate) fn stop(&mut self) {
         self.in_flight = None;
     }
 
-    /// The cluster went away or came back.
+    /// The cluster disconnected or reconnected.
     pub(crate) fn interrupt(&mut self) {
         self.in_flight = None;
         self.known_equal.clear();
@@ -114,33 +114,37 @@ impl Syncer {
         self.pods.interrupt();
     }
 
-    /// The clock was set: pauses that began before mean nothing.
+    /// The clock was set, so earlier pauses are invalid.
     pub(crate) fn reset(&mut self, now: Timestamp) {
         self.failed.reset();
         self.pods.reset();
         self.backoff_until = self.backoff_until.min(now);
     }
 
-    /// An object of the target went away.
-    pub(crate) fn lose(&mut self, key: &ObjectKey) {
+    /// An object of the target was deleted.
+    pub(crate) fn evict(&mut self, key: &ObjectKey) {
         self.known_equal.remove(key);
         if let Some(sent) = &mut self.in_flight {
             sent.gone.insert(key.clone());
         }
     }
 
-    /// Whether an apply of these files is under way.
+    /// Whether an apply of these files is in flight.
     fn is_applying(&self, tree: &TreeId) -> bool {
-        let sent = self.in_flight.as_ref().and_then(|it| it.inputs.as_ref());
-        sent.is_some_and(|it| it.tree == *tree)
+        let sent = self
+            .in_flight
+            .as_ref()
+            .and_then(|sent| sent.inputs.as_ref());
+        sent.is_some_and(|inputs| inputs.tree == *tree)
     }
 
-    /// Git, or its configuration, may say something else than what was written last.
-    fn read_anew(&mut self, rendered: &Rendered) {
-        let is_other =
-            |it: &Inputs| it.tree != rendered.tree || it.application != rendered.application;
-        if self.tried.as_ref().is_some_and(is_other) {
-            self.rivals.reset();
+    /// Forgets field conflicts if the inputs have changed since the last apply.
+    fn note_inputs(&mut self, rendered: &Rendered) {
+        let is_other = |inputs: &Inputs| {
+            inputs.tree != rendered.tree || inputs.application != rendered.application
+        };
+        if self.last_inputs.as_ref().is_some_and(is_other) {
+            self.conflicts.reset();
         }
     }
 }

@@ -1,9 +1,9 @@
-//! Carries a repair out to the end: pods that it cannot reach by itself are made anew.
+//! Replaces the pods that a repair does not reach by itself.
 //!
-//! A ConfigMap that goes back changes no template, so crashing pods wait for kubelet's back-off and others never read it.
-//! A StatefulSet waits for its broken pod to become ready before it goes on, for ever, as Kubernetes documents.
-//! Guarantees: only pods of workloads that our commit repaired, that were there before it was applied, are not ready, and
-//! are replaced by nobody else; each is asked for by its UID.
+//! A reverted ConfigMap changes no template, so crashing pods wait for the kubelet's backoff and others never read it. A
+//! StatefulSet waits for ever for its broken pod to become ready, as Kubernetes documents.
+//! Guarantees: a pod is deleted by its UID, and only if our commit repaired its workload, it predates the apply, it is not
+//! ready, and no controller replaces it.
 
 use super::Syncer;
 use super::apply::Work;
@@ -13,7 +13,7 @@ use regraft_model::apply::{ApplyRequest, PodToReplace};
 use regraft_model::finding::SyncState;
 
 impl Syncer {
-    /// Has the pods deleted that hold a repair up, once everything else is as Git says.
+    /// Deletes the pods that block a repair, once the target is in sync.
     pub(crate) fn replace_left_behind(
         &mut self,
         target: Target<'_>,

@@ -1,4 +1,4 @@
-//! Applications that left Git: their objects are orphaned or deleted, then nothing is left of them.
+//! Retires an application that left Git: orphans or deletes its objects, then empties its inventory.
 
 use super::Syncer;
 use super::apply::Work;
@@ -21,27 +21,27 @@ impl Syncer {
         let read = target.read_head(&retiring.application.repository)?;
         let revision = read.revision()?.clone();
         let suspended = target.state.why_suspended(&target.key.application);
-        let observed = cluster_to_leave(target);
-        let elsewhere = other_name(target, observed).is_some();
-        if (observed.is_none() || elsewhere)
+        let observed = visible_cluster(target);
+        let is_renamed = other_name(target, observed).is_some();
+        if (observed.is_none() || is_renamed)
             && !target.state.clusters.contains_key(&target.key.cluster)
         {
-            // A cluster is registered before anything is applied to it: nothing of ours is there, or it is another
-            // target's now.
+            // A cluster is registered before its first apply. So it has no objects of ours, or they belong to another target
+            // now.
             report_retired(target, out);
             return None;
         }
-        let waits = suspended
+        let wait_reason = suspended
             .or_else(|| target.sources.ambiguous_cluster(&target.key.cluster))
-            .or_else(|| renamed(target, observed));
-        let (Some(observed), None) = (observed, &waits) else {
-            let waits = waits.unwrap_or_else(|| not_seen_to_leave(target));
-            let message = format!("its objects are released when that is over: {waits}");
+            .or_else(|| possible_rename(target, observed));
+        let (Some(observed), None) = (observed, &wait_reason) else {
+            let wait_reason = wait_reason.unwrap_or_else(|| why_not_visible(target));
+            let message = format!("its objects are released when that is over: {wait_reason}");
             return Some(SyncResult::of(SyncState::Unknown, "Retiring", message));
         };
         let inventory = target.inventory_or_empty();
         if target.state.installation.as_deref() != Some(inventory.installation.as_str()) {
-            // Another installation reconciles it there: nothing of it is ours to let go.
+            // Another installation reconciles it there, so none of its objects are ours.
             report_retired(target, out);
             return None;
         }
@@ -54,7 +54,7 @@ impl Syncer {
             unseen: &|key| observed.is_unseen(key),
             scaled: &observed.scaled,
             known_equal: &self.known_equal,
-            ceded: self.rivals.ceded(),
+            ceded: self.conflicts.ceded(),
         };
         let deletion = retiring.application.deletion;
         if deletion == DeletionPolicy::Delete
@@ -62,7 +62,7 @@ impl Syncer {
                 .sources
                 .is_configuration_broken(&retiring.application.repository)
         {
-            // It may only seem to have left: nothing is pruned until the configuration can be read (I5).
+            // A broken configuration may hide the application: prune nothing until it is valid (I5).
             return None;
         }
         let occasion = retiring.since.0.to_string();
@@ -87,8 +87,8 @@ impl Syncer {
                 report_retired(target, out);
                 return None;
             }
-            // An inventory that cannot be read is not told, and is not empty: the edge says which of the two it is.
-            None => Some(nothing_left(target.key, revision, &inventory)),
+            // The edge omits an unreadable inventory, so it looks empty. This request finds out whether it is.
+            None => Some(empty_request(target.key, revision, &inventory)),
         };
         if let Some(request) = request {
             let status = self.apply(target, false, Work::new(request, vec![]), out);
@@ -96,36 +96,39 @@ impl Syncer {
                 result.sync = status;
             }
         } else if result.sync.state == SyncState::Synced {
-            // It is not what Git says before nothing is left.
+            // The target is out of sync until its inventory is empty.
             result.sync.state = SyncState::OutOfSync;
         }
         Some(result)
     }
 }
 
-/// The cluster of a target when it is the one that is registered, if any is, and all that is ours in it is seen.
-fn cluster_to_leave(target: Target<'_>) -> Option<&ObservedCluster> {
+/// The target's cluster, if its UID does not contradict the registered one and all kinds of the inventory are watched.
+fn visible_cluster(target: Target<'_>) -> Option<&ObservedCluster> {
     let observed = target.observed?;
     let Connection::Up { uid } = &observed.connection else {
         return None;
     };
     let registered = target.state.clusters.get(&target.key.cluster);
-    let hidden = || observed.hidden(&target.inventory_kinds().collect());
-    (registered.is_none_or(|known| known.uid == *uid) && hidden().is_none()).then_some(observed)
+    let gap = || observed.cache_gap(&target.inventory_kinds().collect());
+    (registered.is_none_or(|known| known.uid == *uid) && gap().is_none()).then_some(observed)
 }
 
-/// Why what an application leaves behind cannot be seen.
-fn not_seen_to_leave(target: Target<'_>) -> String {
+/// Why the objects of a retiring application cannot be listed.
+fn why_not_visible(target: Target<'_>) -> String {
     let connected = target
         .observed
-        .filter(|it| matches!(it.connection, Connection::Up { .. }));
+        .filter(|observed| matches!(observed.connection, Connection::Up { .. }));
     let kinds = || target.inventory_kinds().collect();
-    let hidden = connected.and_then(|it| it.hidden(&kinds()));
-    hidden.map_or_else(|| gone_for_good(&target.key.cluster), |it| it.message)
+    let gap = connected.and_then(|observed| observed.cache_gap(&kinds()));
+    gap.map_or_else(
+        || unreachable_message(&target.key.cluster),
+        |gap| gap.message,
+    )
 }
 
-/// What is to be known or said before an application leaves a cluster that it may still be for under another name.
-fn renamed(target: Target<'_>, observed: Option<&ObservedCluster>) -> Option<String> {
+/// Why retiring must wait: the application may still target the same cluster under another name.
+fn possible_rename(target: Target<'_>, observed: Option<&ObservedCluster>) -> Option<String> {
     let cluster = &target.key.cluster;
     if let Some(other) = other_name(target, observed) {
         return Some(format!(
@@ -140,7 +143,7 @@ fn renamed(target: Target<'_>, observed: Option<&ObservedCluster>) -> Option<Str
     ))
 }
 
-/// The other name under which the application is for the very cluster that it leaves.
+/// Another name under which the application still targets the same cluster.
 fn other_name<'a>(
     target: Target<'a>,
     observed: Option<&ObservedCluster>,
@@ -156,7 +159,7 @@ fn other_name<'a>(
     application.clusters.iter().find(is_same)
 }
 
-/// Nothing of it is left, or ever was.
+/// Reports that the target has no objects.
 fn report_retired(target: Target<'_>, out: &mut Outbox) {
     let command = Command::Retired {
         target: target.key.clone(),
@@ -164,11 +167,11 @@ fn report_retired(target: Target<'_>, out: &mut Outbox) {
     out.propose(target.now, Intent::Retired(target.key.clone()), command);
 }
 
-fn gone_for_good(cluster: &ClusterName) -> String {
+fn unreachable_message(cluster: &ClusterName) -> String {
     format!("{cluster} cannot be seen; if it is gone for good, `regraft forget-cluster {cluster}`")
 }
 
-fn nothing_left(target: &TargetKey, revision: Revision, inventory: &Inventory) -> ApplyRequest {
+fn empty_request(target: &TargetKey, revision: Revision, inventory: &Inventory) -> ApplyRequest {
     ApplyRequest {
         target: target.clone(),
         revision,

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// Most clusters of a partition that a message names.
 const MAX_NAMED: usize = 3;
 
-/// Why it is not the target's turn; none if it is.
+/// Why the target must wait for its turn; none if it may go ahead.
 pub(super) fn turn(
     now: Timestamp,
     fleet: &Fleet,
@@ -25,44 +25,47 @@ pub(super) fn turn(
     let (partitions, tree) = (&rendered.application.order.partitions, &rendered.tree);
     let own = partitions
         .iter()
-        .position(|it| it.clusters.contains(&target.cluster))?;
+        .position(|partition| partition.clusters.contains(&target.cluster))?;
     if let Some(stop) = stopped(fleet, statuses, target, tree) {
         return Some(stop);
     }
     let running = |cluster: &ClusterName| {
         let status = statuses.get(&TargetKey::new(&target.application, cluster));
-        status.filter(|it| runs(it, tree) && it.troubles.is_empty())
+        status.filter(|status| runs(status, tree) && status.troubles.is_empty())
     };
     for partition in &partitions[..own] {
-        let since = counting(fleet, partition).map(|it| verified_since(running(it)?));
+        let since =
+            gating_clusters(fleet, partition).map(|cluster| verified_since(running(cluster)?));
         let since: Option<Vec<Timestamp>> = since.collect();
         let message = match since.and_then(|all| all.into_iter().max()) {
-            None => format!("{} must verify the commit first", named(partition)),
+            None => format!("{} must verify the commit first", cluster_names(partition)),
             Some(since) if now < since.plus(partition.pause) => {
                 let until = since.plus(partition.pause).to_rfc3339();
                 format!(
                     "the rollout pauses after {} until {until}",
-                    named(partition)
+                    cluster_names(partition)
                 )
             }
             Some(_) => continue,
         };
         return Some((Hold::Turn, message));
     }
-    let is_available = |it: &TargetStatus| it.is_well_since().or(verified_since(it)).is_some();
-    let most = partitions[own].max_unavailable;
-    let before = counting(fleet, &partitions[own]).take_while(|it| **it != target.cluster);
-    let unavailable = before.filter(|it| !running(it).is_some_and(is_available));
-    (unavailable.take(most).count() == most).then(|| {
+    let is_available =
+        |status: &TargetStatus| status.is_well_since().or(verified_since(status)).is_some();
+    let max_unavailable = partitions[own].max_unavailable;
+    let before =
+        gating_clusters(fleet, &partitions[own]).take_while(|cluster| **cluster != target.cluster);
+    let unavailable = before.filter(|cluster| !running(cluster).is_some_and(is_available));
+    (unavailable.take(max_unavailable).count() == max_unavailable).then(|| {
         let message = format!(
             "earlier clusters of its partition go first, {} at a time",
-            counted(most, "cluster")
+            counted(max_unavailable, "cluster")
         );
         (Hold::Turn, message)
     })
 }
 
-/// Whether a target is seen to run all of these inputs.
+/// Whether a target is known to have applied all of these inputs.
 pub(super) fn runs(status: &TargetStatus, tree: &TreeId) -> bool {
     has_begun(status, tree)
         && status.unfinished.is_none()
@@ -73,7 +76,10 @@ pub(super) fn runs(status: &TargetStatus, tree: &TreeId) -> bool {
 }
 
 fn has_begun(status: &TargetStatus, tree: &TreeId) -> bool {
-    status.applied.as_ref().is_some_and(|it| it.tree == *tree)
+    status
+        .applied
+        .as_ref()
+        .is_some_and(|applied| applied.tree == *tree)
 }
 
 /// Since when a target runs its inputs, if it has verified them.
@@ -82,56 +88,64 @@ fn verified_since(status: &TargetStatus) -> Option<Timestamp> {
         .verified
         .as_ref()
         .filter(|_| status.verified == status.applied);
-    verified.filter(|_| status.is_judged()).map(|it| it.at)
+    verified
+        .filter(|_| status.is_judged())
+        .map(|verified| verified.at)
 }
 
-/// Stops at a cluster that fails with these inputs, or that got them and went out of sight before it verified them (I7).
+/// Stops at a cluster that fails with these inputs, or that applied them and became unknown before verifying them (I7).
 fn stopped(
     fleet: &Fleet,
     statuses: &BTreeMap<TargetKey, TargetStatus>,
     target: &TargetKey,
     tree: &TreeId,
 ) -> Option<(Hold, String)> {
-    let fails = |it: &TargetStatus| it.health == Health::Degraded || !it.findings.is_empty();
-    let is_unseen = |it: &TargetStatus| !it.is_judged() && it.verified != it.applied;
+    let fails =
+        |status: &TargetStatus| status.health == Health::Degraded || !status.findings.is_empty();
+    let is_unknown =
+        |status: &TargetStatus| !status.is_judged() && status.verified != status.applied;
     let first = TargetKey::new(&target.application, &ClusterName::default());
     let all = statuses.range(first..).map(|(_, status)| status);
     let found = all
-        .take_while(|it| it.key.application == target.application)
-        .filter(|it| (fails(it) || is_unseen(it)) && has_begun(it, tree))
-        .find(|it| !is_suspended(fleet, &it.key.cluster))?;
+        .take_while(|status| status.key.application == target.application)
+        .filter(|status| (fails(status) || is_unknown(status)) && has_begun(status, tree))
+        .find(|status| !is_suspended(fleet, &status.key.cluster))?;
     let cluster = &found.key.cluster;
-    Some(match fails(found) {
-        true => (
+    Some(if fails(found) {
+        (
             Hold::Stopped,
             format!(
                 "the commit fails in {cluster}; the rollout goes on when it recovers, or with the next commit"
             ),
-        ),
-        false => (
+        )
+    } else {
+        (
             Hold::Turn,
             format!("{cluster} has the commit, and its health is unknown"),
-        ),
+        )
     })
 }
 
 /// The clusters that a partition waits for. It skips suspended ones, unless no other is left to try the commit.
-fn counting<'a>(
+fn gating_clusters<'a>(
     fleet: &'a Fleet,
     partition: &'a Partition,
 ) -> impl Iterator<Item = &'a ClusterName> {
-    let are_all = partition.clusters.iter().all(|it| is_suspended(fleet, it));
+    let all_suspended = partition
+        .clusters
+        .iter()
+        .all(|cluster| is_suspended(fleet, cluster));
     partition
         .clusters
         .iter()
-        .filter(move |it| are_all || !is_suspended(fleet, it))
+        .filter(move |cluster| all_suspended || !is_suspended(fleet, cluster))
 }
 
 fn is_suspended(fleet: &Fleet, cluster: &ClusterName) -> bool {
-    fleet.clusters.get(cluster).is_some_and(|it| it.suspend)
+    fleet.clusters.get(cluster).is_some_and(|spec| spec.suspend)
 }
 
-fn named(partition: &Partition) -> String {
+fn cluster_names(partition: &Partition) -> String {
     let first = partition.clusters.iter().take(MAX_NAMED);
     let names = first
         .map(ClusterName::as_str)

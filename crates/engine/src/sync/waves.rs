@@ -19,20 +19,21 @@ pub(super) fn between_waves(
         result.in_sync_with = None;
     }
     if result.sync.state == SyncState::Synced {
-        result.sync = match unfinished.is_stuck {
-            true => sync_status(SyncState::Blocked, HOOK_FAILED, &unfinished.message),
-            false => sync_status(SyncState::OutOfSync, "WaitingForWave", &unfinished.message),
+        result.sync = if unfinished.is_stuck {
+            sync_status(SyncState::Blocked, HOOK_FAILED, &unfinished.message)
+        } else {
+            sync_status(SyncState::OutOfSync, "WaitingForWave", &unfinished.message)
         };
     }
 }
 
 /// Whether a container of a hook runs, also an init container.
-pub(super) fn is_at_work(observed: &ObservedCluster, hook: &Object) -> bool {
+pub(super) fn has_running_container(observed: &ObservedCluster, hook: &Object) -> bool {
     let mut pods = observed.view_of(hook).pods;
     pods.push(hook);
     let lists = ["/status/initContainerStatuses", "/status/containerStatuses"];
     let mut containers = pods
         .iter()
         .flat_map(|pod| lists.iter().flat_map(|list| pod.list(list)));
-    containers.any(|it| it["state"]["running"].is_object())
+    containers.any(|container| container["state"]["running"].is_object())
 }

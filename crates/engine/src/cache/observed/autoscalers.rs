@@ -1,4 +1,4 @@
-//! HorizontalPodAutoscalers as they are now: what each scales, and whether only its maximum keeps it from more.
+//! HorizontalPodAutoscalers: the workload of each, and whether its maximum limits it.
 
 use super::ObservedCluster;
 use regraft_diff::scale_target;
@@ -6,40 +6,41 @@ use regraft_model::plan::replicas_of;
 use regraft_model::{Object, ObjectKey};
 use std::collections::BTreeMap;
 
-/// What scales a workload.
+/// The autoscaler of a workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Autoscaler {
     /// The object in which people write its maximum.
     pub(crate) key: ObjectKey,
-    /// Replicas that it may run, at most.
+    /// Its maximum of replicas.
     pub(crate) maximum: u32,
-    /// Whether it runs as many, and would run more.
+    /// Whether it runs the maximum, and wants more.
     pub(crate) is_at_maximum: bool,
 }
 
 impl ObservedCluster {
-    /// Autoscalers by the workloads that they scale; nothing where they cannot be seen as they are now (I7).
+    /// Autoscalers by their workloads; empty while they cannot be watched (I7).
     pub(crate) fn autoscalers(&self) -> BTreeMap<ObjectKey, Autoscaler> {
         if self.are_scalers_unseen() {
             return BTreeMap::new();
         }
         let all = self.live.scanned("autoscaling", "HorizontalPodAutoscaler");
-        let all = all.filter_map(|it| Some((scale_target(it)?, Autoscaler::of(it))));
+        let all = all
+            .filter_map(|autoscaler| Some((scale_target(autoscaler)?, Autoscaler::of(autoscaler))));
         all.collect()
     }
 
-    /// The same for one workload.
+    /// The autoscaler of one workload.
     pub(crate) fn autoscaler_of(&self, workload: &ObjectKey) -> Option<Autoscaler> {
         if !self.scaled.contains(workload) || self.are_scalers_unseen() {
             return None;
         }
         let all = self.live.scanned("autoscaling", "HorizontalPodAutoscaler");
-        let mut near = all.filter(|it| it.namespace() == workload.namespace);
-        near.find(|it| scale_target(it).as_ref() == Some(workload))
+        let mut near = all.filter(|autoscaler| autoscaler.namespace() == workload.namespace);
+        near.find(|autoscaler| scale_target(autoscaler).as_ref() == Some(workload))
             .map(Autoscaler::of)
     }
 
-    /// Follows what an autoscaler wants. Without `now`, it is gone.
+    /// Tracks an autoscaler's desired replicas. `now` is none if it was deleted.
     pub(super) fn follow_swings(&mut self, known: &Object, now: Option<&Object>) {
         let workload = (known.kind() == "HorizontalPodAutoscaler").then(|| scale_target(known));
         match (workload.flatten(), now) {
@@ -53,7 +54,7 @@ impl ObservedCluster {
 impl Autoscaler {
     fn of(object: &Object) -> Self {
         let key = match object.controller() {
-            // KEDA makes the one from the other, and would undo a change of it.
+            // KEDA generates the autoscaler from the ScaledObject, and would revert an edit.
             Some(("ScaledObject", name, _)) => ObjectKey {
                 group: "keda.sh".to_owned(),
                 kind: "ScaledObject".to_owned(),
@@ -64,10 +65,10 @@ impl Autoscaler {
         };
         let maximum = replicas_of(object);
         let mut conditions = object.list("/status/conditions").iter();
-        let wants_more = conditions.any(|it| {
-            it["type"] == "ScalingLimited"
-                && it["status"] == "True"
-                && it["reason"] == "TooManyReplicas"
+        let wants_more = conditions.any(|condition| {
+            condition["type"] == "ScalingLimited"
+                && condition["status"] == "True"
+                && condition["reason"] == "TooManyReplicas"
         });
         let current = object.number("/status/currentReplicas");
         Self {

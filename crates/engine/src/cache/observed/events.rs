@@ -1,4 +1,4 @@
-//! Warnings that a cluster told of objects, bounded for what crashes all day.
+//! The warning events of objects, bounded because a crash loop emits them all day.
 
 use regraft_model::Object;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -8,7 +8,7 @@ const MAX_PER_OBJECT: usize = 8;
 /// Objects with events kept per cluster.
 const MAX_OBJECTS: usize = 2000;
 
-/// The newest events by the UID of what they are about.
+/// The newest events by the UID of their involved object.
 #[derive(Debug, Default)]
 pub(super) struct Events {
     of: BTreeMap<String, VecDeque<Object>>,
@@ -19,8 +19,8 @@ impl Events {
         self.of.get(object.uid()).into_iter().flatten()
     }
 
-    /// Keeps an event. Those of objects that are not `live` make room where there is none.
-    pub(super) fn see<'a>(&mut self, event: Object, live: impl Iterator<Item = &'a str>) {
+    /// Stores an event. At the limit, it first evicts the events of objects that are not `live`.
+    pub(super) fn upsert<'a>(&mut self, event: Object, live: impl Iterator<Item = &'a str>) {
         let uid = event.text("/involvedObject/uid");
         if uid.is_empty() || !self.has_room_for(uid, live) {
             return;
@@ -65,9 +65,9 @@ mod tests {
         let mut events = Events::default();
         let pod = Object(json!({"kind": "Pod", "metadata": {"name": "web", "uid": "live"}}));
         for number in 0..MAX_OBJECTS {
-            events.see(event(number, &format!("gone-{number}")), [].into_iter());
+            events.upsert(event(number, &format!("gone-{number}")), [].into_iter());
         }
-        events.see(event(0, "live"), ["live"].into_iter());
+        events.upsert(event(0, "live"), ["live"].into_iter());
         assert_eq!(events.of(&pod).count(), 1);
         assert_eq!(events.of.len(), 1);
     }
@@ -77,7 +77,7 @@ mod tests {
         let mut events = Events::default();
         let pod = Object(json!({"metadata": {"uid": "live"}}));
         for number in (0..MAX_PER_OBJECT + 2).chain([MAX_PER_OBJECT]) {
-            events.see(event(number, "live"), ["live"].into_iter());
+            events.upsert(event(number, "live"), ["live"].into_iter());
         }
         let names: Vec<_> = events.of(&pod).map(Object::name).collect();
         assert_eq!(names, ["e2", "e3", "e4", "e5", "e6", "e7", "e9", "e8"]);

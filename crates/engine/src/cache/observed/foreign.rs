@@ -8,8 +8,8 @@ use regraft_model::workload::{DAEMON_SET, KINDS, WorkloadKind};
 use regraft_model::{Object, ObjectKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// From so many objects in one cluster on, further reports are dropped: a scanner may write one for every pod. All other kinds
-/// hold actions back, so none of their objects is ever dropped.
+/// Beyond this many objects in one cluster, further reports are dropped: a scanner may write one for every pod. All other
+/// kinds hold actions back, so their objects are never dropped.
 const MAX_OBJECTS: usize = 50_000;
 /// The fields in which an object names the workload or pod that it is about.
 const REFERENCES: [&str; 3] = ["/spec/targetRef", "/spec/workloadRef", "/scope"];
@@ -68,8 +68,8 @@ impl Foreign {
     ) -> impl Iterator<Item = &'a Object> + use<'a> {
         let is_anywhere = namespace.is_none();
         let first = first(group, kind, namespace.unwrap_or_default());
-        let from_there = self.objects.range(&first..);
-        let own = from_there.take_while(move |(key, _)| {
+        let range = self.objects.range(&first..);
+        let own = range.take_while(move |(key, _)| {
             (&key.group, &key.kind) == (&first.group, &first.kind)
                 && (is_anywhere || key.namespace == first.namespace)
         });
@@ -78,12 +78,12 @@ impl Foreign {
 
     fn is_seen(&self, group: &str, kind: &str) -> bool {
         let mut unseen = self.unseen.iter();
-        !unseen.any(|it| it.0 == group && it.1 == kind)
+        !unseen.any(|name| name.0 == group && name.1 == kind)
     }
 }
 
 impl ObservedCluster {
-    /// Takes in an event about a foreign kind.
+    /// Handles an event about a foreign kind.
     pub(super) fn observe_foreign(&mut self, event: ClusterEvent) -> Affected {
         let Foreign {
             objects,
@@ -124,20 +124,23 @@ impl ObservedCluster {
             _ => vec![],
         };
         if let Some(key) = changed.last().map(Object::key) {
-            self.sightings.see_foreign(&key, objects.get(&key));
+            self.sightings.index_foreign(&key, objects.get(&key));
         }
-        let concerned = changed.iter().map(|it| self.named_by(it));
+        let concerned = changed.iter().map(|object| self.named_by(object));
         concerned.fold(Affected::nothing(), Affected::and)
     }
 
     /// The application of the object that a foreign one names; else all applications with workloads in its namespace.
     fn named_by(&self, object: &Object) -> Affected {
-        let owner = |key: &ObjectKey| self.live.get(key).map(|it| self.owner_of(it));
+        let owner = |key: &ObjectKey| self.live.get(key).map(|named| self.owner_of(named));
         let namespace = object.namespace();
         if ["NodePool", DAEMON_SET.kind, "Event", "ConfigMap"].contains(&object.kind()) {
             return self.keeper();
         }
-        if let Some(named) = REFERENCES.iter().find_map(|it| object.0.pointer(it)) {
+        if let Some(named) = REFERENCES
+            .iter()
+            .find_map(|pointer| object.0.pointer(pointer))
+        {
             let kind = named["kind"].as_str().unwrap_or_default();
             let name = named["name"].as_str().unwrap_or_default();
             let key = match WorkloadKind::find(kind) {

@@ -1,11 +1,11 @@
-//! What a cluster said of whole kinds: whether all their objects were told, and where they live.
+//! The state of each kind's watch, and the kind's scope.
 
 use regraft_model::ObjectKey;
 use regraft_model::apply::{KindScope, KindVersion};
 use regraft_render::KindScopes;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Reason of what cannot be told because the server does not show a kind.
+/// Reason of a target with a kind that cannot be watched.
 pub(crate) const KIND_UNSEEN: &str = "KindUnseen";
 
 /// The kinds of a cluster.
@@ -15,32 +15,32 @@ pub(super) struct Kinds {
     scopes: KindScopes,
 }
 
-/// What a cluster has of a kind in one version.
+/// The state of the watch of one kind and version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Presence {
-    /// Its objects, which were told.
+    /// The list is complete.
     Listed,
-    /// Nothing.
+    /// The cluster does not have the kind.
     Absent,
-    /// Objects, if any, through another version: they were not told.
-    Otherwise,
-    /// Objects, if any, that cannot be followed: what is known of them is old.
+    /// The cluster serves the kind in another version only, so its objects are not listed.
+    OtherVersion,
+    /// The watch fails, so the cached objects are stale.
     Unseen {
         /// Why, and what a person can do.
         reason: String,
     },
 }
 
-/// Why not all of a cluster is seen that somebody asks for.
+/// Why the cache is incomplete.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Hidden {
+pub(crate) struct CacheGap {
     /// Stable word: `Listing`, [`KIND_UNSEEN`].
     pub(crate) reason: &'static str,
     /// For people.
     pub(crate) message: String,
 }
 
-impl Hidden {
+impl CacheGap {
     pub(super) fn listing() -> Self {
         Self {
             reason: "Listing",
@@ -54,7 +54,7 @@ impl Kinds {
         self.presence.insert(kind, presence);
     }
 
-    /// A kind is listed, and this is where its objects live.
+    /// Records whether a kind is namespaced.
     pub(super) fn set_scope(&mut self, kind: &KindVersion, scope: KindScope) {
         self.scopes.tell(kind.group(), &kind.kind, scope);
     }
@@ -67,13 +67,13 @@ impl Kinds {
         self.presence.retain(|kind, _| !kinds.contains(kind));
     }
 
-    /// Whether anything was said of a kind, also that it cannot be seen.
+    /// Whether the watch of a kind has reported, even a failure.
     pub(super) fn is_known(&self, kind: &KindVersion) -> bool {
         self.presence.contains_key(kind)
     }
 
-    /// Why not all that is there of these kinds is known as it is now.
-    pub(super) fn hidden(&self, kinds: &BTreeSet<KindVersion>) -> Option<Hidden> {
+    /// Why the cache is incomplete or stale for these kinds.
+    pub(super) fn cache_gap(&self, kinds: &BTreeSet<KindVersion>) -> Option<CacheGap> {
         let mut unseen = kinds.iter().filter_map(|kind| self.why_unseen(kind));
         if let Some(mut first) = unseen.next() {
             let more = unseen.count();
@@ -83,14 +83,14 @@ impl Kinds {
             return Some(first);
         }
         let is_missing = kinds.iter().any(|kind| !self.is_known(kind));
-        is_missing.then(Hidden::listing)
+        is_missing.then(CacheGap::listing)
     }
 
-    pub(super) fn why_unseen(&self, kind: &KindVersion) -> Option<Hidden> {
+    pub(super) fn why_unseen(&self, kind: &KindVersion) -> Option<CacheGap> {
         let Some(Presence::Unseen { reason }) = self.presence.get(kind) else {
             return None;
         };
-        Some(Hidden {
+        Some(CacheGap {
             reason: KIND_UNSEEN,
             message: format!(
                 "{} ({}) cannot be seen: {reason}",
@@ -99,18 +99,18 @@ impl Kinds {
         })
     }
 
-    /// Whether objects of this one's kind may be there that were not told.
+    /// Whether the cache may lack objects of this key's kind.
     pub(super) fn is_unseen(&self, key: &ObjectKey) -> bool {
-        let mut otherwise = false;
+        let mut may_exist = false;
         for (kind, presence) in &self.presence {
             if kind.kind == key.kind && kind.group() == key.group {
                 match presence {
                     Presence::Listed => return false,
-                    Presence::Otherwise | Presence::Unseen { .. } => otherwise = true,
+                    Presence::OtherVersion | Presence::Unseen { .. } => may_exist = true,
                     Presence::Absent => {}
                 }
             }
         }
-        otherwise
+        may_exist
     }
 }

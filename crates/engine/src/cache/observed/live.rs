@@ -1,4 +1,4 @@
-//! The live objects of one cluster. Most of them wait packed; a few are read as a whole again and again, and stay parsed.
+//! The live objects of one cluster. Most stay packed; the kinds that are scanned often stay parsed.
 
 use super::ObservedCluster;
 use regraft_diff::LiveObjects;
@@ -14,10 +14,10 @@ const SWEEP_AFTER: usize = 256;
 #[derive(Debug, Default)]
 pub(crate) struct Live {
     entries: BTreeMap<ObjectKey, Entry>,
-    /// Objects that were parsed or put in since the last sweep.
-    opened: Cell<usize>,
+    /// Objects that were parsed or inserted since the last sweep.
+    parsed: Cell<usize>,
     /// Whether the last sweep left an object parsed.
-    is_warm: bool,
+    has_parsed: bool,
 }
 
 #[derive(Debug)]
@@ -36,15 +36,16 @@ impl Live {
     }
 
     pub(super) fn insert(&mut self, key: ObjectKey, object: Object) {
-        let entry = match is_scanned(&object) {
-            true => Entry::Scanned(object),
-            false => Entry::Packed {
+        let entry = if is_scanned(&object) {
+            Entry::Scanned(object)
+        } else {
+            Entry::Packed {
                 uid: object.uid().into(),
                 object: Packed::new(vec![object]),
-            },
+            }
         };
         self.entries.insert(key, entry);
-        *self.opened.get_mut() += 1;
+        *self.parsed.get_mut() += 1;
     }
 
     pub(super) fn remove(&mut self, key: &ObjectKey) {
@@ -58,8 +59,8 @@ impl Live {
     /// The keys with the same group, kind and namespace as this one, from it on.
     pub(crate) fn keys_like(&self, first: ObjectKey) -> impl Iterator<Item = &ObjectKey> {
         let keys = self.entries.range(&first..).map(|(key, _)| key);
-        keys.take_while(move |it| {
-            (&it.group, &it.kind, &it.namespace) == (&first.group, &first.kind, &first.namespace)
+        keys.take_while(move |key| {
+            (&key.group, &key.kind, &key.namespace) == (&first.group, &first.kind, &first.namespace)
         })
     }
 
@@ -81,8 +82,8 @@ impl Live {
             kind: kind.to_owned(),
             ..ObjectKey::default()
         };
-        let from_there = self.entries.range(first..);
-        from_there
+        let range = self.entries.range(first..);
+        range
             .take_while(move |(key, _)| key.group == group && key.kind == kind)
             .filter_map(|(_, entry)| match entry {
                 Entry::Scanned(object) => Some(object),
@@ -92,21 +93,21 @@ impl Live {
 
     /// Sweeps if many objects were parsed since the last sweep.
     pub(crate) fn tidy(&mut self) {
-        if self.opened.get() >= SWEEP_AFTER {
+        if self.parsed.get() >= SWEEP_AFTER {
             self.sweep();
         }
     }
 
     /// Packs the objects that nobody read since the last sweep.
     pub(crate) fn sweep(&mut self) {
-        if self.opened.take() == 0 && !self.is_warm {
+        if self.parsed.take() == 0 && !self.has_parsed {
             return;
         }
-        self.is_warm = false;
+        self.has_parsed = false;
         for entry in self.entries.values_mut() {
             if let Entry::Packed { object, .. } = entry {
                 object.sweep();
-                self.is_warm |= object.is_parsed();
+                self.has_parsed |= object.is_parsed();
             }
         }
     }
@@ -116,7 +117,7 @@ impl Live {
             Entry::Scanned(object) => object,
             Entry::Packed { object, .. } => {
                 if !object.is_parsed() {
-                    self.opened.set(self.opened.get() + 1);
+                    self.parsed.set(self.parsed.get() + 1);
                 }
                 &object[0]
             }
@@ -137,7 +138,7 @@ impl LiveObjects for ObservedCluster {
     }
 
     fn pods(&self, namespace: &str) -> Option<Vec<&Object>> {
-        if self.hidden_pods().is_some() {
+        if self.pod_cache_gap().is_some() {
             return None;
         }
         if !namespace.is_empty() {
@@ -149,7 +150,7 @@ impl LiveObjects for ObservedCluster {
     }
 }
 
-/// Autoscalers: questions about a whole cluster read all of them.
+/// Autoscalers: queries about a whole cluster read all of them.
 fn is_scanned(object: &Object) -> bool {
     matches!(object.kind(), "HorizontalPodAutoscaler" | "ScaledObject")
 }
@@ -167,7 +168,7 @@ mod tests {
     fn a_large_cluster_keeps_few_objects_parsed_and_loses_none() {
         let kind = |number| if number == 7 { "ScaledObject" } else { "Pod" };
         let pods: Vec<_> = (0..10 * SWEEP_AFTER)
-            .map(|it| object(it, kind(it)))
+            .map(|number| object(number, kind(number)))
             .collect();
         let mut live = Live::default();
         for pod in &pods {
@@ -179,7 +180,7 @@ mod tests {
             live.tidy();
         }
         let is_parsed =
-            |it: &&Entry| matches!(it, Entry::Packed { object, .. } if object.is_parsed());
+            |entry: &&Entry| matches!(entry, Entry::Packed { object, .. } if object.is_parsed());
         assert!(live.entries.values().filter(is_parsed).count() <= 2 * SWEEP_AFTER);
         assert_eq!(
             live.scanned("", "ScaledObject").collect::<Vec<_>>(),

@@ -1,17 +1,17 @@
-//! Load tests that people announce at a workload: until such a test is over, its metrics say nothing.
+//! Load tests that people announce on a workload. Its metrics are ignored until the test ends.
 
 use super::ObservedCluster;
 use regraft_model::object::LOAD_TEST_ANNOTATION;
 use regraft_model::{ObjectKey, Timestamp};
 
 impl ObservedCluster {
-    /// When the load test of a workload is over that runs now.
+    /// The end of a workload's running load test.
     pub(crate) fn load_test(&self, now: Timestamp, workload: &ObjectKey) -> Option<Timestamp> {
         let until = Timestamp::parse_rfc3339(self.announced(workload)?)?;
         Some(until).filter(|until| now < *until)
     }
 
-    /// What to tell people of a load test that was announced.
+    /// Describes an announced load test.
     pub(crate) fn describe_load_test(
         &self,
         now: Timestamp,

@@ -1,4 +1,4 @@
-//! One cluster as its watches last showed it: objects, who owns whom, and whether that can be trusted now.
+//! The cache of one cluster: its objects, their owners, and whether the watches are current.
 
 mod autoscalers;
 mod claims;
@@ -11,7 +11,7 @@ mod nodes;
 mod sightings;
 
 pub(crate) use autoscalers::Autoscaler;
-pub(crate) use kinds::{Hidden, KIND_UNSEEN};
+pub(crate) use kinds::{CacheGap, KIND_UNSEEN};
 
 use events::Events;
 use kinds::{Kinds, Presence};
@@ -25,7 +25,7 @@ use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Kinds that scale workloads, among those that are always watched. Without them nobody knows whose `replicas` are.
+/// The autoscaler kinds, which are always watched. They decide who owns a workload's `replicas`.
 const SCALERS: [(&str, &str); 2] = [
     ("autoscaling/v2", "HorizontalPodAutoscaler"),
     ("keda.sh/v1alpha1", "ScaledObject"),
@@ -34,39 +34,39 @@ const SCALERS: [(&str, &str); 2] = [
 /// One cluster.
 #[derive(Debug, Default)]
 pub(crate) struct ObservedCluster {
-    /// What the edge was last asked to watch.
+    /// The credentials and kinds of the last `Watch` effect.
     pub(crate) watched: Option<(String, BTreeSet<KindVersion>)>,
-    /// Whether it can be seen.
+    /// The state of the connection.
     pub(crate) connection: Connection,
-    /// Inventories by application, absent until told: missing is never empty.
+    /// Inventories by application; none until they are loaded. Missing is never empty.
     pub(crate) inventories: Option<BTreeMap<String, Inventory>>,
     /// Live objects.
     pub(crate) live: Live,
     /// Its nodes, and which pods are ready or fail on them.
     pub(crate) census: Census,
-    /// Workloads that something scales.
+    /// Workloads that have an autoscaler.
     pub(crate) scaled: BTreeSet<ObjectKey>,
     /// Objects of other controllers.
     pub(crate) foreign: foreign::Foreign,
     sightings: sightings::Sightings,
-    /// The application that looks after its nodes, if this member works on it.
+    /// The application that manages its nodes, if this member works on it.
     pub(crate) keeper: Option<ApplicationName>,
-    /// Whether a pod has changed in a way that the keeper has not heard of.
-    has_pod_news: bool,
+    /// Whether a pod has changed since the keeper was last queued.
+    pods_changed: bool,
     /// The reversals of each workload's autoscaler.
     pub(crate) swings: BTreeMap<ObjectKey, regraft_detect::Swings>,
     /// Objects whose `replicas` the controller manager wrote.
     scaled_before: BTreeSet<ObjectKey>,
-    /// What the cluster said of each kind that is watched.
+    /// The state of each kind's watch.
     kinds: Kinds,
     children: BTreeMap<String, BTreeSet<ObjectKey>>,
     events: Events,
 }
 
-/// Whether a cluster can be seen.
+/// The state of the connection to a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Connection {
-    /// Nothing was told yet.
+    /// No event has arrived yet.
     #[default]
     Unknown,
     /// Connected, with the UID of its `kube-system`.
@@ -74,14 +74,14 @@ pub(crate) enum Connection {
         /// UID.
         uid: String,
     },
-    /// Not reachable: what is known is stale (I7).
+    /// Unreachable: the cache is stale (I7).
     Lost {
         /// Why.
         reason: String,
     },
 }
 
-/// The targets that an event means something for.
+/// The targets that an event affects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Affected {
     /// Only these applications.
@@ -124,27 +124,30 @@ impl ObservedCluster {
             },
             ClusterEvent::Listed { kind, scope } => {
                 self.kinds.set_scope(&kind, scope);
-                self.note(kind, Presence::Listed)
+                self.set_presence(kind, Presence::Listed)
             }
             ClusterEvent::NoSuchKind {
                 kind,
                 served_otherwise,
             } => {
-                let presence = match served_otherwise {
-                    true => Presence::Otherwise,
-                    false => Presence::Absent,
+                let presence = if served_otherwise {
+                    Presence::OtherVersion
+                } else {
+                    Presence::Absent
                 };
-                self.note(kind, presence)
+                self.set_presence(kind, presence)
             }
-            ClusterEvent::Unseen { kind, reason } => self.note(kind, Presence::Unseen { reason }),
-            ClusterEvent::Seen(object) => self.see(object),
+            ClusterEvent::Unseen { kind, reason } => {
+                self.set_presence(kind, Presence::Unseen { reason })
+            }
+            ClusterEvent::Seen(object) => self.upsert(object),
             ClusterEvent::Foreign(event) => self.observe_foreign(*event),
-            ClusterEvent::Gone { key, .. } => self.lose(&key),
+            ClusterEvent::Gone { key, .. } => self.evict(&key),
         }
     }
 
-    /// Something was said of a whole kind.
-    fn note(&mut self, kind: KindVersion, presence: Presence) -> Affected {
+    /// Records the state of a kind's watch.
+    fn set_presence(&mut self, kind: KindVersion, presence: Presence) -> Affected {
         let scales = SCALERS.contains(&(kind.api_version.as_str(), kind.kind.as_str()));
         self.kinds.observe(kind, presence);
         if scales {
@@ -153,8 +156,7 @@ impl ObservedCluster {
         Affected::All
     }
 
-    /// Forgets the kinds that are not watched any more: nobody tells when their objects go, so they would be stale when
-    /// they are asked for again (I7).
+    /// Evicts the kinds that are no longer watched. Their objects would be stale when the watch resumes (I7).
     pub(crate) fn watch_only(&mut self, kinds: &BTreeSet<KindVersion>) {
         let before = self.watched.as_ref().map(|(_, kinds)| kinds);
         let dropped: BTreeSet<KindVersion> = before
@@ -166,44 +168,45 @@ impl ObservedCluster {
         self.kinds.forget(&dropped);
         let is_dropped = |key: &&ObjectKey| {
             let of_key = |object| dropped.contains(&KindVersion::of(object));
-            dropped.iter().any(|it| it.kind == key.kind) && self.live.get(key).is_some_and(of_key)
+            dropped.iter().any(|kind| kind.kind == key.kind)
+                && self.live.get(key).is_some_and(of_key)
         };
         let gone: Vec<ObjectKey> = self.live.keys().filter(is_dropped).cloned().collect();
         for key in gone {
-            self.lose(&key);
+            self.evict(&key);
         }
     }
 
-    /// Why not all that is there of these kinds, and all that scales, is known as it is now.
-    pub(crate) fn hidden(&self, kinds: &BTreeSet<KindVersion>) -> Option<Hidden> {
+    /// Why the cache is incomplete or stale for these kinds, the autoscalers or the inventories.
+    pub(crate) fn cache_gap(&self, kinds: &BTreeSet<KindVersion>) -> Option<CacheGap> {
         let is_known = |(version, kind)| self.kinds.is_known(&KindVersion::new(version, kind));
         if self.inventories.is_none() || !SCALERS.into_iter().all(is_known) {
-            return Some(Hidden::listing());
+            return Some(CacheGap::listing());
         }
-        self.kinds.hidden(kinds)
+        self.kinds.cache_gap(kinds)
     }
 
-    /// Whether objects of this one's kind may be there that were not told.
+    /// Whether the cache may lack objects of this key's kind.
     pub(crate) fn is_unseen(&self, key: &ObjectKey) -> bool {
         self.kinds.is_unseen(key)
     }
 
-    /// Why nobody can say how workloads are: their pods are not known as they are now.
-    pub(crate) fn hidden_pods(&self) -> Option<Hidden> {
+    /// Why the cache is incomplete or stale for pods, which leaves the health of workloads unknown.
+    pub(crate) fn pod_cache_gap(&self) -> Option<CacheGap> {
         let kinds = [KindVersion::new("v1", "Pod"), REPLICA_SET.kind_version()];
-        self.hidden(&BTreeSet::from(kinds))
+        self.cache_gap(&BTreeSet::from(kinds))
     }
 
-    /// The inventory of an application; none also where inventories were not told yet.
+    /// The inventory of an application; also none until inventories are loaded.
     pub(crate) fn inventory(&self, application: &ApplicationName) -> Option<&Inventory> {
         self.inventories.as_ref()?.get(application.as_str())
     }
 
-    /// Puts in what the server answered to a write, unless the watch was faster.
-    pub(crate) fn see(&mut self, object: Object) -> Affected {
+    /// Caches an object from a watch or a write, unless a newer version is cached.
+    pub(crate) fn upsert(&mut self, object: Object) -> Affected {
         if object.kind() == "Event" {
-            let affected = self.concerned_by(&object);
-            self.events.see(object, self.live.uids());
+            let affected = self.affected_by_event(&object);
+            self.events.upsert(object, self.live.uids());
             return affected;
         }
         let key = object.key();
@@ -212,7 +215,7 @@ impl ObservedCluster {
         {
             return Affected::nothing();
         }
-        self.forget_links(&key);
+        self.unindex(&key);
         if let Some((_, _, uid)) = object.controller() {
             self.children
                 .entry(uid.to_owned())
@@ -230,12 +233,12 @@ impl ObservedCluster {
         }
         let affected = self.owner_of(&object);
         let affected = match self.live.get(&key) {
-            // Who held it before learns that somebody took the label off.
+            // The previous owner must notice that its label was removed.
             Some(before) => affected.and(self.owner_of(before)),
             None => affected,
         };
         let affected = affected.and(self.update_census(&key, Some(&object)));
-        self.sightings.see_own(&key, Some(&object));
+        self.sightings.index_own(&key, Some(&object));
         self.live.insert(key, object);
         self.live.tidy();
         if scales {
@@ -245,8 +248,7 @@ impl ObservedCluster {
         affected
     }
 
-    /// Objects of Git as this cluster knows them: where the server says that a kind lives in no namespace, the one that
-    /// was taken for granted when they were rendered is left out.
+    /// The desired objects without the default namespace on kinds that this cluster serves as cluster-scoped.
     pub(crate) fn placed<'a>(&self, objects: &'a [Object]) -> Cow<'a, [Object]> {
         let is_misplaced = |object: &Object| {
             let scope = || self.kinds.scope_of(object.group(), object.kind());
@@ -256,7 +258,7 @@ impl ObservedCluster {
             return Cow::Borrowed(objects);
         }
         let mut placed = objects.to_vec();
-        for object in placed.iter_mut().filter(|it| is_misplaced(it)) {
+        for object in placed.iter_mut().filter(|object| is_misplaced(object)) {
             if let Some(metadata) = object.0["metadata"].as_object_mut() {
                 metadata.remove("namespace");
             }
@@ -264,7 +266,7 @@ impl ObservedCluster {
         Cow::Owned(placed)
     }
 
-    /// What belongs to a workload: its ReplicaSets, pods and events.
+    /// A workload with its ReplicaSets, pods and events.
     pub(crate) fn view_of<'a>(&'a self, workload: &'a Object) -> WorkloadView<'a> {
         let children = self.children_of(workload);
         let (replica_sets, mut pods): (Vec<_>, Vec<_>) = children
@@ -287,7 +289,7 @@ impl ObservedCluster {
     }
 
     /// Only an event shows that a pod cannot mount a volume, or that a claim gets none. Other events wait for the next reconcile.
-    fn concerned_by(&self, event: &Object) -> Affected {
+    fn affected_by_event(&self, event: &Object) -> Affected {
         let kind = match event.text("/reason") {
             "FailedMount" => "Pod",
             claims::PROVISIONING_FAILED => "PersistentVolumeClaim",
@@ -309,7 +311,12 @@ impl ObservedCluster {
             .flat_map(BTreeMap::keys)
             .chain(before.keys());
         let differs = |name: &&String| now.and_then(|now| now.get(*name)) != before.get(*name);
-        Affected::Applications(names.filter(differs).map(|it| it.as_str().into()).collect())
+        Affected::Applications(
+            names
+                .filter(differs)
+                .map(|name| name.as_str().into())
+                .collect(),
+        )
     }
 
     fn children_of(&self, owner: &Object) -> Vec<&Object> {
@@ -320,14 +327,14 @@ impl ObservedCluster {
             .collect()
     }
 
-    pub(crate) fn lose(&mut self, key: &ObjectKey) -> Affected {
+    pub(crate) fn evict(&mut self, key: &ObjectKey) -> Affected {
         let Some(object) = self.live.get(key).cloned() else {
             return Affected::nothing();
         };
         let affected = self.owner_of(&object);
-        self.forget_links(key);
+        self.unindex(key);
         let affected = affected.and(self.update_census(key, None));
-        self.sightings.see_own(key, None);
+        self.sightings.index_own(key, None);
         self.live.remove(key);
         self.live.tidy();
         self.events.forget(&object);
@@ -355,7 +362,7 @@ impl ObservedCluster {
         Affected::nothing()
     }
 
-    /// Autoscalers that cannot be seen are known by what they did: what they scaled before is left to them.
+    /// While autoscalers cannot be watched, every workload that one has scaled before counts as autoscaled.
     fn find_scaled(&mut self) {
         let autoscalers = self.live.scanned("autoscaling", "HorizontalPodAutoscaler");
         self.scaled =
@@ -373,7 +380,7 @@ impl ObservedCluster {
         SCALERS.into_iter().any(is_unseen)
     }
 
-    fn forget_links(&mut self, key: &ObjectKey) {
+    fn unindex(&mut self, key: &ObjectKey) {
         self.scaled_before.remove(key);
         let owner = self.live.get(key).and_then(|known| known.controller());
         if let Some((_, _, uid)) = owner
@@ -406,16 +413,16 @@ impl ObservedCluster {
 /// Whether the controller manager owns `replicas`: it writes them for autoscalers only.
 fn is_scaled_by_controller(object: &Object) -> bool {
     let owners = object.list("/metadata/managedFields").iter();
-    let mut scaling = owners.filter(|it| it.pointer("/fieldsV1/f:spec/f:replicas").is_some());
-    scaling.any(|it| it["manager"] == "kube-controller-manager")
+    let mut scaling = owners.filter(|entry| entry.pointer("/fieldsV1/f:spec/f:replicas").is_some());
+    scaling.any(|entry| entry["manager"] == "kube-controller-manager")
 }
 
 fn is_scaler(object: &Object) -> bool {
     matches!(object.kind(), "HorizontalPodAutoscaler" | "ScaledObject")
 }
 
-/// Whether `object` is an older version of the same incarnation. Versions of one cluster's object compare as
-/// numbers where both are numbers (since Kubernetes 1.35 that is promised); otherwise the newcomer wins.
+/// Whether `object` is an older version with the same UID. Resource versions compare as numbers if both are numbers
+/// (guaranteed since Kubernetes 1.35); otherwise the new object wins.
 fn is_older(object: &Object, known: &Object) -> bool {
     let version = |object: &Object| object.resource_version().parse::<u64>().ok();
     object.uid() == known.uid()
@@ -428,7 +435,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_the_server_keeps_outside_namespaces_has_none() {
+    fn a_cluster_scoped_object_loses_its_default_namespace() {
         let rendered = ["Issuer", "ClusterIssuer"].map(|kind| {
             Object(json!({
                 "apiVersion": "cert-manager.io/v1", "kind": kind,
@@ -449,7 +456,7 @@ mod tests {
             observed.observe(ClusterEvent::Listed { kind, scope });
         }
         assert_eq!(namespaces(&observed), ["shop", ""]);
-        // The definition was made anew, and now says otherwise.
+        // The CRD was recreated with another scope.
         let kind = KindVersion::new("cert-manager.io/v1", "ClusterIssuer");
         let scope = KindScope::Namespaced;
         observed.observe(ClusterEvent::Listed { kind, scope });
@@ -471,32 +478,32 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_seen_is_told_with_the_reason_until_it_is_listed_anew() {
+    fn a_failed_watch_is_reported_until_the_kind_is_listed_again() {
         let mut observed = ObservedCluster::default();
         let maps = BTreeSet::from([KindVersion::new("v1", "ConfigMap")]);
-        let hidden = |observed: &ObservedCluster| observed.hidden(&maps).map(|it| it.message);
+        let gap = |observed: &ObservedCluster| observed.cache_gap(&maps).map(|gap| gap.message);
         let listing = Some("its objects are still being listed".to_owned());
         observed.observe(ClusterEvent::Inventories(BTreeMap::new()));
         observed.observe(listed("v1", "ConfigMap"));
-        assert_eq!(hidden(&observed), listing, "nobody knows what is scaled");
+        assert_eq!(gap(&observed), listing, "nobody knows what is scaled");
         for (version, kind) in SCALERS {
             observed.observe(unseen(version, kind));
         }
         assert_eq!(
-            hidden(&observed),
+            gap(&observed),
             None,
             "a member may go on without autoscalers"
         );
         observed.observe(unseen("v1", "ConfigMap"));
-        let message = hidden(&observed).unwrap();
+        let message = gap(&observed).unwrap();
         assert_eq!(message, "ConfigMap (v1) cannot be seen: not permitted");
         observed.observe(listed("v1", "ConfigMap"));
-        assert_eq!(hidden(&observed), None);
-        assert!(observed.hidden_pods().is_some());
+        assert_eq!(gap(&observed), None);
+        assert!(observed.pod_cache_gap().is_some());
     }
 
     #[test]
-    fn what_an_unseen_autoscaler_scaled_is_left_to_it() {
+    fn scaled_workloads_stay_autoscaled_while_autoscalers_cannot_be_watched() {
         let owned_by = |name: &str, manager: &str| {
             Object(
                 json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name,
@@ -509,11 +516,11 @@ mod tests {
             let names = observed.scaled.iter().map(|key| key.name.clone());
             names.collect::<Vec<_>>()
         };
-        observed.see(owned_by("before", "kube-controller-manager"));
-        observed.see(owned_by("by-hand", "kubectl"));
+        observed.upsert(owned_by("before", "kube-controller-manager"));
+        observed.upsert(owned_by("by-hand", "kubectl"));
         assert!(scaled(&observed).is_empty());
         observed.observe(unseen(version, kind));
-        observed.see(owned_by("later", "kube-controller-manager"));
+        observed.upsert(owned_by("later", "kube-controller-manager"));
         assert_eq!(scaled(&observed), ["before", "later"]);
         observed.observe(listed(version, kind));
         assert!(scaled(&observed).is_empty(), "none of them is there");

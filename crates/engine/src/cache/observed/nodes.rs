@@ -1,4 +1,4 @@
-//! Keeps the roster of a cluster, and knows which application looks after its nodes.
+//! Maintains the roster of a cluster, and knows which application manages its nodes: the keeper.
 
 use super::{Affected, ObservedCluster};
 use regraft_detect::claims::kured_lock;
@@ -9,8 +9,8 @@ use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::collections::BTreeSet;
 
 impl ObservedCluster {
-    /// Names the application that looks after the nodes. The roster holds pods only while there is one.
-    pub(crate) fn keep_nodes_for(&mut self, keeper: Option<ApplicationName>) {
+    /// Sets the keeper. The roster holds pods only while there is one.
+    pub(crate) fn set_keeper(&mut self, keeper: Option<ApplicationName>) {
         let depth = keeper.as_ref().map_or(Depth::Nodes, |_| Depth::Pods);
         self.keeper = keeper;
         if self.census.roster.depth() == depth {
@@ -20,19 +20,19 @@ impl ObservedCluster {
         let pods = self
             .live
             .keys()
-            .filter(|it| depth == Depth::Pods && it.kind == "Pod");
+            .filter(|key| depth == Depth::Pods && key.kind == "Pod");
         for key in Vec::from_iter(pods.cloned()) {
             self.census.roster.tell(None, self.live.get(&key));
             self.live.tidy();
         }
     }
 
-    /// Tells the census of a change that `live` does not have yet.
+    /// Updates the census. Call it before the change reaches `live`.
     pub(super) fn update_census(&mut self, key: &ObjectKey, now: Option<&Object>) -> Affected {
         match self.census.replace(self.live.get(key), now) {
             News::Nothing => Affected::nothing(),
             News::Pod => {
-                self.has_pod_news = true;
+                self.pods_changed = true;
                 Affected::nothing()
             }
             News::Node => self.keeper(),
@@ -44,16 +44,16 @@ impl ObservedCluster {
         Affected::Applications(self.keeper.iter().cloned().collect())
     }
 
-    /// The application that looks after the nodes, once after each change of a pod that matters to it.
-    pub(crate) fn take_pod_news(&mut self) -> Option<&ApplicationName> {
-        let has_news = std::mem::take(&mut self.has_pod_news);
-        self.keeper.as_ref().filter(|_| has_news)
+    /// Returns the keeper once after each pod change that matters to it.
+    pub(crate) fn take_pod_change(&mut self) -> Option<&ApplicationName> {
+        let changed = std::mem::take(&mut self.pods_changed);
+        self.keeper.as_ref().filter(|_| changed)
     }
 
-    /// Whether all nodes are known as they are now (I7).
+    /// Whether the watch of nodes is current (I7).
     pub(crate) fn sees_nodes(&self) -> bool {
         let kinds = BTreeSet::from([KindVersion::new("v1", "Node")]);
-        self.hidden(&kinds).is_none()
+        self.cache_gap(&kinds).is_none()
     }
 
     /// The nodes for which Kured holds its lock.

@@ -28,9 +28,9 @@ pub(super) struct Sightings {
 }
 
 impl Sightings {
-    /// Follows an object of an application; none if it is gone.
-    pub(super) fn see_own(&mut self, key: &ObjectKey, object: Option<&Object>) {
-        let applied = object.filter(|it| it.label(APPLICATION_LABEL).is_some());
+    /// Indexes an object of an application; none if it was deleted.
+    pub(super) fn index_own(&mut self, key: &ObjectKey, object: Option<&Object>) {
+        let applied = object.filter(|object| object.label(APPLICATION_LABEL).is_some());
         put(
             &mut self.drills,
             key,
@@ -38,13 +38,17 @@ impl Sightings {
         );
     }
 
-    /// Follows an object of another controller; none if it is gone.
-    pub(super) fn see_foreign(&mut self, key: &ObjectKey, object: Option<&Object>) {
+    /// Indexes an object of another controller; none if it was deleted.
+    pub(super) fn index_foreign(&mut self, key: &ObjectKey, object: Option<&Object>) {
         put(&mut self.chaos, key, object.and_then(Experiment::of_tool));
         if REPORTS.contains(&(&key.group, &key.kind)) {
-            let events = object.map(|it| Report::of(it).events);
+            let events = object.map(|object| Report::of(object).events);
             let place = (key.namespace.clone(), key.clone());
-            put(&mut self.events, &place, events.filter(|it| !it.is_empty()));
+            put(
+                &mut self.events,
+                &place,
+                events.filter(|events| !events.is_empty()),
+            );
         }
     }
 }
@@ -61,15 +65,15 @@ impl ObservedCluster {
     pub(crate) fn experiments(&self, now: Timestamp, namespaces: &BTreeSet<&str>) -> Vec<String> {
         let Sightings { drills, chaos, .. } = &self.sightings;
         let seen = chaos.iter().filter(|(key, _)| self.foreign.shows(key));
-        let all = drills.iter().chain(seen).map(|(_, it)| it);
-        let affecting = all.filter(|it| {
+        let all = drills.iter().chain(seen).map(|(_, experiment)| experiment);
+        let affecting = all.filter(|experiment| {
             namespaces
                 .iter()
-                .any(|namespace| it.affects(now, namespace))
+                .any(|namespace| experiment.affects(now, namespace))
         });
         affecting
             .take(MAX_EXPERIMENTS)
-            .map(|it| it.name.clone())
+            .map(|experiment| experiment.name.clone())
             .collect()
     }
 
@@ -78,11 +82,11 @@ impl ObservedCluster {
         &'a self,
         namespace: &'a str,
     ) -> impl Iterator<Item = &'a SecurityEvent> {
-        let from_there = self
+        let range = self
             .sightings
             .events
             .range((namespace.to_owned(), ObjectKey::default())..);
-        from_there
+        range
             .take_while(move |((own, _), _)| own == namespace)
             .filter(|((_, key), _)| self.foreign.shows(key))
             .flat_map(|(_, events)| events)
@@ -92,7 +96,9 @@ impl ObservedCluster {
     pub(crate) fn violations(&self, namespace: &str) -> Vec<Violation> {
         let kinds = REPORTS.iter();
         let reports = kinds.flat_map(|(group, kind)| self.foreign.within(group, kind, namespace));
-        reports.flat_map(|it| Report::of(it).violations).collect()
+        reports
+            .flat_map(|report| Report::of(report).violations)
+            .collect()
     }
 
     /// The NetworkPolicies of a namespace; none if regraft cannot list them.
@@ -115,17 +121,18 @@ impl ObservedCluster {
 
     /// The parts of this cluster that a drill in some namespaces may use.
     pub(crate) fn drill_ground(&self, now: Timestamp, namespaces: &BTreeSet<&str>) -> DrillGround {
-        let allows = |it: &&Object| it.label(DRILLS_LABEL) == Some(ALLOWED);
+        let allows = |object: &&Object| object.label(DRILLS_LABEL) == Some(ALLOWED);
         // A member that may not list all Namespaces still sees those that it applies.
         let applied = namespaces
             .iter()
-            .filter_map(|it| self.live.get(&core_key("Namespace", "", it)));
+            .filter_map(|name| self.live.get(&core_key("Namespace", "", name)));
         let all = self.foreign.of("", "Namespace").chain(applied);
-        let own = all.filter(|it| namespaces.contains(it.name()));
+        let own = all.filter(|object| namespaces.contains(object.name()));
         let nodes = self.live.keys_like(core_key("Node", "", ""));
-        let ready = nodes.filter_map(|it| self.live.get(it)).filter(|node| {
+        let ready = nodes.filter_map(|key| self.live.get(key)).filter(|node| {
             let mut conditions = node.list("/status/conditions").iter();
-            conditions.any(|it| it["type"] == "Ready" && it["status"] == "True")
+            conditions
+                .any(|condition| condition["type"] == "Ready" && condition["status"] == "True")
         });
         let tools = [
             (ChaosTool::ChaosMesh, CHAOS_MESH, "StressChaos"),
@@ -135,10 +142,13 @@ impl ObservedCluster {
             .into_iter()
             .filter(|(_, group, kind)| self.foreign.is_listed(group, kind));
         DrillGround {
-            namespaces: own.filter(allows).map(|it| it.name().to_owned()).collect(),
+            namespaces: own
+                .filter(allows)
+                .map(|object| object.name().to_owned())
+                .collect(),
             nodes: ready
                 .filter(allows)
-                .map(|it| it.name().to_owned())
+                .map(|node| node.name().to_owned())
                 .collect(),
             tools: tools.map(|(tool, ..)| tool).collect(),
             experiments: self.experiments(now, namespaces),

@@ -1,4 +1,4 @@
-//! The digest that tells one release from the next: its objects and, of a chart, its version and its values.
+//! The digest that identifies a release: its objects and, for a chart, its version and its values.
 //!
 //! Helm runs the upgrade hooks for a new version or new values, also if no object changes.
 //! Guarantees: the chart's part depends only on Git, so an upgrade of regraft does not change it. It holds no decrypted value.
@@ -7,7 +7,7 @@ use regraft_model::sources::lock_file;
 use regraft_model::{Application, Object, SourceTree};
 use serde_json::json;
 
-/// Stands between the digest of the objects and that of the chart.
+/// Separates the digest of the objects from that of the chart.
 const SEPARATOR: char = '+';
 /// The build method of a chart.
 const CHART_METHOD: &str = "/built/chart";

@@ -1,10 +1,10 @@
 //! The release of a target: whether a commit is a new one, which hooks it runs, and what a chart's templates see.
 //!
 //! Expected flow: read the last release from the inventory -> derive the next one -> inspect the cluster and build the chart
-//! for it, as far as that is needed -> the first apply stores it.
-//! Guarantees: no object is written before its release is stored, so every member builds the same objects. Healing never sees
-//! these builds: it compares those without a cluster, which only a commit changes.
-//! Errors: a failed inspection or build holds the target, and is repeated.
+//! for it, if needed -> the first apply stores it.
+//! Guarantees: no object is written before its release is stored, so every member builds the same objects. Healing never
+//! sees these builds: it compares builds without a cluster, which only a commit changes.
+//! Errors: a failed inspection or build holds the target, and is retried.
 
 mod digest;
 mod succession;
@@ -14,7 +14,7 @@ use super::Inputs;
 use crate::deployed::SyncResult;
 use crate::effect::BuildRequest;
 use crate::fleet::TargetBuild;
-use crate::{Effect, Outbox, READ_AGAIN_MS, Rendered, Sources, Target};
+use crate::{Effect, Outbox, READ_RETRY_MS, Rendered, Sources, Target};
 use regraft_diff::Comparison;
 use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::finding::SyncState;
@@ -24,12 +24,12 @@ use regraft_model::release::{
 };
 use regraft_model::{Application, Seconds, SourceTree, TargetKey, Timestamp};
 use succession::{Cause, cause_of_change, last_release, successor};
-use takeover::{made_it_all, predecessor_query};
+use takeover::{is_own_first_write, predecessor_query};
 
-/// Pause before a question is repeated whose answer never came. A thousand builds may wait before it.
-const LOST_AFTER: Seconds = Seconds(60);
+/// Time after which an unanswered request is sent again. A thousand builds may be queued before it.
+const REQUEST_TIMEOUT: Seconds = Seconds(60);
 /// Pause after a failed build. The chart may need an API that another application is installing.
-const BUILD_AGAIN: Seconds = Seconds(10);
+const BUILD_RETRY: Seconds = Seconds(10);
 
 /// An upgrade that never happens. Its objects show whether a commit changes an upgrade.
 const PROBE: ReleaseValues = ReleaseValues {
@@ -38,12 +38,12 @@ const PROBE: ReleaseValues = ReleaseValues {
     time: Timestamp(1_600_000_000_000),
 };
 
-/// What a member knows of the release for the newest inputs. All of it can be lost.
+/// The release for the newest inputs, and the work towards it. All of it can be lost.
 #[derive(Debug, Default)]
 pub(crate) struct ReleaseState {
     inputs: Option<Inputs>,
     /// The release to apply; none if the application needs no record of its releases.
-    pub(super) wanted: Option<Box<Release>>,
+    pub(super) desired: Option<Box<Release>>,
     /// When the head with these inputs was recorded.
     seen_at: Timestamp,
     inspection: Option<Box<Inspection>>,
@@ -52,34 +52,36 @@ pub(crate) struct ReleaseState {
     /// The context of the build with [`PROBE`], and the digest that it gave.
     probed: Option<Box<(ChartContext, String)>>,
     was_held: bool,
-    asked: Option<Box<PendingRequest>>,
-    /// The state, the reason and the message of the last question that failed, until the release is ready.
+    pending: Option<Box<PendingRequest>>,
+    /// The state, reason and message of the last failed request, until the release is ready.
     failure: Option<(SyncState, &'static str, String)>,
 }
 
-/// What the release waits for.
+/// A request that the release waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Question {
+enum Request {
     Inspection(Option<PredecessorQuery>),
     Build(ChartContext),
 }
 
 #[derive(Debug)]
 struct PendingRequest {
-    question: Question,
+    request: Request,
     number: u64,
-    again_at: Timestamp,
+    retry_at: Timestamp,
 }
 
 impl ReleaseState {
     /// The occasion for which hooks still have to run.
     pub(super) fn occasion(&self) -> Option<Occasion> {
-        self.wanted.as_ref()?.due()
+        self.desired.as_ref()?.due()
     }
 
-    /// Whether the application has releases, or had them before a mistake in its files.
+    /// Whether the application has releases, or had them before an error in its files.
     pub(super) fn is_known(&self) -> bool {
-        self.wanted.as_ref().is_some_and(|it| it.number > 0)
+        self.desired
+            .as_ref()
+            .is_some_and(|release| release.number > 0)
     }
 
     pub(super) fn note_held(&mut self) {
@@ -100,14 +102,15 @@ impl ReleaseState {
         let base = target.base()?;
 
         let inventory = target.inventory();
-        let is_foreign = inventory.is_some_and(|it| it.installation != base.installation);
+        let is_foreign =
+            inventory.is_some_and(|inventory| inventory.installation != base.installation);
         if base.shape.is_none() || is_foreign {
-            // A file with a mistake may hold the hooks.
-            let stored = inventory.and_then(|it| it.notes.release.clone());
-            let is_first = inventory.is_none_or(|it| it.entries.is_empty());
+            // A file with an error may hold the hooks.
+            let stored = inventory.and_then(|inventory| inventory.notes.release.clone());
+            let is_first = inventory.is_none_or(|inventory| inventory.entries.is_empty());
             let stored = stored.or_else(|| is_first.then(|| takeover::first_write(target.now)));
             *self = ReleaseState {
-                wanted: stored.filter(|_| base.has_errors() || is_foreign),
+                desired: stored.filter(|_| base.has_errors() || is_foreign),
                 ..ReleaseState::default()
             };
             return None;
@@ -124,30 +127,35 @@ impl ReleaseState {
                 ..ReleaseState::default()
             };
         }
-        if self.failure.is_some() && self.asked.take_if(|it| it.again_at <= target.now).is_some() {
+        if self.failure.is_some()
+            && self
+                .pending
+                .take_if(|pending| pending.retry_at <= target.now)
+                .is_some()
+        {
             self.inspection = None;
         }
         match self.next_release(target, base) {
             Ok(release) => {
-                self.wanted = Some(Box::new(release));
-                (self.asked, self.failure) = (None, None);
+                self.desired = Some(Box::new(release));
+                (self.pending, self.failure) = (None, None);
                 None
             }
-            Err(question) => {
-                let again_at = self.ask_for_release(target, question, out);
-                out.queue.add_at(target.key, again_at);
+            Err(request) => {
+                let retry_at = self.send_request(target, request, out);
+                out.queue.add_at(target.key, retry_at);
                 Some(match &self.failure {
                     Some((state, reason, message)) => SyncResult::of(*state, reason, message),
-                    None => being_prepared(),
+                    None => release_not_ready(),
                 })
             }
         }
     }
 
-    fn next_release(&mut self, target: Target<'_>, base: &Rendered) -> Result<Release, Question> {
+    fn next_release(&mut self, target: Target<'_>, base: &Rendered) -> Result<Release, Request> {
         let reads = base.files.reads;
         let mut last = last_release(target, base, self.seen_at);
-        if let Some(last) = last.as_ref().filter(|it| it.tree == base.tree) {
+        if let Some(last) = last.as_ref().filter(|last| last.tree == base.tree) {
             if last.digest.is_empty() {
                 return self.completed(target, base, last.clone());
             }
@@ -159,15 +167,15 @@ impl ReleaseState {
             }
         }
         if last.is_none() {
-            let query = || Question::Inspection(Some(predecessor_query(target, base)));
+            let query = || Request::Inspection(Some(predecessor_query(target, base)));
             let inspection = self.inspection.as_deref().ok_or_else(query)?;
             last = takeover::predecessor_release(base, inspection, self.seen_at)
-                .filter(|_| !made_it_all(target, inspection));
+                .filter(|_| !is_own_first_write(target, inspection));
             if let Some(found) = last.clone().filter(|_| !self.upgrades_predecessor) {
                 let found = self.completed(target, base, found)?;
                 let built = build_for(target, base, &found.context)?;
                 let inspection = self.inspection.as_deref();
-                if inspection.is_some_and(|it| takeover::is_live(built, it)) {
+                if inspection.is_some_and(|inspection| takeover::is_live(built, inspection)) {
                     return Ok(found);
                 }
                 self.upgrades_predecessor = true;
@@ -180,13 +188,13 @@ impl ReleaseState {
         let mut next = successor(last.as_ref(), &cause, base, self.seen_at);
         if cause == Cause::Person && reads.cluster {
             let inspection = self.inspection.as_ref();
-            let inspection = inspection.ok_or(Question::Inspection(None))?;
+            let inspection = inspection.ok_or(Request::Inspection(None))?;
             next.context.cluster = Some(inspection.capabilities.clone());
         }
         // A comment in a manifest, or a shared variable that only others read, is no release.
         let digest = self.digest_for(target, base, &next.context)?;
         if let Some(last) =
-            last.filter(|it| cause == Cause::Person && digest::is_same(&it.digest, &digest))
+            last.filter(|last| cause == Cause::Person && digest::is_same(&last.digest, &digest))
         {
             let context = ChartContext {
                 release: last.context.release,
@@ -207,7 +215,7 @@ impl ReleaseState {
         target: Target<'_>,
         base: &Rendered,
         release: Release,
-    ) -> Result<Release, Question> {
+    ) -> Result<Release, Request> {
         let digest = self.digest_for(target, base, &release.context)?;
         build_for(target, base, &release.context)?;
         Ok(Release {
@@ -224,7 +232,7 @@ impl ReleaseState {
         target: Target<'_>,
         base: &Rendered,
         context: &ChartContext,
-    ) -> Result<String, Question> {
+    ) -> Result<String, Request> {
         let objects = self.digest_of_objects(target, base, context)?;
         Ok(digest::of_release(&objects, &base.application, &base.files))
     }
@@ -235,7 +243,7 @@ impl ReleaseState {
         target: Target<'_>,
         base: &Rendered,
         context: &ChartContext,
-    ) -> Result<String, Question> {
+    ) -> Result<String, Request> {
         let reads = base.files.reads;
         if reads.is_nothing() {
             return Ok(base.digest.clone());
@@ -243,7 +251,11 @@ impl ReleaseState {
         let mut probe = context.clone();
         probe.release = PROBE;
         let probe = probe.limited_to(reads);
-        if let Some((_, digest)) = self.probed.as_deref().filter(|(it, _)| *it == probe) {
+        if let Some((_, digest)) = self
+            .probed
+            .as_deref()
+            .filter(|(context, _)| *context == probe)
+        {
             return Ok(digest.clone());
         }
         let built = build_for(target, base, &probe)?;
@@ -252,34 +264,37 @@ impl ReleaseState {
         Ok(digest)
     }
 
-    /// Sends a question unless it is under way, and returns when to repeat it.
-    fn ask_for_release(
+    /// Sends a request unless it is in flight, and returns when to retry it.
+    fn send_request(
         &mut self,
         target: Target<'_>,
-        question: Question,
+        request: Request,
         out: &mut Outbox,
     ) -> Timestamp {
-        let same = self.asked.as_ref().filter(|it| it.question == question);
-        if let Some(asked) = same.filter(|it| target.now < it.again_at) {
-            return asked.again_at;
+        let same = self
+            .pending
+            .as_ref()
+            .filter(|pending| pending.request == request);
+        if let Some(pending) = same.filter(|pending| target.now < pending.retry_at) {
+            return pending.retry_at;
         }
         let number = out.next_request();
-        let number = same.map_or(number, |asked| asked.number);
-        out.effects.extend(match question.clone() {
-            Question::Inspection(predecessor) => Some(Effect::Inspect(Box::new(InspectRequest {
+        let number = same.map_or(number, |pending| pending.number);
+        out.effects.extend(match request.clone() {
+            Request::Inspection(predecessor) => Some(Effect::Inspect(Box::new(InspectRequest {
                 target: target.key.clone(),
                 number,
                 predecessor,
             }))),
-            Question::Build(context) => build_request(target, number, context),
+            Request::Build(context) => build_request(target, number, context),
         });
-        let again_at = target.now.plus(LOST_AFTER);
-        self.asked = Some(Box::new(PendingRequest {
-            question,
+        let retry_at = target.now.plus(REQUEST_TIMEOUT);
+        self.pending = Some(Box::new(PendingRequest {
+            request,
             number,
-            again_at,
+            retry_at,
         }));
-        again_at
+        retry_at
     }
 
     pub(crate) fn inspected(
@@ -290,16 +305,20 @@ impl ReleaseState {
         outcome: Result<Inspection, String>,
         out: &mut Outbox,
     ) {
-        let Some(asked) = self.asked.as_mut().filter(|it| it.number == number) else {
+        let Some(pending) = self
+            .pending
+            .as_mut()
+            .filter(|pending| pending.number == number)
+        else {
             return;
         };
         match outcome {
             Ok(inspection) => {
                 self.inspection = Some(Box::new(inspection));
-                (self.asked, self.upgrades_predecessor) = (None, false);
+                (self.pending, self.upgrades_predecessor) = (None, false);
             }
             Err(reason) => {
-                asked.again_at = Timestamp(now.0 + READ_AGAIN_MS);
+                pending.retry_at = Timestamp(now.0 + READ_RETRY_MS);
                 let message =
                     format!("regraft has to inspect the cluster before a release: {reason}");
                 self.failure = Some((SyncState::Unknown, "InspectionFailed", message));
@@ -320,31 +339,34 @@ impl ReleaseState {
         let Some(base) = sources.rendered.get(&target.application) else {
             return;
         };
-        let is_current = |it: &Inputs| it.tree == base.tree && it.application == base.application;
+        let is_current =
+            |inputs: &Inputs| inputs.tree == base.tree && inputs.application == base.application;
         let is_current = self.inputs.as_ref().is_some_and(is_current);
-        let asked = self.asked.as_mut();
-        let Some(asked) = asked.filter(|it| is_current && it.number == request.number) else {
+        let pending = self.pending.as_mut();
+        let Some(pending) =
+            pending.filter(|pending| is_current && pending.number == request.number)
+        else {
             return;
         };
-        match (outcome, asked.question.clone()) {
-            (Ok(mut files), Question::Build(context)) => {
-                takeover::leave_trace(&mut files, context.release);
+        match (outcome, pending.request.clone()) {
+            (Ok(mut files), Request::Build(context)) => {
+                takeover::annotate_release(&mut files, context.release);
                 let rendered = base.for_target(files);
-                // The cluster has to be watched for other kinds.
+                // The watches must cover the new kinds.
                 out.queue.resync |= rendered.kinds != base.kinds;
                 out.queue.resync_soon = true;
-                self.asked = None;
+                self.pending = None;
                 let build = TargetBuild { context, rendered };
                 sources.rendered.insert_build(target.clone(), build);
             }
-            (Ok(_), Question::Inspection(_)) => {}
+            (Ok(_), Request::Inspection(_)) => {}
             // A chart that refuses upgrades can still be installed. Each change of its files then counts.
-            (Err(_), Question::Build(context)) if context.release == PROBE => {
+            (Err(_), Request::Build(context)) if context.release == PROBE => {
                 self.probed = Some(Box::new((context, base.tree.0.clone())));
-                self.asked = None;
+                self.pending = None;
             }
             (Err(reason), _) => {
-                asked.again_at = now.plus(BUILD_AGAIN);
+                pending.retry_at = now.plus(BUILD_RETRY);
                 let (path, cluster) = (&request.application.path, &target.cluster);
                 let message = format!("{path} for {cluster}: {reason}");
                 self.failure = Some((SyncState::Blocked, "SourceUnreadable", message));
@@ -359,12 +381,12 @@ fn build_for<'a>(
     target: Target<'a>,
     base: &'a Rendered,
     context: &ChartContext,
-) -> Result<&'a Rendered, Question> {
+) -> Result<&'a Rendered, Request> {
     let context = context.limited_to(base.files.reads);
     match target.sources.rendered.build_of(target.key) {
         Some(build) if build.context == context => Ok(&build.rendered),
         None if context == ChartContext::default() => Ok(base),
-        _ => Err(Question::Build(context)),
+        _ => Err(Request::Build(context)),
     }
 }
 
@@ -383,7 +405,7 @@ fn build_request(target: Target<'_>, number: u64, context: ChartContext) -> Opti
     })))
 }
 
-pub(super) fn being_prepared() -> SyncResult {
+pub(super) fn release_not_ready() -> SyncResult {
     SyncResult::of(
         SyncState::Unknown,
         "NotReadYet",

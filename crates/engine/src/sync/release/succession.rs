@@ -1,4 +1,4 @@
-//! What follows the last release of a target, by who changed its inputs.
+//! Derives a target's next release from the last one and from the cause of the change.
 
 use super::full_name;
 use crate::deployed::{has_effect, runs_on};
@@ -8,14 +8,14 @@ use regraft_model::plan::Action;
 use regraft_model::release::{EarlierRelease, Release, ReleaseValues};
 use regraft_model::{Incident, Phase, Plan, PlanId, Revision, Seconds, Timestamp};
 
-/// Who changed the inputs of an application.
+/// The cause of a change in an application's inputs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
     /// A person, or any tool but regraft: a release that runs hooks.
     Person,
-    /// regraft took a release back: a release without hooks, as `helm rollback` makes.
+    /// regraft rolled a release back: a release without hooks, as `helm rollback` makes.
     Rollback(PlanId),
-    /// regraft scaled or restarted a workload, set a limit, or took back a part of an unfinished release: no new release.
+    /// regraft scaled or restarted a workload, set a limit, or reverted a part of an unfinished release: no new release.
     Adjustment(PlanId),
 }
 
@@ -61,14 +61,16 @@ pub(super) fn last_release(
     })
 }
 
-/// Who changed the inputs since the last release. In doubt it is a person: a skipped migration does more harm than a
+/// The cause of the change since the last release. In doubt it is a person: a skipped migration does more harm than a
 /// repeated one.
 pub(super) fn cause_of_change(target: Target<'_>, base: &Rendered, last: &Release) -> Cause {
     let incidents = target.state.incidents.values();
-    let incidents = incidents.filter(|it| it.repository == base.application.repository);
+    let incidents = incidents.filter(|incident| incident.repository == base.application.repository);
     for incident in incidents {
-        let repairs = incident.repairs().filter(|it| it.at >= last.seen_at);
-        let committed = repairs.map(|it| (it.plan, Some(it.committed)));
+        let repairs = incident
+            .repairs()
+            .filter(|repair| repair.at >= last.seen_at);
+        let committed = repairs.map(|repair| (repair.plan, Some(repair.committed)));
         // The head may show a commit before its incident does.
         let is_under_way = matches!(incident.phase, Phase::Locked | Phase::Proposed);
         let under_way = incident.plan.iter().filter(|_| is_under_way);
@@ -79,10 +81,10 @@ pub(super) fn cause_of_change(target: Target<'_>, base: &Rendered, last: &Releas
             let is_rollback = matches!(plan.action, Action::Rollback(_));
             let is_known = base.shape.as_ref() == Some(&last.shape)
                 || (is_rollback && has_run(target, base, last));
-            if !is_known && !follows_at_once(incident, commit, base, last) {
+            if !is_known && !is_only_change(incident, commit, base, last) {
                 continue;
             }
-            // What a partial rollback leaves of an unfinished release still needs its hooks.
+            // After a partial rollback, the rest of an unfinished release still needs its hooks.
             return if is_rollback && (is_known || last.due().is_none()) {
                 Cause::Rollback(plan.id.clone())
             } else {
@@ -93,17 +95,21 @@ pub(super) fn cause_of_change(target: Target<'_>, base: &Rendered, last: &Releas
     Cause::Person
 }
 
-/// Whether a cluster has run these inputs before. One that was away needs their hooks, whoever brings them back.
+/// Whether a cluster has run these inputs before. A cluster that missed them still needs their hooks.
 fn has_run(target: Target<'_>, base: &Rendered, last: &Release) -> bool {
     let status = target.reported();
-    let verified = status.and_then(|it| it.verified.as_ref());
-    let reported = status.iter().flat_map(|it| &it.releases);
-    let mut shapes = last.earlier.iter().map(|it| &it.shape).chain(reported);
-    verified.is_some_and(|it| it.tree == base.tree)
-        || shapes.any(|it| Some(it) == base.shape.as_ref())
+    let verified = status.and_then(|status| status.verified.as_ref());
+    let reported = status.iter().flat_map(|status| &status.releases);
+    let mut shapes = last
+        .earlier
+        .iter()
+        .map(|earlier| &earlier.shape)
+        .chain(reported);
+    verified.is_some_and(|verified| verified.tree == base.tree)
+        || shapes.any(|shape| Some(shape) == base.shape.as_ref())
 }
 
-/// Whether the inputs hold what a plan does.
+/// Whether the inputs contain a plan's change.
 fn has_repair(base: &Rendered, plan: &Plan, commit: Option<&Revision>) -> bool {
     let (name, rollback) = (&base.application.name, plan.undoes());
     if plan.action.operation().is_some() {
@@ -119,14 +125,16 @@ fn has_repair(base: &Rendered, plan: &Plan, commit: Option<&Revision>) -> bool {
 }
 
 /// Whether the commit of an incident is the only change since the last release.
-fn follows_at_once(
+fn is_only_change(
     incident: &Incident,
     commit: Option<&Revision>,
     base: &Rendered,
     last: &Release,
 ) -> bool {
     incident.suspect_tree == last.tree
-        && commit.map_or(incident.phase == Phase::Locked, |it| *it == base.revision)
+        && commit.map_or(incident.phase == Phase::Locked, |commit| {
+            *commit == base.revision
+        })
 }
 
 /// The release after `last`. The caller adds its objects and, for a person, the cluster's capabilities.
@@ -145,7 +153,7 @@ pub(super) fn successor(
     if let Cause::Adjustment(_) = cause {
         return next;
     }
-    let is_install = last.is_none_or(|it| it.due() == Some(Occasion::Install));
+    let is_install = last.is_none_or(|last| last.due() == Some(Occasion::Install));
     next.number = next.number.saturating_add(1);
     next.id = format!("{}-{}", next.number, seen_at.0);
     next.is_finished = false;
@@ -167,13 +175,13 @@ pub(super) fn successor(
     } else {
         // The pods that still run the restored release stay.
         let mut earlier = next.earlier.iter().rev();
-        let restored = earlier.find(|it| Some(&it.shape) == base.shape.as_ref());
-        next.context.release = restored.map_or(fresh, |it| it.values);
+        let restored = earlier.find(|earlier| Some(&earlier.shape) == base.shape.as_ref());
+        next.context.release = restored.map_or(fresh, |earlier| earlier.values);
         // An install that has not finished still needs its hooks.
         next.hooks = is_install.then_some(Occasion::Install);
     }
-    if let Some(last) = last.filter(|it| it.is_finished && !it.shape.is_empty()) {
-        next.earlier.retain(|it| it.shape != last.shape);
+    if let Some(last) = last.filter(|last| last.is_finished && !last.shape.is_empty()) {
+        next.earlier.retain(|earlier| earlier.shape != last.shape);
         next.earlier.push(EarlierRelease {
             shape: last.shape.clone(),
             values: last.context.release,

@@ -17,9 +17,9 @@ use regraft_model::{Object, Seconds, SourceTree, Timestamp};
 use serde_json::json;
 use std::sync::Arc;
 
-/// Holds what the templates saw. The inventory leaves with an Application that is renamed, and its objects stay.
-const TRACE_ANNOTATION: &str = "regraft.dev/helm-release";
-/// Most objects that show whether there was an install: each first sync reads them.
+/// Holds the release values that the templates saw. Renaming an Application drops its inventory but keeps its objects.
+const RELEASE_ANNOTATION: &str = "regraft.dev/helm-release";
+/// Most objects that serve as evidence of an install: each first sync reads them.
 const MAX_WITNESSES: usize = 20;
 /// How far the clock of an API server may be behind that of a member.
 const CLOCK_SKEW: Seconds = Seconds(5);
@@ -27,7 +27,9 @@ const CLOCK_SKEW: Seconds = Seconds(5);
 const MAX_COMPARED: usize = 200;
 
 pub(super) fn predecessor_query(target: Target<'_>, base: &Rendered) -> PredecessorQuery {
-    let placed = target.observed.map(|it| it.placed(&base.objects));
+    let placed = target
+        .observed
+        .map(|observed| observed.placed(&base.objects));
     let objects = placed.as_deref().unwrap_or(&base.objects);
     let has_workload = objects.iter().any(is_lasting_workload);
     // A generated password differs from the live one, and a Job may be gone.
@@ -35,7 +37,7 @@ pub(super) fn predecessor_query(target: Target<'_>, base: &Rendered) -> Predeces
     let may_differ = |kind| kind == "Secret" || WorkloadKind::named(kind).runs_once();
     let compared = compared.filter(|object| !is_hook(object) && !may_differ(object.kind()));
     let (witnesses, others): (Vec<&Object>, Vec<&Object>) =
-        compared.partition(|it| is_witness(it, has_workload));
+        compared.partition(|object| is_witness(object, has_workload));
     let entry = |object: &&Object| (object.key(), object.api_version().to_owned());
     let others = witnesses.iter().skip(MAX_WITNESSES).chain(&others);
     let (name, namespace) = (helm_name(&base.application), &base.application.namespace);
@@ -52,10 +54,10 @@ pub(super) fn predecessor_query(target: Target<'_>, base: &Rendered) -> Predeces
 }
 
 /// Whether the objects that look like a predecessor's come from the [`first_write`] of this application.
-pub(super) fn made_it_all(target: Target<'_>, inspection: &Inspection) -> bool {
+pub(super) fn is_own_first_write(target: Target<'_>, inspection: &Inspection) -> bool {
     let inventory = target.inventory();
-    let first = inventory.and_then(|it| it.notes.release.as_deref());
-    let first = first.filter(|it| it.number == 0);
+    let first = inventory.and_then(|inventory| inventory.notes.release.as_deref());
+    let first = first.filter(|release| release.number == 0);
     let (Some(first), Some(predecessor)) = (first, &inspection.predecessor) else {
         return false;
     };
@@ -63,9 +65,9 @@ pub(super) fn made_it_all(target: Target<'_>, inspection: &Inspection) -> bool {
     let has_workload = live().any(is_lasting_workload);
     let is_later = |object: &Object| {
         let created = Timestamp::parse_rfc3339(object.text("/metadata/creationTimestamp"));
-        created.is_some_and(|it| it.plus(CLOCK_SKEW) >= first.seen_at)
+        created.is_some_and(|created| created.plus(CLOCK_SKEW) >= first.seen_at)
     };
-    let mut witnesses = live().filter(|it| is_witness(it, has_workload));
+    let mut witnesses = live().filter(|object| is_witness(object, has_workload));
     predecessor.helm_revision.is_none() && witnesses.all(is_later)
 }
 
@@ -116,7 +118,7 @@ pub(super) fn predecessor_release(
     })
 }
 
-/// What the templates of a predecessor saw. Helm's time is not known.
+/// The release values that a predecessor's templates saw. Helm's time is unknown.
 fn values_of(predecessor: &Predecessor) -> ReleaseValues {
     let of_helm = predecessor.helm_revision.map(|revision| ReleaseValues {
         occasion: match revision {
@@ -127,11 +129,11 @@ fn values_of(predecessor: &Predecessor) -> ReleaseValues {
         ..ReleaseValues::default()
     });
     let live = predecessor.objects.values().flatten();
-    let traces = live.filter_map(|it| it.annotation(TRACE_ANNOTATION));
-    let traces = traces.filter_map(|text| serde_json::from_str::<ReleaseValues>(text).ok());
-    let newest = traces
+    let annotated = live.filter_map(|object| object.annotation(RELEASE_ANNOTATION));
+    let annotated = annotated.filter_map(|text| serde_json::from_str::<ReleaseValues>(text).ok());
+    let newest = annotated
         .chain(of_helm)
-        .max_by_key(|it| (it.revision, it.time));
+        .max_by_key(|values| (values.revision, values.time));
     newest.unwrap_or_default()
 }
 
@@ -156,23 +158,30 @@ pub(super) fn is_live(built: &Rendered, inspection: &Inspection) -> bool {
 }
 
 /// Marks the objects by which a successor will find this release. No pod template changes.
-pub(super) fn leave_trace(files: &mut SourceTree, values: ReleaseValues) {
+pub(super) fn annotate_release(files: &mut SourceTree, values: ReleaseValues) {
     let built = files.built.as_mut();
     let Some(built) = built.filter(|_| values != ReleaseValues::default()) else {
         return;
     };
     let objects = &mut Arc::make_mut(built).objects;
-    let has_workload = objects.iter().any(|(it, _)| is_lasting_workload(it));
+    let has_workload = objects
+        .iter()
+        .any(|(object, _)| is_lasting_workload(object));
     for (object, _) in objects {
         // Operators copy the annotations of their objects to pods.
-        let is_quiet = has_workload || matches!(object.kind(), "ConfigMap" | "Service");
-        if !is_quiet || !is_witness(object, has_workload) {
+        let is_safe = has_workload || matches!(object.kind(), "ConfigMap" | "Service");
+        if !is_safe || !is_witness(object, has_workload) {
             continue;
         }
-        let metadata = object.0.get_mut("metadata").filter(|it| it.is_object());
+        let metadata = object
+            .0
+            .get_mut("metadata")
+            .filter(|metadata| metadata.is_object());
         let annotations = metadata.map(|metadata| &mut metadata["annotations"]);
-        if let Some(annotations) = annotations.filter(|it| it.is_object() || it.is_null()) {
-            annotations[TRACE_ANNOTATION] = json!(values).to_string().into();
+        if let Some(annotations) =
+            annotations.filter(|annotations| annotations.is_object() || annotations.is_null())
+        {
+            annotations[RELEASE_ANNOTATION] = json!(values).to_string().into();
         }
     }
 }

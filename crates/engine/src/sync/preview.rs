@@ -1,4 +1,4 @@
-//! What a sync would do, for who asks before it is done.
+//! Previews a sync without applying it.
 
 use super::Syncer;
 use crate::fleet::Others;
@@ -11,19 +11,19 @@ use regraft_model::{Application, ClusterName, FieldPath, Object, ObjectKey, Revi
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a sync would ask a cluster for.
+/// The writes and deletions that a sync would request.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Wanted {
-    /// The objects, with what is left to others as it is.
+pub struct SyncPreview {
+    /// The objects to apply. Fields that other managers own keep their live values.
     pub objects: Vec<Object>,
-    /// The fields that are left to others.
+    /// The fields that other managers own.
     pub left: BTreeMap<ObjectKey, Vec<FieldPath>>,
-    /// What left Git and would be deleted, also where that waits for a person.
+    /// The objects to prune, including those that need a confirmation.
     pub deletions: Vec<ObjectKey>,
 }
 
 /// See [`crate::Engine::wanted`].
-pub(crate) fn wanted(
+pub(crate) fn preview(
     state: &MemberState,
     sources: &Sources,
     cache: &Cache,
@@ -31,51 +31,57 @@ pub(crate) fn wanted(
     cluster: &ClusterName,
     objects: &[Object],
     sync: Option<&Syncer>,
-) -> Wanted {
+) -> SyncPreview {
     let observed = cache.observed.get(cluster);
-    let adapted = adapted(
+    let adapted = with_target_build(
         sources,
         &TargetKey::new(&application.name, cluster),
         objects,
     );
     let objects = adapted.as_deref().unwrap_or(objects);
-    let placed = observed.map(|it| it.placed(objects));
+    let placed = observed.map(|observed| observed.placed(objects));
     let objects = placed.as_deref().unwrap_or(objects);
     let mut scaled = scale_targets(objects);
     scaled.extend(
         observed
             .into_iter()
-            .flat_map(|it| it.scaled.iter().cloned()),
+            .flat_map(|observed| observed.scaled.iter().cloned()),
     );
-    let inventory = observed.and_then(|it| it.inventory(&application.name));
+    let inventory = observed.and_then(|observed| observed.inventory(&application.name));
     let is_done = |object: &Object| {
-        let ran = inventory.and_then(|it| it.notes.ran.get(&object.key()));
-        let is_there = observed.is_some_and(|it| it.live.contains_key(&object.key()));
-        !is_there && ran.is_some() && ran == runs_once(object).as_ref()
+        let ran = inventory.and_then(|inventory| inventory.notes.ran.get(&object.key()));
+        let exists = observed.is_some_and(|observed| observed.live.contains_key(&object.key()));
+        !exists && ran.is_some() && ran == runs_once(object).as_ref()
     };
     let order = application.hands_off.waves_and_hooks;
     let is_hook =
         |object: &Object| is_passing(object) && is_ordered(std::slice::from_ref(object), order);
-    let objects_to_be = objects.iter().filter(|it| !is_done(it) && !is_hook(it));
+    let to_apply = objects
+        .iter()
+        .filter(|object| !is_done(object) && !is_hook(object));
     let none = BTreeMap::new();
-    let ceded = sync.map_or(&none, |sync| sync.rivals.ceded());
+    let ceded = sync.map_or(&none, |sync| sync.conflicts.ceded());
     let mut left = BTreeMap::new();
-    let as_asked = objects_to_be.map(|object| {
-        let live = observed.and_then(|it| it.live.get(&object.key()));
-        let (asked, leave) = asked(application, object, live, &scaled, ceded);
-        left.insert(object.key(), leave);
+    let applied = to_apply.map(|object| {
+        let live = observed.and_then(|observed| observed.live.get(&object.key()));
+        let (asked, paths) = asked(application, object, live, &scaled, ceded);
+        left.insert(object.key(), paths);
         asked.into_owned()
     });
-    Wanted {
-        objects: as_asked.collect(),
+    SyncPreview {
+        objects: applied.collect(),
         left,
         deletions: deletions(state, sources, cache, application, cluster, objects),
     }
 }
 
-/// Carries what the build for a target changes over to objects of a build without a cluster. None if the target has no
-/// build of its own.
-fn adapted(sources: &Sources, target: &TargetKey, objects: &[Object]) -> Option<Vec<Object>> {
+/// Applies the changes of a target's own build to objects that were built without a cluster. None if the target has no build
+/// of its own.
+fn with_target_build(
+    sources: &Sources,
+    target: &TargetKey,
+    objects: &[Object],
+) -> Option<Vec<Object>> {
     let own = by_key(&sources.rendered.build_of(target)?.rendered.objects);
     let base = by_key(&sources.rendered.get(&target.application)?.objects);
     let adapted = objects.iter().filter_map(|object| {
@@ -89,7 +95,11 @@ fn adapted(sources: &Sources, target: &TargetKey, objects: &[Object]) -> Option<
     let given = by_key(objects);
     let added = own.iter();
     let added = added.filter(|(key, _)| !base.contains_key(*key) && !given.contains_key(*key));
-    Some(adapted.chain(added.map(|(_, it)| (*it).clone())).collect())
+    Some(
+        adapted
+            .chain(added.map(|(_, object)| (*object).clone()))
+            .collect(),
+    )
 }
 
 fn deletions(
@@ -116,7 +126,7 @@ fn deletions(
         complete: Complete::Yes,
         sources: &BTreeSet::new(),
         doubts: &[],
-        neighbours: &AsKnown(sources.others(state, &target)),
+        neighbours: &KnownNeighbours(sources.others(state, &target)),
     };
     let compared = ClusterState {
         live: &observed.live,
@@ -126,18 +136,24 @@ fn deletions(
         ceded: &BTreeMap::new(),
     };
     let comparison = compare(&desired, &compared, inventory, None);
-    let pruned = comparison.request.into_iter().flat_map(|it| it.prune);
+    let pruned = comparison
+        .request
+        .into_iter()
+        .flat_map(|request| request.prune);
     let waiting = comparison
         .blocked
         .into_iter()
-        .filter(|it| it.token.is_some());
+        .filter(|blocked| blocked.token.is_some());
     let mut deletions: Vec<ObjectKey> = pruned.map(|(key, _)| key).collect();
-    deletions.extend(waiting.flat_map(|it| it.objects));
+    deletions.extend(waiting.flat_map(|blocked| blocked.objects));
     deletions
 }
 
 fn by_key(objects: &[Object]) -> BTreeMap<ObjectKey, &Object> {
-    objects.iter().map(|it| (it.key(), it)).collect()
+    objects
+        .iter()
+        .map(|object| (object.key(), object))
+        .collect()
 }
 
 /// Merges two changes of `base`. Where both changed a value, `given` wins.
@@ -163,10 +179,10 @@ fn merged(base: &Value, own: &Value, given: &Value) -> Value {
     }
 }
 
-/// The other applications as far as they are known: who asks what would be deleted does not wait for the rest.
-struct AsKnown<'a>(Others<'a>);
+/// Ignores applications that are not read yet: a preview does not wait for them.
+struct KnownNeighbours<'a>(Others<'a>);
 
-impl Neighbours for AsKnown<'_> {
+impl Neighbours for KnownNeighbours<'_> {
     fn claim(&self, key: &ObjectKey) -> Claim {
         match self.0.claim(key) {
             Claim::NotRead => Claim::Nobody,

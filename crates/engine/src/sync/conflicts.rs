@@ -1,23 +1,23 @@
-//! Fields that somebody else writes again each time they are put back.
+//! Field conflicts: another writer changes a field again after each drift correction.
 //!
-//! regraft restores drift at once. A field that comes back a few times in a row is a program's work, and regraft leaves it. The
-//! next apply notes that in the object (`model::ownership`), where it holds until Git changes the field. Assumptions: the counts
-//! here can be lost; that costs a few more writes.
+//! regraft corrects drift at once. A field that drifts a few times in a row belongs to a program, and regraft cedes it. The
+//! next apply notes that in the object (`model::ownership`), where it holds until Git changes the field.
+//! Assumptions: the counts here can be lost; that costs a few more writes.
 
 use regraft_model::field::Step;
 use regraft_model::ownership::LEFT_FIELDS_ANNOTATION;
 use regraft_model::{FieldPath, ObjectKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How often a field is put back before it is left to whoever writes it. With the pauses between, some ten seconds: a
-/// person who tries the same again has seen by then that it does not last.
+/// Corrections of a field before it is ceded. With the backoff they take about ten seconds: a person who repeats an edit has
+/// seen by then that it does not last.
 const MAX_ROUNDS: u32 = 4;
-/// Most fields that are remembered for one target; beyond it they are put back like any other.
+/// Most fields that are tracked for one target. Further ones are always corrected.
 const MAX_FIELDS: usize = 1000;
 
-/// Who writes what we write.
+/// The contested fields of one target.
 #[derive(Debug, Default)]
-pub(super) struct Rivals {
+pub(super) struct FieldConflicts {
     rounds: BTreeMap<(ObjectKey, String), Rounds>,
     ceded: BTreeMap<ObjectKey, BTreeSet<FieldPath>>,
 }
@@ -28,9 +28,9 @@ struct Rounds {
     last: Timestamp,
 }
 
-impl Rivals {
-    /// Takes in what is put back now. Returns the fields that are left to others from here on.
-    pub(super) fn note(
+impl FieldConflicts {
+    /// Records a drift correction, and returns the fields that are ceded now.
+    pub(super) fn record(
         &mut self,
         now: Timestamp,
         window_ms: i64,
@@ -68,12 +68,12 @@ impl Rivals {
         ceded
     }
 
-    /// The fields that are left to others, until their objects say so.
+    /// The ceded fields that their objects do not list yet.
     pub(super) fn ceded(&self) -> &BTreeMap<ObjectKey, BTreeSet<FieldPath>> {
         &self.ceded
     }
 
-    /// The objects name the fields that are left to others now.
+    /// The objects now list their ceded fields.
     pub(super) fn forget_ceded(&mut self) {
         self.ceded.clear();
     }
@@ -83,13 +83,13 @@ impl Rivals {
         self.rounds.retain(|(key, _), _| key != object);
     }
 
-    /// Git, or its configuration, says something else: nobody has written against that yet.
+    /// The inputs have changed, so earlier conflicts no longer count.
     pub(super) fn reset(&mut self) {
         *self = Self::default();
     }
 }
 
-/// Whether an object that differs in these paths needs more than a note of the fields that are left to others.
+/// Whether an object differs in more than its annotation of ceded fields.
 pub(super) fn is_drift(paths: &[String]) -> bool {
     !matches!(paths, [only] if is_left_fields(only))
 }
@@ -100,8 +100,8 @@ fn is_left_fields(path: &str) -> bool {
     FieldPath::parse(path).is_ok_and(|path| path.steps() == steps)
 }
 
-/// That a field is left to whoever writes it.
-pub(super) fn left_to_others(object: &ObjectKey, path: &FieldPath) -> String {
+/// The warning about a ceded field.
+pub(super) fn ceded_warning(object: &ObjectKey, path: &FieldPath) -> String {
     format!(
         "{object}: something in the cluster writes {path} again each time regraft restores it; regraft leaves the field until \
          Git changes it"
@@ -116,31 +116,34 @@ mod tests {
     fn a_field_is_ceded_after_a_few_rounds_in_a_row() {
         let object = ObjectKey::default();
         let differs = |path: &str| vec![(object.clone(), vec![path.to_owned()])];
-        let mut rivals = Rivals::default();
+        let mut conflicts = FieldConflicts::default();
         for round in 0..i64::from(MAX_ROUNDS) {
-            assert_eq!(rivals.note(Timestamp(round), 100, &differs(".spec.a")), []);
+            assert_eq!(
+                conflicts.record(Timestamp(round), 100, &differs(".spec.a")),
+                []
+            );
         }
         assert_eq!(
-            rivals.note(Timestamp(9), 100, &differs(".spec.b")),
+            conflicts.record(Timestamp(9), 100, &differs(".spec.b")),
             [],
             "another field"
         );
-        let ceded = rivals.note(Timestamp(10), 100, &differs(".spec.a"));
+        let ceded = conflicts.record(Timestamp(10), 100, &differs(".spec.a"));
         assert_eq!(
             ceded,
             [(object.clone(), FieldPath::parse(".spec.a").unwrap())]
         );
-        assert_eq!(rivals.ceded()[&object].len(), 1);
-        rivals.reset();
-        assert!(rivals.ceded().is_empty());
+        assert_eq!(conflicts.ceded()[&object].len(), 1);
+        conflicts.reset();
+        assert!(conflicts.ceded().is_empty());
     }
 
     #[test]
-    fn what_comes_back_now_and_then_is_put_back_for_ever() {
-        let mut rivals = Rivals::default();
+    fn occasional_drift_is_always_corrected() {
+        let mut conflicts = FieldConflicts::default();
         let differs = [(ObjectKey::default(), vec![".spec.a".to_owned()])];
         for at in 0..20 {
-            assert_eq!(rivals.note(Timestamp(at * 100), 100, &differs), []);
+            assert_eq!(conflicts.record(Timestamp(at * 100), 100, &differs), []);
         }
     }
 }
