@@ -1,12 +1,12 @@
-//! One target compared: what has to be written, what must not be, and why.
+//! Compares one target: the objects to write, and those that are blocked.
 
 use crate::first_sync::{CREATED, is_disposable};
-use crate::kept::{add_derived, is_generated, may_derive, with_kept_values};
+use crate::generated::{add_derived, is_generated, may_derive, with_kept_values};
+use crate::ignored;
 use crate::leaf::differences;
-use crate::left;
 use crate::neighbours::{Claim, Neighbours};
 use crate::notes::{files_after, runs_once};
-use crate::prune::leaving;
+use crate::prune::plan_prune;
 use crate::scaled::scale_targets;
 use crate::stages::stages;
 use crate::stamp::hash;
@@ -21,7 +21,7 @@ use regraft_model::{Application, Object, ObjectKey, SyncReason};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What Git says about one target.
+/// The desired state of one target.
 #[derive(Clone, Copy)]
 pub struct Desired<'a> {
     /// The target.
@@ -38,13 +38,13 @@ pub struct Desired<'a> {
     pub complete: Complete,
     /// The files that gave the objects, by their path below the application's.
     pub sources: &'a BTreeSet<String>,
-    /// What gave none there, though it may have given some before.
+    /// Files or documents that gave no object, but may have before.
     pub doubts: &'a [Doubt],
-    /// What other applications ask for in the same cluster.
+    /// The claims of other applications in the same cluster.
     pub neighbours: &'a dyn Neighbours,
 }
 
-/// Whether a render gave everything there is.
+/// Whether a render gave all objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Complete {
     /// It did.
@@ -53,18 +53,18 @@ pub enum Complete {
     WithProblems,
 }
 
-/// What is live in the cluster of the target.
+/// The live state of the target's cluster.
 #[derive(Clone, Copy)]
 pub struct ClusterState<'a> {
     /// Live objects. Complete for the kinds of the desired objects and of the inventory.
     pub live: &'a dyn LiveObjects,
-    /// Whether the server has the kind of an object in other versions only than those that `live` knows.
+    /// Whether the server has an object's kind only in versions that `live` lacks.
     pub unseen: &'a dyn Fn(&ObjectKey) -> bool,
     /// Workloads an autoscaler scales, see [`scale_targets`]. Autoscalers among the desired objects count as well.
     pub scaled: &'a BTreeSet<ObjectKey>,
-    /// What dry runs said.
+    /// The results of earlier applies and dry runs.
     pub known_equal: &'a BTreeMap<ObjectKey, KnownEqual>,
-    /// Fields that somebody else writes whatever we do.
+    /// Fields that are ceded to another writer.
     pub ceded: &'a BTreeMap<ObjectKey, BTreeSet<FieldPath>>,
 }
 
@@ -86,30 +86,30 @@ impl LiveObjects for BTreeMap<ObjectKey, Object> {
     }
 
     fn pods(&self, namespace: &str) -> Option<Vec<&Object>> {
-        let is_near = |pod: &&Object| namespace.is_empty() || pod.namespace() == namespace;
+        let is_selected = |pod: &&Object| namespace.is_empty() || pod.namespace() == namespace;
         let pods = self.values().filter(|object| object.kind() == "Pod");
-        Some(pods.filter(is_near).collect())
+        Some(pods.filter(is_selected).collect())
     }
 }
 
-/// The server answered an apply (or its dry run) of desired content with this object: both are equal, however
-/// differently they are written down.
+/// Records that the server returned this object for an apply or a dry run. It equals the desired object, whatever the
+/// notation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KnownEqual {
     /// Digest of the desired object.
     pub digest: String,
-    /// Version of the answered object.
+    /// Resource version of the returned object.
     pub resource_version: String,
-    /// Hash of the answered object without its status and bookkeeping, so that a status update does not forget it.
+    /// Hash of the returned object without its status and bookkeeping, so that the record survives a status update.
     pub content: String,
-    /// What others had added to it and the apply did not take out.
+    /// Fields that others added and that the apply did not remove.
     pub added: BTreeSet<String>,
-    /// Paths that differ only in how they are written, once they were compared.
+    /// Paths that differ only in notation, once they were compared.
     pub written_otherwise: Vec<String>,
 }
 
 impl KnownEqual {
-    /// From the object as the server answered it; it carries the digest we applied.
+    /// From the object that the server returned, which carries the applied digest.
     pub fn of(answered: &Object) -> Self {
         Self {
             digest: answered
@@ -118,7 +118,7 @@ impl KnownEqual {
                 .to_owned(),
             resource_version: answered.resource_version().to_owned(),
             content: content(answered),
-            added: left::added(answered).map(str::to_owned).collect(),
+            added: ignored::added(answered).map(str::to_owned).collect(),
             written_otherwise: Vec::new(),
         }
     }
@@ -133,41 +133,41 @@ impl KnownEqual {
 /// The outcome.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Comparison {
-    /// Work to be done; none when the cluster is what Git says, or when all that is left is blocked.
+    /// The writes; none if the target is in sync, or if all remaining work is blocked.
     pub request: Option<ApplyRequest>,
     /// Objects that differ, with the paths; an object that is not there has no paths.
     pub out_of_sync: Vec<(ObjectKey, Vec<String>)>,
-    /// Objects that are in sync though the server writes some values down otherwise (`1000m`, `1`), with the paths.
+    /// Objects that are in sync but differ in notation (`1000m`, `1`), with the paths.
     pub written_otherwise: Vec<(ObjectKey, Vec<String>)>,
-    /// What needs a person.
+    /// Changes that need a person.
     pub blocked: Vec<Blocked>,
-    /// What people should know of, though nothing waits for them.
+    /// Notices that need no action.
     pub notices: Vec<Notice>,
-    /// Something is left as it is until the files of other applications are read.
+    /// Some objects wait until the files of other applications are read.
     pub waits_for_neighbours: bool,
 }
 
-/// Something that people should know of.
+/// Information for the status that blocks nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
     /// Stable word: `Terminating`, `HandedOver`, `NeverDeleted`, `SharedObject`, `LeftToOthers`, `StillInUse`.
     pub reason: &'static str,
-    /// For people.
+    /// The message.
     pub message: String,
-    /// Whether nothing tells it any more once the request is done.
+    /// Whether it is reported only once: no comparison after the request repeats it.
     pub is_final: bool,
 }
 
-/// Something that waits for a person.
+/// A change that waits for a person.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Blocked {
     /// Stable word: `DeleteNeedsConfirmation`, `ForeignInstallation`, `OtherApplication`.
     pub reason: String,
-    /// For people, with the next action.
+    /// The message, with the next action.
     pub message: String,
     /// The exact objects.
     pub objects: Vec<ObjectKey>,
-    /// What a confirmation has to name, where one helps.
+    /// The token to confirm, if a confirmation unblocks it.
     pub token: Option<String>,
 }
 
@@ -181,70 +181,70 @@ pub fn compare(
     if let Some(blocked) = foreign_inventory(desired, inventory) {
         return blocked;
     }
-    let (demand, comparison) = demand(desired, cluster, inventory);
+    let (changes, comparison) = diff_objects(desired, cluster, inventory);
     finish(
         desired,
         cluster,
         inventory,
         confirmation,
-        demand,
+        changes,
         comparison,
     )
 }
 
 /// Compares each object of Git with the live one.
-pub(crate) fn demand(
+pub(crate) fn diff_objects(
     desired: &Desired<'_>,
     cluster: &ClusterState<'_>,
     inventory: &Inventory,
-) -> (Demand, Comparison) {
+) -> (Changes, Comparison) {
     let mut comparison = Comparison::default();
     let mut scaled = scale_targets(desired.objects);
-    let mut demand = Demand::default();
+    let mut changes = Changes::default();
     let mut derived = Vec::new();
     let mut left_fields = Vec::new();
     for object in desired.objects {
         let key = object.key();
         scaled.extend(cluster.scaled.get(&key).cloned());
         let live = cluster.live.get(&key);
-        demand.wanted.insert(key.clone());
-        match live.map_or(Standing::Free, |live| standing(desired, &key, live)) {
-            Standing::Free => {}
-            Standing::Taken(blocked) => {
+        changes.keys.insert(key.clone());
+        match live.map_or(Ownership::Free, |live| ownership(desired, &key, live)) {
+            Ownership::Free => {}
+            Ownership::Taken(blocked) => {
                 comparison.blocked.push(blocked);
                 continue;
             }
-            Standing::NotKnown => {
+            Ownership::Unknown => {
                 comparison.waits_for_neighbours = true;
                 let listed = inventory.entries.get_key_value(&key);
-                demand
+                changes
                     .after
                     .extend(listed.map(|(key, version)| (key.clone(), version.clone())));
                 continue;
             }
         }
-        demand
+        changes
             .after
             .insert(key.clone(), object.api_version().to_owned());
         if let Some(digest) = runs_once(object) {
             let ran = inventory.notes.ran.get(&key) == Some(&digest);
-            demand.ran.insert(key.clone(), digest);
+            changes.ran.insert(key.clone(), digest);
             if ran && live.is_none() {
-                // It is done, and removed itself.
+                // It has completed and deleted itself.
                 continue;
             }
         }
         let (object, leave) =
-            left::asked(desired.application, object, live, &scaled, cluster.ceded);
+            ignored::object_to_apply(desired.application, object, live, &scaled, cluster.ceded);
         let known = cluster.known_equal.get(&key);
-        let (merged, left) = left::merged(&object, live, &leave);
+        let (merged, left) = ignored::merged(&object, live, &leave);
         left_fields.extend(left.into_iter().map(|field| (key.clone(), field)));
-        match sameness(&merged, live, known, &leave) {
-            Sameness::Same => {}
-            Sameness::WrittenOtherwise(paths) => comparison.written_otherwise.push((key, paths)),
-            Sameness::Differs(paths) => {
+        match diff_object(&merged, live, known, &leave) {
+            ObjectDiff::Same => {}
+            ObjectDiff::Equivalent(paths) => comparison.written_otherwise.push((key, paths)),
+            ObjectDiff::Differs(paths) => {
                 comparison.out_of_sync.push((key, paths));
-                demand.staged.push(StagedObject {
+                changes.staged.push(StagedObject {
                     object: object.into_owned(),
                     conflicts: desired.application.conflicts,
                     leave,
@@ -263,66 +263,66 @@ pub(crate) fn demand(
             conflicts: desired.application.conflicts,
             leave,
         });
-        demand.derived = staged.collect();
+        changes.derived = staged.collect();
     }
-    comparison.notices.extend(left::notice(&left_fields));
-    (demand, comparison)
+    comparison.notices.extend(ignored::notice(&left_fields));
+    (changes, comparison)
 }
 
-/// What the objects of Git ask for.
+/// The changes that the desired objects need, before pruning.
 #[derive(Default)]
-pub(crate) struct Demand {
+pub(crate) struct Changes {
     pub(crate) staged: Vec<StagedObject>,
     /// Objects in sync that go with a write of generated values.
     derived: Vec<StagedObject>,
     pub(crate) after: BTreeMap<ObjectKey, String>,
-    pub(crate) wanted: BTreeSet<ObjectKey>,
-    /// What removes itself once it is done, with its digest.
+    pub(crate) keys: BTreeSet<ObjectKey>,
+    /// Objects that delete themselves when they complete, with their digests.
     pub(crate) ran: BTreeMap<ObjectKey, String>,
     /// Runs of hooks to delete, each with its `apiVersion`.
     pub(crate) spent: Vec<(ObjectKey, String)>,
 }
 
-/// Adds the objects that leave, and makes the request.
+/// Adds the pruning, and builds the request.
 pub(crate) fn finish(
     desired: &Desired<'_>,
     cluster: &ClusterState<'_>,
     inventory: &Inventory,
     confirmation: Option<&str>,
-    demand: Demand,
+    changes: Changes,
     mut comparison: Comparison,
 ) -> Comparison {
-    let Demand {
+    let Changes {
         mut staged,
         derived,
         mut after,
-        wanted,
+        keys,
         mut ran,
         spent,
-    } = demand;
+    } = changes;
     add_derived(&mut staged, derived, &spent);
     let (mut prune, mut orphan) = (Vec::new(), Vec::new());
     let mut is_settled = desired.complete == Complete::Yes;
     let mut in_use = inventory.notes.in_use.clone();
-    in_use.retain(|key| !wanted.contains(key));
+    in_use.retain(|key| !keys.contains(key));
     match desired.complete {
         Complete::Yes => {
-            let leaving = leaving(desired, &wanted, cluster, inventory, confirmation);
-            is_settled = !leaving.in_doubt;
-            in_use = leaving.in_use;
-            let staying = leaving.staying.keys();
+            let plan = plan_prune(desired, &keys, cluster, inventory, confirmation);
+            is_settled = !plan.in_doubt;
+            in_use = plan.in_use;
+            let staying = plan.staying.keys();
             let disposable = staying.filter(|key| is_disposable(key, cluster, inventory));
             ran.extend(disposable.map(|key| (key.clone(), CREATED.to_owned())));
-            after.extend(leaving.staying);
-            comparison.blocked.extend(leaving.blocked);
-            comparison.notices.extend(leaving.notices);
-            comparison.waits_for_neighbours |= leaving.waits_for_neighbours;
-            (prune, orphan) = (leaving.prune, leaving.orphan);
+            after.extend(plan.staying);
+            comparison.blocked.extend(plan.blocked);
+            comparison.notices.extend(plan.notices);
+            comparison.waits_for_neighbours |= plan.waits_for_neighbours;
+            (prune, orphan) = (plan.prune, plan.orphan);
         }
-        // What a problem hides is still ours.
+        // Objects that a problem hides stay in the inventory.
         Complete::WithProblems => {
             for (key, version) in &inventory.entries {
-                if !wanted.contains(key) {
+                if !keys.contains(key) {
                     after.insert(key.clone(), version.clone());
                     if let Some(note) = inventory.notes.ran.get(key) {
                         ran.insert(key.clone(), note.clone());
@@ -334,16 +334,17 @@ pub(crate) fn finish(
     prune.extend(spent);
     // A first sync notes its files even if it does not finish: no object can be missing from them yet.
     is_settled |=
-        inventory.notes.files.is_none() && inventory.entries.keys().all(|key| wanted.contains(key));
-    let notes = match after.is_empty() {
-        // Nothing is stored of an empty inventory.
-        true => inventory.notes.clone(),
-        false => Notes {
+        inventory.notes.files.is_none() && inventory.entries.keys().all(|key| keys.contains(key));
+    let notes = if after.is_empty() {
+        // An empty inventory is not stored.
+        inventory.notes.clone()
+    } else {
+        Notes {
             files: files_after(desired, &inventory.notes, is_settled),
             ran,
             release: inventory.notes.release.clone(),
             in_use,
-        },
+        }
     };
     let is_listed = after == inventory.entries && notes == inventory.notes;
     if !(staged.is_empty() && prune.is_empty() && orphan.is_empty() && is_listed) {
@@ -368,45 +369,45 @@ pub(crate) fn finish(
     comparison
 }
 
-/// Whether an object is what we want.
-enum Sameness {
+/// How a live object compares with the desired one.
+enum ObjectDiff {
     Same,
-    /// It is, though these paths are written down in another way.
-    WrittenOtherwise(Vec<String>),
-    /// It is not, by these paths; an object that is not there has none.
+    /// These paths differ only in notation.
+    Equivalent(Vec<String>),
+    /// These paths differ; a missing object has none.
     Differs(Vec<String>),
 }
 
-fn sameness(
+fn diff_object(
     desired: &Object,
     live: Option<&Object>,
     known: Option<&KnownEqual>,
     leave: &[FieldPath],
-) -> Sameness {
+) -> ObjectDiff {
     let Some(live) = live else {
-        return Sameness::Differs(Vec::new());
+        return ObjectDiff::Differs(Vec::new());
     };
     let digest = desired.annotation(DIGEST_ANNOTATION).unwrap_or_default();
     let mut paths = differences(&with_kept_values(desired, live).0, &live.0);
     let is_equal = live.annotation(DIGEST_ANNOTATION) == Some(digest) && paths.is_empty();
     let is_left = |path: &str| {
         let path = FieldPath::parse(path);
-        path.is_ok_and(|path| leave.iter().any(|it| it.covers(&path)))
+        path.is_ok_and(|path| leave.iter().any(|field| field.covers(&path)))
     };
-    let mut added: Vec<&str> = left::added(live).filter(|path| !is_left(path)).collect();
+    let mut added: Vec<&str> = ignored::added(live).filter(|path| !is_left(path)).collect();
     if is_equal && added.is_empty() {
-        return Sameness::Same;
+        return ObjectDiff::Same;
     }
     if let Some(known) = known.filter(|known| known.digest == digest) {
-        // Asked last: it may read the whole object.
+        // Checked last: it may hash the whole object.
         if known.holds(digest, live) {
             added.retain(|path| !known.added.contains(*path));
             if added.is_empty() {
-                return Sameness::WrittenOtherwise(paths);
+                return ObjectDiff::Equivalent(paths);
             }
             paths.clear();
         } else {
-            // Where others differ, too, only those are told: the rest is written in another way.
+            // Omits the paths that differ only in notation, if any other differs.
             let is_other = |path: &String| !known.written_otherwise.contains(path);
             if paths.iter().any(is_other) {
                 paths.retain(is_other);
@@ -414,7 +415,7 @@ fn sameness(
         }
     }
     paths.extend(added.into_iter().map(str::to_owned));
-    Sameness::Differs(paths)
+    ObjectDiff::Differs(paths)
 }
 
 pub(crate) fn foreign_inventory(
@@ -437,18 +438,18 @@ pub(crate) fn foreign_inventory(
     })
 }
 
-/// Whether a live object may be made what Git says.
-enum Standing {
+/// Whether this application may write a live object.
+enum Ownership {
     Free,
-    /// Somebody else has it.
+    /// Another application or installation owns it.
     Taken(Blocked),
-    /// It is another application's, whose files are still to be read.
-    NotKnown,
+    /// It belongs to an application whose files are not read yet.
+    Unknown,
 }
 
-fn standing(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Standing {
+fn ownership(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Ownership {
     let taken = |reason: &str, message: String| {
-        Standing::Taken(Blocked {
+        Ownership::Taken(Blocked {
             reason: reason.to_owned(),
             message,
             objects: vec![key.clone()],
@@ -465,10 +466,10 @@ fn standing(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Standing {
     }
     let other = match live.label(APPLICATION_LABEL) {
         Some(other) if other != desired.application.name.as_str() => other,
-        _ => return Standing::Free,
+        _ => return Ownership::Free,
     };
     match desired.neighbours.asks(other, key) {
-        Claim::Nobody => Standing::Free,
+        Claim::Nobody => Ownership::Free,
         Claim::By(_) => taken(
             SyncReason::OtherApplication.as_str(),
             format!(
@@ -479,7 +480,7 @@ fn standing(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Standing {
             SyncReason::OtherApplication.as_str(),
             format!("{key} belongs to the application `{other}`: {why}"),
         ),
-        Claim::NotRead => Standing::NotKnown,
+        Claim::NotRead => Ownership::Unknown,
     }
 }
 

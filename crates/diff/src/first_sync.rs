@@ -4,7 +4,7 @@
 //! that Git still has.
 //! Guarantees (I5): an adopted object never gets a note. A lost note only costs a confirmation.
 
-use crate::compare::{ClusterState, Demand};
+use crate::compare::{Changes, ClusterState};
 use crate::order::is_dangerous;
 use crate::waves::is_hook;
 use regraft_model::apply::Inventory;
@@ -12,31 +12,31 @@ use regraft_model::order::Occasion;
 use regraft_model::release::HOOK_RELEASE_ANNOTATION;
 use regraft_model::{Object, ObjectKey};
 
-/// The note of such an object. The slash tells it from a digest, and from the note of a hook that succeeded.
+/// The note of such an object. The slash distinguishes it from a digest, and from the note of a hook that succeeded.
 pub(crate) const CREATED: &str = "first-sync/created";
 /// Most notes in one inventory, which has to fit into a ConfigMap.
 const MAX_NOTES: usize = 1000;
 
 /// Notes the objects that a wave creates, and keeps the notes of earlier waves. Call it only while the sync is unfinished.
 pub(crate) fn note_created(
-    demand: &mut Demand,
+    changes: &mut Changes,
     cluster: &ClusterState<'_>,
     inventory: &Inventory,
     occasion: Option<Occasion>,
 ) {
     let noted = inventory.notes.ran.iter();
-    let noted = noted.filter(|(key, note)| *note == CREATED && demand.wanted.contains(key));
+    let noted = noted.filter(|(key, note)| *note == CREATED && changes.keys.contains(key));
     let mut created: Vec<ObjectKey> = noted.map(|(key, _)| key.clone()).collect();
     // The first sync of a takeover is an upgrade.
     if occasion == Some(Occasion::Install) || inventory.entries.is_empty() || !created.is_empty() {
-        let written = demand.staged.iter().map(|staged| &staged.object);
+        let written = changes.staged.iter().map(|staged| &staged.object);
         let written = written.filter(|object| !is_hook(object)).map(Object::key);
         created.extend(
             written.filter(|key| cluster.live.get(key).is_none() && !(cluster.unseen)(key)),
         );
     }
     for key in created.into_iter().take(MAX_NOTES) {
-        demand.ran.entry(key).or_insert_with(|| CREATED.to_owned());
+        changes.ran.entry(key).or_insert_with(|| CREATED.to_owned());
     }
 }
 

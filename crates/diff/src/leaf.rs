@@ -1,4 +1,4 @@
-//! Compares only what we own: every leaf of the desired object must have the same value live.
+//! Compares only the fields that Git sets: every leaf of the desired object must have the same live value.
 
 use serde_json::Value;
 
@@ -36,15 +36,15 @@ const MERGE_KEYS: &[(&str, &[&str])] = &[
 /// Lists of scalars that are sets: others may add their own elements.
 const SETS: &[&str] = &["finalizers"];
 
-/// Paths (`.spec.template.spec.containers[name=web].image`) whose desired value is not live, at most [`MAX_PATHS`].
-/// `null` and empty collections want nothing: the server does not keep them.
+/// Paths (`.spec.template.spec.containers[name=web].image`) whose desired value is not live, at most [`MAX_PATHS`]. `null`
+/// and empty collections match an absent field: the server does not store them.
 pub fn differences(desired: &Value, live: &Value) -> Vec<String> {
     let mut paths = Vec::new();
     walk(desired, Some(live), "", &String::new, &mut paths);
     paths
 }
 
-/// Writes a path. Nearly all fields are equal, and need none.
+/// Builds a path lazily: nearly all fields are equal, and need none.
 type Path<'a> = &'a dyn Fn() -> String;
 
 fn walk(
@@ -60,54 +60,54 @@ fn walk(
     match (desired, live) {
         (desired, None | Some(Value::Null)) => missing(desired, path, paths),
         (Value::Null, Some(_)) => {}
-        (Value::Object(wanted), Some(Value::Object(found))) => {
-            for (key, value) in wanted {
-                walk(value, found.get(key), key, &|| join(&path(), key), paths);
+        (Value::Object(desired), Some(Value::Object(live))) => {
+            for (key, value) in desired {
+                walk(value, live.get(key), key, &|| join(&path(), key), paths);
             }
         }
-        (Value::Array(wanted), Some(Value::Array(found))) => {
-            walk_list(wanted, found, field, path, paths);
+        (Value::Array(desired), Some(Value::Array(live))) => {
+            walk_list(desired, live, field, path, paths);
         }
-        (Value::Number(wanted), Some(Value::Number(found))) => {
-            if wanted != found && wanted.as_f64() != found.as_f64() {
+        (Value::Number(desired), Some(Value::Number(live))) => {
+            if desired != live && desired.as_f64() != live.as_f64() {
                 paths.push(path());
             }
         }
-        (wanted, Some(found)) if wanted == found => {}
+        (desired, Some(live)) if desired == live => {}
         _ => paths.push(path()),
     }
 }
 
-/// Reports the leaves of something that is not there at all.
+/// Reports the leaves of a value that is absent.
 fn missing(desired: &Value, path: Path<'_>, paths: &mut Vec<String>) {
     match desired {
         Value::Null => {}
-        Value::Object(wanted) => {
-            for (key, value) in wanted {
+        Value::Object(desired) => {
+            for (key, value) in desired {
                 walk(value, None, key, &|| join(&path(), key), paths);
             }
         }
-        Value::Array(wanted) if wanted.is_empty() => {}
+        Value::Array(desired) if desired.is_empty() => {}
         _ => paths.push(path()),
     }
 }
 
 fn walk_list(
-    wanted: &[Value],
-    found: &[Value],
+    desired: &[Value],
+    live: &[Value],
     field: &str,
     path: Path<'_>,
     paths: &mut Vec<String>,
 ) {
     if SETS.contains(&field) {
-        if wanted.iter().any(|item| !found.contains(item)) {
+        if desired.iter().any(|item| !live.contains(item)) {
             paths.push(path());
         }
         return;
     }
-    if let Some(keys) = merge_keys(field, wanted, found) {
-        for item in wanted {
-            let same = found
+    if let Some(keys) = merge_keys(field, desired, live) {
+        for item in desired {
+            let same = live
                 .iter()
                 .find(|other| keys.iter().all(|key| item.get(key) == other.get(key)));
             match same {
@@ -117,11 +117,11 @@ fn walk_list(
         }
         return;
     }
-    if wanted.len() != found.len() {
+    if desired.len() != live.len() {
         paths.push(path());
         return;
     }
-    for (index, (item, other)) in wanted.iter().zip(found).enumerate() {
+    for (index, (item, other)) in desired.iter().zip(live).enumerate() {
         walk(
             item,
             Some(other),
@@ -132,7 +132,7 @@ fn walk_list(
     }
 }
 
-fn merge_keys(field: &str, wanted: &[Value], found: &[Value]) -> Option<&'static [&'static str]> {
+fn merge_keys(field: &str, desired: &[Value], live: &[Value]) -> Option<&'static [&'static str]> {
     let identified = |keys: &[&str], items: &[Value]| {
         items
             .iter()
@@ -142,9 +142,9 @@ fn merge_keys(field: &str, wanted: &[Value], found: &[Value]) -> Option<&'static
         .iter()
         .find(|(name, keys)| {
             *name == field
-                && identified(keys, wanted)
-                && identified(keys, found)
-                && distinct(keys, wanted)
+                && identified(keys, desired)
+                && identified(keys, live)
+                && distinct(keys, desired)
         })
         .map(|(_, keys)| *keys)
 }
@@ -162,9 +162,10 @@ fn join(path: &str, key: &str) -> String {
     let plain = key
         .chars()
         .all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-');
-    match plain {
-        true => format!("{path}.{key}"),
-        false => format!("{path}[{key:?}]"),
+    if plain {
+        format!("{path}.{key}")
+    } else {
+        format!("{path}[{key:?}]")
     }
 }
 

@@ -1,4 +1,4 @@
-//! Desired against live: what differs, what to apply in which order, what to prune, and how well one object is.
+//! Compares desired and live objects: drift, apply order, pruning, and the health of single objects.
 //!
 //! ```text
 //! rendered objects --stamp--> desired --\
@@ -8,15 +8,15 @@
 //! live object --health::judge--> Verdict
 //! ```
 //!
-//! It never writes, never asks a server and never guesses: an object that differs only in how the server writes a
-//! value down (`1000m` against `1`) is out of sync until a dry run said otherwise ([`KnownEqual`]).
+//! It never writes, never calls a server and never guesses. An object that differs only in the server's notation (`1000m`
+//! against `1`) is out of sync until a dry run proves it equal ([`KnownEqual`]).
 
 pub mod compare;
 mod first_sync;
+mod generated;
 pub mod health;
-mod kept;
+mod ignored;
 pub mod leaf;
-mod left;
 mod neighbours;
 mod notes;
 pub mod order;
@@ -30,11 +30,15 @@ pub mod waves;
 pub use compare::{
     Blocked, ClusterState, Comparison, Complete, Desired, KnownEqual, LiveObjects, Notice, compare,
 };
-pub use kept::keep_generated;
-pub use left::asked;
+pub use generated::keep_generated;
+pub use ignored::object_to_apply;
 pub use neighbours::{Claim, Neighbours};
 pub use notes::runs_once;
 pub use prune::{Retired, deletion_token, retire};
 pub use readers::STILL_IN_USE;
 pub use scaled::{scale_target, scale_targets, wanted};
 pub use stamp::stamp;
+
+// Released names.
+#[doc(hidden)]
+pub use ignored::object_to_apply as asked;

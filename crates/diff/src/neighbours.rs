@@ -1,32 +1,32 @@
-//! What other applications ask for in the same cluster: an object that moves from one to another is handed over.
+//! The claims of other applications in the same cluster. An object that moves between applications is handed over.
 //!
-//! Guarantees: an object that another application asks for, or may ask for, is never deleted; one that its application
-//! still asks for is never taken over. Both hold whichever of the two is looked at first.
+//! Guarantees: an object that another application declares, or may declare, is never deleted. An object that its application
+//! still declares is never taken over. Both hold whichever application is reconciled first.
 
 use regraft_model::ObjectKey;
 
-/// The other applications of this installation, as far as they are for the same cluster.
+/// The other applications of this installation that target the same cluster.
 pub trait Neighbours {
-    /// Who asks for an object.
+    /// Which of them declares an object.
     fn claim(&self, key: &ObjectKey) -> Claim;
-    /// Whether the application with this name asks for an object. One that left Git asks for nothing.
+    /// Whether the named application declares an object. One that left Git declares nothing.
     fn asks(&self, application: &str, key: &ObjectKey) -> Claim;
 }
 
-/// Who asks for an object.
+/// Whether another application declares an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Claim {
-    /// Nobody else.
+    /// None does.
     Nobody,
-    /// This application.
+    /// This application does.
     By(String),
-    /// This application may: not all it says can be read.
+    /// This application may: some of its files cannot be read.
     Maybe {
         /// Its name.
         by: String,
-        /// Why nobody knows, for people.
+        /// Why its claim is unknown.
         why: String,
     },
-    /// Files of other applications are still to be read.
+    /// The files of other applications are not read yet.
     NotRead,
 }

@@ -1,4 +1,4 @@
-//! What an inventory remembers besides its objects, and what follows from that.
+//! The notes of an inventory: completed runs, and the files that gave objects.
 
 use crate::compare::Desired;
 use regraft_model::inventory::{Doubt, Files, Holds, Notes};
@@ -6,8 +6,8 @@ use regraft_model::object::DIGEST_ANNOTATION;
 use regraft_model::source::links::is_within;
 use regraft_model::{Object, ObjectKey};
 
-/// The digest of an object that removes itself once it is done: that it is gone is no drift, and it runs once for each
-/// change. None of other objects.
+/// The digest of an object that deletes itself when it completes; none for other objects. Its absence is no drift, and it
+/// runs once for each change.
 pub fn runs_once(object: &Object) -> Option<String> {
     let pointer = match (object.group(), object.kind()) {
         _ if object.workload_kind().runs_once() => "/spec/ttlSecondsAfterFinished",
@@ -16,13 +16,12 @@ pub fn runs_once(object: &Object) -> Option<String> {
         ("certificates.k8s.io", "CertificateSigningRequest") => "/spec",
         _ => return None,
     };
-    let told = object.0.pointer(pointer).filter(|value| !value.is_null());
-    told?;
+    object.0.pointer(pointer).filter(|value| !value.is_null())?;
     object.annotation(DIGEST_ANNOTATION).map(str::to_owned)
 }
 
-/// What is known of the files once a request is done. While something is not `settled`, nothing of what was known before
-/// is forgotten: it tells what may be missing by mistake.
+/// The notes on files after a request. Unless `settled`, they keep the earlier files, which show what may be missing by
+/// mistake.
 pub(crate) fn files_after(desired: &Desired<'_>, before: &Notes, settled: bool) -> Option<Files> {
     let marks = desired.doubts.iter().map(|doubt| doubt.mark.clone());
     let now = Files {
@@ -45,12 +44,12 @@ pub(crate) fn changed_build(desired: &Desired<'_>, notes: &Notes) -> Option<Doub
     let mut before = notes.files.as_ref()?.gave.iter();
     let is_still_there = |folder: &str| {
         let mut now = desired.sources.iter();
-        now.any(|it| nested_folder(it) == Some(folder))
+        now.any(|source| nested_folder(source) == Some(folder))
     };
-    let method = before.find(|it| {
-        it.starts_with('/')
-            && !desired.sources.contains(*it)
-            && nested_folder(it).is_none_or(is_still_there)
+    let method = before.find(|source| {
+        source.starts_with('/')
+            && !desired.sources.contains(*source)
+            && nested_folder(source).is_none_or(is_still_there)
     })?;
     Some(Doubt {
         path: nested_folder(method).unwrap_or_default().to_owned(),
@@ -66,7 +65,7 @@ fn nested_folder(source: &str) -> Option<&str> {
     Some(folder)
 }
 
-/// What leaves open whether an object that Git does not name any more has left it.
+/// The reason to doubt that a stale object has really left Git.
 pub(crate) fn doubt_about<'a>(
     doubts: &'a [Doubt],
     notes: &Notes,
@@ -79,7 +78,12 @@ pub(crate) fn doubt_about<'a>(
             Holds::These(objects) => objects.contains(key),
             Holds::Anything => !is_known,
             Holds::Nothing => {
-                let gave = |files: &Files| files.gave.iter().any(|it| is_within(it, &doubt.path));
+                let gave = |files: &Files| {
+                    files
+                        .gave
+                        .iter()
+                        .any(|source| is_within(source, &doubt.path))
+                };
                 !is_known && files.is_none_or(gave)
             }
         }

@@ -1,8 +1,8 @@
-//! The order in which kinds come and, reversed, go.
+//! The order in which kinds are applied. Pruning reverses it.
 
 use regraft_model::ObjectKey;
 
-/// Kinds that the rest needs, in order of application: they make up the first stage.
+/// Kinds that others depend on, in apply order: the first stage.
 const EARLY: &[&str] = &[
     "CustomResourceDefinition",
     "Namespace",
@@ -14,7 +14,7 @@ const EARLY: &[&str] = &[
     "ClusterRoleBinding",
 ];
 
-/// The other known kinds in order of application; what is in neither list comes in the gap marked by `""`.
+/// The other known kinds in apply order. Unlisted kinds take the place of `""`.
 const LATE: &[&str] = &[
     "ResourceQuota",
     "LimitRange",
@@ -43,7 +43,7 @@ const LATE: &[&str] = &[
     "ValidatingWebhookConfiguration",
 ];
 
-/// Groups whose kinds the lists mean. `Service` of `serving.knative.dev` is not ours to sort among Services.
+/// The groups that the lists refer to. A `Service` of `serving.knative.dev` is no core Service.
 const BUILT_IN_GROUPS: &[&str] = &[
     "",
     "apps",
@@ -60,11 +60,12 @@ const BUILT_IN_GROUPS: &[&str] = &[
     "admissionregistration.k8s.io",
 ];
 
-/// Place of a kind in the order of application; smaller comes first. Prune goes the other way.
+/// The position of a kind in the apply order; smaller comes first. Pruning reverses it.
 pub fn rank(key: &ObjectKey) -> usize {
-    let kind = match BUILT_IN_GROUPS.contains(&key.group.as_str()) {
-        true => key.kind.as_str(),
-        false => "",
+    let kind = if BUILT_IN_GROUPS.contains(&key.group.as_str()) {
+        key.kind.as_str()
+    } else {
+        ""
     };
     let place = |list: &[&str]| list.iter().position(|known| *known == kind);
     place(EARLY)
@@ -82,8 +83,8 @@ pub fn is_early(key: &ObjectKey) -> bool {
     rank(key) < EARLY.len()
 }
 
-/// Whether deleting one takes more with it than the object itself: everything inside a namespace, every object of a
-/// kind, the data of a claim. These wait for a person's confirmation.
+/// Whether deleting an object destroys more than itself: a namespace's content, all objects of a CRD, or a volume's data.
+/// Such a deletion needs a person's confirmation.
 pub fn is_dangerous(key: &ObjectKey) -> bool {
     matches!(
         (key.group.as_str(), key.kind.as_str()),

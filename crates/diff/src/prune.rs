@@ -1,11 +1,11 @@
-//! What leaves the cluster.
+//! Pruning: deletes or orphans the objects that left Git.
 //!
-//! Expected flow: inventory minus desired, in reverse order of application.
-//! Guarantees (I5): only entries of our own inventory; nothing while the render has problems; nothing that another
-//! application asks for; never more than the delete cap, never a namespace, a kind or a volume claim, and never what may
-//! be in a file that is not read, without a confirmation that names the exact list. An object that pods still read
-//! stays until they are gone. What an unfinished first sync created, and holds no data, needs no confirmation.
-//! Assumptions: the edge checks label and installation again before each delete.
+//! Expected flow: inventory minus desired, in reverse apply order.
+//! Guarantees (I5): only entries of our own inventory are pruned, never while the render has problems, and never if another
+//! application declares them. These need a confirmation of the exact list: more objects than the delete cap; a namespace, a
+//! CRD or a volume claim; an object that may be in an unread file. An object that pods still read stays until they are gone.
+//! An object without data that an unfinished first sync created needs no confirmation.
+//! Assumptions: the edge checks the label and the installation again before each delete.
 
 use crate::compare::{Blocked, ClusterState, Comparison, Desired, Notice};
 use crate::first_sync::is_disposable;
@@ -25,14 +25,13 @@ use regraft_model::{Application, ApplicationName, Object, ObjectKey, SyncReason}
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Reason of what waits for `regraft confirm-delete`.
+/// Reason of a deletion that waits for `regraft confirm-delete`.
 pub const NEEDS_CONFIRMATION: &str = SyncReason::DeleteNeedsConfirmation.as_str();
 
 /// Most objects named in a message; the whole list is in [`Blocked::objects`].
 const MAX_NAMED: usize = 10;
 
-/// Names a list of deletions of an application: what `confirm-delete` confirms. It is the same in every cluster where
-/// the list is the same.
+/// Identifies a list of deletions of an application, for `confirm-delete`. Equal lists have the same token in every cluster.
 pub fn deletion_token(application: &ApplicationName, keys: &[ObjectKey]) -> String {
     let sorted: BTreeSet<_> = keys.iter().cloned().collect();
     let sorted: Vec<_> = sorted.into_iter().collect();
@@ -44,15 +43,15 @@ pub fn deletion_token(application: &ApplicationName, keys: &[ObjectKey]) -> Stri
 pub struct Retired<'a> {
     /// The target.
     pub target: &'a TargetKey,
-    /// The revision that does not have it any more.
+    /// The revision that no longer has it.
     pub revision: &'a Revision,
-    /// What becomes of its objects.
+    /// The deletion policy for its objects.
     pub deletion: DeletionPolicy,
-    /// What other applications ask for in the same cluster.
+    /// The claims of other applications in the same cluster.
     pub neighbours: &'a dyn Neighbours,
 }
 
-/// What to do about an application that left Git. `confirmation` is a token of [`deletion_token`].
+/// Plans the pruning of an application that left Git. `confirmation` is a token of [`deletion_token`].
 pub fn retire(
     retired: &Retired<'_>,
     cluster: &ClusterState<'_>,
@@ -64,31 +63,31 @@ pub fn retire(
         return comparison;
     }
     let target = retired.target;
-    let mut leaving = Leaving::default();
+    let mut plan = PrunePlan::default();
     let entries: Vec<_> = inventory.entries.iter().collect();
     match retired.deletion {
-        DeletionPolicy::Orphan => leaving.orphan(entries),
+        DeletionPolicy::Orphan => plan.orphan(entries),
         DeletionPolicy::Delete => {
             let owner = (target.application.as_str(), inventory.installation.as_str());
-            let sorted = leaving.sort(entries, owner, cluster, |key| {
+            let deletable = plan.deletable(entries, owner, cluster, |key| {
                 match retired.neighbours.claim(key) {
-                    Claim::Nobody => Fate::Leaves,
-                    // It has no application any more to stay with.
-                    Claim::By(_) | Claim::Maybe { .. } => Fate::LetGo,
-                    Claim::NotRead => Fate::NotKnown,
+                    Claim::Nobody => Handover::Unclaimed,
+                    // Its application is gone, so it cannot wait for a handover.
+                    Claim::By(_) | Claim::Maybe { .. } => Handover::Orphan,
+                    Claim::NotRead => Handover::Unknown,
                 }
             });
-            comparison.notices = std::mem::take(&mut leaving.notices);
-            comparison.waits_for_neighbours = leaving.waits_for_neighbours;
-            // What is gone already is no question.
-            let (there, gone) = sorted
+            comparison.notices = std::mem::take(&mut plan.notices);
+            comparison.waits_for_neighbours = plan.waits_for_neighbours;
+            // An object that is already gone needs no confirmation.
+            let (existing, gone) = deletable
                 .into_iter()
-                .partition::<Vec<_>, _>(|(key, _)| is_there(cluster, key));
-            leaving.delete(gone, cluster);
-            let keys: Vec<_> = there.iter().map(|(key, _)| (*key).clone()).collect();
+                .partition::<Vec<_>, _>(|(key, _)| exists(cluster, key));
+            plan.delete(gone, cluster);
+            let keys: Vec<_> = existing.iter().map(|(key, _)| (*key).clone()).collect();
             let token = deletion_token(&target.application, &keys);
             if keys.is_empty() || confirmation == Some(token.as_str()) {
-                leaving.delete(there, cluster);
+                plan.delete(existing, cluster);
             } else {
                 comparison.blocked.push(Blocked {
                     reason: NEEDS_CONFIRMATION.to_owned(),
@@ -103,14 +102,13 @@ pub fn retire(
                     objects: keys,
                     token: Some(token),
                 });
-                // What others ask for is not held up by the question.
-                leaving.keep(there);
+                // The confirmation does not delay the objects that others declare.
+                plan.keep(existing);
             }
         }
     }
-    if leaving.prune.is_empty() && leaving.orphan.is_empty() && leaving.staying == inventory.entries
-    {
-        // All that is left waits, or is on its way.
+    if plan.prune.is_empty() && plan.orphan.is_empty() && plan.staying == inventory.entries {
+        // The remaining objects are waiting or terminating.
         return comparison;
     }
     comparison.request = Some(ApplyRequest {
@@ -118,14 +116,14 @@ pub fn retire(
         target: target.clone(),
         revision: retired.revision.clone(),
         stages: Vec::new(),
-        prune: leaving.prune,
-        orphan: leaving.orphan,
+        prune: plan.prune,
+        orphan: plan.orphan,
         replace: Vec::new(),
         access: Default::default(),
         seeded_chart: None,
         inventory: Inventory {
             installation: inventory.installation.clone(),
-            entries: leaving.staying,
+            entries: plan.staying,
             notes: inventory.notes.clone(),
         },
         inventory_before: inventory.clone(),
@@ -133,143 +131,145 @@ pub fn retire(
     comparison
 }
 
-/// What happens to entries of the inventory that are not desired any more.
+/// The plan for the stale entries of an inventory.
 #[derive(Default)]
-pub(crate) struct Leaving {
+pub(crate) struct PrunePlan {
     /// To delete, in order.
     pub(crate) prune: Vec<(ObjectKey, String)>,
-    /// To disown, in order.
+    /// To orphan, in order.
     pub(crate) orphan: Vec<(ObjectKey, String)>,
-    /// Still ours: they wait for a confirmation, for another application to take them over, or for their end.
+    /// Still in the inventory: they wait for a confirmation, a handover, or their finalizers.
     pub(crate) staying: BTreeMap<ObjectKey, String>,
     /// Why some wait for a person.
     pub(crate) blocked: Option<Blocked>,
-    /// What people should know of.
+    /// Notices for the status.
     pub(crate) notices: Vec<Notice>,
-    /// Some are left as they are until the files of other applications are read.
+    /// Some wait until the files of other applications are read.
     pub(crate) waits_for_neighbours: bool,
-    /// Some may be in files that are not read, or are no manifests by mistake.
+    /// Some may be in unread files, or in files that are no longer recognised as manifests.
     pub(crate) in_doubt: bool,
     /// To delete once no pod reads them.
     pub(crate) in_use: BTreeSet<ObjectKey>,
 }
 
-/// What becomes of an entry, as far as other applications decide about it.
-enum Fate {
-    /// Nobody else wants it.
-    Leaves,
-    /// It stays ours until the other one has taken it over.
-    Stays(Notice),
-    /// It is the other one's to take.
-    LetGo,
-    /// Nobody knows yet.
-    NotKnown,
+/// How the claims of other applications affect a stale entry.
+enum Handover {
+    /// No other application declares it.
+    Unclaimed,
+    /// It stays in the inventory until the other application has taken it over.
+    Pending(Notice),
+    /// It is orphaned, for the other application to adopt.
+    Orphan,
+    /// The other applications are not read yet.
+    Unknown,
 }
 
 type Entries<'a> = Vec<(&'a ObjectKey, &'a String)>;
 
-/// Decides about the entries of `inventory` that are not `wanted`. Call it only for a complete render.
-pub(crate) fn leaving(
+/// Plans the pruning of the entries of `inventory` that are not in `desired_keys`. Call it only for a complete render.
+pub(crate) fn plan_prune(
     desired: &Desired<'_>,
-    wanted: &BTreeSet<ObjectKey>,
+    desired_keys: &BTreeSet<ObjectKey>,
     cluster: &ClusterState<'_>,
     inventory: &Inventory,
     confirmation: Option<&str>,
-) -> Leaving {
+) -> PrunePlan {
     let application = desired.application;
-    let mut leaving = Leaving::default();
+    let mut plan = PrunePlan::default();
     let entries = inventory.entries.iter();
-    let gone: Entries<'_> = entries.filter(|(key, _)| !wanted.contains(key)).collect();
+    let stale: Entries<'_> = entries
+        .filter(|(key, _)| !desired_keys.contains(key))
+        .collect();
     let owner = (application.name.as_str(), desired.installation);
-    let gone = leaving.sort(gone, owner, cluster, |key| fate(desired, key));
-    let is_there = |key: &ObjectKey| is_there(cluster, key);
+    let stale = plan.deletable(stale, owner, cluster, |key| handover(desired, key));
+    let exists = |key: &ObjectKey| exists(cluster, key);
     let changed = changed_build(desired, &inventory.notes);
     let doubt = |key: &ObjectKey| {
         let doubt = doubt_about(desired.doubts, &inventory.notes, key);
-        doubt.or(changed.as_ref()).filter(|_| is_there(key))
+        doubt.or(changed.as_ref()).filter(|_| exists(key))
     };
-    // What others decide about first is as open as before: it may be asked about afterwards.
-    leaving.in_doubt = leaving.staying.keys().any(|key| doubt(key).is_some());
+    // An entry that waits for a handover stays in doubt: it may need a confirmation later.
+    plan.in_doubt = plan.staying.keys().any(|key| doubt(key).is_some());
     if application.prune == Prune::Keep {
-        let (open, gone) = gone
+        let (doubtful, stale) = stale
             .into_iter()
             .partition::<Vec<_>, _>(|(key, _)| doubt(key).is_some());
-        leaving.in_doubt |= !open.is_empty();
-        leaving.keep(open);
-        leaving.orphan(gone);
-        return leaving;
+        plan.in_doubt |= !doubtful.is_empty();
+        plan.keep(doubtful);
+        plan.orphan(stale);
+        return plan;
     }
-    let (decided, gone) = gone.into_iter().partition::<Vec<_>, _>(|(key, _)| {
+    let (decided, stale) = stale.into_iter().partition::<Vec<_>, _>(|(key, _)| {
         inventory.notes.in_use.contains(key)
             || (is_disposable(key, cluster, inventory) && doubt(key).is_none())
     });
-    // Counted over what is there and what comes, so that the answer stays the same once the new objects are applied.
+    // Counts old and new objects, so that the cap stays the same once the new ones are applied.
     let all = inventory
         .entries
         .keys()
-        .chain(wanted)
+        .chain(desired_keys)
         .collect::<BTreeSet<_>>();
     let cap = cap(all.len(), application.policy.delete_cap_percent);
-    let lost = gone.iter().filter(|(key, _)| is_there(key)).count();
+    let lost = stale.iter().filter(|(key, _)| exists(key)).count();
     let over_cap = lost > cap;
-    let (held, free) = gone.into_iter().partition::<Vec<_>, _>(|(key, _)| {
-        over_cap || is_dangerous(key) && is_there(key) || doubt(key).is_some()
+    let (held, free) = stale.into_iter().partition::<Vec<_>, _>(|(key, _)| {
+        over_cap || is_dangerous(key) && exists(key) || doubt(key).is_some()
     });
-    let open: Vec<&Doubt> = held.iter().filter_map(|(key, _)| doubt(key)).collect();
+    let doubtful: Vec<&Doubt> = held.iter().filter_map(|(key, _)| doubt(key)).collect();
     let keys: Vec<_> = held.iter().map(|(key, _)| (*key).clone()).collect();
     let token = deletion_token(&application.name, &keys);
     if held.is_empty() || confirmation == Some(token.as_str()) {
-        leaving.delete_unused([decided, free, held].concat(), desired, cluster);
-        return leaving;
+        plan.delete_unused([decided, free, held].concat(), desired, cluster);
+        return plan;
     }
-    leaving.in_doubt |= !open.is_empty();
-    leaving.delete_unused([decided, free].concat(), desired, cluster);
-    leaving.keep(held);
-    let why = match (open.first(), over_cap) {
-        (Some(doubt), _) => Why::InDoubt(doubt),
-        (None, true) => Why::OverCap(cap),
-        (None, false) => Why::Dangerous,
+    plan.in_doubt |= !doubtful.is_empty();
+    plan.delete_unused([decided, free].concat(), desired, cluster);
+    plan.keep(held);
+    let why = match (doubtful.first(), over_cap) {
+        (Some(doubt), _) => HoldReason::InDoubt(doubt),
+        (None, true) => HoldReason::OverCap(cap),
+        (None, false) => HoldReason::Dangerous,
     };
-    leaving.blocked = Some(waiting_for_confirmation(application, keys, token, why));
-    leaving
+    plan.blocked = Some(waiting_for_confirmation(application, keys, token, why));
+    plan
 }
 
-/// What becomes of an object that Git does not name here any more.
-fn fate(desired: &Desired<'_>, key: &ObjectKey) -> Fate {
+/// How the claims of other applications affect a stale object.
+fn handover(desired: &Desired<'_>, key: &ObjectKey) -> Handover {
     let stays = |message: String| {
-        Fate::Stays(Notice {
+        Handover::Pending(Notice {
             reason: "HandedOver",
             message,
             is_final: false,
         })
     };
     match desired.neighbours.claim(key) {
-        Claim::Nobody => Fate::Leaves,
+        Claim::Nobody => Handover::Unclaimed,
         Claim::By(other) => stays(format!(
             "{key} goes to the application `{other}`, which asks for it"
         )),
         Claim::Maybe { by, why } => stays(format!(
             "{key} stays: the application `{by}` may ask for it: {why}"
         )),
-        // Disowning it takes nothing away from anybody.
-        Claim::NotRead if desired.application.prune == Prune::Keep => Fate::Leaves,
-        Claim::NotRead => Fate::NotKnown,
+        // Orphaning it harms no other application.
+        Claim::NotRead if desired.application.prune == Prune::Keep => Handover::Unclaimed,
+        Claim::NotRead => Handover::Unknown,
     }
 }
 
-impl Leaving {
-    /// Settles what is not to be deleted, and gives back the rest.
-    fn sort<'a>(
+impl PrunePlan {
+    /// Handles the entries that must not be deleted, and returns the rest.
+    fn deletable<'a>(
         &mut self,
         entries: Entries<'a>,
         owner: (&str, &str),
         cluster: &ClusterState<'_>,
-        fate: impl Fn(&ObjectKey) -> Fate,
+        handover: impl Fn(&ObjectKey) -> Handover,
     ) -> Entries<'a> {
         let mut left = Vec::new();
         for (key, version) in entries {
             let live = cluster.live.get(key);
-            if live.is_some_and(|live| is_let_go(live, owner)) {
+            if live.is_some_and(|live| has_new_owner(live, owner)) {
                 continue;
             }
             if let Some(live) = live.filter(|live| is_terminating(live)) {
@@ -277,23 +277,24 @@ impl Leaving {
                 self.keep(vec![(key, version)]);
                 continue;
             }
-            // What is not there cannot be handed over: an object that the server refused never came to be.
-            let fate = match is_there(cluster, key) {
-                true => fate(key),
-                false => Fate::Leaves,
+            // A missing object cannot be handed over: the server may have rejected it.
+            let handover = if exists(cluster, key) {
+                handover(key)
+            } else {
+                Handover::Unclaimed
             };
-            match fate {
-                Fate::Leaves => {}
-                Fate::Stays(notice) => {
+            match handover {
+                Handover::Unclaimed => {}
+                Handover::Pending(notice) => {
                     self.notices.push(notice);
                     self.keep(vec![(key, version)]);
                     continue;
                 }
-                Fate::LetGo => {
+                Handover::Orphan => {
                     self.orphan(vec![(key, version)]);
                     continue;
                 }
-                Fate::NotKnown => {
+                Handover::Unknown => {
                     self.waits_for_neighbours = true;
                     self.keep(vec![(key, version)]);
                     continue;
@@ -349,17 +350,20 @@ impl Leaving {
         self.delete(unused, cluster);
     }
 
-    /// What something holds back stays listed until it is gone.
+    /// An object with finalizers stays in the inventory until it is gone.
     fn delete(&mut self, entries: Entries<'_>, cluster: &ClusterState<'_>) {
-        let lingers = |key: &ObjectKey| cluster.live.get(key).is_some_and(lingers);
-        let slow = entries.iter().filter(|(key, _)| lingers(key)).copied();
+        let has_finalizers = |key: &ObjectKey| cluster.live.get(key).is_some_and(has_finalizers);
+        let slow = entries
+            .iter()
+            .filter(|(key, _)| has_finalizers(key))
+            .copied();
         self.keep(slow.collect());
         self.prune.extend(reversed(entries));
     }
 }
 
 /// Why deletions wait for a person.
-enum Why<'a> {
+enum HoldReason<'a> {
     OverCap(usize),
     Dangerous,
     InDoubt(&'a Doubt),
@@ -369,19 +373,19 @@ fn waiting_for_confirmation(
     application: &Application,
     keys: Vec<ObjectKey>,
     token: String,
-    why: Why<'_>,
+    why: HoldReason<'_>,
 ) -> Blocked {
     let (they, them) = match keys.len() {
         1 => ("it", "it"),
         _ => ("they", "them"),
     };
     let why = match why {
-        Why::OverCap(cap) => format!(
+        HoldReason::OverCap(cap) => format!(
             "more than the delete cap of {cap} ({} % of the application)",
             application.policy.delete_cap_percent
         ),
-        Why::Dangerous => format!("deleting {them} takes more than that along"),
-        Why::InDoubt(doubt) => format!(
+        HoldReason::Dangerous => format!("deleting {them} takes more than that along"),
+        HoldReason::InDoubt(doubt) => format!(
             "but `{}/{}` {}: {they} may be missing by mistake",
             application.path, doubt.path, doubt.why
         ),
@@ -399,34 +403,33 @@ fn waiting_for_confirmation(
     }
 }
 
-/// At least one object may always go.
+/// The delete cap. It allows at least one object.
 fn cap(objects: usize, percent: u32) -> usize {
     let percent = usize::try_from(percent).unwrap_or(100).min(100);
     (objects.saturating_mul(percent) / 100).max(1)
 }
 
-/// What is not there costs nothing to delete. What is there through another version of its kind is not seen, and is
-/// deleted all the same.
-fn is_there(cluster: &ClusterState<'_>, key: &ObjectKey) -> bool {
+/// Whether an object exists, or may exist in a version that is not watched. Deleting any other is harmless.
+fn exists(cluster: &ClusterState<'_>, key: &ObjectKey) -> bool {
     cluster.live.get(key).is_some() || (cluster.unseen)(key)
 }
 
-/// Whether an object does not carry our marks any more: another application took it over, or a person took them off.
-fn is_let_go(live: &Object, (application, installation): (&str, &str)) -> bool {
+/// Whether an object carries the label of another application of this installation.
+fn has_new_owner(live: &Object, (application, installation): (&str, &str)) -> bool {
     let other = live.annotation(INSTALLATION_ANNOTATION);
-    // What another installation has is told by who tries to delete it.
+    // The edge reports another installation's object when it tries to delete it.
     other.is_none_or(|other| other == installation)
         && live
             .label(APPLICATION_LABEL)
-            .is_some_and(|it| it != application)
+            .is_some_and(|owner| owner != application)
 }
 
 fn is_terminating(live: &Object) -> bool {
     !live.text("/metadata/deletionTimestamp").is_empty()
 }
 
-/// Whether an object stays for a while after it was deleted: something has to be done first.
-fn lingers(live: &Object) -> bool {
+/// Whether finalizers delay an object's deletion.
+fn has_finalizers(live: &Object) -> bool {
     !live.list("/metadata/finalizers").is_empty()
         || (live.group().is_empty() && live.kind() == "Namespace")
 }

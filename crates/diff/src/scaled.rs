@@ -1,4 +1,4 @@
-//! `replicas` belongs to whoever scales: it is taken out of what we want where an autoscaler targets the workload.
+//! Autoscalers own `replicas`: the desired object of an autoscaled workload omits the field.
 
 use crate::stamp::refresh_digest;
 use regraft_model::object::FIELD_MANAGER;
@@ -13,7 +13,7 @@ pub fn scale_targets<'a>(objects: impl IntoIterator<Item = &'a Object>) -> BTree
     objects.into_iter().filter_map(scale_target).collect()
 }
 
-/// The workload that an object scales; none where it is no autoscaler.
+/// The workload that an object scales; none if it is no autoscaler.
 pub fn scale_target(object: &Object) -> Option<ObjectKey> {
     let default_api_version = match (object.group(), object.kind()) {
         ("autoscaling", "HorizontalPodAutoscaler") => "",
@@ -37,8 +37,8 @@ pub fn scale_target(object: &Object) -> Option<ObjectKey> {
     })
 }
 
-/// What we want of an object: without `replicas` where it is among the scaled ones. Every way from Git to a cluster
-/// goes through here, so that what is compared, shown and applied is the same.
+/// The desired object, without `replicas` if it is in `scaled`. Comparisons, previews and applies all use this, so they
+/// agree.
 pub fn wanted<'a>(
     object: &'a Object,
     live: Option<&Object>,
@@ -51,17 +51,17 @@ pub fn wanted<'a>(
         .map_or(Cow::Borrowed(object), Cow::Owned)
 }
 
-/// What we want of a scaled workload: everything but `replicas`; `None` when it does not say any.
+/// An autoscaled workload without `replicas`; `None` if it does not set the field.
 ///
-/// One exception keeps it from falling to one replica: while the server's managed fields say that nobody but us owns
-/// `replicas`, giving it up would reset it, so what is live is repeated until the autoscaler has taken over.
+/// While regraft is the field's only manager, omitting it would reset it to one replica. So the live value is repeated until
+/// the autoscaler owns it.
 fn without_replicas(desired: &Object, live: Option<&Object>) -> Option<Object> {
     desired.0.pointer("/spec/replicas")?;
     let mut object = desired.clone();
     let spec = object.0.get_mut("spec")?.as_object_mut()?;
     spec.remove("replicas");
     refresh_digest(&mut object);
-    if let Some(live) = live.filter(|live| only_ours(live)) {
+    if let Some(live) = live.filter(|live| is_only_manager(live)) {
         let replicas = live.0.pointer("/spec/replicas")?.clone();
         object
             .0
@@ -72,7 +72,7 @@ fn without_replicas(desired: &Object, live: Option<&Object>) -> Option<Object> {
     Some(object)
 }
 
-fn only_ours(live: &Object) -> bool {
+fn is_only_manager(live: &Object) -> bool {
     let mut owners = live
         .list("/metadata/managedFields")
         .iter()

@@ -1,9 +1,9 @@
-//! Objects that need work, in stages: what the rest stands on first.
+//! Splits the objects to apply into stages: the kinds that others depend on come first.
 
 use crate::order::{is_early, rank};
 use regraft_model::apply::{Stage, StageWait, StagedObject};
 
-/// Splits and sorts by the order of application. Empty stages are left out.
+/// Splits and sorts by the apply order. Empty stages are left out.
 pub(crate) fn stages(mut objects: Vec<StagedObject>) -> Vec<Stage> {
     objects.sort_by_cached_key(|staged| {
         let key = staged.object.key();

@@ -1,4 +1,4 @@
-//! Marks desired objects as ours, with a digest that changes when what we want changes.
+//! Adds regraft's labels and annotations to desired objects, with a digest of their content.
 
 use data_encoding::{BASE64, HEXLOWER};
 use regraft_model::confidential::CONFIDENTIAL_ANNOTATION;
@@ -28,17 +28,17 @@ pub fn stamp(
 /// SHA-256 in hex (first 16 bytes) of a desired object without our own marks. Key order does not matter.
 pub fn digest(object: &Object) -> String {
     let mut bare = object.clone();
-    for (folder, key) in [
+    for (section, key) in [
         ("labels", APPLICATION_LABEL),
         ("annotations", INSTALLATION_ANNOTATION),
         ("annotations", DIGEST_ANNOTATION),
     ] {
-        unmark(&mut bare, folder, key);
+        unmark(&mut bare, section, key);
     }
     hash(&bare.0)
 }
 
-/// Writes the digest of what the object says now; used again after fields were taken out of it.
+/// Updates the digest annotation, for example after fields were removed.
 pub(crate) fn refresh_digest(object: &mut Object) {
     let digest = digest(object);
     mark(object, "annotations", DIGEST_ANNOTATION, &digest);
@@ -84,28 +84,28 @@ fn stamp_one(application: &ApplicationName, installation: &str, mut object: Obje
     object
 }
 
-pub(crate) fn mark(object: &mut Object, folder: &str, key: &str, text: &str) {
+pub(crate) fn mark(object: &mut Object, section: &str, key: &str, text: &str) {
     let metadata = child(&mut object.0, "metadata");
     if let Some(metadata) = metadata {
-        if !metadata.get(folder).is_some_and(Value::is_object) {
-            metadata.insert(folder.to_owned(), Value::Object(Map::new()));
+        if !metadata.get(section).is_some_and(Value::is_object) {
+            metadata.insert(section.to_owned(), Value::Object(Map::new()));
         }
-        if let Some(Value::Object(entries)) = metadata.get_mut(folder) {
+        if let Some(Value::Object(entries)) = metadata.get_mut(section) {
             entries.insert(key.to_owned(), Value::String(text.to_owned()));
         }
     }
 }
 
-fn unmark(object: &mut Object, folder: &str, key: &str) {
+fn unmark(object: &mut Object, section: &str, key: &str) {
     let Some(Value::Object(metadata)) = object.0.get_mut("metadata") else {
         return;
     };
-    let Some(Value::Object(entries)) = metadata.get_mut(folder) else {
+    let Some(Value::Object(entries)) = metadata.get_mut(section) else {
         return;
     };
     entries.remove(key);
     if entries.is_empty() {
-        metadata.remove(folder);
+        metadata.remove(section);
     }
 }
 
@@ -131,7 +131,8 @@ fn data_from_string_data(object: &mut Object) {
         .into_iter()
         .partition(|(_, text)| text.is_string() || text.is_null());
     if !others.is_empty() {
-        // No text: the server refuses it and says so. Without it the key would leave the live Secret.
+        // Keeps values that are no strings, so that the server rejects them. Dropping them would delete the keys from the
+        // Secret.
         secret.insert("stringData".to_owned(), Value::Object(others));
     }
     let Some(data) = child(&mut object.0, "data") else {

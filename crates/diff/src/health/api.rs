@@ -1,4 +1,4 @@
-//! What extends the API: CustomResourceDefinitions and APIServices.
+//! Extensions of the API: CustomResourceDefinitions and APIServices.
 
 use super::Profile;
 use super::facts::{Conditions, healthy, waits};

@@ -23,7 +23,7 @@ pub(super) fn judge(object: &Object, profile: Profile) -> Verdict {
     if works("AbleToScale") || works("ScalingLimited") {
         return healthy("AbleToScale", "scales its target");
     }
-    // Without any in the v1 API, a count of replicas says that it works.
+    // In the v1 API without conditions, a count of replicas shows that it works.
     if conditions.is_empty()
         && object.number("/status/currentReplicas").is_some()
         && object.api_version() == "autoscaling/v1"

@@ -4,7 +4,7 @@ use super::Profile;
 use super::facts::{Conditions, count, healthy, short_of, stale_generation, verdict, waits};
 use regraft_model::{Health, Object, Verdict};
 
-/// kstatus; ours adds paused and failing creation; Argo CD looks at fewer fields.
+/// As kstatus. regraft also reports a pause and failing pod creation; Argo CD checks fewer fields.
 pub(super) fn judge(object: &Object, profile: Profile) -> Verdict {
     if profile != Profile::Kstatus && object.0.pointer("/spec/paused") == Some(&true.into()) {
         return verdict(Health::Suspended, "Paused", "is paused", "");

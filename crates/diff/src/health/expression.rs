@@ -1,23 +1,24 @@
 //! Expressions of the Common Expression Language (CEL) over one object, as Flux' `healthCheckExprs` have them.
 //!
-//! Expected flow: parsed once, asked for every object of its kind. Guarantees: an answer after at most [`MAX_STEPS`]
-//! steps, whatever the object holds; the same answer for the same object. Assumptions: the object is JSON as the API
-//! server gives it. Errors: a fault of the text is told when it is parsed; a field that is missing, or of another type
-//! than the expression thinks, means that it does not hold.
+//! Expected flow: parsed once, then evaluated for every object of its kind.
+//! Guarantees: an evaluation is deterministic, and ends after at most [`MAX_STEPS`] steps for any object.
+//! Assumptions: the object is JSON as the API server returns it.
+//! Errors: parsing reports errors in the text. An expression that reads a missing field, or one of another type, does not
+//! hold.
 
-use super::sight::Sight;
-use super::survey::{Survey, count_turns};
+use super::analysis::{Analysis, limit_iterations};
+use super::resolver::Resolver;
 use cel::common::ast::IdedExpr;
 use cel::common::types::{CelBool, CelString};
 use cel::common::value::Val;
-use cel::{Context, Env, ParseError, Value as Known, extensions};
+use cel::{Context, Env, ParseError, Value as CelValue, extensions};
 use serde_json::Value;
 use std::sync::{Arc, LazyLock};
 
 /// Longest expression, in bytes.
 const MAX_TEXT_BYTES: usize = 4096;
-/// Steps of one evaluation: a turn of a loop, a field, an element, 64 bytes of text. Conditions are found within a
-/// hundred; 50,000 take a few milliseconds.
+/// Steps of one evaluation. A loop iteration, a field, an element and 64 bytes of text each cost one. Finding a condition
+/// takes under a hundred; 50,000 take a few milliseconds.
 const MAX_STEPS: u32 = 50_000;
 
 static LANGUAGE: LazyLock<Arc<Env>> = LazyLock::new(|| {
@@ -31,22 +32,22 @@ static LANGUAGE: LazyLock<Arc<Env>> = LazyLock::new(|| {
 #[derive(Debug)]
 pub(super) struct Expression {
     tree: IdedExpr,
-    /// What it names.
-    pub(super) survey: Survey,
+    /// The names that it uses.
+    pub(super) analysis: Analysis,
 }
 
-/// What is wrong with the text of an expression.
+/// An error in the text of an expression.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fault {
-    /// For people: what is wrong.
+pub struct ExpressionError {
+    /// The message.
     pub message: String,
     /// The one next action.
     pub action: String,
 }
 
-/// What an expression says of an object.
+/// The result of an evaluation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Answer<T> {
+pub(super) enum Evaluation<T> {
     Is(T),
     /// A field is missing or of another type.
     Nothing,
@@ -55,56 +56,60 @@ pub(super) enum Answer<T> {
 }
 
 impl Expression {
-    pub(super) fn parse(text: &str) -> Result<Self, Fault> {
+    pub(super) fn parse(text: &str) -> Result<Self, ExpressionError> {
         if text.len() > MAX_TEXT_BYTES {
-            return Err(Fault::new(
+            return Err(ExpressionError::new(
                 format!("has {} bytes", text.len()),
                 format!("write at most {MAX_TEXT_BYTES}"),
             ));
         }
         let parsed = LANGUAGE.parser().parse(text);
         let mut tree = parsed.map_err(|errors| explain(errors.errors.first()))?;
-        let survey = Survey::of(&tree)?;
-        count_turns(&mut tree);
-        Ok(Self { tree, survey })
+        let analysis = Analysis::of(&tree)?;
+        limit_iterations(&mut tree);
+        Ok(Self { tree, analysis })
     }
 
     /// Whether it holds.
-    pub(super) fn holds(&self, object: &Value) -> Answer<bool> {
-        self.ask(object, |value| {
+    pub(super) fn holds(&self, object: &Value) -> Evaluation<bool> {
+        self.evaluate(object, |value| {
             value.downcast_ref::<CelBool>().map(|flag| *flag.inner())
         })
     }
 
-    /// The text it makes.
-    pub(super) fn text(&self, object: &Value) -> Answer<String> {
-        self.ask(object, |value| {
+    /// Evaluates it to a string.
+    pub(super) fn text(&self, object: &Value) -> Evaluation<String> {
+        self.evaluate(object, |value| {
             value
                 .downcast_ref::<CelString>()
                 .map(|text| text.inner().to_owned())
         })
     }
 
-    fn ask<T>(&self, object: &Value, read: impl FnOnce(&dyn Val) -> Option<T>) -> Answer<T> {
-        let sight = Sight::new(object, MAX_STEPS);
+    fn evaluate<T>(
+        &self,
+        object: &Value,
+        read: impl FnOnce(&dyn Val) -> Option<T>,
+    ) -> Evaluation<T> {
+        let resolver = Resolver::new(object, MAX_STEPS);
         let mut context = Context::with_env(Arc::clone(&LANGUAGE));
-        context.set_variable_resolver(&sight);
-        let found = Known::resolve_val(&self.tree, &context)
+        context.set_variable_resolver(&resolver);
+        let found = CelValue::resolve_val(&self.tree, &context)
             .ok()
             .and_then(|value| read(value.as_ref()));
         match found {
-            _ if sight.is_exhausted() => Answer::TooCostly,
-            Some(found) => Answer::Is(found),
-            None => Answer::Nothing,
+            _ if resolver.is_exhausted() => Evaluation::TooCostly,
+            Some(found) => Evaluation::Is(found),
+            None => Evaluation::Nothing,
         }
     }
 }
 
-/// The words of the parser name its tokens; people are told what to write.
-fn explain(error: Option<&ParseError>) -> Fault {
+/// Turns a parser error, which names tokens, into advice on what to write.
+fn explain(error: Option<&ParseError>) -> ExpressionError {
     let why = error.map_or("", |error| error.msg.as_str());
     if why.contains("Recursion limit") {
-        return Fault::new("is nested too deeply", "write it with fewer parentheses");
+        return ExpressionError::new("is nested too deeply", "write it with fewer parentheses");
     }
     let (line, column) = error.map_or((1, 1), |error| error.pos);
     let unread = why.strip_prefix("Syntax error: ").unwrap_or(why);
@@ -119,10 +124,10 @@ fn explain(error: Option<&ParseError>) -> Fault {
         _ => "write one such as `status.phase == 'Ready'`",
     };
     let message = format!("is no CEL expression: line {line}, column {column}: {why}");
-    Fault::new(message, action)
+    ExpressionError::new(message, action)
 }
 
-impl Fault {
+impl ExpressionError {
     pub(super) fn new(message: impl Into<String>, action: impl Into<String>) -> Self {
         let (message, action) = (message.into(), action.into());
         Self { message, action }

@@ -1,4 +1,4 @@
-//! What the judges read: conditions, generations, counts; and how they answer.
+//! Reads conditions, generations and counts, and builds verdicts.
 
 use regraft_model::{Health, Object, Verdict};
 use serde_json::Value;
@@ -21,7 +21,7 @@ pub(super) fn verdict(
     }
 }
 
-/// Healthy, with the words for people.
+/// Healthy, with a message.
 pub(super) fn healthy(reason: &str, message: impl Into<String>) -> Verdict {
     verdict(Health::Healthy, reason, message, "")
 }
@@ -45,7 +45,7 @@ pub(super) fn count(object: &Object, field: &str) -> i64 {
     object.number(&format!("/status/{field}")).unwrap_or(0)
 }
 
-/// The generation that the controller has not looked at yet, if so.
+/// Progressing, if the controller has not observed the newest generation.
 pub(super) fn stale_generation(object: &Object) -> Option<Verdict> {
     let generation = object.number("/metadata/generation")?;
     let observed = observed_generation(object)?;
@@ -96,7 +96,7 @@ pub(super) struct Condition<'a> {
     pub(super) reason: &'a str,
     /// Its message.
     pub(super) message: &'a str,
-    /// The generation it speaks of, where it says so.
+    /// Its `observedGeneration`, if it has one.
     pub(super) observed_generation: Option<i64>,
 }
 
@@ -190,7 +190,7 @@ impl Condition<'_> {
         self.status.eq_ignore_ascii_case("false")
     }
 
-    /// A verdict in this condition's words, with a reason for the case that it has none.
+    /// A verdict with this condition's reason and message, or with `default_reason`.
     pub(super) fn verdict(&self, health: Health, default_reason: &str) -> Verdict {
         let reason = match self.reason {
             "" => default_reason,

@@ -1,12 +1,12 @@
-//! Kinds without a rule: conditions, phases, counts and errors, as conventions have them. Messages never decide.
+//! Kinds without a rule are judged by conventions: conditions, phases, counts and errors. Messages never decide.
 
 use super::Profile;
 use super::facts::{Condition, Conditions, healthy, short_of, stale_generation, verdict, waits};
-use super::words::{Tone, is_ongoing, parts, tone};
+use super::keywords::{Tone, is_ongoing, parts, tone};
 use regraft_model::{Health, Object, Verdict};
 use serde_json::Value;
 
-/// Fields that hold one word about the whole, in the status or one of its parts.
+/// Fields that hold a phase, in the status or one of its parts.
 const PHASES: [&str; 10] = [
     "phase",
     "state",
@@ -19,7 +19,7 @@ const PHASES: [&str; 10] = [
     "compliant",
     "protectionState",
 ];
-/// Fields of the status that say yes or no.
+/// Boolean fields of the status.
 const FLAGS: [&str; 3] = ["readyToUse", "ready", "healthy"];
 /// Fields of the status that hold an error when there is one.
 const ERRORS: [&str; 5] = [
@@ -46,12 +46,12 @@ pub(super) fn judge(object: &Object, profile: Profile) -> Verdict {
     })
 }
 
-/// Its controller has written nothing yet that could be understood.
+/// The controller has not written a usable status yet.
 pub(super) fn not_reported() -> Verdict {
     waits("NoStatus", "its controller has not reported yet", ".status")
 }
 
-/// What an object says of itself, if anything: the gravest of it.
+/// The most severe verdict that an object's status gives, if any.
 pub(super) fn by_conventions(object: &Object, profile: Profile) -> Option<Verdict> {
     if let Some(paused) = paused(object) {
         return Some(paused);
@@ -59,18 +59,18 @@ pub(super) fn by_conventions(object: &Object, profile: Profile) -> Option<Verdic
     if let Some(stale) = stale_generation(object) {
         return Some(stale);
     }
-    let said = [
+    let found = [
         from_conditions(object, profile),
         from_phase(object),
         from_counts(object),
         from_flags(object),
         from_error(object),
     ];
-    gravest(said.into_iter().flatten())
+    worst(found.into_iter().flatten())
 }
 
-/// What stands still on purpose is told before what is wrong with it; the rest by gravity.
-fn gravest(verdicts: impl Iterator<Item = Verdict>) -> Option<Verdict> {
+/// Suspended comes before any failure; the rest is ordered by severity.
+fn worst(verdicts: impl Iterator<Item = Verdict>) -> Option<Verdict> {
     verdicts.max_by_key(|verdict| match verdict.health {
         Health::Healthy => 0,
         Health::Unknown => 1,
@@ -92,19 +92,21 @@ fn from_conditions(object: &Object, profile: Profile) -> Option<Verdict> {
     let conditions = Conditions::everywhere(object);
     let generation = object.number("/metadata/generation");
     let summary = Summary::of(&conditions);
-    gravest(conditions.iter().filter_map(|condition| {
+    worst(conditions.iter().filter_map(|condition| {
         let seen = condition.observed_generation.zip(generation);
         let is_stale = seen.is_some_and(|(seen, now)| seen < now);
         let health = match polarity(condition.kind) {
             _ if is_stale && summary.counts(&condition) => Some(Health::Progressing),
-            Polarity::Wanted if summary.counts(&condition) => Some(wanted(&condition, profile)),
-            Polarity::Wanted | Polarity::None => None,
+            Polarity::Positive if summary.counts(&condition) => {
+                Some(positive_health(&condition, profile))
+            }
+            Polarity::Positive | Polarity::None => None,
             _ if !condition.is_true() => None,
             // `NotReady` because of `Creating`.
-            Polarity::Unwanted if tone(condition.reason) == Some(Tone::Busy) => {
+            Polarity::Negative if tone(condition.reason) == Some(Tone::Busy) => {
                 Some(Health::Progressing)
             }
-            Polarity::Unwanted => Some(Health::Degraded),
+            Polarity::Negative => Some(Health::Degraded),
             Polarity::Paused => Some(Health::Suspended),
             Polarity::Ongoing => (!summary.is_good).then_some(Health::Progressing),
         };
@@ -112,17 +114,17 @@ fn from_conditions(object: &Object, profile: Profile) -> Option<Verdict> {
     }))
 }
 
-/// A condition that wants to be true: when it is not, its reason tells whether that is a failure.
-fn wanted(condition: &Condition<'_>, profile: Profile) -> Health {
+/// The health of a condition that should be true. If it is not, its reason decides whether that is a failure.
+fn positive_health(condition: &Condition<'_>, profile: Profile) -> Health {
     match (tone(condition.reason), profile) {
-        // It came to an end, and to a bad one: `Complete` because of `JobFailed`.
+        // It finished with a failure: `Complete` because of `JobFailed`.
         (Some(Tone::Bad), _) if condition.is_true() => Health::Degraded,
         _ if condition.is_true() => Health::Healthy,
         _ if !condition.is_false() => Health::Progressing,
         (Some(Tone::Bad | Tone::Gone), _) => Health::Degraded,
         (Some(Tone::Paused), _) => Health::Suspended,
         (Some(Tone::Busy), _) => Health::Progressing,
-        // Without a word of failure Argo CD's rules call it degraded; for us it is on its way.
+        // Without a failure keyword, Argo CD's rules call it degraded, and regraft's call it progressing.
         (_, Profile::Argo) => Health::Degraded,
         (_, Profile::Regraft | Profile::Kstatus) => Health::Progressing,
     }
@@ -132,9 +134,9 @@ fn wanted(condition: &Condition<'_>, profile: Profile) -> Health {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Polarity {
     /// `Ready`, `DatabaseAvailable`.
-    Wanted,
+    Positive,
     /// `Stalled`, `NotReady`.
-    Unwanted,
+    Negative,
     /// `Progressing`.
     Ongoing,
     Paused,
@@ -145,19 +147,19 @@ fn polarity(kind: &str) -> Polarity {
     let name = kind.rsplit('/').next().unwrap_or(kind);
     let parts = parts(name);
     match (tone(name), parts.last()) {
-        (Some(Tone::Bad | Tone::Gone), _) => Polarity::Unwanted,
-        (Some(Tone::Busy), _) if parts.iter().any(|part| part == "not") => Polarity::Unwanted,
+        (Some(Tone::Bad | Tone::Gone), _) => Polarity::Negative,
+        (Some(Tone::Busy), _) if parts.iter().any(|part| part == "not") => Polarity::Negative,
         (Some(Tone::Paused), _) => Polarity::Paused,
         (_, Some(last)) if is_ongoing(last) => Polarity::Ongoing,
-        (Some(Tone::Good), _) => Polarity::Wanted,
+        (Some(Tone::Good), _) => Polarity::Positive,
         _ => Polarity::None,
     }
 }
 
-/// Which of the wanted conditions decide: `Ready` alone, where there is one; else all.
+/// Selects the positive conditions that decide: only `Ready` if it exists, otherwise all.
 struct Summary {
     has_ready: bool,
-    /// Ready is true: what goes on beside it is its usual work.
+    /// `Ready` is true, so ongoing conditions are routine work.
     is_good: bool,
 }
 
@@ -175,13 +177,13 @@ impl Summary {
     }
 }
 
-/// The word of the status; without one, those of its parts.
+/// The phase of the status, or else the phases of its parts.
 fn from_phase(object: &Object) -> Option<Verdict> {
     let status = object.0.get("status")?;
-    let said = phase(status, ".status");
-    said.or_else(|| {
+    let found = phase(status, ".status");
+    found.or_else(|| {
         let parts = status.as_object()?.iter();
-        gravest(parts.filter_map(|(name, part)| phase(part, &format!(".status.{name}"))))
+        worst(parts.filter_map(|(name, part)| phase(part, &format!(".status.{name}"))))
     })
 }
 
@@ -194,7 +196,7 @@ fn phase(part: &Value, path: &str) -> Option<Verdict> {
             Tone::Paused => Health::Suspended,
             Tone::Bad => Health::Degraded,
             Tone::Gone => Health::Missing,
-            Tone::Unsure => Health::Unknown,
+            Tone::Unknown => Health::Unknown,
         };
         let text = |name| {
             part.get(name)
@@ -228,15 +230,16 @@ fn from_flags(object: &Object) -> Option<Verdict> {
     let counts = status.iter().filter_map(|(name, value)| {
         let (has, wants) = value.as_str()?.split_once('/')?;
         let (has, wants) = (has.parse().ok()?, wants.parse().ok()?);
-        Some(match has < wants {
-            true => short_of("NotAllReady", "are ready", has, wants, name),
-            false => healthy("Ready", format!("{has} of {wants} are ready")),
+        Some(if has < wants {
+            short_of("NotAllReady", "are ready", has, wants, name)
+        } else {
+            healthy("Ready", format!("{has} of {wants} are ready"))
         })
     });
-    gravest(flag.into_iter().chain(counts))
+    worst(flag.into_iter().chain(counts))
 }
 
-/// Says what went wrong.
+/// An error message in the status.
 fn from_error(object: &Object) -> Option<Verdict> {
     let status = object.0.get("status")?;
     ERRORS.iter().find_map(|name| {
@@ -254,7 +257,7 @@ fn from_error(object: &Object) -> Option<Verdict> {
     })
 }
 
-/// Kinds that look like workloads: how many are wanted, updated, ready, available.
+/// For kinds that look like workloads: desired, updated, ready and available replicas.
 fn from_counts(object: &Object) -> Option<Verdict> {
     let by_node = object.number("/status/desiredNumberScheduled");
     let (wanted, fields) = match by_node {
@@ -267,15 +270,15 @@ fn from_counts(object: &Object) -> Option<Verdict> {
             ["updatedReplicas", "readyReplicas", "availableReplicas"],
         ),
     };
-    let told = || {
+    let counts = || {
         fields
             .into_iter()
             .filter_map(|field| Some((field, object.number(&format!("/status/{field}"))?)))
     };
-    let short = told().find(|(_, has)| *has < wanted);
+    let short = counts().find(|(_, has)| *has < wanted);
     match short {
         Some((field, has)) => Some(short_of("LessReplicas", "replicas", has, wanted, field)),
-        None => told()
+        None => counts()
             .next()
             .map(|_| healthy("Available", format!("{wanted} replicas"))),
     }

@@ -42,7 +42,7 @@ pub(super) fn judge(object: &Object, profile: Profile) -> Verdict {
     }
 }
 
-/// A schedule is current as it is; a person may have suspended it. Argo CD looks at its last run as well.
+/// A CronJob is current unless it is suspended. Argo CD also checks its last run.
 pub(super) fn judge_cron(object: &Object, profile: Profile) -> Verdict {
     let suspended = object.0.pointer("/spec/suspend") == Some(&true.into());
     match profile {

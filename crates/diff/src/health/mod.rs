@@ -1,8 +1,9 @@
-//! How well one object is, from what it says itself.
+//! The health of one object, from its own status.
 //!
-//! A verdict names the field that is waited for. Three profiles: ours, and those of the two tools people compare with
-//! (kstatus as Flux uses it, and Argo CD), which judge some objects differently on purpose.
+//! A verdict names the field that it waits for. There are three profiles: regraft's, kstatus as Flux uses it, and Argo CD's.
+//! They judge some objects differently on purpose.
 
+mod analysis;
 mod api;
 mod autoscaler;
 mod daemonset;
@@ -11,17 +12,18 @@ mod expression;
 mod facts;
 mod generic;
 mod job;
+mod keywords;
 mod network;
 mod pod;
 mod replicaset;
+mod resolver;
 mod rules;
-mod sight;
 mod statefulset;
 mod storage;
-mod survey;
-mod words;
 
-pub use expression::Fault;
+pub use expression::ExpressionError;
+#[doc(hidden)]
+pub use expression::ExpressionError as Fault;
 pub use storage::WAITS_FOR_CONSUMER;
 
 use expression::Expression;
@@ -30,10 +32,10 @@ use regraft_model::workload::{Status, WorkloadKind};
 use regraft_model::{Health, HealthCheck, Object, Timestamp, Verdict};
 use std::sync::Arc;
 
-/// By whose rules an object is judged.
+/// The set of rules that judges an object.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Profile {
-    /// Ours: kstatus made stricter where it calls something current that does not work yet.
+    /// kstatus, made stricter where it calls an object current that does not work yet.
     #[default]
     Regraft,
     /// `kstatus` of fluxcd/cli-utils.
@@ -42,17 +44,17 @@ pub enum Profile {
     Argo,
 }
 
-/// Judges one object by what comes with regraft. `now` decides only how long something waits already.
+/// Judges one object by the built-in rules. `now` only measures how long it has waited.
 pub fn judge(object: &Object, profile: Profile, now: Timestamp) -> Verdict {
     Rules::default().judge(object, profile, now)
 }
 
-/// Tells what is wrong with the text of an expression of a [`HealthCheck`].
-pub fn check_expression(text: &str) -> Result<(), Fault> {
+/// Validates an expression of a [`HealthCheck`].
+pub fn check_expression(text: &str) -> Result<(), ExpressionError> {
     Expression::parse(text).map(|_| ())
 }
 
-/// Rules that people wrote. They win over what comes with regraft.
+/// Custom health checks. They override the built-in rules.
 #[derive(Clone, Debug, Default)]
 pub struct Rules(Option<Arc<rules::Table>>);
 
@@ -64,7 +66,7 @@ impl Rules {
         Self(is_any.then(|| Arc::new(rules::Table::new(checks))))
     }
 
-    /// Judges one object. `now` decides only how long something waits already.
+    /// Judges one object. `now` only measures how long it has waited.
     pub fn judge(&self, object: &Object, profile: Profile, now: Timestamp) -> Verdict {
         if !object.0.is_object() || object.kind().is_empty() {
             return verdict(Health::Unknown, "NotAnObject", "has no kind", "");
@@ -78,7 +80,7 @@ impl Rules {
             );
         }
         let own = self.0.as_ref().and_then(|rules| rules.find(object));
-        // kstatus knows no rules; Flux takes those of people beside it.
+        // kstatus has no built-in rules; Flux adds only the custom ones.
         let rule = own.or_else(|| match profile {
             Profile::Kstatus => None,
             Profile::Regraft | Profile::Argo => rules::built_in(object),
@@ -91,7 +93,7 @@ impl Rules {
 }
 
 fn by_kind(object: &Object, profile: Profile, now: Timestamp) -> Verdict {
-    if let Some(early) = before_the_kind(object, profile) {
+    if let Some(early) = common_checks(object, profile) {
         return early;
     }
     // Old manifests have some kinds of `apps` in the group `extensions`.
@@ -142,8 +144,8 @@ pub fn status_word(profile: Profile, verdict: &Verdict) -> String {
     word.to_owned()
 }
 
-/// What holds for every kind without a rule: a generation nobody looked at yet, `Reconciling` and `Stalled`.
-fn before_the_kind(object: &Object, profile: Profile) -> Option<Verdict> {
+/// The checks for every kind without a rule: an unobserved generation, `Reconciling` and `Stalled`.
+fn common_checks(object: &Object, profile: Profile) -> Option<Verdict> {
     if profile == Profile::Argo {
         return None;
     }
@@ -152,7 +154,7 @@ fn before_the_kind(object: &Object, profile: Profile) -> Option<Verdict> {
     }
     let conditions = Conditions::of(object);
     let stalled = conditions.get("Stalled").filter(|found| found.is_true());
-    // What tries again and fails again is no nearer to its end. kstatus calls it in progress.
+    // An object that retries and fails again makes no progress. kstatus calls it in progress.
     if let (Some(stalled), Profile::Regraft) = (stalled, profile) {
         return Some(stalled.verdict(Health::Degraded, "Stalled"));
     }

@@ -18,7 +18,7 @@ pub(super) fn judge_service(object: &Object, profile: Profile) -> Verdict {
     }
 }
 
-/// Argo CD waits for an address. Many controllers never write one, and nothing in the object tells: ours does not.
+/// Argo CD waits for an address. regraft does not: many controllers never write one, and the object does not show which.
 pub(super) fn judge_ingress(object: &Object, profile: Profile) -> Verdict {
     match profile {
         Profile::Argo => address(object),
@@ -27,12 +27,13 @@ pub(super) fn judge_ingress(object: &Object, profile: Profile) -> Verdict {
 }
 
 fn address(object: &Object) -> Verdict {
-    match object.list("/status/loadBalancer/ingress").is_empty() {
-        true => waits(
+    if object.list("/status/loadBalancer/ingress").is_empty() {
+        waits(
             "NoAddress",
             "has no address yet",
             ".status.loadBalancer.ingress",
-        ),
-        false => healthy("Addressed", "has an address"),
+        )
+    } else {
+        healthy("Addressed", "has an address")
     }
 }

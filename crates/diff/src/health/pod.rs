@@ -12,7 +12,7 @@ const ARGO_IGNORE_RESTART_POLICY: &str = "argocd.argoproj.io/ignore-restart-poli
 /// Annotations that make an object a hook of Argo CD (or of Helm, which it honours).
 const ARGO_HOOKS: [&str; 2] = ["argocd.argoproj.io/hook", "helm.sh/hook"];
 
-/// By phase; a container that waits for an error or in back-off is a failure whatever the phase says.
+/// By phase. A container that waits after an error or in backoff is a failure in any phase.
 pub(super) fn judge(object: &Object, profile: Profile, now: Timestamp) -> Verdict {
     let always = matches!(object.text("/spec/restartPolicy"), "" | "Always");
     let failing = failing_container(object, profile);
@@ -113,9 +113,10 @@ fn pending(object: &Object, profile: Profile, now: Timestamp) -> Verdict {
         .and_then(Timestamp::parse_rfc3339);
     let waited_too_long =
         since.is_none_or(|since| now.millis_since(since) > SCHEDULE_WINDOW.as_millis());
-    match waited_too_long {
-        true => verdict(Health::Degraded, "PodUnschedulable", message, field),
-        false => waits("PodNotScheduled", message, field),
+    if waited_too_long {
+        verdict(Health::Degraded, "PodUnschedulable", message, field)
+    } else {
+        waits("PodNotScheduled", message, field)
     }
 }
 
@@ -168,11 +169,11 @@ fn ignores_restart_policy(object: &Object) -> bool {
             .any(|hook| object.annotation(hook).is_some())
 }
 
-/// Why a pod failed, in the words of its status or of the first container that ended badly.
+/// Why a pod failed: the message of its status, or of the first failed container.
 fn failure(object: &Object) -> String {
-    let said = object.text("/status/message");
-    if !said.is_empty() {
-        return said.to_owned();
+    let message = object.text("/status/message");
+    if !message.is_empty() {
+        return message.to_owned();
     }
     let ended = ["initContainerStatuses", "containerStatuses"]
         .iter()
@@ -180,7 +181,7 @@ fn failure(object: &Object) -> String {
             object
                 .list(&format!("/status/{list}"))
                 .iter()
-                .find_map(|status| ended_badly(status, "/state/terminated"))
+                .find_map(|status| termination_error(status, "/state/terminated"))
         });
     match (ended, object.text("/status/reason")) {
         (Some(ended), _) => ended,
@@ -196,13 +197,13 @@ fn last_failure(object: &Object) -> Option<String> {
         .find_map(|status| {
             status.pointer("/lastState/terminated")?;
             Some(
-                ended_badly(status, "/lastState/terminated")
+                termination_error(status, "/lastState/terminated")
                     .unwrap_or_else(|| "a container ended".to_owned()),
             )
         })
 }
 
-fn ended_badly(status: &Value, pointer: &str) -> Option<String> {
+fn termination_error(status: &Value, pointer: &str) -> Option<String> {
     let ended = status.pointer(pointer)?;
     let name = status["name"].as_str().unwrap_or_default();
     let text = |key: &str| {

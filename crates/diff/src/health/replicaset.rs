@@ -36,11 +36,11 @@ pub(super) fn judge(object: &Object, profile: Profile) -> Verdict {
         ),
         ("LessReady", "replicas are ready", "readyReplicas"),
     ];
-    let looked_at = match profile {
+    let checked = match profile {
         Profile::Argo => &fields[1..2],
         Profile::Kstatus | Profile::Regraft => fields,
     };
-    for (reason, what, field) in looked_at {
+    for (reason, what, field) in checked {
         let has = count(object, field);
         if has < wanted {
             return short_of(reason, what, has, wanted, field);

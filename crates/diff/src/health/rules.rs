@@ -1,6 +1,6 @@
-//! Rules by group and kind: those that people wrote in Git, and those that come with regraft.
+//! Health rules by group and kind: the custom ones from Git, and the built-in ones.
 
-use super::expression::{Answer, Expression, Fault};
+use super::expression::{Evaluation, Expression, ExpressionError};
 use super::facts::{self, Conditions, verdict};
 use super::{Profile, generic};
 use regraft_model::{Health, HealthCheck, Object, Verdict};
@@ -8,7 +8,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
 
-/// What comes with regraft, in the form that people write, by the field that the kinds are from.
+/// The built-in rules, written as HealthChecks and grouped by topic.
 const BUILT_IN: &[&str] = &[
     include_str!("rules/cluster.yaml"),
     include_str!("rules/conventions.yaml"),
@@ -16,9 +16,9 @@ const BUILT_IN: &[&str] = &[
     include_str!("rules/delivery.yaml"),
     include_str!("rules/platform.yaml"),
 ];
-/// At the start of a group or a kind it stands for anything.
+/// The wildcard at the start of a group or a kind.
 const ANY: &str = "*";
-/// Longest value of a status that is told as the reason.
+/// Longest value of a status that is used as the reason.
 const MAX_REASON_CHARS: usize = 60;
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| {
@@ -37,8 +37,8 @@ struct Document {
 #[derive(Debug, Default)]
 pub(super) struct Table {
     exact: BTreeMap<String, Vec<Rule>>,
-    /// Those for more than one kind.
-    wide: Vec<Rule>,
+    /// Rules with a wildcard in their kind.
+    wildcards: Vec<Rule>,
 }
 
 /// The built-in rule for an object.
@@ -50,47 +50,45 @@ impl Table {
     pub(super) fn new(checks: impl IntoIterator<Item = HealthCheck>) -> Self {
         let mut table = Self::default();
         for check in checks {
-            match check.kind.starts_with(ANY) {
-                true => table.wide.push(Rule::new(check)),
-                false => table
-                    .exact
-                    .entry(check.kind.clone())
-                    .or_default()
-                    .push(Rule::new(check)),
+            if check.kind.starts_with(ANY) {
+                table.wildcards.push(Rule::new(check));
+            } else {
+                let rules = table.exact.entry(check.kind.clone()).or_default();
+                rules.push(Rule::new(check));
             }
         }
         table
             .exact
             .values_mut()
             .for_each(|rules| rules.sort_by_key(Rule::width));
-        table.wide.sort_by_key(Rule::width);
+        table.wildcards.sort_by_key(Rule::width);
         table
     }
 
-    /// The most exact rule: that for the kind before those for more, that for the group before those for more.
+    /// The most specific rule: an exact kind comes before a wildcard, then an exact group does.
     pub(super) fn find(&self, object: &Object) -> Option<&Rule> {
         let (group, kind) = (object.group(), object.kind());
         let exact = self.exact.get(kind).into_iter().flatten();
         exact
-            .chain(&self.wide)
-            .find(|rule| fits(&rule.kind, kind) && fits(&rule.group, group))
+            .chain(&self.wildcards)
+            .find(|rule| matches_pattern(&rule.kind, kind) && matches_pattern(&rule.group, group))
     }
 }
 
 /// `*` at the start of a pattern stands for anything.
-fn fits(pattern: &str, word: &str) -> bool {
+fn matches_pattern(pattern: &str, word: &str) -> bool {
     match pattern.strip_prefix(ANY) {
         Some(end) => word.ends_with(end),
         None => pattern == word,
     }
 }
 
-/// One rule, each expression parsed when it is first asked.
+/// One rule. Each expression is parsed on first use.
 #[derive(Debug)]
 pub(super) struct Rule {
     group: String,
     kind: String,
-    /// Whether it looks itself at what the controller has seen.
+    /// Whether it checks `observedGeneration` itself.
     reads_generation: bool,
     decisions: [(Health, Lazy); 5],
     message: Lazy,
@@ -99,7 +97,7 @@ pub(super) struct Rule {
 #[derive(Debug, Default)]
 struct Lazy {
     text: String,
-    parsed: OnceLock<Result<Expression, Fault>>,
+    parsed: OnceLock<Result<Expression, ExpressionError>>,
 }
 
 impl Rule {
@@ -130,7 +128,7 @@ impl Rule {
         (width(&self.group), width(&self.kind))
     }
 
-    /// The first expression that holds decides; an object of which none holds is on its way.
+    /// The first expression that holds decides. If none holds, the object is progressing.
     pub(super) fn judge(&self, object: &Object, profile: Profile) -> Verdict {
         if !self.reads_generation
             && let Some(stale) = facts::stale_generation(object)
@@ -152,12 +150,12 @@ impl Rule {
                 }
             };
             match expression.holds(&object.0) {
-                Answer::Is(true) => {
-                    decided = Some(told(object, *health, expression));
+                Evaluation::Is(true) => {
+                    decided = Some(explain(object, *health, expression));
                     break;
                 }
-                Answer::Is(false) | Answer::Nothing => {}
-                Answer::TooCostly => {
+                Evaluation::Is(false) | Evaluation::Nothing => {}
+                Evaluation::TooCostly => {
                     return unknown(
                         "RuleTooCostly",
                         "its health check takes too many steps".to_owned(),
@@ -167,7 +165,7 @@ impl Rule {
         }
         let mut verdict = decided.unwrap_or_else(|| self.undecided(object, profile));
         if let Some(Ok(message)) = self.message.get()
-            && let Answer::Is(message) = message.text(&object.0)
+            && let Evaluation::Is(message) = message.text(&object.0)
             && !message.is_empty()
         {
             verdict.message = message;
@@ -175,14 +173,13 @@ impl Rule {
         verdict
     }
 
-    /// What it waits for is what would make it current. A rule that does not say what is current leaves that to the
-    /// conventions.
+    /// The object waits for the `current` expression. Without one, the conventions decide.
     fn undecided(&self, object: &Object, profile: Profile) -> Verdict {
         let current = &self.decisions[4].1;
         match current.get() {
             None => generic::by_conventions(object, profile).unwrap_or_else(generic::not_reported),
             Some(Ok(current)) if object.0.get("status").is_some() => {
-                told(object, Health::Progressing, current)
+                explain(object, Health::Progressing, current)
             }
             Some(_) => generic::not_reported(),
         }
@@ -197,7 +194,7 @@ impl Lazy {
         }
     }
 
-    fn get(&self) -> Option<&Result<Expression, Fault>> {
+    fn get(&self) -> Option<&Result<Expression, ExpressionError>> {
         (!self.text.is_empty()).then(|| self.parsed.get_or_init(|| Expression::parse(&self.text)))
     }
 }
@@ -206,8 +203,8 @@ fn unknown(reason: &str, message: String) -> Verdict {
     verdict(Health::Unknown, reason, message, "")
 }
 
-/// A verdict in the words of the object: of the condition that the expression names, or of the field.
-fn told(object: &Object, health: Health, expression: &Expression) -> Verdict {
+/// A verdict with the reason and message of the condition or field that the expression names.
+fn explain(object: &Object, health: Health, expression: &Expression) -> Verdict {
     let word = match health {
         Health::Healthy => "Current",
         Health::Suspended => "Suspended",
@@ -215,8 +212,8 @@ fn told(object: &Object, health: Health, expression: &Expression) -> Verdict {
         Health::Unknown => "Unknown",
         _ => "InProgress",
     };
-    let survey = &expression.survey;
-    let names = |text: &str| survey.texts.iter().any(|named| named == text);
+    let analysis = &expression.analysis;
+    let names = |text: &str| analysis.texts.iter().any(|named| named == text);
     let conditions = Conditions::of(object);
     let named = || conditions.iter().filter(|condition| names(condition.kind));
     let decides = |condition: &facts::Condition<'_>| {
@@ -225,12 +222,13 @@ fn told(object: &Object, health: Health, expression: &Expression) -> Verdict {
     if let Some(condition) = named().find(decides).or_else(|| named().next()) {
         let generation = object.number("/metadata/generation");
         let seen = condition.observed_generation.zip(generation);
-        return match seen.is_some_and(|(seen, now)| seen < now) {
-            true => condition.verdict(Health::Progressing, "LatestGenerationNotObserved"),
-            false => condition.verdict(health, word),
+        return if seen.is_some_and(|(seen, now)| seen < now) {
+            condition.verdict(Health::Progressing, "LatestGenerationNotObserved")
+        } else {
+            condition.verdict(health, word)
         };
     }
-    let field = survey.fields.iter().find_map(|field| {
+    let field = analysis.fields.iter().find_map(|field| {
         let text = object.text(&format!("/{}", field.replace('.', "/")));
         (!text.is_empty()).then_some((field, text))
     });
@@ -242,7 +240,7 @@ fn told(object: &Object, health: Health, expression: &Expression) -> Verdict {
         None => (
             word,
             format!("is {}", word.to_lowercase()),
-            survey.fields.first().map_or("status", String::as_str),
+            analysis.fields.first().map_or("status", String::as_str),
         ),
     };
     let waits_for = match health {

@@ -44,18 +44,19 @@ fn kstatus(object: &Object, on_delete: bool) -> Verdict {
     }
     if let Some(partition) = object.number("/spec/updateStrategy/rollingUpdate/partition") {
         let (updated, due) = (count(object, "updatedReplicas"), wanted - partition);
-        return match updated < due {
-            true => short_of(
+        return if updated < due {
+            short_of(
                 "PartitionRollout",
                 "replicas above the partition are updated",
                 updated,
                 due,
                 "updatedReplicas",
-            ),
-            false => healthy(
+            )
+        } else {
+            healthy(
                 "PartitionRolloutComplete",
                 format!("{updated} replicas are updated"),
-            ),
+            )
         };
     }
     let current = count(object, "currentReplicas");

@@ -14,7 +14,7 @@ const PROVISIONING: [&str; 3] = [
     "volume.beta.kubernetes.io/storage-provisioner",
 ];
 
-/// Bound is what counts, unless nobody needs the volume yet; a claim that lost its volume does not come back by itself.
+/// A claim must be bound, unless no pod needs it yet. A lost volume does not come back by itself.
 pub(super) fn judge_claim(object: &Object, profile: Profile) -> Verdict {
     match (object.text("/status/phase"), profile) {
         ("Bound", _) => healthy("Bound", "is bound"),

@@ -1,10 +1,12 @@
-//! Hooks that run and end: Jobs, Pods and Workflows. A name has one turn in each phase that its hooks name.
+//! Hooks that run to completion: Jobs, Pods and Workflows. A name has one turn in each phase that its hooks name.
 //!
 //! Expected flow: delete the run of an earlier release, create the new one, wait, note its success in the inventory.
-//! Guarantees: a successful run stays in the cluster until the inventory has noted it, so that no crash makes it run twice. A
-//! failed run is repeated only after a commit, or after a person deleted it. regraft deletes no run whose pod is at work.
+//! Guarantees: a successful run stays in the cluster until the inventory has noted it, so that no crash makes it run twice.
+//! A failed run is repeated only after a commit, or after a person deleted it. regraft deletes no run with a running pod.
 
-use super::marks::{due_waves, is_due, is_run, leaves_after_failure, leaves_after_success, remove};
+use super::annotations::{
+    deletes_on_failure, deletes_on_success, due_waves, is_due, is_run, remove,
+};
 use super::{Need, Progress, Step, Wave, Waves};
 use crate::stamp::mark;
 use regraft_model::object::DIGEST_ANNOTATION;
@@ -20,9 +22,9 @@ const DETAIL: char = '/';
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Run {
-    /// No pod of it is at work: it starts, or is stuck.
+    /// None of its pods runs: it is starting, or stuck.
     Pending,
-    Working,
+    Running,
     Succeeded,
     Failed,
     Terminating,
@@ -34,7 +36,11 @@ impl<'a> Waves<'a> {
         let mut turns = Vec::new();
         if let Some(occasion) = self.progress.occasion {
             for hook in self.namesakes(hook).chain([hook]) {
-                turns.extend(due_waves(hook, occasion).into_iter().map(|it| (it, hook)));
+                turns.extend(
+                    due_waves(hook, occasion)
+                        .into_iter()
+                        .map(|wave| (wave, hook)),
+                );
             }
         }
         turns.sort_by_key(|(wave, _)| *wave);
@@ -47,7 +53,7 @@ impl<'a> Waves<'a> {
     pub(super) fn namesakes(&self, hook: &Object) -> impl Iterator<Item = &'a Object> + use<'a> {
         let key = hook.key();
         let all = self.progress.namesakes.iter();
-        all.filter(move |it| it.key() == key)
+        all.filter(move |other| other.key() == key)
     }
 
     /// The next step of a name; none if all of its turns are done.
@@ -61,17 +67,19 @@ impl<'a> Waves<'a> {
         // A commit during the install repeats no install hook that has succeeded.
         let is_once = progress.is_retry
             && progress.occasion == Some(Occasion::Install)
-            && turns.iter().all(|(_, it)| !is_due(it, Occasion::Upgrade));
-        let has_succeeded = noted.is_some_and(|it| !it.contains(DETAIL))
-            || live.is_some_and(|it| turns.len() == 1 && run(it, progress) == Run::Succeeded);
+            && turns
+                .iter()
+                .all(|(_, hook)| !is_due(hook, Occasion::Upgrade));
+        let has_succeeded = noted.is_some_and(|note| !note.contains(DETAIL))
+            || live.is_some_and(|live| turns.len() == 1 && run(live, progress) == Run::Succeeded);
         let last_done = (0..turns.len()).find(|turn| noted == Some(&note_of(*turn)));
         let turn = last_done.map_or(0, |turn| turn + 1);
         let Some(&(wave, due)) = turns.get(turn).filter(|_| !(is_once && has_succeeded)) else {
-            let is_noted = noted.is_some_and(|it| it == progress.release);
-            if is_noted && live.is_some_and(|it| is_left_over(it, progress)) {
+            let is_noted = noted.is_some_and(|note| note == progress.release);
+            if is_noted && live.is_some_and(|live| is_left_over(live, progress)) {
                 self.delete(hook);
             }
-            self.demand.ran.insert(key, progress.release.to_owned());
+            self.changes.ran.insert(key, progress.release.to_owned());
             return None;
         };
         let note = note_of(turn);
@@ -80,18 +88,20 @@ impl<'a> Waves<'a> {
             .need_of_foreign(&key)
             .unwrap_or_else(|| need(live, due, &note, progress));
         let has_failed = matches!(next, Need::Person(_))
-            && live.is_some_and(|it| leaves_after_failure(it) && !it.is_kept());
+            && live.is_some_and(|live| deletes_on_failure(live) && !live.is_kept());
         if next == Need::Nothing {
-            self.demand.ran.insert(key, note);
+            self.changes.ran.insert(key, note);
             let &(wave, later) = turns.get(turn + 1)?;
             let waits = Need::Time("is being applied".to_owned());
             return Some(Step::of_hook(wave, later, waits, note_of(turn + 1)));
         } else if has_failed || noted == Some(&failure) {
             // The note comes first: a Job that is simply gone would run again.
-            if noted == Some(&failure) && live.is_some_and(|it| run(it, progress) == Run::Failed) {
+            if noted == Some(&failure)
+                && live.is_some_and(|live| run(live, progress) == Run::Failed)
+            {
                 self.delete(hook);
             }
-            self.demand.ran.insert(key, failure);
+            self.changes.ran.insert(key, failure);
             let state = "failed, and its delete policy removes it; the next commit to the application runs it again";
             next = Need::Person(state.to_owned());
         } else {
@@ -100,15 +110,15 @@ impl<'a> Waves<'a> {
         Some(Step::of_hook(wave, due, next, note))
     }
 
-    /// Keeps a hook that left Git while it is at work: its successor may only have another name.
-    pub(super) fn step_of_left(&mut self, live: &'a Object) -> Option<Step<'a>> {
+    /// Keeps a running hook that left Git: it may only have been renamed.
+    pub(super) fn step_of_removed(&mut self, live: &'a Object) -> Option<Step<'a>> {
         let (progress, key) = (self.progress, live.key());
         live.annotation(HOOK_RELEASE_ANNOTATION)?;
-        if !is_run(live) || run(live, progress) != Run::Working {
+        if !is_run(live) || run(live, progress) != Run::Running {
             return None;
         }
-        self.demand.wanted.insert(key.clone());
-        self.demand.after.insert(key, live.api_version().to_owned());
+        self.changes.keys.insert(key.clone());
+        self.changes.after.insert(key, live.api_version().to_owned());
         let need = need(Some(live), live, progress.release, progress);
         Some(Step::of_hook(Wave::FIRST, live, need, String::new()))
     }
@@ -129,8 +139,8 @@ fn need(live: Option<&Object>, due: &Object, note: &str, progress: &Progress<'_>
         (Run::Succeeded, true) => Need::Nothing,
         // A repair has changed a hook that cannot start.
         (Run::Pending, true) if !is_same && !live.is_kept() => Need::Delete,
-        (Run::Pending | Run::Working, true) => Need::Time("has not finished".to_owned()),
-        (Run::Working, false) => Need::Time(format!(
+        (Run::Pending | Run::Running, true) => Need::Time("has not finished".to_owned()),
+        (Run::Running, false) => Need::Time(format!(
             "still runs for an earlier commit; {delete} ends it"
         )),
         (Run::Failed, true) if is_unchanged => Need::Person(format!(
@@ -146,10 +156,10 @@ fn need(live: Option<&Object>, due: &Object, note: &str, progress: &Progress<'_>
 /// Whether to delete the run of a hook that the inventory has noted as done.
 fn is_left_over(live: &Object, progress: &Progress<'_>) -> bool {
     let is_over = match run(live, progress) {
-        Run::Succeeded => leaves_after_success(live),
-        // Git has taken its release back.
+        Run::Succeeded => deletes_on_success(live),
+        // Git has reverted its release.
         Run::Pending | Run::Failed => true,
-        Run::Working | Run::Terminating => false,
+        Run::Running | Run::Terminating => false,
     };
     is_over && live.annotation(HOOK_RELEASE_ANNOTATION).is_some() && !live.is_kept()
 }
@@ -177,9 +187,9 @@ fn run(live: &Object, progress: &Progress<'_>) -> Run {
         ("Succeeded", _) => Run::Succeeded,
         (_, Health::Degraded) if is_job => Run::Failed,
         ("Failed" | "Error", _) => Run::Failed,
-        _ if (progress.is_at_work)(live) => Run::Working,
-        _ if is_job && live.number("/status/ready") > Some(0) => Run::Working,
-        ("Running", health) if health != Health::Degraded => Run::Working,
+        _ if (progress.is_at_work)(live) => Run::Running,
+        _ if is_job && live.number("/status/ready") > Some(0) => Run::Running,
+        ("Running", health) if health != Health::Degraded => Run::Running,
         _ => Run::Pending,
     }
 }

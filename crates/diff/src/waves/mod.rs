@@ -5,20 +5,20 @@
 //! Guarantees: only the cluster and the inventory hold the progress. So another member can go on, and a newer commit ends
 //! every wait for health.
 
+mod annotations;
 mod hook;
-mod marks;
 mod resource;
 
-pub use marks::{
+pub use annotations::{
     content, is_hook, is_hook_annotation, is_ordered, is_passing, may_share_name, misleading_mark,
     precedence, release, shape,
 };
 
 use crate::compare::{
-    ClusterState, Comparison, Complete, Demand, Desired, demand, finish, foreign_inventory,
+    Changes, ClusterState, Comparison, Complete, Desired, diff_objects, finish, foreign_inventory,
 };
 use crate::first_sync;
-use marks::{Role, Wave, is_run, role};
+use annotations::{Role, Wave, is_run, role};
 use regraft_model::apply::{Inventory, StagedObject};
 use regraft_model::config::{Prune, WavesAndHooks};
 use regraft_model::object::APPLICATION_LABEL;
@@ -53,7 +53,7 @@ pub struct Progress<'a> {
     pub judge: &'a dyn Fn(&Object) -> Health,
 }
 
-/// The sync goes on after the request, if there is one.
+/// Waves remain after this request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unfinished {
     /// The wave and the object that the rest waits for.
@@ -64,7 +64,7 @@ pub struct Unfinished {
     pub later: BTreeSet<ObjectKey>,
 }
 
-/// One object's need, from the least pressing to the most.
+/// The next thing that an object needs, from the least urgent to the most.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Need {
     Nothing,
@@ -81,7 +81,7 @@ struct Step<'a> {
     wave: Wave,
     object: &'a Object,
     need: Need,
-    /// What marks the object of a hook that regraft creates for this release; none for an object that stays.
+    /// The release annotation of a hook that is created for this release; none for other objects.
     note: Option<String>,
 }
 
@@ -96,11 +96,11 @@ pub fn compare_in_waves(
     if let Some(blocked) = foreign_inventory(desired, inventory) {
         return (blocked, None);
     }
-    let (mut demand, mut comparison) = demand(desired, cluster, inventory);
-    let differing = demand
+    let (mut changes, mut comparison) = diff_objects(desired, cluster, inventory);
+    let differing = changes
         .staged
         .drain(..)
-        .map(|it| (it.object.key(), it))
+        .map(|staged| (staged.object.key(), staged))
         .collect();
     let mut waves = Waves {
         desired,
@@ -108,16 +108,16 @@ pub fn compare_in_waves(
         inventory,
         progress,
         differing,
-        demand,
+        changes,
     };
     let mut steps = waves.steps();
-    let left = inventory
+    let stale = inventory
         .entries
         .keys()
-        .filter(|key| !waves.demand.wanted.contains(key));
-    let left: Vec<&Object> = left.filter_map(|key| cluster.live.get(key)).collect();
-    steps.extend(left.iter().filter_map(|live| waves.step_of_left(live)));
-    let prunes = desired.application.prune == Prune::Delete && !left.is_empty();
+        .filter(|key| !waves.changes.keys.contains(key));
+    let stale: Vec<&Object> = stale.filter_map(|key| cluster.live.get(key)).collect();
+    steps.extend(stale.iter().filter_map(|live| waves.step_of_removed(live)));
+    let prunes = desired.application.prune == Prune::Delete && !stale.is_empty();
     let awaited = progress.occasion.and_then(|_| awaited(&steps, prunes));
     let mut later = BTreeSet::new();
     for step in steps.iter().filter(|step| step.has_work()) {
@@ -131,11 +131,11 @@ pub fn compare_in_waves(
         }
     }
     if awaited.is_some() {
-        first_sync::note_created(&mut waves.demand, cluster, inventory, progress.occasion);
+        first_sync::note_created(&mut waves.changes, cluster, inventory, progress.occasion);
     }
     let unfinished = awaited.map(|step| step.unfinished(waves.blocked_by(step, &steps), later));
     let mut paths = BTreeMap::from_iter(comparison.out_of_sync);
-    let written = waves.demand.staged.iter().map(|it| it.object.key());
+    let written = waves.changes.staged.iter().map(|staged| staged.object.key());
     comparison.out_of_sync = written
         .map(|key| paths.remove_entry(&key).unwrap_or((key, vec![])))
         .collect();
@@ -150,7 +150,7 @@ pub fn compare_in_waves(
         cluster,
         inventory,
         confirmation,
-        waves.demand,
+        waves.changes,
         comparison,
     );
     (comparison, unfinished)
@@ -160,13 +160,14 @@ pub fn compare_in_waves(
 fn awaited<'s, 'a>(steps: &'s [Step<'a>], prunes: bool) -> Option<&'s Step<'a>> {
     let last = steps
         .iter()
-        .filter(|it| it.has_work())
-        .map(|it| it.wave)
+        .filter(|step| step.has_work())
+        .map(|step| step.wave)
         .max();
-    let open = steps.iter().filter(|it| it.need != Need::Nothing);
-    let open =
-        open.filter(|it| prunes || Some(it.wave) < last || (it.note.is_some() && it.has_work()));
-    open.min_by_key(|it| (it.wave, std::cmp::Reverse(&it.need)))
+    let open = steps.iter().filter(|step| step.need != Need::Nothing);
+    let open = open.filter(|step| {
+        prunes || Some(step.wave) < last || (step.note.is_some() && step.has_work())
+    });
+    open.min_by_key(|step| (step.wave, std::cmp::Reverse(&step.need)))
 }
 
 impl<'a> Step<'a> {
@@ -202,7 +203,7 @@ impl<'a> Step<'a> {
     }
 }
 
-/// Narrows the demand of all objects down to the waves that are due.
+/// Narrows the changes of all objects down to the waves that are due.
 struct Waves<'a> {
     desired: &'a Desired<'a>,
     cluster: &'a ClusterState<'a>,
@@ -210,7 +211,7 @@ struct Waves<'a> {
     progress: &'a Progress<'a>,
     /// The writes of a sync without waves.
     differing: BTreeMap<ObjectKey, StagedObject>,
-    demand: Demand,
+    changes: Changes,
 }
 
 impl<'a> Waves<'a> {
@@ -235,7 +236,7 @@ impl<'a> Waves<'a> {
         steps
     }
 
-    /// The step of an object that regraft keeps as Git describes it.
+    /// The step of an object that is no hook.
     fn step_of_kept(&self, object: &'a Object, wave: Wave) -> Step<'a> {
         let key = object.key();
         let need = if self.differing.contains_key(&key) {
@@ -252,8 +253,8 @@ impl<'a> Waves<'a> {
     }
 
     fn need_of_written(&self, live: Option<&Object>) -> Need {
-        let awaited =
-            live.filter(|it| self.order().are_followed() && !NOT_AWAITED.contains(&it.kind()));
+        let awaited = live
+            .filter(|object| self.order().are_followed() && !NOT_AWAITED.contains(&object.kind()));
         let health = awaited.map(self.progress.judge);
         let health = health.filter(|health| !health.is_healthy_or_suspended());
         health.map_or(Need::Nothing, Need::Health)
@@ -263,10 +264,10 @@ impl<'a> Waves<'a> {
     fn own(&self, key: &ObjectKey) -> Option<&'a Object> {
         let owner = Some(self.desired.application.name.as_str());
         let live = self.cluster.live.get(key);
-        live.filter(|it| it.label(APPLICATION_LABEL) == owner)
+        live.filter(|object| object.label(APPLICATION_LABEL) == owner)
     }
 
-    /// The need of a hook whose name somebody else has.
+    /// The need of a hook whose name another owner uses.
     fn need_of_foreign(&self, key: &ObjectKey) -> Option<Need> {
         if self.cluster.live.get(key).is_none() || self.own(key).is_some() {
             None
@@ -284,7 +285,7 @@ impl<'a> Waves<'a> {
             return None;
         }
         let waits_for_health = matches!(awaited.need, Need::Health(_));
-        let later = steps.iter().filter(|it| it.wave > awaited.wave);
+        let later = steps.iter().filter(|step| step.wave > awaited.wave);
         let needed = later.filter(|step| match step.note {
             Some(_) => waits_for_health && step.has_work(),
             None => self.cluster.live.get(&step.object.key()).is_none() && step.has_work(),
@@ -295,13 +296,13 @@ impl<'a> Waves<'a> {
 
     fn take(&mut self, step: &Step<'_>) {
         match (&step.need, &step.note) {
-            (Need::Write, Some(note)) => self.demand.staged.push(StagedObject {
+            (Need::Write, Some(note)) => self.changes.staged.push(StagedObject {
                 object: hook::started(step.object, note, self.progress),
                 conflicts: self.desired.application.conflicts,
                 leave: Vec::new(),
             }),
             (Need::Write, None) => self
-                .demand
+                .changes
                 .staged
                 .extend(self.differing.remove(&step.object.key())),
             (Need::Delete, _) => self.delete(step.object),
@@ -310,7 +311,7 @@ impl<'a> Waves<'a> {
     }
 
     fn delete(&mut self, hook: &Object) {
-        self.demand
+        self.changes
             .spent
             .push((hook.key(), hook.api_version().to_owned()));
     }
@@ -318,8 +319,8 @@ impl<'a> Waves<'a> {
     /// The object has not run yet: the inventory keeps the note of its earlier run.
     fn keep_note(&mut self, key: &ObjectKey) {
         match self.inventory.notes.ran.get(key) {
-            Some(noted) => self.demand.ran.insert(key.clone(), noted.clone()),
-            None => self.demand.ran.remove(key),
+            Some(noted) => self.changes.ran.insert(key.clone(), noted.clone()),
+            None => self.changes.ran.remove(key),
         };
     }
 }

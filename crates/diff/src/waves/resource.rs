@@ -2,10 +2,10 @@
 //!
 //! Expected flow, as in Helm: on its occasion, delete the hook of the last release and create it again. If its policy says so,
 //! delete it when the Jobs of its phase have ended, also if one failed.
-//! Guarantees: no policy deletes a namespace, a kind, a volume, a lasting generated password, or an object that an annotation
+//! Guarantees: no policy deletes a namespace, a CRD, a volume, a lasting generated password, or an object that an annotation
 //! protects. regraft updates these in place.
 
-use super::marks::{due_waves, is_due, is_passing, leaves_after_success, serves};
+use super::annotations::{deletes_on_success, due_waves, is_due, is_passing, serves};
 use super::{Need, Step, Wave, Waves};
 use crate::order::is_dangerous;
 use regraft_model::Object;
@@ -23,7 +23,7 @@ impl<'a> Waves<'a> {
     ) -> Option<Step<'a>> {
         let (key, release) = (hook.key(), self.progress.release);
         let Some((wave, due)) = self.turn_of_resource(hook, runs) else {
-            self.demand.ran.insert(key, release.to_owned());
+            self.changes.ran.insert(key, release.to_owned());
             return self.between_turns(hook);
         };
         if is_protected(due) {
@@ -45,7 +45,7 @@ impl<'a> Waves<'a> {
         if step.has_work() {
             self.keep_note(&key);
         } else {
-            self.demand.ran.insert(key, release.to_owned());
+            self.changes.ran.insert(key, release.to_owned());
         }
         Some(step)
     }
@@ -54,22 +54,25 @@ impl<'a> Waves<'a> {
     fn turn_of_resource(&self, hook: &'a Object, runs: &[Step<'_>]) -> Option<(Wave, &'a Object)> {
         let turns = self.turns(hook);
         let noted = self.inventory.notes.ran.get(&hook.key());
-        if noted.is_none_or(|it| it != self.progress.release) {
+        if noted.is_none_or(|note| note != self.progress.release) {
             return turns.first().copied();
         }
-        let has_failed = runs.iter().any(|it| matches!(it.need, Need::Person(_)));
+        let has_failed = runs.iter().any(|run| matches!(run.need, Need::Person(_)));
         let needed = turns.iter().find(|(wave, due)| {
-            !has_failed && runs.iter().any(|it| serves(due, wave.phase, it.wave.phase))
+            !has_failed
+                && runs
+                    .iter()
+                    .any(|run| serves(due, wave.phase, run.wave.phase))
         });
-        let lasting = turns.last().filter(|(_, due)| !leaves_after_success(due));
+        let lasting = turns.last().filter(|(_, due)| !deletes_on_success(due));
         needed.or(lasting).copied()
     }
 
-    /// Deletes a hook that has served. One that lasts and is due at every upgrade stays as Git describes it.
+    /// Deletes a hook that is no longer needed. A lasting hook that is due at every upgrade stays in sync with Git.
     fn between_turns(&mut self, hook: &'a Object) -> Option<Step<'a>> {
         let live = self.own(&hook.key());
         let has_served = |live: &Object| {
-            leaves_after_success(live)
+            deletes_on_success(live)
                 && live.annotation(HOOK_RELEASE_ANNOTATION).is_some()
                 && !is_protected(live)
                 && !is_terminating(live)
@@ -90,7 +93,7 @@ impl<'a> Waves<'a> {
 fn is_protected(hook: &Object) -> bool {
     is_dangerous(&hook.key())
         || hook.is_kept()
-        || (hook.annotation(GENERATED_ANNOTATION).is_some() && !leaves_after_success(hook))
+        || (hook.annotation(GENERATED_ANNOTATION).is_some() && !deletes_on_success(hook))
 }
 
 fn is_terminating(live: &Object) -> bool {

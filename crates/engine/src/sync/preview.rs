@@ -5,7 +5,8 @@ use crate::fleet::Others;
 use crate::{Cache, MemberState, Sources};
 use regraft_diff::waves::{is_ordered, is_passing};
 use regraft_diff::{
-    Claim, ClusterState, Complete, Desired, Neighbours, asked, compare, runs_once, scale_targets,
+    Claim, ClusterState, Complete, Desired, Neighbours, compare, object_to_apply, runs_once,
+    scale_targets,
 };
 use regraft_model::{Application, ClusterName, FieldPath, Object, ObjectKey, Revision, TargetKey};
 use serde_json::Value;
@@ -64,9 +65,9 @@ pub(crate) fn preview(
     let mut left = BTreeMap::new();
     let applied = to_apply.map(|object| {
         let live = observed.and_then(|observed| observed.live.get(&object.key()));
-        let (asked, paths) = asked(application, object, live, &scaled, ceded);
+        let (desired, paths) = object_to_apply(application, object, live, &scaled, ceded);
         left.insert(object.key(), paths);
-        asked.into_owned()
+        desired.into_owned()
     });
     SyncPreview {
         objects: applied.collect(),

@@ -1,16 +1,16 @@
-//! Looks an expression over before it is ever asked: what it names, and whether its cost has a bound.
+//! Static analysis of an expression: the names that it uses, and bounds on its cost.
 
-use super::expression::Fault;
-use super::sight::STEP;
+use super::expression::ExpressionError;
+use super::resolver::STEP;
 use cel::common::ast::{
     CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, operators,
 };
 
-/// Most loops inside each other: the conditions of the listeners of a gateway are two.
+/// Most nested loops. The conditions of a gateway's listeners need two.
 const MAX_LOOPS: usize = 3;
-/// Most `+`: each can double the text that the last one made.
-const MAX_JOINS: usize = 16;
-/// What can be called, besides operators and loops.
+/// Most `+` operators: each can double the length of a string.
+const MAX_CONCATENATIONS: usize = 16;
+/// The allowed functions, besides operators and macros.
 const FUNCTIONS: [&str; 28] = [
     "bool",
     "charAt",
@@ -41,54 +41,54 @@ const FUNCTIONS: [&str; 28] = [
     "upperAscii",
     "value",
 ];
-/// Fields that objects have beside `status`, as a value is compared with them.
-const OF_ALL: [&str; 3] = ["apiVersion", "kind", "type"];
-/// What people write for the object, or for a field of its status.
+/// Top-level fields that a value may be compared with.
+const TOP_LEVEL_FIELDS: [&str; 3] = ["apiVersion", "kind", "type"];
+/// Names that people mistake for the object, or for a field of its status.
 const MISPLACED: [&str; 4] = ["self", "object", "conditions", "phase"];
 
-/// What an expression names: where its answer can be read in the object.
+/// The names that an expression uses. They show where the object explains the result.
 #[derive(Debug, Default)]
-pub(super) struct Survey {
-    /// Texts it compares with, types of conditions among them.
+pub(super) struct Analysis {
+    /// Its string literals, including types of conditions.
     pub(super) texts: Vec<String>,
     /// Fields of the status, `status.phase`.
     pub(super) fields: Vec<String>,
-    joins: usize,
-    /// Variables of the loops around the part that is looked at.
+    concatenations: usize,
+    /// The variables of the enclosing loops.
     loops: Vec<String>,
 }
 
-impl Survey {
-    pub(super) fn of(tree: &IdedExpr) -> Result<Self, Fault> {
-        let mut survey = Self::default();
-        survey.look(tree)?;
-        Ok(survey)
+impl Analysis {
+    pub(super) fn of(tree: &IdedExpr) -> Result<Self, ExpressionError> {
+        let mut analysis = Self::default();
+        analysis.visit(tree)?;
+        Ok(analysis)
     }
 
-    fn look(&mut self, tree: &IdedExpr) -> Result<(), Fault> {
+    fn visit(&mut self, tree: &IdedExpr) -> Result<(), ExpressionError> {
         if let Some(field) = field(tree).filter(|field| field.starts_with("status.")) {
             self.fields.push(field);
             return Ok(());
         }
         match &tree.expr {
             Expr::Unspecified | Expr::Struct(_) => {
-                return Err(Fault::new(
+                return Err(ExpressionError::new(
                     "makes an object",
                     "compare fields of the judged one",
                 ));
             }
             Expr::Literal(LiteralValue::String(text)) => self.texts.push(text.inner().to_owned()),
             Expr::Literal(_) => {}
-            Expr::Ident(name) => self.name(name)?,
+            Expr::Ident(name) => self.check_name(name)?,
             Expr::Call(call) => self.call(call)?,
-            Expr::Comprehension(turns) => self.turns(turns)?,
-            Expr::Select(select) => self.look(&select.operand)?,
-            Expr::List(list) => list.elements.iter().try_for_each(|item| self.look(item))?,
+            Expr::Comprehension(comprehension) => self.visit_loop(comprehension)?,
+            Expr::Select(select) => self.visit(&select.operand)?,
+            Expr::List(list) => list.elements.iter().try_for_each(|item| self.visit(item))?,
             Expr::Map(map) => {
                 for entry in &map.entries {
                     if let EntryExpr::MapEntry(entry) = &entry.expr {
-                        self.look(&entry.key)?;
-                        self.look(&entry.value)?;
+                        self.visit(&entry.key)?;
+                        self.visit(&entry.value)?;
                     }
                 }
             }
@@ -96,50 +96,52 @@ impl Survey {
         Ok(())
     }
 
-    fn name(&self, name: &str) -> Result<(), Fault> {
+    fn check_name(&self, name: &str) -> Result<(), ExpressionError> {
         let is_bound = self.loops.iter().any(|bound| bound == name);
-        match MISPLACED.contains(&name) && !is_bound {
-            true => Err(Fault::new(
+        if MISPLACED.contains(&name) && !is_bound {
+            Err(ExpressionError::new(
                 format!("asks for `{name}`, which is no field of an object"),
                 "begin with a field of the object, such as `status.phase` or `status.conditions`",
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 
-    /// A field that is compared with a bare word: the word is meant as text.
-    fn compared(&self, call: &CallExpr) -> Result<(), Fault> {
-        let word = match call.args.iter().map(|it| &it.expr).collect::<Vec<_>>()[..] {
+    /// Rejects a comparison of a field with a bare word: the quotes are probably missing.
+    fn check_comparison(&self, call: &CallExpr) -> Result<(), ExpressionError> {
+        let word = match call.args.iter().map(|arg| &arg.expr).collect::<Vec<_>>()[..] {
             [Expr::Select(_), Expr::Ident(word)] | [Expr::Ident(word), Expr::Select(_)] => word,
             _ => return Ok(()),
         };
-        match self.loops.contains(word) || OF_ALL.contains(&word.as_str()) {
-            true => Ok(()),
-            false => Err(Fault::new(
+        if self.loops.contains(word) || TOP_LEVEL_FIELDS.contains(&word.as_str()) {
+            Ok(())
+        } else {
+            Err(ExpressionError::new(
                 format!("compares with `{word}`, which is no field"),
                 format!("write '{word}' if it is text"),
-            )),
+            ))
         }
     }
 
-    fn call(&mut self, call: &CallExpr) -> Result<(), Fault> {
+    fn call(&mut self, call: &CallExpr) -> Result<(), ExpressionError> {
         let name = call.func_name.as_str();
         if [operators::EQUALS, operators::NOT_EQUALS].contains(&name) {
-            self.compared(call)?;
+            self.check_comparison(call)?;
         }
         // Operators have names that nobody can write: `_+_`, `@in`.
         let is_operator = !name.starts_with(|first: char| first.is_ascii_alphabetic());
         if !is_operator && !FUNCTIONS.contains(&name) {
             let known = FUNCTIONS.join(", ");
-            return Err(Fault::new(
+            return Err(ExpressionError::new(
                 format!("calls `{name}`, which is no function here"),
                 format!("known are has, all, exists, exists_one, filter, map, {known}"),
             ));
         }
-        self.joins += usize::from(name == operators::ADD);
-        if self.joins > MAX_JOINS {
-            return Err(Fault::new(
-                format!("has more than {MAX_JOINS} `+`"),
+        self.concatenations += usize::from(name == operators::ADD);
+        if self.concatenations > MAX_CONCATENATIONS {
+            return Err(ExpressionError::new(
+                format!("has more than {MAX_CONCATENATIONS} `+`"),
                 "put fewer texts together",
             ));
         }
@@ -147,25 +149,25 @@ impl Survey {
         // The target of `optional.of` is a name, not a field.
         let is_name =
             |part: &&IdedExpr| !matches!(&part.expr, Expr::Ident(name) if name == "optional");
-        parts.filter(is_name).try_for_each(|part| self.look(part))
+        parts.filter(is_name).try_for_each(|part| self.visit(part))
     }
 
-    fn turns(&mut self, turns: &ComprehensionExpr) -> Result<(), Fault> {
-        self.look(&turns.iter_range)?;
+    fn visit_loop(&mut self, comprehension: &ComprehensionExpr) -> Result<(), ExpressionError> {
+        self.visit(&comprehension.iter_range)?;
         if self.loops.len() == MAX_LOOPS {
-            return Err(Fault::new(
+            return Err(ExpressionError::new(
                 format!("has more than {MAX_LOOPS} loops inside each other"),
                 "look at fewer lists at once",
             ));
         }
-        self.loops.push(turns.iter_var.clone());
-        let looked = self.look(&turns.loop_step);
+        self.loops.push(comprehension.iter_var.clone());
+        let visited = self.visit(&comprehension.loop_step);
         self.loops.pop();
-        looked
+        visited
     }
 }
 
-/// `status.phase`, where an expression is the name of a field; `status.?phase` is one, too.
+/// The path of a field selection such as `status.phase` or `status.?phase`.
 fn field(tree: &IdedExpr) -> Option<String> {
     match &tree.expr {
         Expr::Ident(name) => Some(name.clone()),
@@ -183,64 +185,67 @@ fn field(tree: &IdedExpr) -> Option<String> {
     }
 }
 
-/// Makes each turn of each loop ask for a step before, and the loop end when there is none left.
-pub(super) fn count_turns(tree: &mut IdedExpr) {
+/// Makes each iteration of each loop cost a step, and ends the loop when the budget is spent.
+pub(super) fn limit_iterations(tree: &mut IdedExpr) {
     match &mut tree.expr {
         Expr::Unspecified | Expr::Struct(_) | Expr::Literal(_) | Expr::Ident(_) => {}
-        Expr::Select(select) => count_turns(&mut select.operand),
-        Expr::List(list) => list.elements.iter_mut().for_each(count_turns),
+        Expr::Select(select) => limit_iterations(&mut select.operand),
+        Expr::List(list) => list.elements.iter_mut().for_each(limit_iterations),
         Expr::Call(call) => {
             call.target
                 .iter_mut()
-                .for_each(|target| count_turns(target));
-            call.args.iter_mut().for_each(count_turns);
+                .for_each(|target| limit_iterations(target));
+            call.args.iter_mut().for_each(limit_iterations);
         }
         Expr::Map(map) => {
             for entry in &mut map.entries {
                 if let EntryExpr::MapEntry(entry) = &mut entry.expr {
-                    count_turns(&mut entry.key);
-                    count_turns(&mut entry.value);
+                    limit_iterations(&mut entry.key);
+                    limit_iterations(&mut entry.value);
                 }
             }
         }
-        Expr::Comprehension(turns) => {
-            count_turns(&mut turns.iter_range);
-            count_turns(&mut turns.loop_step);
-            ask_before(turns);
+        Expr::Comprehension(comprehension) => {
+            limit_iterations(&mut comprehension.iter_range);
+            limit_iterations(&mut comprehension.loop_step);
+            add_budget_check(comprehension);
         }
     }
 }
 
-/// `map` and `filter` are run by the shape of their step, which has to stay: there the step asks.
-fn ask_before(turns: &mut ComprehensionExpr) {
-    let gathers = matches!(&turns.result.expr, Expr::Ident(name) if *name == turns.accu_var)
-        && matches!(turns.loop_cond.expr, Expr::Literal(_));
+/// The interpreter recognises `map` and `filter` by the shape of their step. For them, the check goes inside the step.
+fn add_budget_check(comprehension: &mut ComprehensionExpr) {
+    let gathers = matches!(&comprehension.result.expr, Expr::Ident(name) if *name == comprehension.accu_var)
+        && matches!(comprehension.loop_cond.expr, Expr::Literal(_));
     if !gathers {
-        let condition = std::mem::take(&mut turns.loop_cond);
-        turns.loop_cond = both(condition);
+        let condition = std::mem::take(&mut comprehension.loop_cond);
+        comprehension.loop_cond = within_budget(condition);
         return;
     }
-    let whole = std::mem::take(&mut turns.loop_step);
-    let gathered = turns.result.clone();
-    turns.loop_step = match whole.expr {
+    let whole = std::mem::take(&mut comprehension.loop_step);
+    let gathered = comprehension.result.clone();
+    comprehension.loop_step = match whole.expr {
         Expr::Call(mut call)
             if call.func_name == operators::CONDITIONAL && call.args.len() == 3 =>
         {
             let condition = std::mem::take(&mut call.args[0]);
-            call.args[0] = both(condition);
+            call.args[0] = within_budget(condition);
             node(Expr::Call(call))
         }
-        other => call(operators::CONDITIONAL, vec![ask(), node(other), gathered]),
+        other => call(
+            operators::CONDITIONAL,
+            vec![has_budget(), node(other), gathered],
+        ),
     };
 }
 
-fn ask() -> IdedExpr {
+fn has_budget() -> IdedExpr {
     node(Expr::Ident(STEP.to_owned()))
 }
 
-/// There is a step left, and the condition holds.
-fn both(condition: IdedExpr) -> IdedExpr {
-    call(operators::LOGICAL_AND, vec![ask(), condition])
+/// The budget is not spent, and the condition holds.
+fn within_budget(condition: IdedExpr) -> IdedExpr {
+    call(operators::LOGICAL_AND, vec![has_budget(), condition])
 }
 
 fn call(name: &str, args: Vec<IdedExpr>) -> IdedExpr {

@@ -1,4 +1,4 @@
-//! Fields that are left to others: what Git says of them holds when the object is made, and not after.
+//! Fields that other managers own: Git sets them only when the object is created.
 
 use crate::compare::Notice;
 use crate::scaled::wanted;
@@ -13,16 +13,16 @@ use regraft_model::{Object, ObjectKey};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What an autoscaler writes.
+/// The field that an autoscaler writes.
 const REPLICAS: &str = ".spec.replicas";
 
 /// Reason of a target in which fields keep the values of other writers.
 const LEFT_TO_OTHERS: &str = "LeftToOthers";
 
-/// What we ask for of one object of an application, and the fields that Git has no say in: those that the application names,
-/// those given up now (`ceded`) or earlier, and the replicas of what is `scaled`. An annotation names the fields that were given
-/// up; `cluster` fills in their live values.
-pub fn asked<'a>(
+/// The object to apply, and the fields in which Git is ignored: those that the application lists, those ceded now (`ceded`)
+/// or earlier, and the replicas of `scaled` workloads. An annotation lists the ceded fields; `cluster` fills in their live
+/// values.
+pub fn object_to_apply<'a>(
     application: &Application,
     object: &'a Object,
     live: Option<&Object>,
@@ -32,10 +32,10 @@ pub fn asked<'a>(
     let key = object.key();
     let named = application.hands_off.differences.iter();
     let named = named
-        .filter(|it| it.is_about(&key))
-        .flat_map(|it| &it.fields);
+        .filter(|rule| rule.is_about(&key))
+        .flat_map(|rule| &rule.fields);
     let mut leave: Vec<FieldPath> = named.cloned().collect();
-    let mut object = as_is(wanted(object, live, scaled), live, &leave);
+    let mut object = with_live_values(wanted(object, live, scaled), live, &leave);
     let ceded: Vec<FieldPath> = ceded.get(&key).into_iter().flatten().cloned().collect();
     if let Some(live) = live
         && (!ceded.is_empty() || live.annotation(LEFT_FIELDS_ANNOTATION).is_some())
@@ -49,18 +49,18 @@ pub fn asked<'a>(
     (object, leave)
 }
 
-/// What an apply would send, and the fields in which that is another writer's value.
+/// The object that an apply would send, and the fields in which it has another writer's value.
 pub(crate) fn merged<'a>(
-    asked: &'a Object,
+    desired: &'a Object,
     live: Option<&Object>,
     leave: &[FieldPath],
 ) -> (Cow<'a, Object>, Vec<LeftField>) {
     let written = live.map(controller_fields).unwrap_or_default();
-    let is_shared = !written.is_empty() || asked.annotation(LEFT_FIELDS_ANNOTATION).is_some();
+    let is_shared = !written.is_empty() || desired.annotation(LEFT_FIELDS_ANNOTATION).is_some();
     let Some(live) = live.filter(|_| is_shared) else {
-        return (Cow::Borrowed(asked), Vec::new());
+        return (Cow::Borrowed(desired), Vec::new());
     };
-    let merged = merge(asked, live, &written, leave);
+    let merged = merge(desired, live, &written, leave);
     (Cow::Owned(merged.object), merged.left)
 }
 
@@ -83,8 +83,8 @@ pub(crate) fn notice(left: &[(ObjectKey, LeftField)]) -> Option<Notice> {
     })
 }
 
-/// What we want of an object of which some fields are left to others: these as they are live.
-fn as_is<'a>(
+/// The desired object with the live values of its ignored fields.
+fn with_live_values<'a>(
     object: Cow<'a, Object>,
     live: Option<&Object>,
     left: &[FieldPath],
@@ -99,7 +99,7 @@ fn as_is<'a>(
     Cow::Owned(object)
 }
 
-/// Fields that people's clients wrote into an object of ours and Git does not say, as the edge found them.
+/// Fields that a person's client added to an object and that Git does not set, as the edge found them.
 pub(crate) fn added(live: &Object) -> impl Iterator<Item = &str> {
     let entries = live.list("/metadata/managedFields").iter();
     let paths = entries.filter_map(|entry| entry.get(ADDED)?.as_array());
@@ -116,7 +116,7 @@ mod tests {
         let left = [FieldPath::parse(".spec.size").unwrap()];
         let widget = |size: i32| Object(json!({"kind": "Widget", "spec": {"size": size}}));
         let git = widget(1);
-        let wanted = |live| as_is(Cow::Borrowed(&git), live, &left).into_owned();
+        let wanted = |live| with_live_values(Cow::Borrowed(&git), live, &left).into_owned();
         assert_eq!(wanted(None), widget(1));
         assert_eq!(wanted(Some(&widget(9))), widget(9));
     }

@@ -2,7 +2,7 @@
 //!
 //! The engine knows only the objects of the seed. Right before a write, the edge builds the chart again with the live
 //! passwords, and [`keep_generated`] puts the differences into the request. An annotation on the object lists these fields,
-//! so a later comparison does not take them for drift.
+//! so a later comparison does not count them as drift.
 
 use crate::stamp::mark;
 use crate::waves::is_passing;

@@ -1,4 +1,4 @@
-//! An object as the values of an expression: looked at where it is, and only as far as an expression asks.
+//! Resolves the variables of an expression lazily from a borrowed object, within a budget of steps.
 
 use cel::ExecutionError;
 use cel::common::traits::{self, Container, Indexer, Iterable, Sizer};
@@ -11,19 +11,19 @@ use serde_json::{Map, Number, Value};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-/// What an expression asks for before each turn of a loop: a name that nobody can write. True while there are steps left.
+/// The variable that each loop iteration reads: true while steps are left. No user can write this name.
 pub(super) const STEP: &str = "@step";
 /// This much text costs a step.
 const TEXT_STEP_BYTES: usize = 64;
 
 /// An object, and how many more steps its expression may take.
 #[derive(Debug)]
-pub(super) struct Sight<'a> {
+pub(super) struct Resolver<'a> {
     object: &'a Value,
     steps: AtomicU32,
 }
 
-impl<'a> Sight<'a> {
+impl<'a> Resolver<'a> {
     pub(super) fn new(object: &'a Value, steps: u32) -> Self {
         let steps = AtomicU32::new(steps);
         Self { object, steps }
@@ -34,18 +34,18 @@ impl<'a> Sight<'a> {
     }
 }
 
-impl VariableResolver for Sight<'_> {
+impl VariableResolver for Resolver<'_> {
     fn resolve<'b>(&'b self, name: &str) -> Option<CowVal<'b, 'b>> {
         if name == STEP {
-            return Some(CowVal::owned(CelBool::from(take(&self.steps, 1).is_ok())));
+            return Some(CowVal::owned(CelBool::from(spend(&self.steps, 1).is_ok())));
         }
         let value = self.object.get(name)?;
-        // Without steps nothing is there any more; what the expression then says does not count.
-        see(value, &self.steps).ok().map(CowVal::Owned)
+        // Once the budget is spent, every variable is missing and the result is discarded.
+        to_cel(value, &self.steps).ok().map(CowVal::Owned)
     }
 }
 
-fn take(steps: &AtomicU32, cost: usize) -> Result<(), ExecutionError> {
+fn spend(steps: &AtomicU32, cost: usize) -> Result<(), ExecutionError> {
     let cost = u32::try_from(cost).unwrap_or(u32::MAX);
     let left = steps.load(Ordering::Relaxed).saturating_sub(cost);
     steps.store(left, Ordering::Relaxed);
@@ -55,28 +55,28 @@ fn take(steps: &AtomicU32, cost: usize) -> Result<(), ExecutionError> {
     }
 }
 
-/// A value as expressions know it. Maps are opened when they are asked.
-fn see<'v>(value: &'v Value, steps: &'v AtomicU32) -> Result<Box<dyn Val + 'v>, ExecutionError> {
+/// Converts a JSON value to CEL. Maps are converted lazily.
+fn to_cel<'v>(value: &'v Value, steps: &'v AtomicU32) -> Result<Box<dyn Val + 'v>, ExecutionError> {
     let cost = match value {
         Value::String(text) => 1 + text.len() / TEXT_STEP_BYTES,
         Value::Array(items) => 1 + items.len(),
         _ => 1,
     };
-    take(steps, cost)?;
+    spend(steps, cost)?;
     Ok(match value {
         Value::Null => Box::new(CelNull),
         Value::Bool(flag) => Box::new(CelBool::from(*flag)),
-        Value::Number(number) => see_number(number),
+        Value::Number(number) => number_to_cel(number),
         Value::String(text) => Box::new(CelString::from(text.as_str())),
         Value::Array(items) => {
-            let items: Result<Vec<_>, _> = items.iter().map(|item| see(item, steps)).collect();
+            let items: Result<Vec<_>, _> = items.iter().map(|item| to_cel(item, steps)).collect();
             Box::new(CelList::from(items?))
         }
         Value::Object(fields) => Box::new(Fields::new(fields, steps)),
     })
 }
 
-fn see_number<'v>(number: &Number) -> Box<dyn Val + 'v> {
+fn number_to_cel<'v>(number: &Number) -> Box<dyn Val + 'v> {
     match (number.as_i64(), number.as_u64()) {
         (Some(number), _) => Box::new(CelInt::from(number)),
         (None, Some(number)) => Box::new(CelUInt::from(number)),
@@ -89,7 +89,7 @@ fn see_number<'v>(number: &Number) -> Box<dyn Val + 'v> {
 struct Fields<'a> {
     fields: &'a Map<String, Value>,
     steps: &'a AtomicU32,
-    /// Its names as values, from when a loop first asks for them.
+    /// Its keys as CEL values, built when a loop first needs them.
     names: OnceLock<Vec<CelString<'a>>>,
 }
 
@@ -141,7 +141,7 @@ impl Val for Fields<'_> {
         };
         let is_same = |(name, value): (&String, &Value)| {
             let other = indexer.get(&CelString::from(name.as_str()));
-            let own = see(value, self.steps);
+            let own = to_cel(value, self.steps);
             own.is_ok_and(|own| other.is_ok_and(|other| own.equals(other.as_ref())))
         };
         *sizer.size().inner() == *self.size().inner() && self.fields.iter().all(is_same)
@@ -171,7 +171,7 @@ impl Indexer for Fields<'_> {
         let name = name.map(CelString::inner).unwrap_or_default();
         let value = self.fields.get(name);
         let value = value.ok_or_else(|| ExecutionError::no_such_key(name))?;
-        see(value, self.steps).map(CowVal::Owned)
+        to_cel(value, self.steps).map(CowVal::Owned)
     }
 
     fn steal<'v>(self: Box<Self>, key: &dyn Val) -> Result<Box<dyn Val + 'v>, ExecutionError>

@@ -77,12 +77,12 @@ impl fmt::Display for Wave {
     }
 }
 
-/// The part of an object in a sync.
+/// The role of an object in a sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Role {
-    /// regraft keeps it as Git describes it.
+    /// regraft keeps it in sync with Git.
     Stays(Wave),
-    /// A hook that runs and ends: a Job, a Pod or a Workflow.
+    /// A hook that runs to completion: a Job, a Pod or a Workflow.
     Runs,
     /// A hook of another kind, such as the ServiceAccount of a Job.
     Resource,
@@ -108,7 +108,9 @@ pub(super) fn role(object: &Object, order: WavesAndHooks) -> Role {
 
 /// The waves in which a hook is due on an occasion, the earliest first.
 pub(super) fn due_waves(hook: &Object, occasion: Occasion) -> Vec<Wave> {
-    let due = times(hook).into_iter().filter(|(it, _)| *it == occasion);
+    let due = times(hook)
+        .into_iter()
+        .filter(|(time, _)| *time == occasion);
     due.map(|(_, phase)| Wave::of(hook, phase)).collect()
 }
 
@@ -123,7 +125,7 @@ fn times(hook: &Object) -> BTreeSet<(Occasion, Phase)> {
     let mut times = BTreeSet::new();
     for (_, phase, only) in EVENTS.iter().filter(|(word, ..)| lists(events, word)) {
         let occasions = Occasion::ALL.iter().copied();
-        let occasions = occasions.filter(|it| only.is_none_or(|only| only == *it));
+        let occasions = occasions.filter(|due| only.is_none_or(|only| only == *due));
         times.extend(occasions.map(|occasion| (occasion, *phase)));
     }
     times
@@ -147,16 +149,16 @@ pub fn is_hook(object: &Object) -> bool {
 #[must_use]
 pub fn is_passing(object: &Object) -> bool {
     is_hook(object)
-        && (is_run(object) || leaves_after_success(object) || !is_due(object, Occasion::Upgrade))
+        && (is_run(object) || deletes_on_success(object) || !is_due(object, Occasion::Upgrade))
 }
 
-/// Whether hooks never meet, and so may have one name.
+/// Whether hooks are never due at the same time, and so may share a name.
 pub fn may_share_name<'a>(hooks: impl Iterator<Item = &'a Object>) -> bool {
     let mut taken = BTreeSet::new();
     hooks.flat_map(times).all(|time| taken.insert(time))
 }
 
-/// Of hooks with one name, the one with the least precedence stands for all: that for upgrades, else that for installs.
+/// Among hooks with one name, the smallest precedence represents all: the upgrade hook, or else the install hook.
 #[must_use]
 pub fn precedence(hook: &Object) -> [bool; 2] {
     [Occasion::Upgrade, Occasion::Install].map(|occasion| !is_due(hook, occasion))
@@ -168,7 +170,7 @@ pub fn is_hook_annotation(key: &str) -> bool {
     HOOK_ANNOTATIONS.contains(&key)
 }
 
-/// An annotation that does not have the effect that its author expects: the fault, and the next action.
+/// An annotation without the effect that its author expects: the message, and the next action.
 #[must_use]
 pub fn misleading_mark(object: &Object) -> Option<(String, &'static str)> {
     if let Some((key, text)) = numbered(object)
@@ -187,18 +189,22 @@ pub fn misleading_mark(object: &Object) -> Option<(String, &'static str)> {
 }
 
 /// Whether a hook asks to be deleted after it succeeded.
-pub(super) fn leaves_after_success(hook: &Object) -> bool {
+pub(super) fn deletes_on_success(hook: &Object) -> bool {
     has_policy(hook, "HookSucceeded", "hook-succeeded")
 }
 
 /// Whether a hook asks to be deleted after it failed.
-pub(super) fn leaves_after_failure(hook: &Object) -> bool {
+pub(super) fn deletes_on_failure(hook: &Object) -> bool {
     has_policy(hook, "HookFailed", "hook-failed")
 }
 
 fn has_policy(hook: &Object, argo: &str, helm: &str) -> bool {
-    let says = |key, word| hook.annotation(key).is_some_and(|it| lists(it, word));
-    says("argocd.argoproj.io/hook-delete-policy", argo) || says("helm.sh/hook-delete-policy", helm)
+    let is_listed = |key, word| {
+        hook.annotation(key)
+            .is_some_and(|policies| lists(policies, word))
+    };
+    is_listed("argocd.argoproj.io/hook-delete-policy", argo)
+        || is_listed("helm.sh/hook-delete-policy", helm)
 }
 
 /// Whether a hook that is created in one phase stays for the Jobs of another. Helm deletes hooks at the end of their phase,
@@ -225,19 +231,19 @@ pub fn release(objects: &[Object]) -> Option<String> {
 /// A digest that scaling and restarts do not change. Secrets do not count either, because statuses show it.
 #[must_use]
 pub fn shape(objects: &[Object]) -> String {
-    let counted = objects.iter().filter(|it| {
+    let counted = objects.iter().filter(|object| {
         !matches!(
-            it.kind(),
+            object.kind(),
             "Secret" | "HorizontalPodAutoscaler" | "ScaledObject"
         )
     });
-    let digests = counted.map(|it| (it.key().to_string(), hash(&released(it)).into()));
+    let digests = counted.map(|object| (object.key().to_string(), hash(&released(object)).into()));
     hash(&Value::Object(digests.collect()))
 }
 
-/// A digest of all that stamped objects say.
+/// A digest of the full content of stamped objects.
 pub fn content<'a>(objects: impl Iterator<Item = &'a Object>) -> String {
-    let digests = objects.map(|it| it.annotation(DIGEST_ANNOTATION));
+    let digests = objects.map(|object| object.annotation(DIGEST_ANNOTATION));
     let digests: BTreeSet<&str> = digests.flatten().collect();
     hash(&digests.into_iter().collect::<Value>())
 }
@@ -280,7 +286,7 @@ pub(super) fn remove(value: &mut Value, pointer: &str, field: &str) {
 fn events(object: &Object) -> Option<&str> {
     let all = HOOK_ANNOTATIONS.into_iter();
     all.filter_map(|key| object.annotation(key))
-        .find(|it| !it.trim().is_empty())
+        .find(|events| !events.trim().is_empty())
 }
 
 fn number(object: &Object) -> Option<i64> {
@@ -296,5 +302,5 @@ fn numbered(object: &Object) -> Option<(&'static str, &str)> {
 fn lists(words: &str, word: &str) -> bool {
     words
         .split(',')
-        .any(|it| it.trim().eq_ignore_ascii_case(word))
+        .any(|item| item.trim().eq_ignore_ascii_case(word))
 }

@@ -1,26 +1,26 @@
-//! What one word says: a phase, a reason, the type of a condition.
+//! Classifies a keyword: a phase, a reason, or the type of a condition.
 //!
-//! Kinds without a rule still follow conventions: `ProvisioningFailed`, `NotReady`, `Succeeded`. A word is cut into its
-//! parts at capitals and punctuation. Sentences are for people, and say nothing here.
+//! Kinds without a rule still follow conventions: `ProvisioningFailed`, `NotReady`, `Succeeded`. A keyword is split at
+//! capitals and punctuation. Sentences are not classified.
 
-/// What a word says.
+/// The meaning of a keyword.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tone {
-    /// All is well.
+    /// Healthy.
     Good,
-    /// Something is being done, or is still to be done: `Creating`, `NotReady`.
+    /// In progress or pending: `Creating`, `NotReady`.
     Busy,
-    /// A person wanted it to stand still.
+    /// Suspended by a person.
     Paused,
-    /// Something went wrong.
+    /// Failed.
     Bad,
-    /// It is not there.
+    /// Missing.
     Gone,
-    /// Nobody can tell.
-    Unsure,
+    /// Unknown.
+    Unknown,
 }
 
-/// How parts begin that tell of a failure, wherever they stand: `Failed`, `CreateFailure`, `ErrImagePull`.
+/// Prefixes of parts that mean a failure in any position: `Failed`, `CreateFailure`, `ErrImagePull`.
 const BAD: [&str; 26] = [
     "abort",
     "backoff",
@@ -49,7 +49,7 @@ const BAD: [&str; 26] = [
     "unsupported",
     "violat",
 ];
-/// Last parts that tell that all is well.
+/// Last parts that mean healthy.
 const GOOD: [&str; 34] = [
     "accepted",
     "active",
@@ -86,7 +86,7 @@ const GOOD: [&str; 34] = [
     "valid",
     "validated",
 ];
-/// Parts that tell of something to come, besides those that end in `-ing`.
+/// Parts that mean progress, besides those that end in `-ing`.
 const BUSY: [&str; 10] = [
     "init",
     "new",
@@ -112,7 +112,7 @@ const UNSURE: [&str; 2] = ["inconclusive", "unknown"];
 /// A longer text is a sentence.
 const MAX_PARTS: usize = 6;
 
-/// What a word says, if it says anything.
+/// The meaning of a keyword, if it has one.
 pub(super) fn tone(word: &str) -> Option<Tone> {
     let parts = parts(word);
     let last = parts.last()?;
@@ -121,7 +121,7 @@ pub(super) fn tone(word: &str) -> Option<Tone> {
     }
     let whole = parts.concat();
     let is = |list: &[&str]| list.contains(&last.as_str()) || list.contains(&whole.as_str());
-    let is_denied =
+    let is_negated =
         |at: usize| at > 0 && matches!(parts[at - 1].as_str(), "no" | "not" | "non" | "in");
     let is_bad = |part: &str| {
         BAD.iter()
@@ -131,9 +131,13 @@ pub(super) fn tone(word: &str) -> Option<Tone> {
     if is(&GONE) {
         Some(Tone::Gone)
     } else if let Some(at) = bad {
-        Some(if is_denied(at) { Tone::Good } else { Tone::Bad })
+        Some(if is_negated(at) {
+            Tone::Good
+        } else {
+            Tone::Bad
+        })
     } else if is(&UNSURE) {
-        Some(Tone::Unsure)
+        Some(Tone::Unknown)
     } else if is(&GOOD) {
         // `NotReady`, `NotYetAvailable`.
         let is_not = parts.iter().any(|part| part == "not");
@@ -146,7 +150,7 @@ pub(super) fn tone(word: &str) -> Option<Tone> {
     }
 }
 
-/// Whether something is going on: `Cloning`, but not `Running`, which is what most things are for.
+/// Whether a part names an activity, such as `Cloning`. `Running` is a steady state.
 pub(super) fn is_ongoing(part: &str) -> bool {
     part.len() > 5 && part.ends_with("ing") && part != "running"
 }
@@ -190,7 +194,7 @@ mod tests {
             ("Cloning", Some(Tone::Busy)),
             ("Paused", Some(Tone::Paused)),
             ("NotFound", Some(Tone::Gone)),
-            ("Unknown", Some(Tone::Unsure)),
+            ("Unknown", Some(Tone::Unknown)),
             ("red", Some(Tone::Bad)),
             ("Redirected", None),
             ("NewReplicaSetAvailable", Some(Tone::Good)),
