@@ -1,4 +1,4 @@
-//! The audit chain: each entry hashes its predecessor, so that nobody can take one out or change it unseen.
+//! The audit chain: each entry hashes its predecessor, so that a removal or a change is detected.
 
 use crate::Halt;
 use crate::git;
@@ -15,7 +15,7 @@ use sha2::{Digest, Sha256};
 /// as the chain's checkpoint.
 pub const MAX_AUDIT_ENTRIES: u64 = 10_000;
 
-/// Where the chain stands.
+/// The bounds and hashes of the chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AuditHead {
@@ -44,7 +44,7 @@ impl Default for AuditHead {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Chain {
-    /// Where the whole chain stands.
+    /// The head of the whole chain.
     pub head: AuditHead,
     /// Entries without a gap, oldest first.
     pub entries: Vec<AuditEntry>,
@@ -66,17 +66,17 @@ impl Chain {
                 if chain.entries.len() < limit {
                     refused = chain.add(key, value);
                 }
-                match chain.entries.len() < limit && refused.is_ok() {
-                    true => Walk::Continue,
-                    false => Walk::Stop,
+                if chain.entries.len() < limit && refused.is_ok() {
+                    Walk::Continue
+                } else {
+                    Walk::Stop
                 }
             },
         )?;
         refused.map(|()| chain)
     }
 
-    /// Takes a pair of the store in, if it is of the chain; entries come in their order. Errors: the record cannot be
-    /// read.
+    /// Adds a pair of the store, if it belongs to the chain. Pass entries in order. Errors: the record cannot be read.
     pub fn add(&mut self, key: &[u8], value: &[u8]) -> Result<(), ReadError> {
         let unreadable = |error: serde_json::Error| {
             let key = String::from_utf8_lossy(key);
@@ -92,7 +92,7 @@ impl Chain {
     }
 }
 
-/// What is wrong with a chain.
+/// A defect in a chain.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BrokenChain {
     /// An entry is missing.
@@ -133,9 +133,8 @@ pub fn verify(head: &AuditHead, entries: &[AuditEntry]) -> Result<(), BrokenChai
     }
 }
 
-/// What a state from a backup gets before it is used: the word of it in the chain, and a mark on each head. `index` is that
-/// of the new log's beginning, `taken` when the backup was taken. The same for every member, as everything in the state is.
-/// Errors: the store cannot be read.
+/// Prepares a restored state for use: audits the restore, and marks each head. `index` is the start of the new log, and
+/// `taken` the time of the backup. The batch is the same on every member. Errors: the store cannot be read.
 pub fn note_restore(
     read: &dyn Read,
     index: u64,

@@ -1,10 +1,10 @@
-//! What each cluster knows to be normal for the metrics of its services, so that another one can start from it.
+//! The baselines that each cluster shares for its services, so that another cluster can start from them.
 //!
-//! A join-semilattice: for each (service, cluster, metric) one [`Baseline`], of which the greater one stays, and of each
-//! service in each cluster the newest [`BASELINES_MAX`]. So it does not matter in which order they come, how often, or
-//! whether one of them gets lost. What they say is no business of this crate: it keeps their bytes.
+//! A join-semilattice: each (service, cluster, metric) keeps the greater [`Baseline`], and each service in each cluster
+//! keeps the newest [`BASELINES_MAX`]. So reordered, repeated and lost writes are harmless. This crate stores their bytes
+//! without reading them.
 //!
-//! They are too many for the audit chain, and nothing is decided by them that a person would have to look up.
+//! They are not audited: they are too many, and a person never has to look one up.
 
 use crate::command::{RejectionReason, Response, SharedBaselines};
 use crate::machine::{Halt, rejected};
@@ -15,19 +15,18 @@ use crate::transaction::Transaction;
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::time::{Seconds, Timestamp};
 
-/// Most baselines in one command: with the most bytes each, in base64, it stays below 1 MiB.
+/// Most baselines in one command: at the largest size, in base64, it stays below 1 MiB.
 pub const SHARED_MAX: usize = 128;
 /// Most bytes of one baseline.
 pub const BASELINE_BYTES_MAX: usize = 4096;
 /// Most bytes of a metric's name.
 pub const METRIC_BYTES_MAX: usize = 256;
-/// Most bytes of a workload's name, as Kubernetes has it.
+/// Most bytes of a workload's name, as in Kubernetes.
 pub const WORKLOAD_BYTES_MAX: usize = 253;
-/// How far a version may be ahead of the leader's time: clocks that are kept are closer together, and no wrong one can stop
-/// what its own cluster shares for longer. Without it a version far ahead would stay until the cluster is forgotten.
+/// How far a version may be ahead of the leader's time. Synchronised clocks differ by less, and a wrong clock blocks its
+/// cluster's updates for no longer. Without this bound, a future version would stay until the cluster is forgotten.
 pub const AHEAD_MAX: Seconds = Seconds(300);
-/// Most baselines kept of one service in one cluster: a watch has at most 256 metrics, and some were named differently
-/// before.
+/// Most baselines of one service in one cluster: a watch has at most 256 metrics, and some may have been renamed.
 pub const BASELINES_MAX: usize = 512;
 
 pub(crate) fn share(
@@ -41,7 +40,7 @@ pub(crate) fn share(
     if let Some(problem) = problem(&shared, transaction.now) {
         return Ok(rejected(RejectionReason::OutOfBounds, problem));
     }
-    let mut is_news = false;
+    let mut changed = false;
     for (metric, baseline) in shared.entries {
         let key = table::baseline(&shared.target, &shared.workload, &metric);
         let known: Option<Baseline> = transaction.get(&key)?;
@@ -50,11 +49,11 @@ pub(crate) fn share(
             None => baseline,
         };
         if known.as_ref() != Some(&joined) {
-            is_news = true;
+            changed = true;
             transaction.put(key, &joined)?;
         }
     }
-    if !is_news {
+    if !changed {
         return Ok(rejected(
             RejectionReason::AlreadyDone,
             "as new ones of these baselines are known",
@@ -67,7 +66,7 @@ pub(crate) fn share(
     Ok(Response::Done)
 }
 
-/// The first bound that is not kept. A version too far ahead is refused, not cut: cut at two times it would be two versions.
+/// The first violated bound. A future version is rejected, not clamped: clamping it twice would give two versions.
 fn problem(shared: &SharedBaselines, now: Timestamp) -> Option<String> {
     let (count, workload) = (shared.entries.len(), &shared.workload);
     if count > SHARED_MAX {
@@ -89,7 +88,7 @@ fn problem(shared: &SharedBaselines, now: Timestamp) -> Option<String> {
             ));
         }
         let (version, newest) = (baseline.version, now.plus(AHEAD_MAX));
-        let is_too_new = i64::try_from(version).map_or(true, |it| it > newest.0);
+        let is_too_new = i64::try_from(version).map_or(true, |version| version > newest.0);
         is_too_new.then(|| {
             format!(
                 "the baseline of {metric} is of {version} ms, more than {AHEAD_MAX} after the leader's time {now}"
@@ -98,7 +97,7 @@ fn problem(shared: &SharedBaselines, now: Timestamp) -> Option<String> {
     })
 }
 
-/// Keeps the newest; which those are does not depend on what was dropped before.
+/// Keeps the newest baselines. The result does not depend on earlier evictions.
 fn drop_oldest(transaction: &mut Transaction<'_>, prefix: &str) -> Result<(), Halt> {
     let mut all = transaction.all::<Baseline>(prefix)?;
     if all.len() > BASELINES_MAX {
@@ -113,7 +112,7 @@ fn drop_oldest(transaction: &mut Transaction<'_>, prefix: &str) -> Result<(), Ha
     Ok(())
 }
 
-/// Drops what a cluster knew.
+/// Deletes the baselines of a cluster.
 pub(crate) fn forget_cluster(
     transaction: &mut Transaction<'_>,
     cluster: &ClusterName,
@@ -121,7 +120,7 @@ pub(crate) fn forget_cluster(
     forget(transaction, prefix::BASELINES, cluster)
 }
 
-/// Drops what was known of a target that is no longer worked on.
+/// Deletes the baselines of a revoked target.
 pub(crate) fn forget_target(
     transaction: &mut Transaction<'_>,
     target: &TargetKey,
@@ -137,7 +136,7 @@ fn forget(
 ) -> Result<(), Halt> {
     for (key, _) in transaction.all::<Baseline>(prefix)? {
         let rest = key.strip_prefix(prefix::BASELINES).unwrap_or(&key);
-        if table::baseline_of(rest).is_some_and(|it| it.cluster == *cluster) {
+        if table::baseline_of(rest).is_some_and(|parsed| parsed.cluster == *cluster) {
             transaction.delete(key);
         }
     }

@@ -1,12 +1,12 @@
-//! Exactly once for commands (format 1): the same (client, sequence) is applied once and answered alike afterwards.
+//! Deduplicates commands (format 1): each (client, sequence) is applied once, and a repeat gets the same response.
 //!
 //! ```text
 //! clients/C        floor, about when it was used           slot = sequence % SLOTS
 //! clientslots/C/S  newest sequence of the slot, its answer
 //! ```
 //!
-//! Guarantees: a slot keeps its newest answer; an older sequence of the slot is refused as stale, also when it never came
-//! before. So a client has at most [`SLOTS`] commands under way. A command costs one small record read and written.
+//! Guarantees: a slot keeps its newest response. An older sequence of the slot is rejected as stale, even if it is no
+//! repeat. So a client has at most [`SLOTS`] commands in flight. A command reads and writes one small record.
 
 mod compat;
 
@@ -21,19 +21,19 @@ use std::cmp::Ordering;
 
 /// Slots of a client: more commands than it may have in flight.
 const SLOTS: u64 = 64;
-/// Clients kept; the one silent for longest goes first.
+/// Most clients; the least recently used is evicted first.
 const MAX_CLIENTS: usize = 512;
 
-/// What is known of a command before it is applied.
-pub(crate) enum Seen {
-    /// It was applied, or never will be: the answer, as JSON.
+/// The result of the duplicate check.
+pub(crate) enum Dedup {
+    /// It was applied, or never will be: the response, as JSON.
     Answered(Bytes),
     /// It is new.
-    New(Kept),
+    New(Layout),
 }
 
-/// How the answers of the client of a new command are kept.
-pub(crate) enum Kept {
+/// How the client's responses are stored.
+pub(crate) enum Layout {
     /// In one record; none yet when this is its first command.
     Together(Option<Together>),
     /// In slots.
@@ -42,54 +42,54 @@ pub(crate) enum Kept {
     NewSlots,
 }
 
-pub(crate) fn seen(
+pub(crate) fn deduplicate(
     transaction: &mut Transaction<'_>,
     client: &str,
     sequence: u64,
-) -> Result<Seen, Halt> {
+) -> Result<Dedup, Halt> {
     let key = table::client_slot(client, sequence % SLOTS);
     if let Some(slot) = transaction.message::<Slot>(key.as_bytes())? {
         return match slot.sequence.cmp(&sequence) {
-            Ordering::Equal => Ok(Seen::Answered(slot.answer)),
+            Ordering::Equal => Ok(Dedup::Answered(slot.answer)),
             Ordering::Greater => stale(client, sequence),
-            Ordering::Less => Ok(Seen::New(Kept::Slots)),
+            Ordering::Less => Ok(Dedup::New(Layout::Slots)),
         };
     }
     if compat::is_in_use(transaction)? {
-        return compat::seen(transaction, client, sequence);
+        return compat::deduplicate(transaction, client, sequence);
     }
     let known: Option<Client> = transaction.message(table::client(client).as_bytes())?;
     match known {
         Some(known) if sequence <= known.floor => stale(client, sequence),
-        Some(_) => Ok(Seen::New(Kept::Slots)),
+        Some(_) => Ok(Dedup::New(Layout::Slots)),
         None => match transaction.get(&table::client_together(client))? {
             Some(session) => {
-                compat::take_apart(transaction, client, session)?;
-                seen(transaction, client, sequence)
+                compat::migrate(transaction, client, session)?;
+                deduplicate(transaction, client, sequence)
             }
-            None => Ok(Seen::New(Kept::NewSlots)),
+            None => Ok(Dedup::New(Layout::NewSlots)),
         },
     }
 }
 
-/// Keeps the answer, a [`Response`] and the same as JSON.
+/// Stores a response. `json` is its encoding.
 pub(crate) fn remember(
     transaction: &mut Transaction<'_>,
     (client, sequence): (&str, u64),
-    kept: Kept,
+    kept: Layout,
     answer: Response,
     json: &[u8],
 ) -> Result<(), Halt> {
     let number = sequence % SLOTS;
     match kept {
-        Kept::Together(session) => {
+        Layout::Together(session) => {
             return compat::remember(transaction, client, sequence, session, answer);
         }
-        Kept::NewSlots => make_room(transaction)?,
-        Kept::Slots => {}
+        Layout::NewSlots => evict_if_full(transaction)?,
+        Layout::Slots => {}
     }
-    // Not with every command: whoever has to know exactly asks the slots.
-    if matches!(kept, Kept::NewSlots) || number == 0 {
+    // Not with every command: the slots have the exact index.
+    if matches!(kept, Layout::NewSlots) || number == 0 {
         let key = table::client(client);
         let mut known: Client = transaction.message(key.as_bytes())?.unwrap_or_default();
         known.used = transaction.index;
@@ -105,15 +105,15 @@ pub(crate) fn remember(
     Ok(())
 }
 
-/// Forgets the client that is silent for longest when there are as many as may be.
-fn make_room(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
+/// At the limit, evicts the least recently used client.
+fn evict_if_full(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
     let mut clients: Vec<(Vec<u8>, Client)> =
         transaction.messages(prefix::CLIENTS.as_bytes(), usize::MAX)?;
     let old = transaction.all::<Together>(prefix::SESSIONS)?;
     if clients.len() + old.len() < MAX_CLIENTS {
         return Ok(());
     }
-    // What was never taken apart was not used since the first session was opened.
+    // An unmigrated record has not been used since the first session was opened.
     if let Some((key, _)) = old.into_iter().min_by_key(|(_, session)| session.at) {
         transaction.delete(key);
         return Ok(());
@@ -121,7 +121,7 @@ fn make_room(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
     clients.sort_by_key(|(_, known)| known.used);
     let mut oldest: Option<(u64, String)> = None;
     for (key, known) in clients {
-        // What a record says is never later than what the slots say.
+        // A client's record is never newer than its slots.
         if oldest.as_ref().is_some_and(|(used, _)| *used <= known.used) {
             break;
         }
@@ -147,12 +147,12 @@ fn make_room(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
     Ok(())
 }
 
-fn stale(client: &str, sequence: u64) -> Result<Seen, Halt> {
+fn stale(client: &str, sequence: u64) -> Result<Dedup, Halt> {
     let stale = Response::Rejected(Rejection {
         reason: RejectionReason::StaleSequence,
         message: format!("sequence {sequence} of {client} is older than the answers kept"),
     });
-    Ok(Seen::Answered(json(&stale)?.into()))
+    Ok(Dedup::Answered(json(&stale)?.into()))
 }
 
 fn json(answer: &Response) -> Result<Vec<u8>, Halt> {

@@ -1,9 +1,9 @@
-//! What can be asked of the machine, and how it is written into the log.
+//! The commands of the state machine, and their encoding in the log.
 //!
-//! On the wire and on disk a command is three layers, each kept as raw bytes by the one outside it:
-//! [`Stamped`] (prost, by the leader: time) > [`Envelope`] (prost, by the proposer: who, dedupe) > [`Command`]
-//! (JSON: readable in an audit, refused when a field or variant is unknown), or since format 2, for what clients ask for
-//! often, an [`Operation`] in its place (prost, answered by an [`crate::operation::Answer`]).
+//! On the wire and on disk a command has three layers, each kept as raw bytes by the next outer one: [`Stamped`] (prost, by
+//! the leader: time) > [`Envelope`] (prost, by the proposer: actor, dedupe) > [`Command`] (JSON: readable in an audit; an
+//! unknown field or variant is an error). Since format 2, the frequent requests of clients carry an [`Operation`] instead
+//! (prost, answered by an [`crate::operation::Answer`]).
 
 use crate::memo::MemoWrite;
 use crate::operation::Operation;
@@ -24,22 +24,21 @@ use regraft_model::words;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Newest format this version reads. 2 brought envelopes with an [`Operation`], 3 brought [`TROUBLE_FORMAT`]'s fields,
-/// and 4 those of [`STATUS_FORMAT`].
-/// Nobody may propose a format that a member does not know: that member would halt, or lose what it does not know.
+/// Newest format that this version reads. 2 added envelopes with an [`Operation`], 3 the fields of [`TROUBLE_FORMAT`], and 4
+/// those of [`STATUS_FORMAT`]. Never propose a format that a member does not know: it would halt, or drop fields.
 pub const NEWEST_FORMAT: u32 = 4;
 /// Format of envelopes with a [`Command`].
 pub const COMMAND_FORMAT: u32 = 1;
 /// Format of envelopes with an [`Operation`].
 pub const OPERATION_FORMAT: u32 = 2;
-/// The same, under the name that programs have it by.
+/// [`OPERATION_FORMAT`], under the name that client programs use.
 pub const FORMAT: u32 = OPERATION_FORMAT;
-/// From this format on, reports and findings say on what a workload ran when it began to fail, and edits may put a file
-/// together from parts of others; a proposal can be merged by a person, or planned again; metrics open incidents. Before
-/// that, some member would drop these fields or refuse these transitions, and hold another state than the rest.
+/// From this format on: reports and findings record a workload's inputs when it began to fail; edits may assemble a file
+/// from parts of others; a proposal can be merged by a person, or planned again; metrics open incidents. An older member
+/// would drop these fields or reject these transitions, and its state would diverge.
 pub const TROUBLE_FORMAT: u32 = 3;
 /// From this format on, statuses and incidents have the fields whose documentation says "since format 4". A member that
-/// reads only format 3 would drop them, and hold another state than the rest.
+/// reads only format 3 would drop them, and its state would diverge.
 pub const STATUS_FORMAT: u32 = 4;
 
 /// A log entry: the leader's time and the proposer's bytes.
@@ -53,17 +52,17 @@ pub struct Stamped {
     pub command: Vec<u8>,
 }
 
-/// Who proposes what, once: while the client's session is kept, the same (client, sequence) is applied once. It is
-/// answered alike while its answer is among the newest of the session, and refused as stale after that.
+/// A proposal with its actor and its deduplication key. While the client's session is kept, each (client, sequence) is
+/// applied once. A repeat gets the cached response, or is rejected as stale once that is evicted.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Envelope {
-    /// The client's session: one for each start of a member, so that numbers begin anew with it.
+    /// The client's session. Each start of a member has a new one, so that sequences restart.
     #[prost(string, tag = "1")]
     pub client: String,
     /// Rising number within the session, from 1.
     #[prost(uint64, tag = "2")]
     pub sequence: u64,
-    /// Who caused it: `member/1`, `user/alice`, `unix/0`.
+    /// The actor: `member/1`, `user/alice`, `unix/0`.
     #[prost(string, tag = "3")]
     pub actor: String,
     /// [`COMMAND_FORMAT`] with a command, [`OPERATION_FORMAT`] with an operation.
@@ -72,13 +71,13 @@ pub struct Envelope {
     /// A [`Command`] as JSON; empty with an operation.
     #[prost(bytes = "vec", tag = "5")]
     pub command: Vec<u8>,
-    /// In place of `command`. It says itself what session it belongs to: `client` and `sequence` are empty with it.
+    /// Replaces `command`. It names its own session, so `client` and `sequence` are empty.
     #[prost(message, optional, tag = "6")]
     pub operation: Option<Operation>,
 }
 
 impl Envelope {
-    /// Wraps an operation that `actor` asks for.
+    /// Wraps an operation of `actor`.
     pub fn of_operation(actor: impl Into<String>, operation: Operation) -> Self {
         Self {
             actor: actor.into(),
@@ -102,15 +101,14 @@ pub enum Command {
         /// Random id of this installation.
         installation: String,
     },
-    /// A person says that another installation is gone for good: this one goes on under its id, with all that it has in
-    /// clusters and Git. Known since format 3.
+    /// Adopts the id of an installation that is gone for good, and with it all its objects and commits. Since format 3.
     TakeOver {
         /// Id of the other installation.
         installation: String,
     },
     /// The tracked branch has a new tip.
     RecordHead(NewHead),
-    /// The configuration of a revision is valid: from now on the last valid one.
+    /// Records a revision's configuration as the last valid one.
     RecordConfiguration {
         /// Repository.
         repository: RepositoryName,
@@ -118,41 +116,41 @@ pub enum Command {
         branch: BranchName,
         /// The revision it was read from.
         revision: Revision,
-        /// What it says.
+        /// Its objects.
         fleet: Fleet,
     },
-    /// The members track a repository no more. What its applications have in clusters stays there.
+    /// The members no longer track a repository. Its applications' objects stay in their clusters.
     ForgetRepository {
         /// Name.
         repository: RepositoryName,
     },
-    /// A cluster was reached. Its UID is kept; another UID later stops the cluster.
+    /// Records a cluster's UID. Another UID later blocks the cluster.
     RegisterCluster {
         /// Name.
         cluster: ClusterName,
         /// UID of `kube-system`.
         uid: String,
     },
-    /// A person says that this cluster was replaced on purpose.
+    /// A person confirms that this cluster was replaced on purpose.
     ForgetCluster {
         /// Name.
         cluster: ClusterName,
     },
-    /// Spreads targets over members. Every grant has this command's index as its fence.
+    /// Assigns targets to members. Every grant has this command's index as its fence.
     Assign {
-        /// The spreading this one was made after: another in between makes it void.
+        /// The fence of the previous `Assign`. If another came in between, this one is rejected.
         after: Fence,
         /// New or moved assignments.
         grants: Vec<(TargetKey, MemberId)>,
-        /// Targets that are no longer worked on.
+        /// Targets to unassign.
         revoked: Vec<TargetKey>,
     },
-    /// Where a target stands, by the member it is assigned to.
+    /// A target's status, from its assigned member.
     Report {
         /// The status, with member and fence.
         status: Box<TargetStatus>,
     },
-    /// What a cluster knows to be normal for a service.
+    /// A cluster's baselines for a service.
     ShareBaselines(SharedBaselines),
     /// A confirmed failure: opens an incident, or joins the open one of the same cause.
     OpenIncident(Fault),
@@ -163,16 +161,16 @@ pub enum Command {
         /// Member.
         member: MemberId,
     },
-    /// Moves an incident on, by its executor.
+    /// The executor advances an incident.
     Advance {
         /// Incident.
         incident: IncidentId,
         /// Fence of the executor's assignment.
         fence: Fence,
-        /// What happens.
+        /// The transition.
         transition: Box<Transition>,
     },
-    /// Asks for the lock of a planned repair.
+    /// Requests the lock for a planned repair.
     Acquire(LockRequest),
     /// Renews the lock of a live plan.
     Renew {
@@ -194,14 +192,14 @@ pub enum Command {
     },
     /// A person pauses healing and reconciling of a subject.
     Suspend {
-        /// What.
+        /// The subject.
         subject: Subject,
-        /// Why.
+        /// The reason.
         reason: String,
     },
-    /// A person resumes a subject; also thaws rewritten history.
+    /// A person resumes a subject, or healing after rewritten history.
     Resume {
-        /// What.
+        /// The subject.
         subject: Subject,
     },
     /// A person approves a proposal.
@@ -217,22 +215,22 @@ pub enum Command {
         incident: IncidentId,
         /// Fingerprint of the plan's edits, when it has a plan.
         fingerprint: Option<String>,
-        /// Why.
+        /// The reason.
         reason: String,
     },
     /// A person confirms deletions that are beyond the cap.
     ConfirmDelete(Confirmation),
     /// An application that left Git has no objects left in this cluster.
     Retired {
-        /// Which.
+        /// The target.
         target: TargetKey,
     },
-    /// A person asks for a sync now.
+    /// A person requests a sync now.
     SyncNow {
         /// Application.
         application: ApplicationName,
     },
-    /// The remote was asked after a request for a sync, and the tip it told is the recorded head.
+    /// A poll after a sync request has confirmed the recorded head.
     RemoteAsked {
         /// Application.
         application: ApplicationName,
@@ -243,29 +241,29 @@ pub enum Command {
     WriteMemo(MemoWrite),
 }
 
-/// The tip of a tracked branch, as the remote told it.
+/// The fetched tip of a tracked branch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NewHead {
     /// Repository.
     pub repository: RepositoryName,
-    /// The branch that is tracked now: a recorded head of another one counts as none.
+    /// The tracked branch. A recorded head of another branch is ignored.
     pub branch: BranchName,
     /// The tip.
     pub revision: Revision,
-    /// The recorded head it was compared with; another one by now refuses the command.
+    /// The recorded head that it was compared with. If that has changed, the command is rejected.
     pub previous: Option<Revision>,
     /// How it relates to `previous`.
     pub relation: HeadRelation,
 }
 
-/// What one cluster knows to be normal for one service, by the member that its application there is assigned to.
+/// One cluster's baselines for one service, from the target's assigned member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SharedBaselines {
     /// Application and cluster.
     pub target: TargetKey,
-    /// Who tells it.
+    /// The sender.
     pub member: MemberId,
     /// Fence of that member's assignment of the target.
     pub fence: Fence,
@@ -285,7 +283,7 @@ pub struct Fault {
     pub repository: RepositoryName,
     /// Branch.
     pub branch: BranchName,
-    /// What it is about.
+    /// Its class.
     pub class: Class,
     /// Head at which it was seen.
     pub seen_at: Revision,
@@ -293,20 +291,20 @@ pub struct Fault {
     pub suspect_tree: TreeId,
     /// The cluster that shows it.
     pub cluster: ClusterName,
-    /// What fails.
+    /// The failures.
     pub findings: Vec<Finding>,
-    /// What metrics say; since format 3.
+    /// The signals; since format 3.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signals: Vec<Signal>,
-    /// Who reports, and so executes when it opens.
+    /// The reporter, which becomes the executor of a new incident.
     pub member: MemberId,
     /// Fence of that member's assignment of the target.
     pub fence: Fence,
-    /// When an incident without a plan gives up.
+    /// When the incident times out if it has no plan.
     pub deadline: Timestamp,
 }
 
-/// What lock a planned repair needs.
+/// The lock that a planned repair needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct LockRequest {
@@ -316,7 +314,7 @@ pub struct LockRequest {
     pub fence: Fence,
     /// The plan that will own the lock.
     pub plan: PlanId,
-    /// What it covers.
+    /// Its scope.
     pub scope: LockScope,
     /// Lease.
     pub lease: Seconds,
@@ -332,11 +330,11 @@ pub enum HeadRelation {
     First,
     /// Descends from the recorded head.
     Descends,
-    /// Does not: healing freezes until a person resumes it.
+    /// Does not descend from it: healing freezes until a person resumes it.
     Rewritten,
 }
 
-/// How an incident moves on.
+/// A step in an incident's lifecycle.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(
     rename_all = "camelCase",
@@ -344,30 +342,29 @@ pub enum HeadRelation {
     deny_unknown_fields
 )]
 pub enum Transition {
-    /// It waits for something; also how shadow mode says what it would do.
+    /// It waits. In observe mode, this also reports the plan.
     Wait {
         /// Stable word.
         reason: String,
-        /// For people.
+        /// The message.
         message: String,
-        /// The plan it would carry out, in shadow mode.
+        /// The plan that observe mode would carry out.
         plan: Option<Box<Plan>>,
-        /// What the guards said, when it was decided to wait.
+        /// The results of the guards, if a decision led to the wait.
         guards: Vec<GuardResult>,
-        /// What else was thought of, and why not.
+        /// The rejected alternatives, with their reasons.
         rejected: Vec<Rejected>,
     },
     /// Open -> Planned.
     Plan {
         /// The plan.
         plan: Box<Plan>,
-        /// When asking for the lock and committing give up.
+        /// The deadline for the lock and the commit.
         deadline: Timestamp,
     },
-    /// Planned or Locked -> Open: the world moved, plan again. Releases the lock. Since [`TROUBLE_FORMAT`] also from
-    /// Proposed.
+    /// Planned or Locked -> Open: the plan is outdated. Releases the lock. Since [`TROUBLE_FORMAT`] also from Proposed.
     Replan {
-        /// Why.
+        /// The reason.
         message: String,
     },
     /// Locked -> Committed.
@@ -376,7 +373,7 @@ pub enum Transition {
         revision: Revision,
         /// Fence of the lock it was committed under.
         lock: Fence,
-        /// When verification gives up.
+        /// The deadline of the verification.
         deadline: Timestamp,
     },
     /// Open -> Proposed.
@@ -392,33 +389,33 @@ pub enum Transition {
     },
     /// Any phase -> Ended. Releases the lock.
     End {
-        /// How.
+        /// The outcome.
         outcome: OutcomeKind,
-        /// Why.
+        /// The reason.
         message: String,
         /// Inputs for which healing is closed until a person commits others.
         closed: Vec<TreeId>,
-        /// What the guards said, when it was decided to end.
+        /// The results of the guards, if a decision led to the end.
         guards: Vec<GuardResult>,
-        /// What else was thought of, and why not.
+        /// The rejected alternatives, with their reasons.
         rejected: Vec<Rejected>,
     },
-    /// Open, Planned or Locked -> Committed: our commit was found on the branch, though nobody recorded it. Since
-    /// [`TROUBLE_FORMAT`] also from Proposed: a person merged it.
+    /// Open, Planned or Locked -> Committed: our commit is on the branch, but was never recorded. Since [`TROUBLE_FORMAT`]
+    /// also from Proposed: a person merged it.
     Adopt {
-        /// Our commit, or the one that brought the same.
+        /// Our commit, or one with the same change.
         revision: Revision,
-        /// When verification gives up.
+        /// The deadline of the verification.
         deadline: Timestamp,
     },
-    /// Committed -> Open: the commit becomes an earlier attempt, and the next rung follows. Releases the lock. Known since
-    /// [`TROUBLE_FORMAT`], as all that follow.
+    /// Committed -> Open: the commit becomes a failed attempt, and the playbook's next rule follows. Releases the lock. This
+    /// and the later variants exist since [`TROUBLE_FORMAT`].
     Climb {
-        /// The commit. Another one by now refuses the transition.
+        /// The commit. If the incident has another one, the transition is rejected.
         revision: Revision,
         /// Why the incident goes on.
         result: String,
-        /// When the next rung gives up without a plan.
+        /// When the next rule times out if it has no plan.
         deadline: Timestamp,
     },
     /// Adds to the record, in any phase.
@@ -435,7 +432,7 @@ pub enum Note {
     Experiment(String),
     /// How its plan turned out.
     Hindsight(Hindsight),
-    /// Nobody answered its proposal in time, and the policy lets it proceed.
+    /// Nobody reviewed its proposal in time, and the policy lets it proceed.
     ReviewTimedOut {
         /// The proposal's diff.
         #[serde(rename = "diffHash")]
@@ -443,7 +440,7 @@ pub enum Note {
     },
 }
 
-/// The machine's answer.
+/// The state machine's response to a command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Response {
@@ -451,7 +448,7 @@ pub enum Response {
     Done,
     /// An incident was opened or joined.
     Opened {
-        /// Which.
+        /// The incident.
         incident: IncidentId,
     },
     /// A lock was granted, or a memo written.
@@ -459,27 +456,27 @@ pub enum Response {
         /// Its fence.
         fence: Fence,
     },
-    /// A sync was asked for.
+    /// A sync was requested.
     Requested {
-        /// The request's fence: what the targets' statuses answer.
+        /// The request's fence, which the targets' statuses acknowledge.
         fence: Fence,
     },
-    /// Refused; nothing changed.
+    /// Rejected; nothing changed.
     Rejected(Rejection),
 }
 
-/// Why a command was refused.
+/// Why a command was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Rejection {
     /// Stable word.
     pub reason: RejectionReason,
-    /// For people.
+    /// The message.
     pub message: String,
 }
 
 words! {
-    /// Stable words for refusals.
+    /// Stable reasons for rejections.
     pub enum RejectionReason {
         /// The fence is not the newest (I2).
         StaleFence => "StaleFence",
@@ -501,13 +498,13 @@ words! {
         DiffChanged => "DiffChanged",
         /// It is suspended.
         Suspended => "Suspended",
-        /// Already so.
+        /// The state already has this change.
         AlreadyDone => "AlreadyDone",
         /// Another incident of the application is open for other inputs.
         OtherIncidentOpen => "OtherIncidentOpen",
         /// The suspect was closed, or vetoed.
         Closed => "Closed",
-        /// It is larger than it may be.
+        /// A size exceeds its limit.
         OutOfBounds => "OutOfBounds",
         /// The session's sequence is older than the last one.
         StaleSequence => "StaleSequence",

@@ -1,8 +1,8 @@
-//! Which formats may be proposed: a member that does not read what was committed halts, so nobody proposes a newer format
-//! before every member reads it.
+//! The newest format that may be proposed. A member halts at an entry that it cannot read, so every member must support a
+//! format before its first use.
 //!
-//! The leader hears from every member what it reads and says so once, by [`RaiseFormat`]; that is never taken back. Who
-//! joins later, or starts an older version, finds it in the state and does not run.
+//! The leader collects each member's format, and records the common one with [`RaiseFormat`]. It is never lowered. A member
+//! that joins or restarts with an older version finds it in the state, and refuses to run.
 
 use crate::Halt;
 use crate::audit;

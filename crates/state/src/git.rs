@@ -24,7 +24,7 @@ pub(crate) fn record_head(
     } = new;
     let key = table::head(&repository);
     let recorded: Option<Head> = transaction.get(&key)?;
-    // Another branch of the configuration starts a history of its own.
+    // Another branch starts a history of its own.
     let recorded = recorded.filter(|head| head.branch == branch);
     if recorded.as_ref().map(|head| &head.revision) != previous.as_ref() {
         return Ok(rejected(
@@ -100,7 +100,7 @@ pub(crate) fn record_configuration(
     let before = transaction
         .get::<Configuration>(&key)?
         .map(|configuration| configuration.fleet);
-    retire_what_left(transaction, &before.unwrap_or_default(), &fleet)?;
+    retire_removed_targets(transaction, &before.unwrap_or_default(), &fleet)?;
     let message = format!(
         "configuration of {}: {} clusters, {} applications",
         revision.short(),
@@ -154,7 +154,7 @@ pub(crate) fn forget(
     Ok(Response::Done)
 }
 
-/// A cluster has no objects of a retiring application left.
+/// Records that a retiring application has no objects left in a cluster.
 pub(crate) fn retired(
     transaction: &mut Transaction<'_>,
     target: &TargetKey,
@@ -176,9 +176,10 @@ pub(crate) fn retired(
     }
     transaction.delete(table::target(prefix::CONFIRMATIONS, target));
     let has_left = retiring.application.deletion == DeletionPolicy::Delete;
-    let message = match has_left || !transaction.supports(Feature::DetailedAudit)? {
-        true => "nothing of it is left",
-        false => "let go: whatever it had there stays (deletionPolicy: Orphan)",
+    let message = if has_left || !transaction.supports(Feature::DetailedAudit)? {
+        "nothing of it is left"
+    } else {
+        "let go: whatever it had there stays (deletionPolicy: Orphan)"
     };
     audit::append(
         transaction,
@@ -189,8 +190,8 @@ pub(crate) fn retired(
     Ok(Response::Done)
 }
 
-/// Targets of `before` that `after` has no more are kept as retiring until their clusters are clear.
-fn retire_what_left(
+/// Marks the targets that left the configuration as retiring, until their objects are released.
+fn retire_removed_targets(
     transaction: &mut Transaction<'_>,
     before: &Fleet,
     after: &Fleet,

@@ -1,12 +1,13 @@
-//! Locks of sessions: who gets one, and what stands in the way.
+//! Locks of sessions: grants, releases and conflicts.
 //!
-//! Expected flow: a session acquires, acts under the fence, releases; it waits in the queue when it asked to.
-//! Guarantees: of two overlapping scopes at most one is held, by a session or by a repair, but for the permits of a counted
-//! scope; at the moment of a grant no budget named by it is exceeded; nobody is let in before those who wait for what
-//! overlaps ([`crate::queue`]). A fence is the index of the granting command: later holders of what overlaps have greater
-//! ones, and only holders of one counted scope that one command let in have the same.
-//! Assumptions: whoever acts late shows its fence to what it acts on; a lock ends with its session, not by a clock.
-//! Errors: a refusal names who holds what, until when.
+//! Expected flow: a session acquires, acts under the fence, and releases. On request, it waits in the queue.
+//! Guarantees: at most one of two overlapping scopes is held, by a session or a repair, except for the permits of a counted
+//! scope. A grant exceeds none of its budgets, and overtakes no overlapping waiter ([`crate::queue`]). A fence is the index
+//! of the granting command: later holders of an overlapping scope have greater ones, and only holders of one counted scope
+//! that one command granted share a fence.
+//! Assumptions: a holder shows its fence to the resource, in case it acts late. A lock ends with its session, not by a
+//! clock.
+//! Errors: a refusal names the holder, the scope and the expiry.
 
 use crate::Halt;
 use crate::operation::{
@@ -24,9 +25,9 @@ use regraft_model::id::{ClusterName, IncidentId, LockScope};
 use regraft_model::time::Timestamp;
 use std::fmt;
 
-/// What somebody wants to lock.
+/// A parsed request for a lock.
 #[derive(Clone, Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct Demand {
     pub(crate) scope: LockScope,
     pub(crate) permits: u32,
     /// Levels, and the most live locks below each.
@@ -35,15 +36,15 @@ pub(crate) struct Wanted {
 
 /// Why a lock is not free.
 pub(crate) enum Obstacle {
-    /// A repair holds what overlaps.
+    /// A repair holds an overlapping scope.
     Repair(Lock),
-    /// Sessions hold what overlaps.
+    /// Sessions hold an overlapping scope.
     Held(Held),
     /// Sessions hold the scope with another number of permits.
     Permits(Held),
-    /// As many locks as a budget allows are held.
+    /// A budget is used up.
     Budget {
-        /// Below what.
+        /// The budget's level.
         level: LockScope,
         /// The budget.
         most: u32,
@@ -56,25 +57,25 @@ pub(crate) fn acquire(
     request: &Acquire,
     wait: Wait,
 ) -> Result<Outcome, Halt> {
-    let wanted = match Wanted::read(transaction, request)? {
-        Ok(wanted) => wanted,
+    let demand = match Demand::read(transaction, request)? {
+        Ok(demand) => demand,
         Err(problem) => return Ok(refused(RefusalReason::OutOfBounds, problem)),
     };
     let mut session = match session::known(transaction, id)? {
         Ok(session) => session,
         Err(refusal) => return Ok(refusal),
     };
-    if let Some(refusal) = own(transaction, &session, &wanted)? {
+    if let Some(refusal) = check_own_locks(transaction, &session, &demand)? {
         return Ok(refusal);
     }
-    let obstacle = obstacle(transaction, &wanted, None)?;
+    let obstacle = obstacle(transaction, &demand, None)?;
     if let Some(differs @ Obstacle::Permits(_)) = &obstacle {
         return Ok(refused(RefusalReason::PermitsDiffer, differs.to_string()));
     }
-    let in_front = queue::in_front(transaction, &wanted.scope)?;
-    let told = match (&obstacle, &in_front.first) {
+    let in_front = queue::in_front(transaction, &demand.scope)?;
+    let message = match (&obstacle, &in_front.first) {
         (None, None) => {
-            grant(transaction, id, &mut session, &wanted)?;
+            grant(transaction, id, &mut session, &demand)?;
             transaction.put_message(table::open_session(id), &session);
             let fence = transaction.index;
             return Ok(Outcome::Granted(Granted { fence }));
@@ -83,8 +84,8 @@ pub(crate) fn acquire(
         (None, Some(waiter)) => queue::describe(waiter),
     };
     match wait {
-        Wait::Try => Ok(refused(RefusalReason::Busy, told)),
-        Wait::Queue => queue::join(transaction, id, session, &wanted, in_front.count),
+        Wait::Try => Ok(refused(RefusalReason::Busy, message)),
+        Wait::Queue => queue::join(transaction, id, session, &demand, in_front.count),
     }
 }
 
@@ -101,9 +102,9 @@ pub(crate) fn release(
         Ok(session) => session,
         Err(refusal) => return Ok(refusal),
     };
-    let freed = if let Some(at) = session.held.iter().position(|it| *it == request.scope) {
+    let freed = if let Some(at) = session.held.iter().position(|held| *held == request.scope) {
         session.held.remove(at);
-        give_back(transaction, id, &scope)?
+        remove_holder(transaction, id, &scope)?
     } else if let Some(at) = session
         .places
         .iter()
@@ -125,14 +126,14 @@ pub(crate) fn grant(
     transaction: &mut Transaction<'_>,
     id: u64,
     session: &mut Session,
-    wanted: &Wanted,
+    demand: &Demand,
 ) -> Result<(), Halt> {
-    let (key, scope) = (table::held(&wanted.scope), wanted.scope.to_string());
+    let (key, scope) = (table::held(&demand.scope), demand.scope.to_string());
     let mut held = transaction
         .message::<Held>(key.as_bytes())?
         .unwrap_or_else(|| Held {
             scope: scope.clone(),
-            permits: wanted.permits,
+            permits: demand.permits,
             holders: Vec::with_capacity(1),
         });
     held.holders.push(Holder {
@@ -146,8 +147,8 @@ pub(crate) fn grant(
     Ok(())
 }
 
-/// Takes a session from the holders. The caller writes the session's record, and grants what is free now.
-pub(crate) fn give_back(
+/// Removes a session from the holders. The caller writes the session's record, and grants the freed scope.
+pub(crate) fn remove_holder(
     transaction: &mut Transaction<'_>,
     id: u64,
     scope: &LockScope,
@@ -155,38 +156,39 @@ pub(crate) fn give_back(
     let key = table::held(scope);
     if let Some(mut held) = transaction.message::<Held>(key.as_bytes())? {
         held.holders.retain(|holder| holder.session != id);
-        match held.holders.is_empty() {
-            true => transaction.delete(key),
-            false => transaction.put_message(key, &held),
+        if held.holders.is_empty() {
+            transaction.delete(key)
+        } else {
+            transaction.put_message(key, &held)
         }
     }
     Ok(Claim::of_lock(scope.clone()))
 }
 
-/// The first thing that stands in the way, but for those who wait. The repair of `except` does not.
+/// The first conflict with a holder or a budget. Ignores waiters, and the repair of `except`.
 pub(crate) fn obstacle(
     transaction: &Transaction<'_>,
-    wanted: &Wanted,
+    demand: &Demand,
     except: Option<&IncidentId>,
 ) -> Result<Option<Obstacle>, Halt> {
-    let repairs = repairs_beside(transaction, &wanted.scope, except)?;
+    let repairs = live_repairs(transaction, &demand.scope, except)?;
     for lock in &repairs {
-        if scope::overlap(transaction, &lock.scope, &wanted.scope)? {
+        if scope::overlap(transaction, &lock.scope, &demand.scope)? {
             return Ok(Some(Obstacle::Repair(lock.clone())));
         }
     }
-    if let Some(held) = transaction.message::<Held>(table::held(&wanted.scope).as_bytes())? {
-        if held.permits != wanted.permits {
+    if let Some(held) = transaction.message::<Held>(table::held(&demand.scope).as_bytes())? {
+        if held.permits != demand.permits {
             return Ok(Some(Obstacle::Permits(held)));
         }
         if held.holders.len() >= usize::try_from(held.permits).unwrap_or(usize::MAX) {
             return Ok(Some(Obstacle::Held(held)));
         }
     }
-    if let Some(held) = held_elsewhere(transaction, &wanted.scope)? {
+    if let Some(held) = held_elsewhere(transaction, &demand.scope)? {
         return Ok(Some(Obstacle::Held(held)));
     }
-    for (level, most) in &wanted.budgets {
+    for (level, most) in &demand.budgets {
         if live_below(transaction, level, &repairs, *most)? >= *most {
             return Ok(Some(Obstacle::Budget {
                 level: level.clone(),
@@ -197,8 +199,8 @@ pub(crate) fn obstacle(
     Ok(None)
 }
 
-/// Repairs whose leases run. A name is no business of a repair: asking for one reads none.
-fn repairs_beside(
+/// The repairs with a live lease. A named scope never overlaps a repair, so it skips the read.
+fn live_repairs(
     transaction: &Transaction<'_>,
     scope: &LockScope,
     except: Option<&IncidentId>,
@@ -214,7 +216,7 @@ fn repairs_beside(
     Ok(live.collect())
 }
 
-/// What sessions hold of another scope that overlaps this one.
+/// Another scope that sessions hold and that overlaps this one.
 fn held_elsewhere(transaction: &Transaction<'_>, scope: &LockScope) -> Result<Option<Held>, Halt> {
     for level in scope::above(scope) {
         if let Some(held) = transaction.message(table::held(&level).as_bytes())? {
@@ -286,7 +288,7 @@ fn live_below(
     let mut holders = 0;
     let on_it: Option<Held> = transaction.message(table::held(level).as_bytes())?;
     holders += on_it.map_or(0, |held| held.holders.len());
-    // Each scope has a holder at least: so many of them decide.
+    // Each scope has at least one holder, so `most` scopes decide.
     let limit = usize::try_from(most).unwrap_or(usize::MAX);
     if scope::has_levels_below(level) {
         let below = format!("{}/", table::held(level));
@@ -312,11 +314,11 @@ fn live_below(
     Ok(u32::try_from(holders).unwrap_or(u32::MAX))
 }
 
-/// The refusal of what the session itself is in the way of: waiting for it would have no end.
-fn own(
+/// Refuses a request that conflicts with the session's own locks, and so would wait for ever, or that exceeds their limit.
+fn check_own_locks(
     transaction: &Transaction<'_>,
     session: &Session,
-    wanted: &Wanted,
+    demand: &Demand,
 ) -> Result<Option<Outcome>, Halt> {
     let places = session
         .places
@@ -325,7 +327,7 @@ fn own(
     let held = session.held.iter().map(|scope| (scope, "holds"));
     for (other, does) in held.chain(places) {
         let overlaps = match other.parse() {
-            Ok(other) => scope::overlap(transaction, &other, &wanted.scope)?,
+            Ok(other) => scope::overlap(transaction, &other, &demand.scope)?,
             Err(_) => false,
         };
         if overlaps {
@@ -341,23 +343,23 @@ fn own(
     }))
 }
 
-impl Wanted {
-    /// What a request wants, or what is wrong with it.
+impl Demand {
+    /// Parses and validates a request.
     fn read(
         transaction: &Transaction<'_>,
         request: &Acquire,
     ) -> Result<Result<Self, String>, Halt> {
-        let wanted = match Self::parse(&request.scope, request.permits, &request.budgets) {
-            Ok(wanted) => wanted,
+        let demand = match Self::parse(&request.scope, request.permits, &request.budgets) {
+            Ok(demand) => demand,
             Err(problem) => return Ok(Err(problem)),
         };
-        for (level, _) in &wanted.budgets {
-            if !scope::lies_below(transaction, &wanted.scope, level)? {
-                let scope = &wanted.scope;
+        for (level, _) in &demand.budgets {
+            if !scope::lies_below(transaction, &demand.scope, level)? {
+                let scope = &demand.scope;
                 return Ok(Err(format!("{scope} does not lie below {level}")));
             }
         }
-        Ok(Ok(wanted))
+        Ok(Ok(demand))
     }
 
     pub(crate) fn parse(scope: &str, permits: u32, budgets: &[Budget]) -> Result<Self, String> {
@@ -417,7 +419,9 @@ impl fmt::Display for Obstacle {
                 "{} is held with {} permits by {}",
                 held.scope,
                 held.permits,
-                held.holders.first().map_or("", |it| it.actor.as_str())
+                held.holders
+                    .first()
+                    .map_or("", |holder| holder.actor.as_str())
             ),
             Obstacle::Budget { level, most } => {
                 write!(

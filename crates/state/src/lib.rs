@@ -4,13 +4,13 @@
 //! log entry (Stamped > Envelope > Command or Operation) + store  ->  Batch + answer
 //! every member applies the same entries in the same order  ->  the same state (I4)
 //!
-//! Command    members and people, JSON   heads, configurations, assignments, statuses, incidents, words of people
+//! Command    members and people, JSON   heads, configurations, assignments, statuses, incidents, approvals
 //! Operation  clients' sessions, prost   records by key, locks with queues
 //! ```
 //!
-//! It keeps heads, configurations, assignments, statuses, baselines, incidents, locks, vetoes, people's words, memos and
-//! the audit chain; for clients sessions, records, locks and who waits for them. Repairs and sessions lock in one order of
-//! scopes: each keeps the other out. What operations do is in no audit chain: it is too much.
+//! It stores heads, configurations, assignments, statuses, baselines, incidents, locks, people's decisions, memos and the
+//! audit chain; for clients, it stores sessions, records, locks and their queue. Repairs and sessions share one hierarchy of
+//! lock scopes, and exclude each other. Operations are too frequent to audit.
 //! It reads no clock (time is in the entry), no randomness and no hash order; it never writes the store itself.
 
 pub mod audit;

@@ -1,14 +1,14 @@
 //! Locks of repairs: which plan may act, and for how long.
 //!
-//! Expected flow: an incident in phase Planned acquires, its executor renews until the incident ends.
-//! Guarantees: at most `budget` live locks of repairs in the fleet, none that overlaps another or a lock of a session; nobody
-//! who waits for what overlaps is overtaken. A repair itself never waits: the engine asks again. A grant's fence is the index
-//! of the granting entry, so fences only rise (I2). Expiry compares the stamped time of entries, never a clock.
-//! Assumptions: whoever acts checks fence and lease by a linearizable read first.
-//! Errors: a refusal names who holds what.
+//! Expected flow: an incident in phase Planned acquires, and its executor renews until the incident ends.
+//! Guarantees: the fleet has at most `budget` live locks of repairs. None overlaps another lock, of a repair or of a
+//! session, and none overtakes an overlapping waiter. A repair never queues: the engine retries. A grant's fence is the
+//! index of the granting entry, so fences only rise (I2). Expiry compares the timestamps of entries, never a clock.
+//! Assumptions: a holder checks its fence and lease by a linearizable read before it acts.
+//! Errors: a rejection names the holder and the scope.
 
 use crate::command::{LockRequest, RejectionReason, Response};
-use crate::hold::{self, Wanted};
+use crate::hold::{self, Demand};
 use crate::incident;
 use crate::machine::{Halt, rejected};
 use crate::queue::{self, Claim};
@@ -41,10 +41,10 @@ pub(crate) fn acquire(
             ),
         ));
     }
-    if let Some(refusal) = misfit(&request.scope) {
+    if let Some(refusal) = check_scope(&request.scope) {
         return Ok(refusal);
     }
-    if let Some(refusal) = taken(transaction, id, &request.scope, request.budget)? {
+    if let Some(refusal) = check_free(transaction, id, &request.scope, request.budget)? {
         return Ok(refusal);
     }
     let granted = transaction.fence();
@@ -85,9 +85,9 @@ pub(crate) fn renew(
             format!("{id} holds no lock"),
         ));
     };
-    // A lease that ran out may go on only while nobody else was let in.
+    // An expired lease is renewed only if the scope is still free.
     if lock.expires_at <= transaction.now
-        && let Some(refusal) = taken(transaction, id, &lock.scope, lock.budget)?
+        && let Some(refusal) = check_free(transaction, id, &lock.scope, lock.budget)?
     {
         return Ok(refusal);
     }
@@ -96,10 +96,10 @@ pub(crate) fn renew(
     Ok(Response::Done)
 }
 
-/// The refusal of a scope that no repair can be locked by.
-fn misfit(scope: &LockScope) -> Option<Response> {
+/// Rejects a scope that a repair cannot lock.
+fn check_scope(scope: &LockScope) -> Option<Response> {
     let problem = match scope {
-        // Names of applications come from configurations, which were read by stricter rules.
+        // Names of applications come from configurations, which have stricter rules.
         LockScope::Application(_) => None,
         LockScope::Named(_) => Some(format!("{scope} is nothing that is repaired")),
         scope => scope.problem().map(|problem| problem.to_string()),
@@ -107,7 +107,7 @@ fn misfit(scope: &LockScope) -> Option<Response> {
     problem.map(|problem| rejected(RejectionReason::OutOfBounds, problem))
 }
 
-/// Gives the lock of an incident back, if it holds one, to whoever waits for it.
+/// Releases an incident's lock, if it holds one, and grants it to the next waiters.
 pub(crate) fn release(transaction: &mut Transaction<'_>, id: &IncidentId) -> Result<(), Halt> {
     let key = table::incident(prefix::LOCKS, id);
     let held: Option<Lock> = transaction.get(&key)?;
@@ -118,25 +118,25 @@ pub(crate) fn release(transaction: &mut Transaction<'_>, id: &IncidentId) -> Res
     }
 }
 
-/// A refusal when something covers `scope` or waits for it, or live locks of repairs use up the budget.
-fn taken(
+/// Rejects a request if `scope` overlaps a holder or a waiter, or if live repairs use up the budget.
+fn check_free(
     transaction: &Transaction<'_>,
     id: &IncidentId,
     scope: &LockScope,
     budget: u32,
 ) -> Result<Option<Response>, Halt> {
-    let wanted = Wanted {
+    let demand = Demand {
         scope: scope.clone(),
         permits: 1,
         budgets: vec![],
     };
-    if let Some(obstacle) = hold::obstacle(transaction, &wanted, Some(id))? {
-        let told = obstacle.to_string();
-        return Ok(Some(rejected(RejectionReason::Busy, told)));
+    if let Some(obstacle) = hold::obstacle(transaction, &demand, Some(id))? {
+        let message = obstacle.to_string();
+        return Ok(Some(rejected(RejectionReason::Busy, message)));
     }
     if let Some(waiter) = queue::in_front(transaction, scope)?.first {
-        let told = queue::describe(&waiter);
-        return Ok(Some(rejected(RejectionReason::Busy, told)));
+        let message = queue::describe(&waiter);
+        return Ok(Some(rejected(RejectionReason::Busy, message)));
     }
     let mut live = Vec::new();
     for (_, lock) in transaction.all::<Lock>(prefix::LOCKS)? {

@@ -1,4 +1,4 @@
-//! One log entry in, one batch and one answer out.
+//! Applies one log entry, and returns a batch of writes and a response.
 
 use crate::command::{
     Command, Envelope, NEWEST_FORMAT, Rejection, RejectionReason, Response, Stamped,
@@ -15,28 +15,28 @@ use bytes::Bytes;
 use prost::Message;
 use regraft_model::time::Timestamp;
 
-/// What one applied command did.
+/// The result of one applied entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Applied {
     /// Writes for the owner of the store; already reflect dedupe and audit.
     pub batch: Batch,
-    /// The answer for whoever proposed it: to a command a [`Response`] as JSON, to an operation an encoded
+    /// The response to the proposer: for a command a [`Response`] as JSON, for an operation an encoded
     /// [`crate::operation::Answer`].
     pub response: Vec<u8>,
 }
 
-/// The machine cannot go on: the member must stop applying and say so.
+/// A fatal error: the member must stop applying entries, and report it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Halt {
     /// The store failed.
     #[error(transparent)]
     Store(#[from] ReadError),
-    /// A record or an answer has no text.
+    /// A record or a response cannot be serialised.
     #[error("{what} cannot be written: {reason}")]
     Unwritable {
-        /// Which.
+        /// The record or the response.
         what: String,
-        /// Why.
+        /// The reason.
         reason: String,
     },
     /// The bytes at this index are no command this version knows.
@@ -44,19 +44,19 @@ pub enum Halt {
     Unknown {
         /// Log index.
         index: u64,
-        /// Why.
+        /// The reason.
         reason: String,
     },
 }
 
 /// Applies one entry, an encoded [`Stamped`]. Deterministic in (store, index, entry).
 ///
-/// A refusal is an answer, not an error; it writes nothing but the session, the time, and what ran out by time. Errors:
+/// A rejection is a response, not an error. It writes only the session, the time, and the effects of expired leases. Errors:
 /// [`Halt`], with nothing written, when the store cannot be read or the entry is of a newer version.
 pub fn apply(read: &dyn Read, index: u64, entry: &[u8]) -> Result<Applied, Halt> {
     let unknown = |reason: String| Halt::Unknown { index, reason };
     let stamped = Stamped::decode(entry).map_err(|error| unknown(error.to_string()))?;
-    // The values in it are not copied: they are parts of these bytes.
+    // Its values borrow from these bytes, without a copy.
     let envelope = Envelope::decode(Bytes::from(stamped.command))
         .map_err(|error| unknown(error.to_string()))?;
     if envelope.format > NEWEST_FORMAT {
@@ -65,11 +65,11 @@ pub fn apply(read: &dyn Read, index: u64, entry: &[u8]) -> Result<Applied, Halt>
             envelope.format
         )));
     }
-    let asked = match envelope.operation {
+    let payload = match envelope.operation {
         Some(operation) => {
-            Asked::Operation(operation::read(operation, envelope.format).map_err(unknown)?)
+            Payload::Operation(operation::read(operation, envelope.format).map_err(unknown)?)
         }
-        None => Asked::Command(
+        None => Payload::Command(
             serde_json::from_slice(&envelope.command)
                 .map_err(|error| unknown(format!("{error}, from {}", envelope.actor)))?,
         ),
@@ -79,11 +79,13 @@ pub fn apply(read: &dyn Read, index: u64, entry: &[u8]) -> Result<Applied, Halt>
     // A leader with a slow clock must not turn time back: leases would live twice.
     transaction.now = before.max(Timestamp(stamped.stamped_ms));
 
-    let response = match asked {
-        Asked::Operation((operation, request)) => operate(&mut transaction, &operation, request)?,
-        Asked::Command(command) => {
+    let response = match payload {
+        Payload::Operation((operation, request)) => {
+            apply_operation(&mut transaction, &operation, request)?
+        }
+        Payload::Command(command) => {
             let client = (envelope.client.as_str(), envelope.sequence);
-            once(&mut transaction, client, command)?
+            apply_command(&mut transaction, client, command)?
         }
     };
     let now = transaction.now;
@@ -94,22 +96,22 @@ pub fn apply(read: &dyn Read, index: u64, entry: &[u8]) -> Result<Applied, Halt>
     })
 }
 
-/// What an entry asks for.
-enum Asked {
+/// The payload of a log entry.
+enum Payload {
     Command(Command),
     Operation((Operation, Request)),
 }
 
 /// Applies a command unless it was applied before.
-fn once(
+fn apply_command(
     transaction: &mut Transaction<'_>,
     (client, sequence): (&str, u64),
     command: Command,
 ) -> Result<Vec<u8>, Halt> {
-    queue::lapse(transaction)?;
-    let kept = match client::seen(transaction, client, sequence)? {
-        client::Seen::Answered(answer) => return Ok(answer.into()),
-        client::Seen::New(kept) => kept,
+    queue::expire_leases(transaction)?;
+    let kept = match client::deduplicate(transaction, client, sequence)? {
+        client::Dedup::Answered(answer) => return Ok(answer.into()),
+        client::Dedup::New(kept) => kept,
     };
     let response = execute(transaction, command)?;
     if matches!(response, Response::Rejected(_)) {
@@ -124,13 +126,13 @@ fn once(
 }
 
 /// Applies an operation unless it was applied before.
-fn operate(
+fn apply_operation(
     transaction: &mut Transaction<'_>,
     operation: &Operation,
     request: Request,
 ) -> Result<Vec<u8>, Halt> {
     if !matches!(request, Request::Put(_) | Request::Delete(_)) {
-        queue::lapse(transaction)?;
+        queue::expire_leases(transaction)?;
     }
     let is_slotted = match request {
         Request::OpenSession(_)
@@ -141,10 +143,10 @@ fn operate(
         Request::Put(_) | Request::Delete(_) | Request::Acquire(_) | Request::Release(_) => true,
     };
     if is_slotted {
-        match session::seen(transaction, operation)? {
-            session::Seen::Answered(answer) => return Ok(answer.into()),
-            session::Seen::Refused(refusal) => return Ok(session::encode(refusal)),
-            session::Seen::Next => {}
+        match session::deduplicate(transaction, operation)? {
+            session::Dedup::Answered(answer) => return Ok(answer.into()),
+            session::Dedup::Refused(refusal) => return Ok(session::encode(refusal)),
+            session::Dedup::Next => {}
         }
     }
     let outcome = match request {
@@ -250,7 +252,7 @@ fn initialise(transaction: &mut Transaction<'_>, installation: &str) -> Result<R
     Ok(Response::Done)
 }
 
-/// A refusal.
+/// A rejection.
 pub(crate) fn rejected(reason: RejectionReason, message: impl Into<String>) -> Response {
     Response::Rejected(Rejection {
         reason,

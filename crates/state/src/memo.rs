@@ -1,7 +1,7 @@
-//! Memos: small records that members keep for each other, so that one goes on where another stopped.
+//! Memos: small replicated records with which one member continues where another stopped.
 //!
-//! They say what was told to whom, which pull request belongs to an incident, and who is signed in. They also hold recent
-//! security events. The part that writes a memo also deletes it. Known since format 3.
+//! They hold sent notifications, the pull requests of incidents, sign-ins and recent security events. The part that writes a
+//! memo also deletes it. Since format 3.
 
 use crate::command::{RejectionReason, Response};
 use crate::machine::{Halt, rejected};

@@ -1,4 +1,4 @@
-//! Format 2: what clients ask for by sessions, in bytes that are cheap to read and to write.
+//! Format 2: the requests of client sessions, in an encoding that is cheap to read and write.
 //!
 //! ```text
 //! Envelope { actor, format: 2, operation: Operation { session, slot, sequence, request } }  ->  Answer
@@ -16,9 +16,9 @@ use regraft_model::words;
 
 /// Slots of a session: the most requests that it can have under way at a time.
 pub const SLOTS: u32 = 64;
-/// Shortest time to live of a session, milliseconds: longer than the choice of a new leader takes.
+/// Shortest time to live of a session, milliseconds: longer than a leader election.
 pub const TTL_MIN_MS: u64 = 1_000;
-/// Longest time to live of a session, milliseconds: a day, for what a person holds while nothing keeps it alive.
+/// Longest time to live of a session, milliseconds: a day, for a lock that a person holds without keepalives.
 pub const TTL_MAX_MS: u64 = 86_400_000;
 /// Most sessions that are open: each keeps up to [`SLOTS`] answers of some hundred bytes.
 pub const SESSIONS_MAX: u64 = 10_000;
@@ -26,16 +26,16 @@ pub const SESSIONS_MAX: u64 = 10_000;
 pub const KEY_BYTES_MAX: usize = 512;
 /// Most bytes of a record's value: an entry of the log stays far below the largest message between members.
 pub const VALUE_BYTES_MAX: usize = 256 * 1024;
-/// Most locks and places in queues of one session: ending it gives all of them back in one command.
+/// Most locks and queued requests of one session: ending it releases all of them in one command.
 pub const LOCKS_PER_SESSION_MAX: usize = 256;
-/// Most requests that wait for locks, of all sessions: each lock that is given back looks at all of them.
+/// Most queued requests of all sessions: each release scans all of them.
 pub const WAITING_MAX: u64 = 1_024;
 /// Most holders of one counted lock: they are one record.
 pub const PERMITS_MAX: u32 = 256;
 /// Most budgets of one request: one for each level that a service lies below, and one for itself.
 pub const BUDGETS_MAX: usize = 4;
 
-/// What a client asks for.
+/// A client's request, with its session and sequence.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Operation {
     /// The session it belongs to.
@@ -47,7 +47,7 @@ pub struct Operation {
     /// Number within the slot, from 1, rising by one.
     #[prost(uint64, tag = "3")]
     pub sequence: u64,
-    /// What.
+    /// The request.
     #[prost(oneof = "Request", tags = "4, 5, 6, 7, 8, 9, 10, 11, 12")]
     pub request: Option<Request>,
 }
@@ -58,10 +58,10 @@ pub enum Request {
     /// Opens a session of the envelope's actor.
     #[prost(message, tag = "4")]
     OpenSession(OpenSession),
-    /// Ends a session. Who may end whose is for those to say who take the request.
+    /// Ends a session. The caller checks that the actor may end it.
     #[prost(message, tag = "5")]
     CloseSession(CloseSession),
-    /// Ends a session that the leader has not heard of for its time to live.
+    /// Ends a session that has been silent for its time to live.
     #[prost(message, tag = "6")]
     ExpireSession(ExpireSession),
     /// Writes a record.
@@ -70,22 +70,22 @@ pub enum Request {
     /// Deletes a record.
     #[prost(message, tag = "8")]
     Delete(Delete),
-    /// Asks for a lock.
+    /// Requests a lock.
     #[prost(message, tag = "9")]
     Acquire(Acquire),
-    /// Gives a lock, or a place in its queue, back.
+    /// Releases a lock, or leaves its queue.
     #[prost(message, tag = "10")]
     Release(Release),
-    /// Says that every member reads a newer format.
+    /// Records that every member reads a newer format.
     #[prost(message, tag = "11")]
     RaiseFormat(RaiseFormat),
-    /// Puts into the audit chain that somebody changes the members.
+    /// Audits a change of members.
     #[prost(message, tag = "12")]
     NoteMembers(NoteMembers),
 }
 
-/// Says that every member reads `format`: from now on it may be proposed, and a member that does not read it halts.
-/// Answered with [`Done`], also when it was said before.
+/// Records that every member reads `format`. From now on it may be proposed, and an older member halts. Answered with
+/// [`Done`], also on a repeat.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct RaiseFormat {
     /// At most [`NEWEST_FORMAT`].
@@ -93,45 +93,45 @@ pub struct RaiseFormat {
     pub format: u32,
 }
 
-/// What the envelope's actor changes about the members. Answered with [`Done`].
+/// Audits a change of members by the envelope's actor. Answered with [`Done`].
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct NoteMembers {
     /// The member that it is about.
     #[prost(uint64, tag = "1")]
     pub member: u64,
-    /// What: a stable word of the audit chain, for example `MemberRemoved`.
+    /// The audit reason, for example `MemberRemoved`.
     #[prost(string, tag = "2")]
     pub reason: String,
-    /// For people.
+    /// The message.
     #[prost(string, tag = "3")]
     pub message: String,
 }
 
-/// Opens a session. Answered with [`Opened`]. Of one whose answer was lost the client knows no id: it expires unused.
+/// Opens a session. Answered with [`Opened`]. If the answer is lost, the client has no id, and the session expires unused.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct OpenSession {
-    /// How long it lives unheard of, milliseconds, from [`TTL_MIN_MS`] to [`TTL_MAX_MS`].
+    /// Its time to live, milliseconds, from [`TTL_MIN_MS`] to [`TTL_MAX_MS`].
     #[prost(uint64, tag = "1")]
     pub ttl_ms: u64,
 }
 
-/// Ends a session: its locks and its places in queues are given back. Answered with [`Done`]; a session that has ended
-/// already is refused as [`RefusalReason::SessionExpired`].
+/// Ends a session, and releases its locks and queued requests. Answered with [`Done`]; a session that has already ended is
+/// refused as [`RefusalReason::SessionExpired`].
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct CloseSession {
-    /// Which.
+    /// The session.
     #[prost(uint64, tag = "1")]
     pub session: u64,
 }
 
-/// Ends a silent session, unless it was used after what its proposer knew.
+/// Ends a silent session, unless it was used after the leader's decision.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct ExpireSession {
-    /// Which.
+    /// The session.
     #[prost(uint64, tag = "1")]
     pub session: u64,
-    /// Log index that the leader had applied when it found the session silent: an operation of the session above it is
-    /// one that the leader did not know of, and refuses this request as [`RefusalReason::SessionInUse`].
+    /// The leader's applied index when it found the session silent. If the session has a later operation, this request is
+    /// refused as [`RefusalReason::SessionInUse`].
     #[prost(uint64, tag = "2")]
     pub last_heard: u64,
 }
@@ -161,19 +161,19 @@ pub struct Delete {
     pub expected: Option<u64>,
 }
 
-/// Asks for a lock. Answered with [`Granted`] or [`Queued`]. A session has one lock or place at most of a scope.
+/// Requests a lock. Answered with [`Granted`] or [`Queued`]. A session has at most one lock or queued request for a scope.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Acquire {
-    /// What it covers: a `regraft_model::LockScope` as text.
+    /// Its scope: a `regraft_model::LockScope` as text.
     #[prost(string, tag = "1")]
     pub scope: String,
-    /// How many may hold exactly this scope at a time, this one included; all of them say the same. 0 is read as 1.
+    /// Most holders of exactly this scope, this one included. All holders must agree on it. 0 means 1.
     #[prost(uint32, tag = "2")]
     pub permits: u32,
     /// At most [`BUDGETS_MAX`].
     #[prost(message, repeated, tag = "3")]
     pub budgets: Vec<Budget>,
-    /// What happens when it is not free.
+    /// Whether to queue if the lock is not free.
     #[prost(enumeration = "Wait", tag = "4")]
     pub wait: i32,
 }
@@ -189,7 +189,7 @@ pub struct Budget {
     pub most: u32,
 }
 
-/// What a request for a lock does when the lock is not free.
+/// The behaviour of a request when the lock is not free.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, prost::Enumeration)]
 #[repr(i32)]
 pub enum Wait {
@@ -199,10 +199,10 @@ pub enum Wait {
     Queue = 1,
 }
 
-/// Gives a lock back, or the place in its queue. Answered with [`Done`].
+/// Releases a lock, or leaves its queue. Answered with [`Done`].
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Release {
-    /// The scope it was asked for, as text.
+    /// The requested scope, as text.
     #[prost(string, tag = "1")]
     pub scope: String,
 }
@@ -210,7 +210,7 @@ pub struct Release {
 /// The machine's answer to an [`Operation`].
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Answer {
-    /// What happened; none only in an answer of a newer version.
+    /// The outcome; none if only a newer version knows it.
     #[prost(oneof = "Outcome", tags = "1, 2, 3, 4, 5, 6")]
     pub outcome: Option<Outcome>,
 }
@@ -244,7 +244,7 @@ pub struct Opened {
     /// Its id: the log index that opened it. Never used twice.
     #[prost(uint64, tag = "1")]
     pub session: u64,
-    /// How long it lives unheard of, milliseconds.
+    /// Its time to live, milliseconds.
     #[prost(uint64, tag = "2")]
     pub ttl_ms: u64,
 }
@@ -272,10 +272,10 @@ pub struct Granted {
 /// freed it.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Queued {
-    /// Its place: the log index that took it. Smaller ones come first.
+    /// Its position: the log index of the request. Smaller ones come first.
     #[prost(uint64, tag = "1")]
     pub ticket: u64,
-    /// How many wait before it for what overlaps it.
+    /// The number of overlapping requests before it.
     #[prost(uint64, tag = "2")]
     pub ahead: u64,
 }
@@ -290,7 +290,7 @@ pub struct Refused {
     /// A [`RefusalReason`] as its word.
     #[prost(string, tag = "1")]
     pub reason: String,
-    /// For people.
+    /// The message.
     #[prost(string, tag = "2")]
     pub message: String,
     /// With [`RefusalReason::RevisionChanged`]: the revision found; 0: there is no such record.
@@ -301,13 +301,13 @@ pub struct Refused {
 words! {
     /// Stable words for refusals of operations.
     pub enum RefusalReason {
-        /// The session ended, or never was. What it asked for and was not answered may have been done.
+        /// The session has ended, or never existed. Its unanswered requests may have been applied.
         SessionExpired => "SessionExpired",
         /// The session is another actor's.
         NotYours => "NotYours",
         /// The session was used after the leader found it silent.
         SessionInUse => "SessionInUse",
-        /// As many sessions are open as there may be.
+        /// The limit of open sessions is reached.
         TooManySessions => "TooManySessions",
         /// The slot has answered a later request already.
         StaleSequence => "StaleSequence",
@@ -317,15 +317,15 @@ words! {
         OutOfBounds => "OutOfBounds",
         /// The record has another revision than the expected one.
         RevisionChanged => "RevisionChanged",
-        /// Somebody holds what overlaps, waits for it, or a budget is used up.
+        /// The scope overlaps a holder or a waiter, or a budget is used up.
         Busy => "Busy",
-        /// The session itself holds this scope, or waits for it, or holds what overlaps it.
+        /// The session itself holds or waits for an overlapping scope.
         AlreadyHeld => "AlreadyHeld",
-        /// The holders of this scope say another number of permits.
+        /// The holders of this scope use another number of permits.
         PermitsDiffer => "PermitsDiffer",
-        /// As many requests wait as there may.
+        /// The queue is full.
         QueueFull => "QueueFull",
-        /// The session holds and waits for as much as it may.
+        /// The session has reached its limit of locks and queued requests.
         TooManyLocks => "TooManyLocks",
         /// The session neither holds this scope nor waits for it.
         NotHeld => "NotHeld",
@@ -333,14 +333,14 @@ words! {
 }
 
 impl Refused {
-    /// The reason; none when a newer version has given one that this one does not know.
+    /// The reason; none if only a newer version knows it.
     pub fn known_reason(&self) -> Option<RefusalReason> {
         let mut all = RefusalReason::ALL.iter().copied();
         all.find(|reason| reason.as_str() == self.reason)
     }
 }
 
-/// What an operation of an envelope of `format` asks for. Errors: what this version does not know.
+/// Takes the request out of an operation. Errors: a format or a request that this version does not know.
 pub(crate) fn read(mut operation: Operation, format: u32) -> Result<(Operation, Request), String> {
     if format != OPERATION_FORMAT {
         return Err(format!("an operation in format {format}"));

@@ -1,4 +1,4 @@
-//! What people say: suspend, resume, approve, veto, confirm, sync, take over.
+//! People's commands: suspend, resume, approve, veto, confirm, sync, take over.
 
 use crate::audit;
 use crate::command::{RejectionReason, Response};
@@ -160,8 +160,8 @@ pub(crate) fn confirm_delete(
     Ok(Response::Done)
 }
 
-/// This installation goes on as another one, which is gone: what that has in clusters and Git carries its id. What was
-/// reconciled under the own id would be a stranger's from then on, so there must be nothing of that.
+/// Adopts the id of an installation that is gone, and so its objects and commits. Objects that were applied under the own id
+/// would become foreign, so there must be none.
 pub(crate) fn take_over(
     transaction: &mut Transaction<'_>,
     installation: &str,
@@ -225,7 +225,7 @@ pub(crate) fn sync_now(
     })
 }
 
-/// The leader has asked the remote after a request: from now on targets can answer it.
+/// Records that the leader has polled after a sync request. From now on, targets can acknowledge it.
 pub(crate) fn remote_asked(
     transaction: &mut Transaction<'_>,
     application: &ApplicationName,
@@ -233,7 +233,8 @@ pub(crate) fn remote_asked(
 ) -> Result<Response, Halt> {
     let key = table::application(prefix::SYNCS, application);
     let request: Option<SyncRequest> = transaction.get(&key)?;
-    let Some(mut request) = request.filter(|it| it.fence == fence && !it.asked) else {
+    let Some(mut request) = request.filter(|request| request.fence == fence && !request.asked)
+    else {
         return Ok(rejected(
             RejectionReason::AlreadyDone,
             format!("no sync of {application} with fence {fence} waits for the remote"),
@@ -244,7 +245,7 @@ pub(crate) fn remote_asked(
     Ok(Response::Done)
 }
 
-/// The refusal of what makes no sense while an application is suspended.
+/// A rejection if the application is suspended.
 fn suspended(
     transaction: &Transaction<'_>,
     application: &ApplicationName,
@@ -261,8 +262,8 @@ fn suspended(
     let configurations = transaction.all::<Configuration>(prefix::CONFIGURATIONS)?;
     let configured = configurations
         .iter()
-        .find_map(|(_, it)| it.fleet.applications.get(application));
-    Ok(configured.filter(|it| it.suspend).map(|_| {
+        .find_map(|(_, recorded)| recorded.fleet.applications.get(application));
+    Ok(configured.filter(|spec| spec.suspend).map(|_| {
         rejected(
             RejectionReason::Suspended,
             format!("{application} has spec.suspend true in Git: commit it as false"),

@@ -1,16 +1,15 @@
-//! The queue of those who wait for locks.
+//! The queue of waiters for locks.
 //!
-//! Expected flow: a request joins it, and leaves it by its grant, by its release, or with its session.
-//! Guarantees: requests that stand in each other's way are granted in the order in which they came; those that do not pass
-//! each other freely. A request stands in the way of what overlaps its scope, and of what lies below a level it has a budget
-//! for: so a lock of the fleet, or the last place in a budget, is not taken away by ever new small ones. A lock that is given
-//! back is granted by the command that gives it back.
-//! The lease of a repair runs out by itself: the next command, of format 1 or on a lock, at or after that moment grants.
-//! Assumptions: nobody waits for one lock while holding another that is wanted the other way round; nothing here finds
-//! such circles, they last until one of the sessions releases or ends.
+//! Expected flow: a request joins the queue, and leaves it when it is granted or released, or when its session ends.
+//! Guarantees: conflicting requests are granted in order of arrival; others may pass each other. A request conflicts with
+//! every overlapping scope, and with every scope below a level for which it has a budget. So a stream of small locks cannot
+//! starve a lock of the fleet, or the last place in a budget. Releasing a lock grants it to the next waiter in the same
+//! command. When a repair's lease expires, the next command of format 1 or on a lock does the granting.
+//! Assumptions: sessions do not wait for each other in a cycle. Nothing here detects a deadlock: it lasts until one of them
+//! releases or ends.
 
 use crate::Halt;
-use crate::hold::{self, Wanted};
+use crate::hold::{self, Demand};
 use crate::operation::{Budget, Outcome, Queued, RefusalReason, WAITING_MAX};
 use crate::record::Lock;
 use crate::scope;
@@ -23,7 +22,7 @@ use regraft_model::id::LockScope;
 use regraft_model::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a lock or a request kept from others as long as it was there.
+/// The scope and the budget levels that a lock or a request blocked.
 pub(crate) struct Claim {
     scope: LockScope,
     levels: Vec<LockScope>,
@@ -35,60 +34,60 @@ impl Claim {
         Self { scope, levels }
     }
 
-    fn of_request(wanted: Wanted) -> Self {
-        let levels = wanted.budgets.into_iter().map(|(level, _)| level);
+    fn of_request(demand: Demand) -> Self {
+        let levels = demand.budgets.into_iter().map(|(level, _)| level);
         Self {
-            scope: wanted.scope,
+            scope: demand.scope,
             levels: levels.collect(),
         }
     }
 
-    /// Whether `wanted` may have been kept out by this.
-    fn concerned(&self, wanted: &Wanted) -> bool {
+    /// Whether this claim may have blocked `demand`.
+    fn may_block(&self, demand: &Demand) -> bool {
         let mut own = self.levels.iter();
-        let mut theirs = wanted.budgets.iter();
-        scope::may_overlap(&self.scope, &wanted.scope)
-            || own.any(|level| scope::may_lie_below(&wanted.scope, level))
+        let mut theirs = demand.budgets.iter();
+        scope::may_overlap(&self.scope, &demand.scope)
+            || own.any(|level| scope::may_lie_below(&demand.scope, level))
             || theirs.any(|(level, _)| scope::may_lie_below(&self.scope, level))
     }
 }
 
-/// What waits already while the queue is walked.
+/// The earlier waiters during a pass over the queue.
 #[derive(Default)]
 struct Ahead {
-    /// Scopes, by their texts: many wait for the same.
+    /// Scopes by their text: many wait for the same one.
     scopes: BTreeMap<String, LockScope>,
     levels: BTreeSet<LockScope>,
 }
 
 impl Ahead {
-    fn add(&mut self, waiter: Waiter, wanted: Wanted) {
-        self.scopes.insert(waiter.scope, wanted.scope);
+    fn add(&mut self, waiter: Waiter, demand: Demand) {
+        self.scopes.insert(waiter.scope, demand.scope);
         self.levels
-            .extend(wanted.budgets.into_iter().map(|(level, _)| level));
+            .extend(demand.budgets.into_iter().map(|(level, _)| level));
     }
 
-    fn bars(&self, transaction: &Transaction<'_>, wanted: &Wanted) -> Result<bool, Halt> {
+    fn blocks(&self, transaction: &Transaction<'_>, demand: &Demand) -> Result<bool, Halt> {
         for other in self.scopes.values() {
-            if scope::overlap(transaction, other, &wanted.scope)? {
+            if scope::overlap(transaction, other, &demand.scope)? {
                 return Ok(true);
             }
         }
         for level in &self.levels {
-            if scope::lies_below(transaction, &wanted.scope, level)? {
+            if scope::lies_below(transaction, &demand.scope, level)? {
                 return Ok(true);
             }
         }
         Ok(false)
     }
 
-    /// Whether a request adds nothing to what waits, and cannot be granted.
-    fn knows(&self, waiter: &Waiter) -> bool {
+    /// Whether an earlier waiter has the same scope. Then this one cannot be granted, and blocks nothing new.
+    fn has_same_scope(&self, waiter: &Waiter) -> bool {
         waiter.budgets.is_empty() && self.scopes.contains_key(&waiter.scope)
     }
 }
 
-/// Those who wait and would be overtaken by a grant of `scope`.
+/// The waiters that a grant of `scope` would overtake.
 #[derive(Default)]
 pub(crate) struct InFront {
     /// The first.
@@ -103,7 +102,7 @@ pub(crate) fn in_front(transaction: &Transaction<'_>, scope: &LockScope) -> Resu
     }
     let text = scope.to_string();
     for (_, waiter) in waiters(transaction)? {
-        if waiter.scope != text && !stands_before(transaction, &waiter, scope)? {
+        if waiter.scope != text && !conflicts(transaction, &waiter, scope)? {
             continue;
         }
         in_front.count += 1;
@@ -112,16 +111,16 @@ pub(crate) fn in_front(transaction: &Transaction<'_>, scope: &LockScope) -> Resu
     Ok(in_front)
 }
 
-fn stands_before(
+fn conflicts(
     transaction: &Transaction<'_>,
     waiter: &Waiter,
     scope: &LockScope,
 ) -> Result<bool, Halt> {
-    let wanted = wanted(waiter)?;
-    if scope::overlap(transaction, &wanted.scope, scope)? {
+    let demand = demand_of(waiter)?;
+    if scope::overlap(transaction, &demand.scope, scope)? {
         return Ok(true);
     }
-    for (level, _) in &wanted.budgets {
+    for (level, _) in &demand.budgets {
         if scope::lies_below(transaction, scope, level)? {
             return Ok(true);
         }
@@ -129,12 +128,12 @@ fn stands_before(
     Ok(false)
 }
 
-/// Takes the last place; `ahead` wait before it for what overlaps.
+/// Appends a request to the queue. `ahead` counts the overlapping waiters before it.
 pub(crate) fn join(
     transaction: &mut Transaction<'_>,
     id: u64,
     mut session: Session,
-    wanted: &Wanted,
+    demand: &Demand,
     ahead: u64,
 ) -> Result<Outcome, Halt> {
     let mut queue = queue(transaction)?;
@@ -142,8 +141,8 @@ pub(crate) fn join(
         let message = format!("{WAITING_MAX} requests wait, as many as may");
         return Ok(refused(RefusalReason::QueueFull, message));
     }
-    let (ticket, scope) = (transaction.index, wanted.scope.to_string());
-    let budgets = wanted.budgets.iter().map(|(level, most)| Budget {
+    let (ticket, scope) = (transaction.index, demand.scope.to_string());
+    let budgets = demand.budgets.iter().map(|(level, most)| Budget {
         level: level.to_string(),
         most: *most,
     });
@@ -151,7 +150,7 @@ pub(crate) fn join(
         session: id,
         actor: session.actor.clone(),
         scope: scope.clone(),
-        permits: wanted.permits,
+        permits: demand.permits,
         budgets: budgets.collect(),
         since_ms: transaction.now.0,
     };
@@ -159,12 +158,12 @@ pub(crate) fn join(
     session.places.push(Place { scope, ticket });
     transaction.put_message(table::open_session(id), &session);
     queue.count += 1;
-    queue.lapses_ms = next_lapse(transaction)?;
+    queue.lapses_ms = next_expiry(transaction)?;
     put(transaction, queue);
     Ok(Outcome::Queued(Queued { ticket, ahead }))
 }
 
-/// Gives a place up. The caller writes the session's record, and grants what is free now.
+/// Removes a request from the queue. The caller writes the session's record, and grants the freed scope.
 pub(crate) fn leave(transaction: &mut Transaction<'_>, ticket: u64) -> Result<Claim, Halt> {
     let key = table::waiting(ticket);
     let waiter: Option<Waiter> = transaction.message(key.as_bytes())?;
@@ -175,10 +174,10 @@ pub(crate) fn leave(transaction: &mut Transaction<'_>, ticket: u64) -> Result<Cl
     let mut queue = queue(transaction)?;
     queue.count = queue.count.saturating_sub(1);
     put(transaction, queue);
-    Ok(Claim::of_request(wanted(&waiter)?))
+    Ok(Claim::of_request(demand_of(&waiter)?))
 }
 
-/// Grants what is free after `freed` were given back, in order.
+/// Grants, in order, the requests that `freed` no longer blocks.
 pub(crate) fn grant(transaction: &mut Transaction<'_>, mut freed: Vec<Claim>) -> Result<(), Halt> {
     let before = queue(transaction)?;
     if before.count == 0 {
@@ -186,15 +185,15 @@ pub(crate) fn grant(transaction: &mut Transaction<'_>, mut freed: Vec<Claim>) ->
     }
     let (mut after, mut ahead) = (before, Ahead::default());
     for (key, waiter) in waiters(transaction)? {
-        if ahead.knows(&waiter) {
+        if ahead.has_same_scope(&waiter) {
             continue;
         }
-        let wanted = wanted(&waiter)?;
-        let is_granted = freed.iter().any(|claim| claim.concerned(&wanted))
-            && !ahead.bars(transaction, &wanted)?
-            && hold::obstacle(transaction, &wanted, None)?.is_none();
+        let demand = demand_of(&waiter)?;
+        let is_granted = freed.iter().any(|claim| claim.may_block(&demand))
+            && !ahead.blocks(transaction, &demand)?
+            && hold::obstacle(transaction, &demand, None)?.is_none();
         if !is_granted {
-            ahead.add(waiter, wanted);
+            ahead.add(waiter, demand);
             continue;
         }
         transaction.delete(key);
@@ -205,22 +204,22 @@ pub(crate) fn grant(transaction: &mut Transaction<'_>, mut freed: Vec<Claim>) ->
             return Err(ReadError(format!("session {id} waits and is not open")).into());
         };
         owner.places.retain(|place| place.scope != waiter.scope);
-        hold::grant(transaction, waiter.session, &mut owner, &wanted)?;
+        hold::grant(transaction, waiter.session, &mut owner, &demand)?;
         transaction.put_message(session, &owner);
-        if !wanted.budgets.is_empty() {
-            // It no longer keeps anybody from what lies below its levels.
-            freed.push(Claim::of_request(wanted));
+        if !demand.budgets.is_empty() {
+            // Its budgets no longer block the scopes below their levels.
+            freed.push(Claim::of_request(demand));
         }
     }
-    after.lapses_ms = next_lapse(transaction)?;
+    after.lapses_ms = next_expiry(transaction)?;
     if after != before {
         put(transaction, after);
     }
     Ok(())
 }
 
-/// Grants what leases of repairs kept that have run out since. A refusal of the command leaves it done.
-pub(crate) fn lapse(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
+/// Grants the requests that expired leases of repairs had blocked. The grants stay even if the command is rejected.
+pub(crate) fn expire_leases(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
     let queue = queue(transaction)?;
     let is_over = |at: i64| Timestamp(at) <= transaction.now;
     if queue.count == 0 || !queue.lapses_ms.is_some_and(is_over) {
@@ -234,7 +233,7 @@ pub(crate) fn lapse(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
     Ok(())
 }
 
-/// Who waits for what, for people.
+/// Describes a waiter for a message.
 pub(crate) fn describe(waiter: &Waiter) -> String {
     format!(
         "{} waits for {} since {} and comes first",
@@ -244,9 +243,9 @@ pub(crate) fn describe(waiter: &Waiter) -> String {
     )
 }
 
-/// When to look again. A repair that gets its lease later is in the way of nobody who waits now, or it would not get it; one
-/// that is renewed is looked at too early, and again.
-fn next_lapse(transaction: &Transaction<'_>) -> Result<Option<i64>, Halt> {
+/// The next expiry of a repair's lease. A lease that is granted later blocks no current waiter, or it would not be granted.
+/// A renewed one only causes an early check.
+fn next_expiry(transaction: &Transaction<'_>) -> Result<Option<i64>, Halt> {
     let locks = transaction.all::<Lock>(prefix::LOCKS)?.into_iter();
     let live = locks.map(|(_, lock)| lock.expires_at);
     Ok(live
@@ -271,7 +270,7 @@ fn waiters(transaction: &Transaction<'_>) -> Result<Vec<(Vec<u8>, Waiter)>, Halt
     transaction.messages(prefix::WAITING.as_bytes(), usize::MAX)
 }
 
-fn wanted(waiter: &Waiter) -> Result<Wanted, Halt> {
-    Wanted::parse(&waiter.scope, waiter.permits, &waiter.budgets)
+fn demand_of(waiter: &Waiter) -> Result<Demand, Halt> {
+    Demand::parse(&waiter.scope, waiter.permits, &waiter.budgets)
         .map_err(|problem| ReadError(format!("a request that waits: {problem}")).into())
 }

@@ -1,4 +1,4 @@
-//! What the state keeps, as records. Each table has a key prefix; values are JSON.
+//! The records of the state. Each table has a key prefix; values are JSON.
 
 use regraft_model::config::{Application, Fleet};
 use regraft_model::finding::{AppliedInputs, Finding};
@@ -28,8 +28,8 @@ pub struct Head {
     pub fence: Fence,
     /// Why healing is frozen (history was rewritten), until a person resumes it.
     pub frozen: Option<String>,
-    /// It came with a backup, and the remote has not told its tip since. The clusters may run newer commits, so no member
-    /// reads or applies it.
+    /// It came from a backup, and no poll has confirmed it yet. The clusters may run newer commits, so no member reads or
+    /// applies it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
 }
@@ -44,7 +44,7 @@ pub struct Configuration {
     pub branch: BranchName,
     /// Revision it was read from.
     pub revision: Revision,
-    /// What it says.
+    /// Its objects.
     pub fleet: Fleet,
 }
 
@@ -76,7 +76,7 @@ pub struct Assignment {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Lock {
-    /// What it covers.
+    /// Its scope.
     pub scope: LockScope,
     /// The incident.
     pub incident: IncidentId,
@@ -88,7 +88,7 @@ pub struct Lock {
     pub fence: Fence,
     /// When the grant was made.
     pub granted_at: Timestamp,
-    /// When it runs out unless renewed.
+    /// When it expires unless renewed.
     pub expires_at: Timestamp,
 }
 
@@ -120,14 +120,14 @@ pub struct Closed {
     pub incident: IncidentId,
     /// When.
     pub at: Timestamp,
-    /// Whether members told by then since when workloads fail. Without that only inputs that were verified since show
-    /// that what fails now is something new; false in what was stored before format 3.
+    /// Whether members already reported since when workloads fail; false before format 3. Without that, only inputs that
+    /// were verified since show that a failure is new.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub knows_troubles: bool,
 }
 
 impl Closed {
-    /// Whether everything that fails in a target was well again since: then it is another failure of the same inputs.
+    /// Whether every failing workload has recovered since the closing, so that this is a new failure of the same inputs.
     pub fn is_over(&self, findings: &[Finding], verified: Option<&AppliedInputs>) -> bool {
         let is_later = |finding: &Finding| {
             let trouble = finding.trouble.as_ref();
@@ -138,7 +138,7 @@ impl Closed {
     }
 }
 
-/// What a person can suspend.
+/// The subject of a suspension.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Subject {
@@ -164,18 +164,18 @@ impl fmt::Display for Subject {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Suspension {
-    /// What.
+    /// The subject.
     pub subject: Subject,
-    /// Why.
+    /// The reason.
     pub reason: String,
-    /// Who.
+    /// The actor.
     pub actor: String,
     /// When.
     pub at: Timestamp,
 }
 
 impl Suspension {
-    /// What a person does to end it.
+    /// The command that ends it.
     pub fn lifted_by(&self) -> String {
         match &self.subject {
             Subject::All => "`regraft resume --all`".to_owned(),
@@ -208,7 +208,7 @@ impl fmt::Display for Suspension {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Confirmation {
-    /// Where.
+    /// The target.
     pub target: TargetKey,
     /// Token of exactly the list that was shown.
     pub token: String,
@@ -236,13 +236,13 @@ pub struct AuditEntry {
     pub index: u64,
     /// When.
     pub at: Timestamp,
-    /// Who.
+    /// The actor.
     pub actor: String,
-    /// Stable word of what happened.
+    /// A stable word for the event.
     pub reason: String,
-    /// What it was about: incident, application, repository, cluster.
+    /// The incident, application, repository or cluster.
     pub subject: String,
-    /// For people.
+    /// The message.
     pub message: String,
     /// Hash of the entry before, in hex; 64 zeros for the first.
     pub previous: String,
@@ -250,11 +250,11 @@ pub struct AuditEntry {
     pub hash: String,
 }
 
-/// What one cluster knows to be normal for one metric of a service. Only that cluster writes it.
+/// One cluster's baseline for one metric of a service. Only that cluster writes it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Baseline {
-    /// Rises within the cluster, also after it began anew: the time of the newest sample learned, milliseconds since 1970.
+    /// The time of the newest learned sample, in milliseconds since 1970. It rises within a cluster, even after a reset.
     pub version: u64,
     /// The summary, in whatever format its writer has.
     #[serde(with = "base64")]
@@ -262,7 +262,7 @@ pub struct Baseline {
 }
 
 impl Baseline {
-    /// The newer one; of two of one version, the one with the greater bytes, so that everybody keeps the same.
+    /// The newer one. At equal versions the greater bytes win, so that all members keep the same.
     #[must_use]
     pub fn join(self, other: Self) -> Self {
         self.max(other)
@@ -290,11 +290,11 @@ mod base64 {
 pub struct SyncRequest {
     /// Application.
     pub application: ApplicationName,
-    /// Index of the request; a target's status says up to which one it has answered.
+    /// Index of the request. A target's status names the newest one that it has handled.
     pub fence: Fence,
     /// When.
     pub at: Timestamp,
-    /// Whether the remote was asked after the request, and the tip it told is the recorded head.
+    /// Whether a poll after the request has confirmed the recorded head.
     pub asked: bool,
 }
 
@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn a_suspension_says_who_why_and_what_ends_it() {
-        let told = |subject: Subject, reason: &str| {
+        let describe = |subject: Subject, reason: &str| {
             let suspension = Suspension {
                 subject,
                 reason: reason.to_owned(),
@@ -315,15 +315,15 @@ mod tests {
         };
         let since = "at 2023-11-14T22:13:20.000Z";
         assert_eq!(
-            told(Subject::All, "storm"),
+            describe(Subject::All, "storm"),
             format!("ada suspended all {since}: storm; `regraft resume --all`")
         );
         assert_eq!(
-            told(Subject::Application("web".into()), ""),
+            describe(Subject::Application("web".into()), ""),
             format!("ada suspended application/web {since}; `regraft resume web`")
         );
         assert_eq!(
-            told(Subject::Repository("fleet".into()), ""),
+            describe(Subject::Repository("fleet".into()), ""),
             format!("ada suspended repository/fleet {since}; `regraft resume --repository fleet`")
         );
     }

@@ -1,4 +1,4 @@
-//! Records that clients keep: written and deleted by key, each write with the log index as its revision.
+//! The key-value records of clients. The revision of a record is the log index of its last write.
 
 use crate::Halt;
 use crate::operation::{
@@ -15,13 +15,13 @@ pub(crate) fn put(transaction: &mut Transaction<'_>, request: Put) -> Result<Out
         let message = format!("a value of {size} bytes, at most {VALUE_BYTES_MAX}");
         return Ok(refused(RefusalReason::OutOfBounds, message));
     }
-    if let Some(refusal) = misfit(&request.key) {
+    if let Some(refusal) = check_key(&request.key) {
         return Ok(refusal);
     }
     let key = table::record(&request.key);
     let known: Option<Record> = transaction.message(&key)?;
     let previous = known.as_ref().map_or(0, |known| known.revision);
-    if let Some(refusal) = changed(request.expected, previous) {
+    if let Some(refusal) = check_revision(request.expected, previous) {
         return Ok(refusal);
     }
     let revision = transaction.index;
@@ -36,13 +36,13 @@ pub(crate) fn put(transaction: &mut Transaction<'_>, request: Put) -> Result<Out
 }
 
 pub(crate) fn delete(transaction: &mut Transaction<'_>, request: &Delete) -> Result<Outcome, Halt> {
-    if let Some(refusal) = misfit(&request.key) {
+    if let Some(refusal) = check_key(&request.key) {
         return Ok(refusal);
     }
     let key = table::record(&request.key);
     let known: Option<Record> = transaction.message(&key)?;
     let previous = known.map_or(0, |known| known.revision);
-    if let Some(refusal) = changed(request.expected, previous) {
+    if let Some(refusal) = check_revision(request.expected, previous) {
         return Ok(refusal);
     }
     if previous != 0 {
@@ -52,15 +52,15 @@ pub(crate) fn delete(transaction: &mut Transaction<'_>, request: &Delete) -> Res
     Ok(Outcome::Written(Written { revision, previous }))
 }
 
-fn misfit(key: &[u8]) -> Option<Outcome> {
+fn check_key(key: &[u8]) -> Option<Outcome> {
     (!(1..=KEY_BYTES_MAX).contains(&key.len())).then(|| {
         let message = format!("a key of {} bytes, from 1 to {KEY_BYTES_MAX}", key.len());
         refused(RefusalReason::OutOfBounds, message)
     })
 }
 
-/// The refusal of a write that expects another revision than `found`; 0 is none.
-fn changed(expected: Option<u64>, found: u64) -> Option<Outcome> {
+/// Refuses a write that expects another revision than `found`; 0 means no record.
+fn check_revision(expected: Option<u64>, found: u64) -> Option<Outcome> {
     let expected = expected.filter(|expected| *expected != found)?;
     Some(Outcome::Refused(Refused {
         reason: RefusalReason::RevisionChanged.as_str().to_owned(),

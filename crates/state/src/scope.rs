@@ -1,19 +1,17 @@
-//! Which scopes of locks overlap, and what lies below what.
+//! The hierarchy of lock scopes.
 //!
 //! ```text
 //! Fleet ⊃ Cluster ⊃ Namespace ⊃ Service        Application: in every cluster it runs in        Named: for itself
 //! ```
 //!
-//! - A scope overlaps itself, what is above it and what is below it; two siblings do not overlap.
-//! - An application overlaps the fleet, and each cluster that it runs in with all namespaces and services of it: nothing says
-//!   which of them are its own. Two applications do not overlap, though they run side by side: their repairs change
-//!   different files.
-//! - An application runs in the clusters it is assigned in at the moment of asking; one that is assigned nowhere may run in
-//!   any. What an assignment changes later takes no lock away, and lets nobody in who waits before the next lock is given
-//!   back.
-//! - A name overlaps nothing but itself.
+//! - A scope overlaps itself, its ancestors and its descendants. Two siblings do not overlap.
+//! - An application overlaps the fleet, and each of its clusters with all their namespaces and services: the state does not
+//!   know which of them it owns. Two applications never overlap, because their repairs change different files.
+//! - An application runs in the clusters that it is assigned to at the time of the request. Without an assignment it may run
+//!   in any. A later assignment revokes no lock, and grants none until the next release.
+//! - A name overlaps only itself.
 //!
-//! "Below" is for budgets: all but names lie below the fleet, applications also below the clusters they run in.
+//! "Below" is for budgets: all scopes except names lie below the fleet, and applications also lie below their clusters.
 
 use crate::Halt;
 use crate::table::{self, prefix};

@@ -1,4 +1,4 @@
-//! Sessions (format 2): who a client is, what it was answered, and how long its locks last.
+//! Sessions (format 2): a client's identity, its cached answers, and the lifetime of its locks.
 //!
 //! ```text
 //! opensessions/ID  actor, time to live, scopes held, places in queues      ID = log index that opened it
@@ -6,26 +6,24 @@
 //! meta/sessions    how many are open                                       Practice", 6.3; slots as in RFC 8881, 2.10.6.1)
 //! ```
 //!
-//! Expected flow: a client opens a session, sends each request in a free slot with the slot's next sequence, sends it again
+//! Expected flow: a client opens a session, sends each request in a free slot with the slot's next sequence, repeats it
 //! unchanged while the outcome is unknown, and closes the session.
-//! Guarantees: a request is applied at most once, however often and late it arrives: the slot's newest sequence is answered
-//! as before, an older one and one that leaves a gap are refused, and of a session that ended nothing is ever applied, for its
-//! id is not used again. A request costs one small record read and written besides its own.
-//! Ending a session gives back its locks and its places in queues in one command.
+//! Guarantees: a request is applied at most once, however often and late it arrives. The slot's newest sequence gets the
+//! cached answer; an older one, or one that leaves a gap, is refused. No request of an ended session is applied, because ids
+//! are never reused. A request reads and writes one small extra record. Ending a session releases its locks and queued
+//! requests in one command.
 //!
-//! Expiry. Keeping a session alive writes nothing to the log: the leader alone keeps in memory when it last heard of each
-//! session, by its monotonic clock, and proposes [`ExpireSession`] for one that was silent for its time to live. A new leader
-//! knows nothing of that and gives every session a whole time to live from when it began to lead. So only the rate of the
-//! leader's clock counts, no clock's setting and no difference between members: a session is never ended earlier than
-//! ttl / (1 + r) of true time after the leader last heard of it, where its clock runs r too fast, and later by as much as a
-//! change of leaders takes. A client stops relying on its locks ttl × (1 - 2r) after it sent the last request or sign of life
-//! that was answered, by its own monotonic clock; r = 0.001 covers quartz (0.0002) and the slewing of NTP (0.0005). Whoever
-//! acts later than that, for it was paused, is told by its fence: the next holder of an overlapping scope has a greater one.
+//! Expiry. A keepalive writes nothing to the log. The leader tracks each session's last contact in memory, by its monotonic
+//! clock, and proposes [`ExpireSession`] after a silence of one time to live. A new leader restarts all these timers. So
+//! only the rate of the leader's clock matters, not its setting or the skew between members. If that clock runs r too fast,
+//! a session lasts at least ttl / (1 + r) after its last contact; an election extends that. A client stops relying on its
+//! locks ttl × (1 - 2r) after it sent its last answered request or keepalive, by its own monotonic clock. r = 0.001 covers
+//! quartz (0.0002) and the slewing of NTP (0.0005). The fence stops a client that was paused and acts later: the next holder
+//! of an overlapping scope has a greater one.
 //!
-//! Assumptions: [`ExpireSession`] is proposed by the leader that decided it, in the term it decided it in, and never handed on
-//! to another leader; from the decision on it answers no sign of life of that session. Then what a session heard from a
-//! later leader cannot be undone by an earlier one. What the deciding leader did not know is in the log: an operation of
-//! the session above `last_heard` makes the request void.
+//! Assumptions: only the leader that decided an expiry proposes [`ExpireSession`], in the same term, and it answers no
+//! further keepalive of that session. So an earlier leader cannot undo a later leader's keepalive. The log shows any
+//! operation that the deciding leader missed: one above `last_heard` voids the request.
 
 use crate::Halt;
 use crate::compat::Feature;
@@ -42,28 +40,31 @@ use bytes::Bytes;
 use prost::Message as _;
 use regraft_model::id::LockScope;
 
-/// Most bytes of a message of a refusal: slots keep it.
+/// Most bytes of a refusal's message: slots store it.
 const MESSAGE_BYTES_MAX: usize = 1024;
 
-/// What is known of a request before it is applied.
-pub(crate) enum Seen {
+/// The result of the duplicate check.
+pub(crate) enum Dedup {
     /// It was applied: the answer, encoded.
     Answered(Bytes),
-    /// It never will be.
+    /// It will never be applied.
     Refused(Outcome),
     /// It is the slot's next.
     Next,
 }
 
-/// Looks a request up in its slot. A repeated one is a sign of life, too.
-pub(crate) fn seen(transaction: &mut Transaction<'_>, operation: &Operation) -> Result<Seen, Halt> {
+/// Looks a request up in its slot. A repeat also counts as a keepalive.
+pub(crate) fn deduplicate(
+    transaction: &mut Transaction<'_>,
+    operation: &Operation,
+) -> Result<Dedup, Halt> {
     let Operation {
         session,
         slot,
         sequence,
         ..
     } = *operation;
-    let refuse = |reason, message| Ok(Seen::Refused(refused(reason, message)));
+    let refuse = |reason, message| Ok(Dedup::Refused(refused(reason, message)));
     if slot >= SLOTS || sequence == 0 {
         let message = format!("slots are 0 to {}, sequences begin at 1", SLOTS - 1);
         return refuse(RefusalReason::OutOfBounds, message);
@@ -71,10 +72,10 @@ pub(crate) fn seen(transaction: &mut Transaction<'_>, operation: &Operation) -> 
     let key = table::slot(session, slot);
     let (actor, newest, kept) = match transaction.message::<Slot>(key.as_bytes())? {
         Some(kept) => (kept.actor.clone(), kept.sequence, Some(kept)),
-        // As long as a session has slots it is open; one that was never used has none.
+        // A slot implies an open session, but an unused slot has no record.
         None => match known(transaction, session)? {
             Ok(session) => (session.actor, 0, None),
-            Err(refusal) => return Ok(Seen::Refused(refusal)),
+            Err(refusal) => return Ok(Dedup::Refused(refusal)),
         },
     };
     if actor != transaction.actor {
@@ -86,7 +87,7 @@ pub(crate) fn seen(transaction: &mut Transaction<'_>, operation: &Operation) -> 
             let answer = kept.answer.clone();
             kept.index = transaction.index;
             transaction.put_message(key, &kept);
-            Ok(Seen::Answered(answer))
+            Ok(Dedup::Answered(answer))
         }
         _ if sequence <= newest => {
             let message = format!("slot {slot} has answered {newest}, this is {sequence}");
@@ -96,7 +97,7 @@ pub(crate) fn seen(transaction: &mut Transaction<'_>, operation: &Operation) -> 
             let message = format!("slot {slot} has answered {newest}, this is {sequence}");
             refuse(RefusalReason::OutOfOrder, message)
         }
-        _ => Ok(Seen::Next),
+        _ => Ok(Dedup::Next),
     }
 }
 
@@ -179,7 +180,7 @@ pub(crate) fn expire(
     end(transaction, id, &session)
 }
 
-/// The session, or that there is none.
+/// The session, or a `SessionExpired` refusal.
 pub(crate) fn known(
     transaction: &Transaction<'_>,
     id: u64,
@@ -208,12 +209,12 @@ pub(crate) fn encode(outcome: Outcome) -> Vec<u8> {
     Answer { outcome }.encode_to_vec()
 }
 
-/// Gives back all that a session has.
+/// Deletes a session, and releases its locks and queued requests.
 fn end(transaction: &mut Transaction<'_>, id: u64, session: &Session) -> Result<Outcome, Halt> {
     let mut freed = Vec::new();
     for scope in &session.held {
         if let Ok(scope) = scope.parse::<LockScope>() {
-            freed.push(hold::give_back(transaction, id, &scope)?);
+            freed.push(hold::remove_holder(transaction, id, &scope)?);
         }
     }
     for place in &session.places {

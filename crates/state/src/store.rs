@@ -10,24 +10,26 @@ use std::ops::Bound;
 pub trait Read {
     /// The value at `key`, none when there is none. Errors: the store cannot be read.
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, ReadError>;
-    /// Visits every pair whose key starts with `prefix`, in key order, until `visit` returns [`Walk::Stop`]. Errors:
-    /// the store cannot be read; what was visited by then is not all.
+    /// Visits every pair whose key starts with `prefix`, in key order, until `visit` returns [`Walk::Stop`]. Errors: the
+    /// store cannot be read, and the scan is incomplete.
     fn scan(
         &self,
         prefix: &[u8],
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> Result<(), ReadError>;
-    /// As [`Read::scan`], but only pairs whose keys are greater than `after`. Passes over all before, unless a store knows
-    /// better.
+    /// As [`Read::scan`], but only for keys greater than `after`. The default skips the earlier pairs one by one.
     fn scan_after(
         &self,
         prefix: &[u8],
         after: &[u8],
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> Result<(), ReadError> {
-        self.scan(prefix, &mut |key, value| match key > after {
-            true => visit(key, value),
-            false => Walk::Continue,
+        self.scan(prefix, &mut |key, value| {
+            if key > after {
+                visit(key, value)
+            } else {
+                Walk::Continue
+            }
         })
     }
 }
@@ -124,9 +126,10 @@ impl Read for Memory {
         visit: &mut dyn FnMut(&[u8], &[u8]) -> Walk,
     ) -> Result<(), ReadError> {
         // A key after `after` and not before those below the prefix.
-        let from = match after < prefix {
-            true => Bound::Included(prefix.to_vec()),
-            false => Bound::Excluded(after.to_vec()),
+        let from = if after < prefix {
+            Bound::Included(prefix.to_vec())
+        } else {
+            Bound::Excluded(after.to_vec())
         };
         for (key, value) in self.0.range((from, Bound::Unbounded)) {
             if !key.starts_with(prefix) || visit(key, value) == Walk::Stop {

@@ -1,9 +1,9 @@
-//! Records of format 2 as they lie in the store: prost, for they are read and written with every operation.
+//! The stored records of format 2. They use prost, because every operation reads and writes them.
 
 use crate::operation::Budget;
 use bytes::Bytes;
 
-/// A record that clients keep.
+/// A client's key-value record.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Record {
     /// Log index of the last write.
@@ -15,7 +15,7 @@ pub struct Record {
     /// Writes since it was made, from 1.
     #[prost(uint64, tag = "3")]
     pub version: u64,
-    /// What the client wrote.
+    /// The client's value.
     #[prost(bytes = "bytes", tag = "4")]
     pub value: Bytes,
 }
@@ -23,10 +23,10 @@ pub struct Record {
 /// An open session, by its id.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Session {
-    /// Who opened it: nobody else can use it.
+    /// The actor that opened it. No other can use it.
     #[prost(string, tag = "1")]
     pub actor: String,
-    /// How long it lives unheard of, milliseconds.
+    /// Its time to live, milliseconds.
     #[prost(uint64, tag = "2")]
     pub ttl_ms: u64,
     /// When it was opened, milliseconds since the epoch, in the log's time.
@@ -35,7 +35,7 @@ pub struct Session {
     /// Scopes of its locks, as text, in order of their grants.
     #[prost(string, repeated, tag = "4")]
     pub held: Vec<String>,
-    /// What it waits for, in order of the requests.
+    /// Its queued requests, in order.
     #[prost(message, repeated, tag = "5")]
     pub places: Vec<Place>,
 }
@@ -60,7 +60,7 @@ pub struct Slot {
     /// Log index at which the slot was used last.
     #[prost(uint64, tag = "2")]
     pub index: u64,
-    /// Whose session it is, so that reading the slot is enough; empty with format 1.
+    /// The session's actor, so that reading the slot is enough; empty with format 1.
     #[prost(string, tag = "3")]
     pub actor: String,
     /// The answer as it was given: an encoded [`crate::operation::Answer`], with format 1 a response as JSON.
@@ -68,18 +68,18 @@ pub struct Slot {
     pub answer: Bytes,
 }
 
-/// A client of format 1 whose answers lie in slots.
+/// A client of format 1 whose responses are stored in slots.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Client {
     /// Highest sequence whose answer was dropped before there were slots.
     #[prost(uint64, tag = "1")]
     pub floor: u64,
-    /// A log index at which it was used; its slots may know a later one.
+    /// A log index at which it was used; its slots may have a later one.
     #[prost(uint64, tag = "2")]
     pub used: u64,
 }
 
-/// Who holds a scope by sessions.
+/// The sessions that hold a scope.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 pub struct Held {
     /// The scope, as text.
@@ -88,7 +88,7 @@ pub struct Held {
     /// How many may hold it at a time; at least 1.
     #[prost(uint32, tag = "2")]
     pub permits: u32,
-    /// Who does, in order of the grants; never empty.
+    /// The holders, in order of the grants; never empty.
     #[prost(message, repeated, tag = "3")]
     pub holders: Vec<Holder>,
 }
@@ -99,7 +99,7 @@ pub struct Holder {
     /// The session.
     #[prost(uint64, tag = "1")]
     pub session: u64,
-    /// Whose session it is.
+    /// The session's actor.
     #[prost(string, tag = "2")]
     pub actor: String,
     /// Log index of the command that granted it.
@@ -116,7 +116,7 @@ pub struct Waiter {
     /// The session.
     #[prost(uint64, tag = "1")]
     pub session: u64,
-    /// Whose session it is.
+    /// The session's actor.
     #[prost(string, tag = "2")]
     pub actor: String,
     /// The scope, as text.
@@ -133,14 +133,14 @@ pub struct Waiter {
     pub since_ms: i64,
 }
 
-/// What every command on locks has to know of the queue.
+/// The summary of the queue, which every command on locks reads.
 #[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
 pub struct Queue {
     /// Requests that wait.
     #[prost(uint64, tag = "1")]
     pub count: u64,
-    /// When the lease of a repair runs out next, milliseconds since the epoch: a repair that is renewed may live longer.
-    /// None: none is under way.
+    /// The next expiry of a repair's lease, milliseconds since the epoch; a renewal may extend it. None without a live
+    /// lease.
     #[prost(int64, optional, tag = "2")]
     pub lapses_ms: Option<i64>,
 }

@@ -1,5 +1,5 @@
-//! Where each record lives: one key prefix a table, text parts joined by `/`, values as JSON, those of [`crate::stored`] as
-//! prost.
+//! The keys of the store: one prefix for each table, with parts joined by `/`. Values are JSON, or prost for
+//! [`crate::stored`].
 
 use crate::record::Subject;
 use regraft_model::id::{
@@ -39,7 +39,7 @@ pub mod prefix {
     pub const SYNCS: &str = "syncs/";
     /// [`crate::record::Baseline`] by application, workload, cluster and metric.
     pub const BASELINES: &str = "baselines/";
-    /// Answers of a client of format 1 in one record, by client: as it was before format 2.
+    /// The responses of a client of format 1 in one record, by client: the layout before format 2.
     pub const SESSIONS: &str = "sessions/";
     /// [`crate::stored::Client`] by client of format 1.
     pub const CLIENTS: &str = "clients/";
@@ -67,7 +67,7 @@ pub mod prefix {
 pub const INSTALLATION: &str = "meta/installation";
 /// The machine's time.
 pub const TIME: &str = "meta/time";
-/// Fence of the newest spreading of targets over members.
+/// Fence of the newest `Assign` command.
 pub const SPREAD: &str = "meta/spread";
 /// The head of the audit chain.
 pub const AUDIT_HEAD: &str = "meta/audit";
@@ -105,7 +105,7 @@ pub fn target_of(rest: &str) -> TargetKey {
     }
 }
 
-/// Where the baselines of a service in one cluster lie.
+/// The key prefix of a service's baselines in one cluster.
 pub(crate) fn baselines_of(target: &TargetKey, workload: &str) -> String {
     let TargetKey {
         application,
@@ -118,7 +118,7 @@ pub(crate) fn baseline(target: &TargetKey, workload: &str, metric: &str) -> Stri
     format!("{}{metric}", baselines_of(target, workload))
 }
 
-/// Whose baseline a key names.
+/// The parts of a baseline's key.
 pub(crate) struct BaselineKey<'a> {
     pub(crate) application: &'a str,
     pub(crate) workload: &'a str,
@@ -127,7 +127,7 @@ pub(crate) struct BaselineKey<'a> {
     pub(crate) metric: &'a str,
 }
 
-/// Takes a key of the table of baselines apart, without the table's prefix.
+/// Parses a baseline's key, without the table's prefix.
 pub(crate) fn baseline_of(rest: &str) -> Option<BaselineKey<'_>> {
     let mut parts = rest.splitn(4, '/');
     let (application, workload) = (parts.next()?, parts.next()?);
@@ -194,7 +194,7 @@ pub fn record(key: &[u8]) -> Vec<u8> {
     [prefix::RECORDS.as_bytes(), key].concat()
 }
 
-/// Key of who holds a scope by sessions: what a waiter watches.
+/// Key of the sessions that hold a scope. A waiter watches it.
 pub fn held(scope: &LockScope) -> String {
     let table = prefix::HELD;
     match scope {
@@ -218,12 +218,12 @@ pub fn waiting(ticket: u64) -> String {
     format!("{}{ticket:016x}", prefix::WAITING)
 }
 
-/// The number that a key of the tables of open sessions and waiting requests ends with, without the table's prefix.
+/// Parses the id of a session or the ticket of a waiter from a key, without the table's prefix.
 pub(crate) fn number_of(hex: &[u8]) -> Option<u64> {
     u64::from_str_radix(std::str::from_utf8(hex).ok()?, 16).ok()
 }
 
-/// The session that a key is about: that it is open, or that it asked for something.
+/// The session that a key of a session or a slot belongs to.
 pub fn session_of(key: &[u8]) -> Option<u64> {
     let open = key.strip_prefix(prefix::OPEN_SESSIONS.as_bytes());
     let rest = open.or_else(|| key.strip_prefix(prefix::SLOTS.as_bytes()))?;

@@ -1,4 +1,4 @@
-//! Clusters, assignments and what members report of their targets.
+//! Clusters, assignments and the statuses of targets.
 
 use crate::audit;
 use crate::baseline;
@@ -12,7 +12,7 @@ use regraft_model::finding::{CORRECTING_DRIFT, SyncState, TargetStatus};
 use regraft_model::id::{ClusterName, Fence, MemberId, TargetKey};
 use regraft_model::text::truncate;
 
-/// Most bytes that an entry of the audit says of what was put back.
+/// Most bytes of the audit message about a drift correction.
 const MAX_DRIFT_BYTES: usize = 1024;
 
 pub(crate) fn register(
@@ -66,7 +66,7 @@ pub(crate) fn forget(
     transaction.delete(key);
     for (key, mut status) in transaction.all::<TargetStatus>(prefix::STATUSES)? {
         if status.key.cluster == *cluster {
-            // What ran in the old cluster says nothing of what the new one was ever well with.
+            // The history of the old cluster does not apply to the new one.
             (status.applied, status.verified, status.unfinished) = (None, None, None);
             status.verified_inputs.clear();
             status.earlier.clear();
@@ -123,14 +123,14 @@ pub(crate) fn assign(
     Ok(Response::Done)
 }
 
-/// Writes down that a change which nobody committed is put back.
+/// Audits a drift correction.
 fn note_drift(transaction: &mut Transaction<'_>, status: &TargetStatus) -> Result<(), Halt> {
     if status.sync.reason != CORRECTING_DRIFT || !transaction.supports(Feature::DetailedAudit)? {
         return Ok(());
     }
     let before: Option<TargetStatus> =
         transaction.get(&table::target(prefix::STATUSES, &status.key))?;
-    if before.is_some_and(|it| it.sync == status.sync) {
+    if before.is_some_and(|before| before.sync == status.sync) {
         return Ok(());
     }
     let message = truncate(&status.sync.message, MAX_DRIFT_BYTES);
@@ -153,7 +153,7 @@ pub(crate) fn report(
     transaction.put(table::target(prefix::STATUSES, &status.key), status)?;
     let key = table::target(prefix::CONFIRMATIONS, &status.key);
     if let Some(confirmed) = transaction.get::<Confirmation>(&key)? {
-        // What was confirmed is done, or is not what waits now: the same list another time is another question (I5).
+        // A confirmation is used once: the same list at another time needs a new one (I5).
         let is_over = match &status.pending_deletion {
             Some(pending) => pending.token != confirmed.token,
             None => status.sync.state == SyncState::Synced,
@@ -165,7 +165,7 @@ pub(crate) fn report(
     Ok(Response::Done)
 }
 
-/// A refusal unless `member` holds the target under `fence` (I2).
+/// A rejection unless `member` holds the target under `fence` (I2).
 pub(crate) fn stale(
     transaction: &Transaction<'_>,
     target: &TargetKey,

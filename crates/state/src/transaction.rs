@@ -1,4 +1,4 @@
-//! One command's reads and writes: reads see the writes before them, a refusal drops them all.
+//! One command's reads and writes. Reads see earlier writes, and a rejection drops them all.
 
 use crate::Halt;
 use crate::store::{Batch, Read, ReadError, Walk, Write};
@@ -10,13 +10,13 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 
-/// Reads a pair.
+/// Decodes a pair.
 type Item<'a, T> = &'a dyn Fn(&[u8], &[u8]) -> Result<T, Halt>;
 
 pub(crate) struct Transaction<'a> {
     read: &'a dyn Read,
     written: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
-    /// Writes that a refusal leaves.
+    /// Writes that survive a rejection.
     kept: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
     pub(crate) index: u64,
     pub(crate) now: Timestamp,
@@ -40,7 +40,7 @@ impl<'a> Transaction<'a> {
         Fence(self.index)
     }
 
-    /// A record of JSON.
+    /// Reads a JSON record.
     pub(crate) fn get<T: DeserializeOwned>(&self, key: &str) -> Result<Option<T>, Halt> {
         let bytes = self.bytes(key.as_bytes())?;
         bytes.map(|bytes| decode(key, &bytes)).transpose()
@@ -55,7 +55,7 @@ impl<'a> Transaction<'a> {
         Ok(())
     }
 
-    /// A record of prost.
+    /// Reads a prost record.
     pub(crate) fn message<M: Message + Default>(&self, key: &[u8]) -> Result<Option<M>, Halt> {
         let bytes = self.bytes(key)?;
         bytes
@@ -101,14 +101,14 @@ impl<'a> Transaction<'a> {
         Ok(self.bytes(key)?.is_some())
     }
 
-    /// A refusal from here on leaves what was written so far.
+    /// Makes the writes so far survive a rejection.
     pub(crate) fn keep(&mut self) {
         if !self.written.is_empty() {
             self.kept.clone_from(&self.written);
         }
     }
 
-    /// Forgets every write but those that are kept: the command was refused.
+    /// Rolls back to the last `keep`, because the command was rejected.
     pub(crate) fn drop_writes(&mut self) {
         self.written.clone_from(&self.kept);
     }
@@ -148,9 +148,10 @@ impl<'a> Transaction<'a> {
                 }
                 None => items.push(item(key, value)),
             }
-            match items.len() < limit {
-                true => Walk::Continue,
-                false => Walk::Stop,
+            if items.len() < limit {
+                Walk::Continue
+            } else {
+                Walk::Stop
             }
         })?;
         for (key, written) in own {
@@ -181,7 +182,7 @@ mod tests {
     use crate::stored::Client;
 
     #[test]
-    fn a_record_that_cannot_be_written_is_not_told_as_unreadable() {
+    fn a_write_error_is_not_reported_as_a_read_error() {
         let store = Memory::default();
         let mut transaction = Transaction::new(&store, 1, Timestamp(0), "me".to_owned());
         // JSON has only texts for keys.

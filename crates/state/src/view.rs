@@ -1,5 +1,5 @@
-//! The state as typed maps: what an engine or a person reads. Built from the store's pairs, kept by its writes. What
-//! sessions keep is not among them: see [`sessions`].
+//! The state as typed maps, for the engine and for people. It is built from the store, and follows its writes. The data of
+//! sessions is separate: see [`sessions`].
 
 pub mod sessions;
 
@@ -20,7 +20,7 @@ use regraft_model::time::Timestamp;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 
-/// The tables of a view. Baselines, the audit chain and what sessions keep are long and not among them.
+/// The tables of a view. It omits the large ones: baselines, the audit chain and the data of sessions.
 pub const TABLES: [&str; 13] = [
     prefix::HEADS,
     prefix::CONFIGURATIONS,
@@ -42,9 +42,9 @@ pub const TABLES: [&str; 13] = [
 pub struct View {
     /// Id of the installation.
     pub installation: Option<String>,
-    /// Fence of the newest spreading of targets over members.
+    /// Fence of the newest `Assign` command.
     pub spread: Fence,
-    /// The newest format that every member reads; 0 before anybody said so.
+    /// The newest format that every member reads; 0 until one is recorded.
     pub format: u32,
     /// Heads.
     pub heads: BTreeMap<RepositoryName, Head>,
@@ -52,9 +52,9 @@ pub struct View {
     pub configurations: BTreeMap<RepositoryName, Configuration>,
     /// Cluster identities.
     pub clusters: BTreeMap<ClusterName, ClusterIdentity>,
-    /// Who works on what.
+    /// The member of each target.
     pub assignments: BTreeMap<TargetKey, Assignment>,
-    /// Where targets stand.
+    /// The status of each target.
     pub statuses: BTreeMap<TargetKey, TargetStatus>,
     /// Incidents, open and ended.
     pub incidents: BTreeMap<IncidentId, Incident>,
@@ -64,32 +64,32 @@ pub struct View {
     pub vetoes: BTreeMap<String, Veto>,
     /// Inputs closed for healing.
     pub closed: BTreeMap<(ApplicationName, TreeId), Closed>,
-    /// What people suspended.
+    /// Suspensions by people.
     pub suspensions: BTreeMap<Subject, Suspension>,
-    /// What people confirmed.
+    /// Confirmed deletions.
     pub confirmations: BTreeMap<TargetKey, Confirmation>,
     /// Applications that left Git.
     pub retiring: BTreeMap<ApplicationName, Retiring>,
-    /// Syncs people asked for.
+    /// Requested syncs.
     pub syncs: BTreeMap<ApplicationName, SyncRequest>,
 }
 
-/// What clusters know of a service.
+/// The baselines of a service.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Baselines {
     /// By cluster and metric.
     pub known: BTreeMap<ClusterName, BTreeMap<String, Baseline>>,
-    /// Records that are left out.
+    /// Records that were skipped.
     pub unreadable: Vec<UnreadableRecord>,
 }
 
-/// A pair that is no record this version knows.
+/// A stored pair that this version cannot decode.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("state record {key} cannot be read: {reason}")]
 pub struct UnreadableRecord {
     /// Its key.
     pub key: String,
-    /// Why.
+    /// The reason.
     pub reason: String,
 }
 
@@ -122,7 +122,7 @@ impl View {
         Ok(view)
     }
 
-    /// Builds the view from every pair of the store. Errors: the first pair of a version that this one does not know.
+    /// Builds the view from every pair of the store. Errors: the first pair that this version cannot decode.
     pub fn restore<'a>(
         pairs: impl IntoIterator<Item = (&'a [u8], &'a [u8])>,
     ) -> Result<Self, UnreadableRecord> {
@@ -133,8 +133,7 @@ impl View {
         Ok(view)
     }
 
-    /// Follows one command's writes. Errors: the first write of a version that this one does not know; those before it
-    /// were followed.
+    /// Applies one command's writes. Errors: the first write that this version cannot decode; those before it are applied.
     pub fn apply(&mut self, writes: &[Write]) -> Result<(), UnreadableRecord> {
         for write in writes {
             match write {
@@ -145,13 +144,13 @@ impl View {
         Ok(())
     }
 
-    /// An application as it was last configured without errors; of one that several repositories name, the first.
+    /// An application's last valid configuration. If several repositories name it, the first wins.
     pub fn application(&self, name: &ApplicationName) -> Option<&Application> {
         let mut configurations = self.configurations.values();
-        configurations.find_map(|it| it.fleet.applications.get(name))
+        configurations.find_map(|recorded| recorded.fleet.applications.get(name))
     }
 
-    /// Why an application is suspended by a person: everything is, or it is.
+    /// The suspension that covers an application: the global one, or its own.
     pub fn suspension_of(&self, application: &ApplicationName) -> Option<&Suspension> {
         let own = Subject::Application(application.clone());
         let all = self.suspensions.get(&Subject::All);
@@ -164,7 +163,7 @@ impl View {
         all.filter(move |incident| incident.is_open() && incident.application == *application)
     }
 
-    /// The open incident of an application; what fails goes before what only metrics say.
+    /// The open incident of an application. A failure comes before a signal.
     pub fn open_incident(&self, application: &ApplicationName) -> Option<&Incident> {
         self.open_incidents(application)
             .min_by_key(|incident| incident.class.signal().is_some())
@@ -172,7 +171,7 @@ impl View {
 
     fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), UnreadableRecord> {
         if key.starts_with(prefix::RECORDS.as_bytes()) {
-            // Of these there are many, and their keys need be no texts.
+            // Clients' records are many, and their keys may be binary.
             return Ok(());
         }
         let key = String::from_utf8_lossy(key);
@@ -236,7 +235,7 @@ impl View {
             prefix::SYNCS => {
                 self.syncs.insert(rest.into(), decode(key, value)?);
             }
-            // Baselines, the audit chain and what sessions keep are read from the store by those who need them.
+            // Baselines, the audit chain and the data of sessions are read from the store on demand.
             _ => {}
         }
         Ok(())
@@ -286,8 +285,8 @@ pub fn suspension(read: &dyn Read, subject: &Subject) -> Result<Option<Suspensio
     record(read, &table::suspension(subject))
 }
 
-/// What every cluster knows of a service. A record that cannot be read hides no other: each is of use alone. Errors: the
-/// store cannot be read.
+/// Every cluster's baselines for a service. An unreadable record is skipped, since each is useful alone. Errors: the store
+/// cannot be read.
 pub fn baselines(
     read: &dyn Read,
     application: &ApplicationName,
@@ -298,7 +297,7 @@ pub fn baselines(
     Ok(service.map(|(_, known)| known).unwrap_or_default())
 }
 
-/// The same of every service, by application and workload.
+/// The baselines of every service, by application and workload.
 pub fn all_baselines(
     read: &dyn Read,
 ) -> Result<BTreeMap<(ApplicationName, String), Baselines>, ReadError> {
@@ -330,7 +329,7 @@ fn baselines_below(
     Ok(services)
 }
 
-/// The newest stamp of a leader, of a command that was applied.
+/// The newest leader timestamp among the applied commands.
 pub fn time(read: &dyn Read) -> Result<Timestamp, ReadError> {
     Ok(record(read, table::TIME)?.unwrap_or_default())
 }

@@ -1,8 +1,8 @@
-//! Before format 2 a client had one record with its newest answers (`sessions/C`), rewritten by every command. It stays so,
-//! byte for byte, until the first session is opened: a member of an older version applies the same log. From then on a
-//! client's record is taken apart when it is used next.
+//! Before format 2, a client had one record with its newest responses (`sessions/C`), which every command rewrote. That
+//! layout stays, byte for byte, until the first session is opened, because an older member applies the same log. After that,
+//! a client's record is migrated to slots at its next use.
 
-use super::{Kept, MAX_CLIENTS, SLOTS, Seen, json, stale};
+use super::{Dedup, Layout, MAX_CLIENTS, SLOTS, json, stale};
 use crate::Halt;
 use crate::command::Response;
 use crate::stored::{Client, Slot};
@@ -29,20 +29,21 @@ pub(super) fn is_in_use(transaction: &Transaction<'_>) -> Result<bool, Halt> {
     Ok(transaction.get::<u32>(table::FORMAT)?.is_none())
 }
 
-pub(super) fn seen(
+pub(super) fn deduplicate(
     transaction: &Transaction<'_>,
     client: &str,
     sequence: u64,
-) -> Result<Seen, Halt> {
+) -> Result<Dedup, Halt> {
     let Some(session) = transaction.get::<Together>(&table::client_together(client))? else {
-        return Ok(Seen::New(Kept::Together(None)));
+        return Ok(Dedup::New(Layout::Together(None)));
     };
     if let Some(answer) = session.answers.get(&sequence) {
-        return Ok(Seen::Answered(json(answer)?.into()));
+        return Ok(Dedup::Answered(json(answer)?.into()));
     }
-    match sequence <= session.forgotten {
-        true => stale(client, sequence),
-        false => Ok(Seen::New(Kept::Together(Some(session)))),
+    if sequence <= session.forgotten {
+        stale(client, sequence)
+    } else {
+        Ok(Dedup::New(Layout::Together(Some(session))))
     }
 }
 
@@ -80,8 +81,8 @@ fn drop_oldest(transaction: &mut Transaction<'_>) -> Result<(), Halt> {
     Ok(())
 }
 
-/// Makes slots of a record of before format 2.
-pub(super) fn take_apart(
+/// Migrates a record from before format 2 to slots.
+pub(super) fn migrate(
     transaction: &mut Transaction<'_>,
     client: &str,
     session: Together,

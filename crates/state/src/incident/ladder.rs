@@ -1,4 +1,4 @@
-//! An incident's way from one rung to the next, and its executor's notes.
+//! Moves an incident to the playbook's next rule, and records its executor's notes.
 
 use super::{enter, record, step};
 use crate::command::Note;
@@ -41,7 +41,7 @@ pub(super) fn note(
 ) -> Result<(), Halt> {
     match note {
         Note::Diagnosis(diagnosis) => {
-            let known = incident.diagnosis.as_ref().map(|it| it.cause);
+            let known = incident.diagnosis.as_ref().map(|known| known.cause);
             if known.is_some_and(|known| known != diagnosis.cause) {
                 let message = format!("the likeliest cause is now {}", diagnosis.cause);
                 step(transaction, incident, "Diagnosed", message);
@@ -54,7 +54,7 @@ pub(super) fn note(
             incident.experiment = name;
         }
         Note::Hindsight(hindsight) => incident.hindsight = Some(hindsight),
-        // A person was faster.
+        // A person approved it first.
         Note::ReviewTimedOut { .. } if incident.is_approved() => {}
         Note::ReviewTimedOut { diff_hash } => {
             incident.approval = Some(Approval {

@@ -1,11 +1,11 @@
-//! Incidents: opened by evidence, moved on by their executor, ended once.
+//! Incidents: opened by evidence, advanced by their executor, and ended once.
 //!
-//! Expected flow: Open -> Planned -> Locked -> Committed -> Ended, with Proposed for reviews: from there to Committed when
-//! a person merged it, and back to Open when it cannot be merged any more. From Committed back to Open for the next rung
-//! of the ladder.
-//! Guarantees: one open incident per application and cause; only the executor with the newest fence moves it (I2); ending
-//! releases the lock; at most [`MAX_ENDED_INCIDENTS`] ended ones are kept.
-//! Errors: refusals name the phase or fence that stands in the way.
+//! Expected flow: Open -> Planned -> Locked -> Committed -> Ended, with Proposed for reviews. Since [`TROUBLE_FORMAT`],
+//! Proposed goes to Committed after a merge, or back to Open if it no longer merges; and Committed goes back to Open for the
+//! playbook's next rule.
+//! Guarantees: one open incident per application and cause. Only the executor with the newest fence advances it (I2). Ending
+//! releases the lock. At most [`MAX_ENDED_INCIDENTS`] ended ones are kept.
+//! Errors: a rejection names the conflicting phase or fence.
 
 mod ladder;
 
@@ -39,7 +39,7 @@ pub(crate) fn open(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Re
         return Ok(refusal);
     }
     if fault.class.signal().is_some() {
-        // Files are closed for what fails with them, not for their load.
+        // Closed inputs block incidents about failures, not about signals.
         return join_or_create(transaction, fault);
     }
     let closed = table::closed(&fault.application, &fault.suspect_tree);
@@ -48,7 +48,7 @@ pub(crate) fn open(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Re
             transaction.get(&table::target(prefix::STATUSES, &target))?;
         let verified = status.and_then(|status| status.verified);
         if known.is_over(&fault.findings, verified.as_ref()) {
-            // Somebody put the files back, or they worked meanwhile.
+            // The workloads have recovered since, so this is a new failure.
             transaction.delete(closed);
             return join_or_create(transaction, fault);
         }
@@ -138,22 +138,22 @@ pub(crate) fn advance(
         Ok(incident) => incident,
         Err(refusal) => return Ok(refusal),
     };
-    if let Some(refusal) = misplaced(transaction, &incident, &transition)? {
+    if let Some(refusal) = check_transition(transaction, &incident, &transition)? {
         return Ok(refusal);
     }
-    follow(transaction, &mut incident, transition)?;
+    apply_transition(transaction, &mut incident, transition)?;
     Ok(Response::Done)
 }
 
-/// The refusal of a transition that the incident does not allow where it stands.
-fn misplaced(
+/// Rejects a transition that the incident's phase does not allow.
+fn check_transition(
     transaction: &Transaction<'_>,
     incident: &Incident,
     transition: &Transition,
 ) -> Result<Option<Response>, Halt> {
     let (id, phase) = (&incident.id, incident.phase);
     let in_review = phase == Phase::Proposed && transaction.supports(Feature::Reviews)?;
-    let in_place = match transition {
+    let is_allowed = match transition {
         Transition::End { .. } | Transition::Wait { .. } => true,
         Transition::Plan { .. } => matches!(phase, Phase::Open | Phase::Proposed),
         Transition::Replan { .. } => in_review || matches!(phase, Phase::Planned | Phase::Locked),
@@ -171,7 +171,7 @@ fn misplaced(
         Transition::Note(_) => transaction.supports(Feature::Notes)?,
     };
     Ok(match transition {
-        _ if !in_place => Some(rejected(
+        _ if !is_allowed => Some(rejected(
             RejectionReason::WrongPhase,
             format!("{id} is {phase}"),
         )),
@@ -187,7 +187,7 @@ fn misplaced(
     })
 }
 
-fn follow(
+fn apply_transition(
     transaction: &mut Transaction<'_>,
     incident: &mut Incident,
     transition: Transition,
@@ -200,7 +200,7 @@ fn follow(
             guards,
             rejected,
         } => {
-            decided(incident, guards, rejected);
+            note_decision(incident, guards, rejected);
             return end(transaction, incident, outcome, message, closed);
         }
         Transition::Wait {
@@ -210,7 +210,7 @@ fn follow(
             guards,
             rejected,
         } => {
-            decided(incident, guards, rejected);
+            note_decision(incident, guards, rejected);
             if let (Phase::Open, Some(plan)) = (incident.phase, plan) {
                 incident.plan = Some(*plan);
             }
@@ -233,8 +233,8 @@ fn follow(
             revision,
             deadline,
         } => {
-            let told = format!("proposed as {} on branch {pushed_to}", revision.short());
-            proposed(transaction, incident, *plan, deadline, &told)?;
+            let summary = format!("proposed as {} on branch {pushed_to}", revision.short());
+            proposed(transaction, incident, *plan, deadline, &summary)?;
         }
         Transition::Adopt { revision, deadline } => {
             let message = match incident.phase {
@@ -263,10 +263,10 @@ fn planned(
         counted(plan.edits.len(), "file"),
         plan.parent
     );
-    decided(incident, plan.guards.clone(), plan.rejected.clone());
+    note_decision(incident, plan.guards.clone(), plan.rejected.clone());
     incident.plan = Some(plan);
     enter(incident, Phase::Planned, transaction.now);
-    // Planning again and again must come to an end (I8): no plan has more time than what it comes from.
+    // Replanning must end (I8): a new plan never extends the deadline.
     incident.deadline = incident.deadline.min(deadline);
     record(transaction, incident, "Planned", message)
 }
@@ -304,7 +304,7 @@ fn committed(
 ) -> Result<(), Halt> {
     let plan = incident.plan.as_ref();
     if plan.is_some_and(|plan| plan.action.subject().is_some()) {
-        // New pods of one workload hold up no other repair while they start.
+        // Other repairs need not wait while the new pods of one workload start.
         lock::release(transaction, &incident.id)?;
         incident.lock = None;
     }
@@ -320,17 +320,17 @@ fn proposed(
     incident: &mut Incident,
     plan: Plan,
     deadline: Timestamp,
-    told: &str,
+    summary: &str,
 ) -> Result<(), Halt> {
-    let message = format!("{told}; approve with diff {}", plan.diff_hash);
-    decided(incident, plan.guards.clone(), plan.rejected.clone());
+    let message = format!("{summary}; approve with diff {}", plan.diff_hash);
+    note_decision(incident, plan.guards.clone(), plan.rejected.clone());
     incident.plan = Some(plan);
     enter(incident, Phase::Proposed, transaction.now);
     incident.deadline = deadline;
     record(transaction, incident, "Proposed", message)
 }
 
-/// The incident, or that there is none.
+/// The incident, or a `NotFound` rejection.
 pub(crate) fn known(
     transaction: &Transaction<'_>,
     id: &IncidentId,
@@ -385,8 +385,12 @@ pub(crate) fn end(
     drop_oldest_ended(transaction)
 }
 
-/// Keeps what the newest decision was made on; what moves an incident without a decision leaves it as it is.
-fn decided(incident: &mut Incident, mut guards: Vec<GuardResult>, mut rejected: Vec<Rejected>) {
+/// Stores the guards and alternatives of the newest decision. A transition without a decision keeps the old ones.
+fn note_decision(
+    incident: &mut Incident,
+    mut guards: Vec<GuardResult>,
+    mut rejected: Vec<Rejected>,
+) {
     if guards.is_empty() && rejected.is_empty() {
         return;
     }
@@ -480,10 +484,14 @@ fn create(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Response, H
 }
 
 fn describe(fault: &Fault) -> String {
-    let fails = |it: &Finding| format!("{} {}", it.symptom.workload, it.symptom.class);
-    let says = |it: &Signal| format!("{} {}: {}", it.workload, it.class, it.evidence);
-    let findings = fault.findings.iter().map(fails);
-    let parts: Vec<_> = findings.chain(fault.signals.iter().map(says)).collect();
+    let of_finding =
+        |finding: &Finding| format!("{} {}", finding.symptom.workload, finding.symptom.class);
+    let of_signal =
+        |signal: &Signal| format!("{} {}: {}", signal.workload, signal.class, signal.evidence);
+    let findings = fault.findings.iter().map(of_finding);
+    let parts: Vec<_> = findings
+        .chain(fault.signals.iter().map(of_signal))
+        .collect();
     format!("{}: {}", fault.cluster, parts.join("; "))
 }
 

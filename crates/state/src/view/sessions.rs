@@ -1,4 +1,4 @@
-//! What sessions keep, read from the store: sessions, records, locks and who waits for them.
+//! Reads the data of sessions from the store: sessions, records, locks and waiters.
 
 use crate::store::{Read, ReadError, Walk};
 use crate::stored::{Held, Record, Session, Waiter};
@@ -9,15 +9,15 @@ use regraft_model::id::LockScope;
 
 /// Most records of one page.
 pub const PAGE_RECORDS_MAX: usize = 1_000;
-/// Bytes of values after which a page ends: with the largest value on top it still is one message.
+/// Bytes of values after which a page ends. With the largest value on top, it still fits into one message.
 pub const PAGE_BYTES_MAX: usize = 512 * 1024;
 
 /// Some records, in order of their keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Page {
-    /// Keys as clients know them, and their records.
+    /// The clients' keys, and their records.
     pub records: Vec<(Vec<u8>, Record)>,
-    /// Where the next page begins: give it as `after`. None: this is the last one.
+    /// The `after` of the next page; none on the last page.
     pub next: Option<Vec<u8>>,
 }
 
@@ -83,23 +83,23 @@ pub fn session(read: &dyn Read, id: u64) -> Result<Option<Session>, ReadError> {
     one(read, table::open_session(id).as_bytes())
 }
 
-/// Every open session by id: what a new leader gives a whole time to live. Errors: the store, or a record, cannot be read.
+/// Every open session by id. A new leader gives each a full time to live. Errors: the store, or a record, cannot be read.
 pub fn all(read: &dyn Read) -> Result<Vec<(u64, Session)>, ReadError> {
     numbered(read, prefix::OPEN_SESSIONS)
 }
 
-/// Who holds exactly this scope by sessions. Errors: the store, or the record, cannot be read.
+/// The sessions that hold exactly this scope. Errors: the store, or the record, cannot be read.
 pub fn held(read: &dyn Read, scope: &LockScope) -> Result<Option<Held>, ReadError> {
     one(read, table::held(scope).as_bytes())
 }
 
-/// Everything that is held by sessions. Errors: the store, or a record, cannot be read.
+/// All scopes that sessions hold. Errors: the store, or a record, cannot be read.
 pub fn all_held(read: &dyn Read) -> Result<Vec<Held>, ReadError> {
     let held = below(read, prefix::HELD)?.into_iter();
     Ok(held.map(|(_, held)| held).collect())
 }
 
-/// Who waits, by ticket, first come first. Errors: the store, or a record, cannot be read.
+/// The waiters by ticket, oldest first. Errors: the store, or a record, cannot be read.
 pub fn waiting(read: &dyn Read) -> Result<Vec<(u64, Waiter)>, ReadError> {
     numbered(read, prefix::WAITING)
 }
