@@ -1,4 +1,4 @@
-//! `Boundary`: where healing may do what.
+//! `Boundary`: limits on repairs.
 
 use crate::fields::{Fields, Reader, excerpt};
 use crate::yaml::{Content, Position, problem};
@@ -7,7 +7,7 @@ use regraft_model::boundary::Boundary;
 use regraft_model::{Location, Problem, quantity};
 use std::collections::BTreeSet;
 
-/// Reason of the problem that stops all healing in a repository: regraft cannot tell its limits.
+/// Reason of the problem that stops all healing in a repository: its limits are unknown.
 pub const HEALING_STOPPED: &str = "HealingStopped";
 
 /// Most names in one list: boundaries are replicated.
@@ -115,7 +115,7 @@ fn cap(
         Content::Number(number) => number.to_string(),
         _ => reader.text(spec, field)?.0.to_owned(),
     };
-    if text.len() <= MAX_NAME_BYTES && quantity::parse(&text).is_some_and(|it| it >= least) {
+    if text.len() <= MAX_NAME_BYTES && quantity::parse(&text).is_some_and(|value| value >= least) {
         return Some(text);
     }
     reader.fail(

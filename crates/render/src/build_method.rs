@@ -1,4 +1,4 @@
-//! Tells inventories how a folder is built, so that deletions wait for a person after a change of the method.
+//! Records a folder's build method for the inventory, so that deletions need a confirmation after the method changes.
 
 use regraft_model::SourceTree;
 use regraft_model::source::is_manifest_name;
@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 pub(crate) const BUILT_MARK: &str = "/built";
 /// Marks a folder whose kustomization regraft generates.
 const GENERATED_MARK: &str = "/built/generated";
-/// The names of a kustomization, in the order in which they count.
+/// The file names of a kustomization, in order of precedence.
 pub const KUSTOMIZATIONS: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /// Records the method of a build among the folders of its tree. Inventories store the name, so it must not change.
@@ -21,7 +21,7 @@ pub fn note_build_method(tree: &mut SourceTree, method: &str) {
 pub(crate) fn method_of(tree: &SourceTree, path: &str) -> BTreeSet<String> {
     let folders = tree.beyond.folders.iter();
     let mut methods: BTreeSet<String> = folders
-        .filter(|it| it.starts_with(BUILT_MARK))
+        .filter(|folder| folder.starts_with(BUILT_MARK))
         .cloned()
         .collect();
     if methods.contains(GENERATED_MARK) {
@@ -35,9 +35,9 @@ fn nested_methods(tree: &SourceTree, path: &str) -> BTreeSet<String> {
         let mut names = KUSTOMIZATIONS.iter();
         names.any(|name| tree.files.contains_key(&format!("{folder}/{name}")))
     };
-    let files = tree.files.keys().filter(|it| is_within(it, path));
+    let files = tree.files.keys().filter(|file| is_within(file, path));
     let mut methods = BTreeSet::new();
-    for file in files.filter(|it| is_manifest_name(it) || it.ends_with("/Kustomization")) {
+    for file in files.filter(|file| is_manifest_name(file) || file.ends_with("/Kustomization")) {
         for (end, _) in file.match_indices('/').filter(|(end, _)| *end > path.len()) {
             let folder = &file[..end];
             let below = folder[path.len()..].trim_start_matches('/');

@@ -1,8 +1,8 @@
 //! "Did you mean": the known word nearest to an unknown one.
 
-/// Most edits between a word and what it was meant to be.
+/// Most edits between a typo and the intended word.
 const MAX_EDITS: usize = 2;
-/// Fewest letters that say which longer word is meant.
+/// Fewest letters of a prefix that selects a longer word.
 const MIN_START_CHARS: usize = 3;
 
 /// `; did you mean ...?` or nothing.
@@ -10,8 +10,7 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
     closest(word, known).map_or(String::new(), |near| format!("; did you mean `{near}`?"))
 }
 
-/// The known word that was probably meant: one that is written almost so, or the only one that goes on from there. Upper
-/// and lower case are alike.
+/// The known word that was probably meant: a near match, or the only one with this prefix. Ignores case.
 pub fn closest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.to_lowercase();
     let known: Vec<&str> = known.into_iter().collect();
@@ -25,7 +24,7 @@ pub fn closest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         .or_else(|| only_longer(&word, &known))
 }
 
-/// The only known word that begins so.
+/// The only known word with this prefix.
 fn only_longer<'a>(start: &str, known: &[&'a str]) -> Option<&'a str> {
     if start.chars().count() < MIN_START_CHARS {
         return None;

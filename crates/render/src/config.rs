@@ -20,7 +20,7 @@ use regraft_model::{ClusterName, Problem, RepositoryName, SourceTree};
 /// Name of the policy of applications that name none: the built-in one unless the repository has its own.
 const DEFAULT_POLICY: &str = "default";
 
-/// Reads the configuration of a repository. What has a problem is left out; so is what refers to it.
+/// Reads the configuration of a repository. Omits each object with a problem, and the objects that refer to it.
 pub fn configuration(repository: &RepositoryName, files: &SourceTree) -> (Fleet, Vec<Problem>) {
     let (documents, mut problems) = folder::read(files);
     let mut drafts = Vec::new();
@@ -33,7 +33,7 @@ pub fn configuration(repository: &RepositoryName, files: &SourceTree) -> (Fleet,
     }
     let mut names = Names::default();
     let mut fleet = Fleet::default();
-    // A name belongs to who says its kind right.
+    // A document with a correct kind claims its name first.
     drafts.sort_by_key(|draft| draft.is_meant);
     drafts.retain(|draft| {
         let is_first = names.claim(draft, &mut problems);
@@ -92,7 +92,7 @@ fn operations(
             continue;
         };
         let path = Operation::path(draft.name);
-        let is_alone = || drafts.iter().filter(|it| it.file == path).count() == 1;
+        let is_alone = || drafts.iter().filter(|other| other.file == path).count() == 1;
         if let Some(file) = files.files.get(&path)
             && draft.file == path
             && is_alone()

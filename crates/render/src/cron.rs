@@ -1,13 +1,13 @@
-//! Cron expressions of five fields in the time of a place, as KEDA's cron scaler reads them.
+//! Cron expressions of five fields in a time zone, as KEDA's cron scaler reads them.
 //!
-//! A start that a clock skips in spring is taken as much earlier, an end as much later; what comes twice in autumn is the first.
+//! In the daylight saving gap, a start moves earlier and an end later by the gap's length. A repeated time means the first.
 
 use jiff::civil::{Date, Time};
 use jiff::tz::TimeZone;
 use regraft_model::time::Timestamp;
 use std::ops::RangeInclusive;
 
-/// Days that are looked through for a moment: 29 February is up to eight years away.
+/// Most days to search for a match: 29 February is up to eight years away.
 const DAYS_MAX: usize = 8 * 366;
 
 const MONTHS: [&str; 12] = [
@@ -23,7 +23,7 @@ pub(crate) struct Cron {
     days: Set,
     months: Set,
     weekdays: Set,
-    /// Whether something starts then.
+    /// Whether it marks a start rather than an end.
     is_start: bool,
 }
 
@@ -36,7 +36,7 @@ struct Set {
     is_any: bool,
 }
 
-/// What a field may hold.
+/// The allowed values of a field.
 struct Field {
     name: &'static str,
     range: RangeInclusive<u8>,
@@ -57,7 +57,7 @@ impl Cron {
     /// Reads an expression: `0 8 * * 1-5`.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// A message that names the invalid field.
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let parts: Vec<&str> = text.split_whitespace().collect();
         let parts: [&str; 5] = parts.try_into().map_err(|parts: Vec<&str>| {
@@ -80,7 +80,7 @@ impl Cron {
         })
     }
 
-    /// The same for something that starts then.
+    /// The same expression as a start.
     pub(crate) fn starting(self) -> Self {
         Self {
             is_start: true,
@@ -88,36 +88,34 @@ impl Cron {
         }
     }
 
-    /// The last of its moments up to this one; none where there was none for eight years.
-    pub(crate) fn last(&self, place: &TimeZone, now: Timestamp) -> Option<Timestamp> {
-        let near = self.near(place, now, [Date::tomorrow, Date::yesterday], |at| {
-            at <= now
-        });
+    /// Its last match up to `now`; none if there was none for eight years.
+    pub(crate) fn last(&self, zone: &TimeZone, now: Timestamp) -> Option<Timestamp> {
+        let near = self.near(zone, now, [Date::tomorrow, Date::yesterday], |at| at <= now);
         near.into_iter().max()
     }
 
-    /// The first of its moments after this one; none where there is none for eight years.
-    pub(crate) fn next(&self, place: &TimeZone, now: Timestamp) -> Option<Timestamp> {
-        let near = self.near(place, now, [Date::yesterday, Date::tomorrow], |at| at > now);
+    /// Its first match after `now`; none if there is none for eight years.
+    pub(crate) fn next(&self, zone: &TimeZone, now: Timestamp) -> Option<Timestamp> {
+        let near = self.near(zone, now, [Date::yesterday, Date::tomorrow], |at| at > now);
         near.into_iter().min()
     }
 
-    /// Its moments on the first day that has any that are wanted, and on the one after that: where clocks change around
-    /// midnight, those may be nearer. It looks from a day back on for the same reason.
+    /// Its wanted matches on the first day that has any, and on the following day: a clock change around midnight may make
+    /// those nearer. For the same reason, the search starts one day back.
     fn near(
         &self,
-        place: &TimeZone,
+        zone: &TimeZone,
         now: Timestamp,
         [back, on]: [fn(Date) -> Result<Date, jiff::Error>; 2],
         is_wanted: impl Fn(Timestamp) -> bool,
     ) -> Vec<Timestamp> {
         let now = jiff::Timestamp::from_millisecond(now.0).ok();
-        let first = now.and_then(|now| back(place.to_datetime(now).date()).ok());
+        let first = now.and_then(|now| back(zone.to_datetime(now).date()).ok());
         let days = std::iter::successors(first, |day| on(*day).ok());
         let mut found = Vec::new();
         for day in days.take(DAYS_MAX) {
             let is_last = !found.is_empty();
-            let moments = self.moments(place, day).into_iter();
+            let moments = self.moments(zone, day).into_iter();
             found.extend(moments.filter(|at| is_wanted(*at)));
             if is_last {
                 break;
@@ -126,8 +124,8 @@ impl Cron {
         found
     }
 
-    fn moments(&self, place: &TimeZone, day: Date) -> Vec<Timestamp> {
-        if !self.is_on(day) {
+    fn moments(&self, zone: &TimeZone, day: Date) -> Vec<Timestamp> {
+        if !self.matches_day(day) {
             return Vec::new();
         }
         let hours = (0..24).filter(|hour| self.hours.has(*hour));
@@ -136,23 +134,25 @@ impl Cron {
             minutes.map(move |minute| Time::constant(hour, minute, 0, 0))
         });
         let moment = |time: Time| {
-            let moment = place.to_ambiguous_timestamp(day.to_datetime(time));
-            let moment = match self.is_start {
-                true => moment.earlier(),
-                false => moment.compatible(),
+            let moment = zone.to_ambiguous_timestamp(day.to_datetime(time));
+            let moment = if self.is_start {
+                moment.earlier()
+            } else {
+                moment.compatible()
             };
             Some(Timestamp(moment.ok()?.as_millisecond()))
         };
         times.filter_map(moment).collect()
     }
 
-    /// Whether it names moments of a day. Where both kinds of days are named, either is enough.
-    fn is_on(&self, day: Date) -> bool {
+    /// Whether it matches a day. If both the day of the month and the weekday are set, either is enough.
+    fn matches_day(&self, day: Date) -> bool {
         let by_month = self.days.has(day.day());
         let by_week = self.weekdays.has(day.weekday().to_sunday_zero_offset());
-        let is_day = match self.days.is_any || self.weekdays.is_any {
-            true => by_month && by_week,
-            false => by_month || by_week,
+        let is_day = if self.days.is_any || self.weekdays.is_any {
+            by_month && by_week
+        } else {
+            by_month || by_week
         };
         is_day && self.months.has(day.month())
     }
@@ -217,7 +217,7 @@ impl Field {
         let (start, end) = (*self.range.start(), *self.range.end());
         let mut names = (start..).zip(self.names);
         let named = names.find(|(_, name)| name.eq_ignore_ascii_case(text));
-        let number = || text.parse().ok().filter(|it| self.range.contains(it));
+        let number = || text.parse().ok().filter(|value| self.range.contains(value));
         let value = named.map(|(value, _)| value).or_else(number);
         value.ok_or_else(|| format!("`{text}` is no {}, from {start} to {end}", self.name))
     }
@@ -242,7 +242,7 @@ mod tests {
         let cron = Cron::parse(expression).unwrap();
         let (place, now) = (berlin(), at(now));
         let moments = [cron.last(&place, now), cron.next(&place, now)];
-        moments.map(|it| it.map_or_else(String::new, |it| it.to_rfc3339()[..16].to_owned()))
+        moments.map(|at| at.map_or_else(String::new, |at| at.to_rfc3339()[..16].to_owned()))
     }
 
     #[test]
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_expression_is_told_with_its_field() {
+    fn an_invalid_expression_names_its_field() {
         let wrong = |text: &str| Cron::parse(text).unwrap_err();
         let texts = [
             "0 8 * *",
@@ -328,7 +328,7 @@ mod tests {
     }
 
     proptest! {
-        /// Every minute of four days around a change of the clock is asked whether it is a moment.
+        /// Compares with a check of every minute around a clock change.
         #[test]
         fn moments_are_those_that_a_clock_on_the_wall_shows(
             minute in field(0, 59),
@@ -348,16 +348,16 @@ mod tests {
             let mut shown = Vec::new();
             let mut wall = start.yesterday().unwrap().yesterday().unwrap().at(0, 0, 0, 0);
             for _ in 0..14 * 1440 {
-                let is_it = cron.minutes.has(wall.minute())
+                let is_match = cron.minutes.has(wall.minute())
                     && cron.hours.has(wall.hour())
                     && cron.weekdays.has(wall.weekday().to_sunday_zero_offset());
-                if is_it {
+                if is_match {
                     let moment = place.to_ambiguous_timestamp(wall).compatible().unwrap();
                     shown.push(Timestamp(moment.as_millisecond()));
                 }
                 wall = wall.checked_add(jiff::Span::new().minutes(1)).unwrap();
             }
-            // The week that was looked at may hold none.
+            // The checked days may have no match.
             if let Some(next) = shown.iter().filter(|at| **at > now).min() {
                 prop_assert_eq!(cron.next(&place, now), Some(*next));
             }

@@ -1,16 +1,16 @@
-//! `duties` of a Policy: optional work, and who may have it.
+//! `duties` of a Policy: optional work, and which application may have it.
 
 use crate::yaml::problem;
 use regraft_model::boundary::Duty;
 use regraft_model::{Application, ClusterName, Fleet, Problem};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Takes the duty `nodes` from all applications that share it in a cluster: each would drain a node of its own.
+/// Removes the duty `nodes` from all applications that share it in a cluster: each would drain a node of its own.
 pub(crate) fn check_duties(fleet: &mut Fleet) -> Vec<Problem> {
     let mut holders: BTreeMap<&ClusterName, &Application> = BTreeMap::new();
     let (mut problems, mut rivals) = (Vec::new(), BTreeSet::new());
     let all = fleet.applications.values();
-    for application in all.filter(|it| it.policy.duties.contains(&Duty::Nodes)) {
+    for application in all.filter(|app| app.policy.duties.contains(&Duty::Nodes)) {
         let mut shared = None;
         for cluster in &application.clusters {
             let first = *holders.entry(cluster).or_insert(application);
@@ -32,7 +32,7 @@ pub(crate) fn check_duties(fleet: &mut Fleet) -> Vec<Problem> {
         }));
     }
     let all = fleet.applications.values_mut();
-    for application in all.filter(|it| rivals.contains(&it.name)) {
+    for application in all.filter(|app| rivals.contains(&app.name)) {
         application.policy.duties.remove(&Duty::Nodes);
     }
     problems

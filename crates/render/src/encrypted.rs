@@ -15,8 +15,8 @@ pub fn is_encrypted(file: &str, bytes: &[u8]) -> bool {
     if !text_of(bytes).is_ok_and(|text| text.contains("sops") || text.contains("Secret")) {
         return false;
     }
-    let mut room = MAX_NODES;
-    let (nodes, _) = documents(file, bytes, &mut room);
+    let mut budget = MAX_NODES;
+    let (nodes, _) = documents(file, bytes, &mut budget);
     nodes
         .iter()
         .any(|node| !is_foreign(node) && holds_ciphertext(node))
@@ -31,22 +31,22 @@ pub(crate) fn holds_ciphertext(object: &Node) -> bool {
             .get(KEEP_ENCRYPTED)?
             .text()
     };
-    let is_kept = switch().is_some_and(|it| it.eq_ignore_ascii_case("disabled"));
+    let is_kept = switch().is_some_and(|text| text.eq_ignore_ascii_case("disabled"));
     let is_secret = object.get("kind").and_then(Node::text) == Some("Secret");
     let mut values = texts(object, "data").chain(texts(object, "stringData"));
     object.get("sops").is_some()
-        || is_secret && !is_kept && values.any(|it| it.starts_with(CIPHER_MARK))
+        || is_secret && !is_kept && values.any(|text| text.starts_with(CIPHER_MARK))
 }
 
 fn texts<'a>(object: &'a Node, field: &str) -> impl Iterator<Item = &'a str> {
-    let entries = match object.get(field).map(|it| &it.content) {
+    let entries = match object.get(field).map(|node| &node.content) {
         Some(Content::Map(entries)) => entries.as_slice(),
         _ => &[],
     };
     entries.iter().filter_map(|(_, value)| value.text())
 }
 
-/// Takes the text out of a problem of a confidential object. Its place and its reason stay.
+/// Redacts a problem of a confidential object. Its location and its reason stay.
 pub(crate) fn withhold(problem: &mut Problem) {
     "the message is hidden, because it may quote a decrypted value"
         .clone_into(&mut problem.message);

@@ -1,25 +1,25 @@
-//! Files that an application leaves out, by patterns as in `.gitignore`.
+//! Files that an application excludes, by patterns as in `.gitignore`.
 
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use regraft_model::config::Application;
 
-/// Longest pattern, in bytes, and most of them: a path has at most 4096.
+/// Longest pattern, in bytes: a path has at most 4096.
 const MAX_PATTERN_BYTES: usize = 4096;
 
-/// Whether an application leaves out a file, by its path from the repository's root.
+/// Whether an application excludes a file, by its path from the repository's root.
 pub fn leaves_out(application: &Application, file: &str) -> bool {
-    // The configuration was read with them: each is a pattern.
-    let left_out = LeftOut::new(&application.hands_off.files).unwrap_or_default();
+    // The patterns were validated with the configuration.
+    let excludes = Excludes::new(&application.hands_off.files).unwrap_or_default();
     let below = file.strip_prefix(&application.path).unwrap_or(file);
-    left_out.has(below.trim_start_matches('/'))
+    excludes.has(below.trim_start_matches('/'))
 }
 
 /// Patterns from the application's path.
 #[derive(Default)]
-pub(crate) struct LeftOut(GlobSet);
+pub(crate) struct Excludes(GlobSet);
 
-impl LeftOut {
-    /// Errors: one is no pattern; says why.
+impl Excludes {
+    /// Errors: why a pattern is invalid.
     pub(crate) fn new(patterns: &[impl AsRef<str>]) -> Result<Self, String> {
         let mut set = GlobSetBuilder::new();
         for pattern in patterns {
@@ -31,13 +31,13 @@ impl LeftOut {
         set.build().map(Self).map_err(|error| error.to_string())
     }
 
-    /// Whether a file is left out, by its path below the application's.
+    /// Whether a file is excluded, by its path below the application's.
     pub(crate) fn has(&self, path: &str) -> bool {
         self.0.is_match(path)
     }
 }
 
-/// A name alone fits at any depth; a folder stands for all below it.
+/// A bare name matches at any depth; a folder matches everything below it.
 fn globs(pattern: &str) -> Result<[String; 2], String> {
     let bare = pattern.trim_end_matches('/');
     if bare.is_empty() || pattern.len() > MAX_PATTERN_BYTES {
@@ -72,11 +72,11 @@ mod tests {
             ("charts/*.yaml", "charts/a/b.yaml", false),
             ("charts/**/b.yaml", "charts/a/b.yaml", true),
         ] {
-            let left = LeftOut::new(&[pattern]).unwrap();
-            assert_eq!(left.has(path), expected, "{pattern} {path}");
+            let excludes = Excludes::new(&[pattern]).unwrap();
+            assert_eq!(excludes.has(path), expected, "{pattern} {path}");
         }
         for wrong in ["", "/", "a[", "{a", "!a"] {
-            assert!(LeftOut::new(&[wrong]).is_err(), "{wrong}");
+            assert!(Excludes::new(&[wrong]).is_err(), "{wrong}");
         }
     }
 }

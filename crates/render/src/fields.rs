@@ -1,4 +1,4 @@
-//! Reads typed fields out of located maps and collects what is wrong.
+//! Reads typed fields from maps with positions, and collects the problems.
 
 use crate::closest::did_you_mean;
 use crate::spec::Word;
@@ -19,7 +19,7 @@ pub(crate) struct Reader<'a> {
 /// A map whose fields are known.
 #[derive(Clone, Copy)]
 pub(crate) struct Fields<'a> {
-    /// How people call it: `spec`.
+    /// Its path in messages: `spec`.
     path: &'a str,
     at: Position,
     entries: &'a [(Key, Node)],
@@ -337,9 +337,10 @@ impl<'a> Fields<'a> {
 
 /// A kind with its article.
 pub(crate) fn one(kind: &str) -> String {
-    match kind.starts_with(['A', 'E', 'I', 'O']) {
-        true => format!("an {kind}"),
-        false => format!("a {kind}"),
+    if kind.starts_with(['A', 'E', 'I', 'O']) {
+        format!("an {kind}")
+    } else {
+        format!("a {kind}")
     }
 }
 

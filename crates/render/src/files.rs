@@ -1,4 +1,4 @@
-//! The files of a folder as somebody sees them who goes through its links.
+//! Lists the files of a folder, following symbolic links.
 
 use regraft_model::source::links::{Lead, Lost, Node, follow, is_within};
 use regraft_model::source::{Built, FileMode, Unread};
@@ -6,19 +6,19 @@ use regraft_model::{SourceFile, SourceTree};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
-/// Everything below a folder, by the path under which it is found there.
+/// The entries below a folder, by their path through it.
 #[derive(Default)]
 pub(crate) struct Files<'a> {
-    /// Files, each where it is itself.
+    /// The readable files.
     pub(crate) found: BTreeMap<String, Found<'a>>,
-    /// What is there and cannot be read.
+    /// The unreadable entries.
     pub(crate) missed: BTreeMap<String, Missed>,
 }
 
 /// A file.
 #[derive(Clone, Copy)]
 pub(crate) struct Found<'a> {
-    /// Where it is: elsewhere than it is found, when a link leads to it.
+    /// Its real path, after links.
     pub(crate) at: &'a str,
     pub(crate) file: &'a SourceFile,
     /// Its size, when only its beginning was read.
@@ -27,7 +27,7 @@ pub(crate) struct Found<'a> {
     pub(crate) decrypted: Option<&'a Built>,
 }
 
-/// Why something gives nothing.
+/// Why an entry cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Missed {
     Link(Lost),
@@ -36,8 +36,7 @@ pub(crate) enum Missed {
     NotAFolder,
 }
 
-/// Goes through a folder of a tree, or the folder that a link of this name leads to. Every folder is gone through once,
-/// wherever links lead.
+/// Walks a folder of a tree, or the folder that a link of this name leads to. Visits every folder once, even with cycles.
 pub(crate) fn files<'a>(tree: &'a SourceTree, root: &str) -> Files<'a> {
     let mut files = Files::default();
     let mut waiting = vec![(root.to_owned(), root.to_owned())];
@@ -53,7 +52,7 @@ pub(crate) fn files<'a>(tree: &'a SourceTree, root: &str) -> Files<'a> {
     }
     let mut seen = BTreeSet::new();
     while let Some((name, folder)) = waiting.pop() {
-        // What is left alone under its own name may be shown under another one.
+        // A hidden folder may be visible through a link.
         let shows =
             |known: &String| is_within(&folder, known) && !is_hidden(&folder[known.len()..]);
         if seen.iter().any(shows) {
@@ -62,7 +61,7 @@ pub(crate) fn files<'a>(tree: &'a SourceTree, root: &str) -> Files<'a> {
         let named = |at: &str| format!("{name}{}", at.get(folder.len()..).unwrap_or_default());
         for (at, unread) in below(&tree.unread, &folder) {
             let missed = match unread {
-                // As in files that were put together: no commit could hold both.
+                // Only an assembled tree has both: no commit could.
                 Unread::Submodule if below(&tree.files, at).next().is_some() => Missed::NotAFolder,
                 Unread::Submodule => Missed::Submodule,
                 Unread::NameNotText => Missed::NameNotText,
@@ -95,7 +94,7 @@ pub(crate) fn files<'a>(tree: &'a SourceTree, root: &str) -> Files<'a> {
     files
 }
 
-/// Whether a name of a path begins with a dot: such files are left alone.
+/// Whether a segment of a path begins with a dot: such files are skipped.
 pub(crate) fn is_hidden(path: &str) -> bool {
     path.split('/').any(|name| name.starts_with('.'))
 }
@@ -105,7 +104,7 @@ fn found<'a>(tree: &'a SourceTree, at: &'a str, file: &'a SourceFile) -> Found<'
         Some(Unread::TooLarge { blob, bytes }) if *blob == file.blob => Some(*bytes),
         _ => None,
     };
-    let decrypted = tree.decrypted.get(&file.blob).map(|it| &**it);
+    let decrypted = tree.decrypted.get(&file.blob).map(|built| &**built);
     Found {
         at,
         file,
@@ -114,8 +113,8 @@ fn found<'a>(tree: &'a SourceTree, at: &'a str, file: &'a SourceFile) -> Found<'
     }
 }
 
-/// Where a link leads, among what was read. A folder of which only some files are known is none: its others would seem
-/// to be gone.
+/// Resolves a link within the files that were read. A partly read folder counts as missing: its other files would seem
+/// deleted.
 fn lead(tree: &SourceTree, root: &str, link: &str) -> Lead {
     let lead = match follow(link, |at| Ok::<_, Infallible>(tree.node(at))) {
         Ok(lead) => lead,
@@ -136,7 +135,7 @@ fn lead(tree: &SourceTree, root: &str, link: &str) -> Lead {
     }
 }
 
-/// What is below a folder, the folder itself included.
+/// The entries below a folder, the folder itself included.
 fn below<'a, T>(
     entries: &'a BTreeMap<String, T>,
     folder: &str,

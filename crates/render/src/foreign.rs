@@ -1,11 +1,11 @@
-//! Files beside the manifests that are none: whose they are, and what to do about them.
+//! Recognises the files of other tools among the manifests.
 
 use crate::yaml::{Content, Node};
 
-/// First line of what Git LFS leaves in the place of a file.
+/// The first line of a Git LFS pointer.
 const LFS_POINTER: &[u8] = b"version https://git-lfs.github.com/spec/";
 
-/// Whose file it is, by the start of its name in lower case, and its ending.
+/// The tool of a file, by the prefix and suffix of its lower-case name.
 const BY_NAME: &[(&str, &str, &str)] = &[
     ("docker-compose", "", "Docker Compose"),
     ("compose", "", "Docker Compose"),
@@ -27,7 +27,7 @@ const BY_NAME: &[(&str, &str, &str)] = &[
     (".prettierrc", "", "Prettier"),
 ];
 
-/// Whose content it is, by fields that it has at the top, all of them.
+/// The tool of a document, by top-level fields that it must all have.
 const BY_FIELDS: &[(&[&str], &str)] = &[
     (&["panels", "title"], "Grafana"),
     (&["panels", "schemaversion"], "Grafana"),
@@ -49,7 +49,7 @@ pub(crate) fn is_lfs_pointer(bytes: &[u8]) -> bool {
     bytes.starts_with(LFS_POINTER)
 }
 
-/// Whether a document says neither `apiVersion` nor `kind`, in any case: it is no manifest, not a wrong one.
+/// Whether a document has neither `apiVersion` nor `kind`, in any case. Then it is no manifest, rather than an invalid one.
 pub(crate) fn is_foreign(node: &Node) -> bool {
     match &node.content {
         Content::Map(entries) => !entries.iter().any(|(key, _)| is_mark(&key.text)),
@@ -59,7 +59,7 @@ pub(crate) fn is_foreign(node: &Node) -> bool {
     }
 }
 
-/// Whether text that cannot be read may be a manifest with a mistake: it seems to say `apiVersion` or `kind`.
+/// Whether unparsable text may be an invalid manifest: it seems to have `apiVersion` or `kind`.
 pub(crate) fn may_be_manifest(text: &str) -> bool {
     text.match_indices(':').any(|(at, _)| {
         let before = text[..at].trim_end_matches([' ', '\t', '"', '\'']);
@@ -68,13 +68,13 @@ pub(crate) fn may_be_manifest(text: &str) -> bool {
     })
 }
 
-/// Whose file it is, as far as that can be told; `node` is its content.
+/// The tool that a file belongs to, if known; `node` is its content.
 pub(crate) fn owner(path: &str, node: Option<&Node>) -> Option<&'static str> {
     let name = path.rsplit('/').next().unwrap_or(path).to_lowercase();
     // A dot at the start begins a name, not an ending.
     let stem = name.rfind('.').filter(|at| *at > 0).unwrap_or(name.len());
     let by_name = BY_NAME.iter().find(|(start, ending, _)| {
-        let rest = name.get(..stem).and_then(|it| it.strip_prefix(start));
+        let rest = name.get(..stem).and_then(|stem| stem.strip_prefix(start));
         // `values-prod.yaml` is like `values.yaml`, `valuestore.yaml` is not.
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '-', '_']))
             && name.ends_with(ending)
@@ -94,7 +94,7 @@ pub(crate) fn owner(path: &str, node: Option<&Node>) -> Option<&'static str> {
     by_fields.map(|(_, owner)| *owner)
 }
 
-/// What to do about a file that is no manifest.
+/// The next action for a file that is no manifest.
 pub(crate) fn advice(owner: Option<&str>) -> String {
     match owner {
         Some(owner) if READ_IN_CLUSTERS.contains(&owner) => format!(

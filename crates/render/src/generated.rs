@@ -1,22 +1,22 @@
-//! Objects that the cluster makes by itself out of others: exported together with those, they are no manifests.
+//! Objects that the cluster generates from others. They appear in exports, but are no manifests.
 
 use crate::yaml::{Content, Node};
 
-/// Groups whose controllers make objects out of others in every cluster.
+/// The APIs whose controllers generate objects in every cluster.
 const BUILT_IN: &[&str] = &["v1", "apps/v1", "batch/v1"];
 
-/// Who makes an object in every cluster; none where its author does. Applied, it would come and go for ever: a
-/// ReplicaSet is scaled by its Deployment, and a Pod is replaced by another one.
+/// The built-in controller that generates an object; none if its author does. Applying it would fight that controller: a
+/// Deployment scales its ReplicaSet, and a Pod is replaced.
 pub(crate) fn maker(object: &Node) -> Option<String> {
     let text = |node: &Node, field: &str| node.get(field).and_then(Node::text).map(str::to_owned);
     let metadata = object.get("metadata")?;
-    if let Some(Content::List(owners)) = metadata.get("ownerReferences").map(|it| &it.content) {
+    if let Some(Content::List(owners)) = metadata.get("ownerReferences").map(|node| &node.content) {
         let mut owners = owners.iter();
         let owner = owners.find(|owner| {
-            let is_controller = owner.get("controller").map(|it| &it.content);
+            let is_controller = owner.get("controller").map(|node| &node.content);
             let version = owner.get("apiVersion").and_then(Node::text);
             is_controller == Some(&Content::Bool(true))
-                && version.is_some_and(|it| BUILT_IN.contains(&it))
+                && version.is_some_and(|api| BUILT_IN.contains(&api))
         });
         if let Some(owner) = owner {
             return Some(format!("{} {}", text(owner, "kind")?, text(owner, "name")?));

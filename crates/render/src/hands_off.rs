@@ -1,7 +1,7 @@
-//! What an Application asks to be left alone: drift, fields that others write, files, and waves and hooks.
+//! The parts that an Application tells regraft to ignore: drift, fields of other writers, files, and waves and hooks.
 
 use crate::fields::{Fields, Reader, excerpt};
-use crate::left_out::LeftOut;
+use crate::excludes::Excludes;
 use crate::spec;
 use crate::yaml::{Content, Position};
 use regraft_model::config::{Difference, HandsOff};
@@ -19,7 +19,7 @@ pub(crate) fn hands_off(reader: &mut Reader<'_>, fields: Fields<'_>) -> HandsOff
 fn patterns(reader: &mut Reader<'_>, fields: Fields<'_>) -> Vec<String> {
     let listed = reader.texts(fields, "exclude").unwrap_or_default();
     let patterns = listed.into_iter().filter_map(|(pattern, at)| {
-        let wrong = LeftOut::new(&[pattern]).err();
+        let wrong = Excludes::new(&[pattern]).err();
         if let Some(why) = &wrong {
             reader.fail(
                 at,
@@ -63,7 +63,7 @@ fn difference(reader: &mut Reader<'_>, fields: Fields<'_>) -> Difference {
     let paths = listed.into_iter().filter_map(|(text, at)| {
         let path = path(text);
         if path.is_none() {
-            // What is left when the marks of other languages are taken out.
+            // Strips the syntax of JSONPath, for a suggestion.
             let bare = text
                 .trim_matches(['$', '{', '}', ' '])
                 .replace([' ', '\t'], ".");
@@ -85,8 +85,7 @@ fn difference(reader: &mut Reader<'_>, fields: Fields<'_>) -> Difference {
     }
 }
 
-/// A path whose fields some object may have: JSONPath and words with spaces between them name none. A JSON pointer and a
-/// name in quotes mean what they say.
+/// Parses a field path, and rejects JSONPath and names with spaces. JSON pointers and quoted names are taken literally.
 fn path(text: &str) -> Option<FieldPath> {
     let is_odd = |c: char| c.is_whitespace() || matches!(c, '$' | '{' | '}');
     let is_exact = text.starts_with('/') || text.contains("[\"");

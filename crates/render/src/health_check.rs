@@ -1,11 +1,11 @@
-//! `HealthCheck`: how objects of a kind tell that they are well.
+//! `HealthCheck`: custom health rules for a kind.
 
 use crate::fields::{Fields, Reader, excerpt};
 use regraft_diff::health::check_expression;
 use regraft_model::HealthCheck;
 use std::collections::BTreeMap;
 
-/// Reads `spec`. Two checks for the same kind would leave it to their names which one judges.
+/// Reads `spec`. Rejects a second check for the same kind, because only their names would decide between them.
 pub(crate) fn health_check(
     reader: &mut Reader<'_>,
     fields: Fields<'_>,
@@ -41,7 +41,7 @@ pub(crate) fn health_check(
     Some(check)
 }
 
-/// A name in which `*` may stand for its start.
+/// A name that may begin with `*`.
 fn pattern(reader: &mut Reader<'_>, fields: Fields<'_>, name: &str) -> Option<String> {
     let (text, at) = reader.required(fields, name)?;
     if text.trim_start_matches('*').contains('*') || text.starts_with("**") {
@@ -60,12 +60,12 @@ fn expression(reader: &mut Reader<'_>, fields: Fields<'_>, name: &str) -> String
     let Some((text, at)) = reader.text(fields, name) else {
         return String::new();
     };
-    if let (false, Err(fault)) = (text.is_empty(), check_expression(text)) {
+    if let (false, Err(error)) = (text.is_empty(), check_expression(text)) {
         reader.fail(
             at,
             "InvalidExpression",
-            format!("`spec.{name}` {}", fault.message),
-            fault.action,
+            format!("`spec.{name}` {}", error.message),
+            error.action,
         );
     }
     text.to_owned()

@@ -1,4 +1,4 @@
-//! What a workload runs on: its own manifest and what its pods read by name.
+//! The inputs of a workload: its own manifest, and the objects that its pods reference.
 
 use data_encoding::HEXLOWER;
 use regraft_model::Object;
@@ -45,7 +45,7 @@ pub fn config_maps_of(workload: &Object) -> impl Iterator<Item = &str> {
     all.filter_map(|(kind, name)| (kind == "ConfigMap").then_some(name))
 }
 
-/// What a Service selects from: the labels of the pods beside it.
+/// Hashes the pod labels in a Service's namespace, which it selects from.
 fn feed_labels(hasher: &mut Sha256, service: &Object, objects: &[&Object]) {
     let mut beside: Vec<_> = objects
         .iter()
@@ -62,7 +62,7 @@ fn feed_labels(hasher: &mut Sha256, service: &Object, objects: &[&Object]) {
     }
 }
 
-/// (kind, name) of what the pods of a workload read.
+/// The kind and name of each object that the pods of a workload read.
 fn references(workload: &Object) -> BTreeSet<(&'static str, &str)> {
     let mut found = BTreeSet::new();
     collect(workload.pod_spec(), &mut found);
@@ -112,7 +112,7 @@ fn list<'a>(holder: &'a Value, field: &str) -> &'a [Value] {
         .map_or(&[], Vec::as_slice)
 }
 
-/// Feeds a value in an order of its own, with lengths, so that different values never look the same.
+/// Hashes a value with sorted keys and length prefixes, so that different values never give the same bytes.
 fn feed(hasher: &mut Sha256, value: &Value) {
     match value {
         Value::Object(entries) => {

@@ -1,8 +1,8 @@
-//! What every Kubernetes refuses, told before anything is pushed.
+//! Offline validation: finds objects that every API server would reject, before they are pushed.
 //!
-//! A cluster judges an object by its schema. This knows only what no cluster takes, whatever its version: kinds that are
-//! written wrongly, types of fields whose name means the same everywhere, and a few rules of workloads. A kind that it
-//! does not know is a custom resource. Members do not ask it: their clusters have the last word.
+//! A cluster validates an object by its schema. This module checks only what holds in every version: misspelled kinds, the
+//! types of fields whose name means the same everywhere, and a few rules of workloads. An unknown kind counts as a custom
+//! resource. Members do not use it: their clusters decide.
 
 use crate::closest::closest;
 use crate::fields::{Reader, excerpt};
@@ -63,7 +63,7 @@ const KINDS: &[(&str, &[&str])] = &[
 ];
 /// The group whose objects may have any name.
 const FREE_NAMES: &str = "rbac.authorization.k8s.io";
-/// Kinds whose names are part of the names of hosts.
+/// Kinds whose names must be DNS labels.
 const HOSTS: [&str; 2] = ["Namespace", "Service"];
 
 /// Fields that are whole numbers in every kind of [`GROUPS`], 1.33 to 1.37.
@@ -125,14 +125,18 @@ const LISTS: &[&str] = &[
 ];
 /// The same for maps of quantities.
 const QUANTITIES: &[&str] = &["hard", "limits", "requests"];
-/// What may follow the number of a quantity, besides an exponent.
+/// The suffixes of a quantity, besides an exponent.
 const UNITS: &[&str] = &[
     "", "n", "u", "m", "k", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei",
 ];
 
-/// Checks an object that has all that every object has.
+/// Checks an object that has a valid `apiVersion`, `kind` and `metadata`.
 pub(crate) fn check(reader: &mut Reader<'_>, object: &Node) {
-    let text = |name: &str| object.get(name).and_then(|it| Some((it.text()?, it.at)));
+    let text = |name: &str| {
+        object
+            .get(name)
+            .and_then(|node| Some((node.text()?, node.at)))
+    };
     let (Some(version), Some(kind)) = (text("apiVersion"), text("kind")) else {
         return;
     };
@@ -165,8 +169,7 @@ fn group_of(version: &str) -> &str {
     version.split_once('/').map_or("", |(group, _)| group)
 }
 
-/// Whether a kind that is not known is one of Kubernetes itself, written wrongly. Custom resources have a dot in their
-/// group.
+/// Reports an unknown kind that is a misspelled built-in one. Custom resources have a dot in their group.
 fn check_kind(
     reader: &mut Reader<'_>,
     (version, version_at): (&str, Position),
@@ -194,17 +197,18 @@ fn check_kind(
     let mut near = KINDS.iter().filter(|(api, _)| !is_known || is_group(api));
     let near = near.find_map(|(api, kinds)| Some((api, closest(kind, kinds.iter().copied())?)));
     if let Some((api, meant)) = near {
-        let action = match *api == version {
-            true => format!("write `kind: {meant}`"),
-            false => format!("write `apiVersion: {api}` and `kind: {meant}`"),
+        let action = if *api == version {
+            format!("write `kind: {meant}`")
+        } else {
+            format!("write `apiVersion: {api}` and `kind: {meant}`")
         };
         reader.fail(kind_at, "NoSuchKind", message, action);
     }
 }
 
 fn check_name(reader: &mut Reader<'_>, object: &Node, group: &str, kind: &str) {
-    let name = object.get("metadata").and_then(|it| it.get("name"));
-    let Some((name, at)) = name.and_then(|it| Some((it.text()?, it.at))) else {
+    let name = object.get("metadata").and_then(|node| node.get("name"));
+    let Some((name, at)) = name.and_then(|node| Some((node.text()?, node.at))) else {
         return;
     };
     let is_inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
@@ -218,17 +222,18 @@ fn check_name(reader: &mut Reader<'_>, object: &Node, group: &str, kind: &str) {
     if group == FREE_NAMES || (name.split('.').all(is_part) && !(is_host && name.contains('.'))) {
         return;
     }
-    let action = match is_host {
-        true => "use lower case letters and digits, and `-` between them",
-        false => "use lower case letters and digits, and `-` or `.` between them",
+    let action = if is_host {
+        "use lower case letters and digits, and `-` between them"
+    } else {
+        "use lower case letters and digits, and `-` or `.` between them"
     };
     let message = format!("`metadata.name` is `{}`", excerpt(name));
     reader.fail(at, "InvalidName", message, action);
 }
 
-/// Never tells a value: it is a secret.
+/// Never quotes a value, which may be a secret.
 fn check_bytes(reader: &mut Reader<'_>, object: &Node, field: &str) {
-    let Some(Content::Map(entries)) = object.get(field).map(|it| &it.content) else {
+    let Some(Content::Map(entries)) = object.get(field).map(|node| &node.content) else {
         return;
     };
     for (key, value) in entries {
@@ -248,7 +253,7 @@ fn check_bytes(reader: &mut Reader<'_>, object: &Node, field: &str) {
     }
 }
 
-/// Containers beside the place where pods are described: one level too high, most of the time.
+/// Reports `containers` outside of the pod spec, usually one level too high.
 fn check_pods(reader: &mut Reader<'_>, object: &Node, kind: &str) {
     let path = match WorkloadKind::find(kind) {
         Some(workload) => workload.template_path(&["spec"]),
@@ -257,7 +262,7 @@ fn check_pods(reader: &mut Reader<'_>, object: &Node, kind: &str) {
     };
     let mut above = Some(object);
     for (depth, field) in path.iter().enumerate() {
-        let Some(Content::Map(entries)) = above.map(|it| &it.content) else {
+        let Some(Content::Map(entries)) = above.map(|node| &node.content) else {
             return;
         };
         if let Some((key, _)) = entries.iter().find(|(key, _)| key.text == "containers") {
@@ -269,22 +274,22 @@ fn check_pods(reader: &mut Reader<'_>, object: &Node, kind: &str) {
                 format!("indent it so that it is in `{}`", path.join(".")),
             );
         }
-        above = above.and_then(|it| it.get(field));
+        above = above.and_then(|node| node.get(field));
     }
 }
 
-/// A workload finds its pods by labels that it gives them itself.
+/// A workload's selector must match the labels of its template.
 fn check_selector(reader: &mut Reader<'_>, object: &Node) {
     let at = |path: &[&str]| path.iter().try_fold(object, |node, field| node.get(field));
-    let selected = at(&["spec", "selector", "matchLabels"]).map(|it| &it.content);
+    let selected = at(&["spec", "selector", "matchLabels"]).map(|node| &node.content);
     let (Some(Content::Map(selected)), Some(template)) = (selected, at(&["spec", "template"]))
     else {
         return;
     };
-    let given = template.get("metadata").and_then(|it| it.get("labels"));
+    let given = template.get("metadata").and_then(|node| node.get("labels"));
     let text = |node: &Node| node.text().map(str::to_owned);
     for (key, value) in selected {
-        let label = given.and_then(|it| it.get(&key.text)).and_then(text);
+        let label = given.and_then(|node| node.get(&key.text)).and_then(text);
         if label == text(value) {
             continue;
         }
@@ -299,13 +304,13 @@ fn check_selector(reader: &mut Reader<'_>, object: &Node) {
     }
 }
 
-/// Fields whose name says enough, wherever they are.
+/// Checks the fields whose name implies their type, at any depth.
 fn check_types(reader: &mut Reader<'_>, node: &Node, path: &str) {
     match &node.content {
         Content::Map(entries) => {
             for (key, value) in entries {
                 let name = key.text.as_str();
-                // The names in these are people's own.
+                // Users choose the keys of these maps.
                 if MAPS.contains(&name) || name == "annotations" || name == "metadata" {
                     continue;
                 }
@@ -313,9 +318,10 @@ fn check_types(reader: &mut Reader<'_>, node: &Node, path: &str) {
                     "" => excerpt(name),
                     path => format!("{path}.{}", excerpt(name)),
                 };
-                match QUANTITIES.contains(&name) {
-                    true => check_quantities(reader, value, &path),
-                    false => check_type(reader, value, name, &path),
+                if QUANTITIES.contains(&name) {
+                    check_quantities(reader, value, &path)
+                } else {
+                    check_type(reader, value, name, &path)
                 }
                 check_types(reader, value, &path);
             }
@@ -350,12 +356,12 @@ fn check_quantities(reader: &mut Reader<'_>, node: &Node, path: &str) {
         if value.text().is_none_or(is_quantity) {
             continue;
         }
-        let told = excerpt(value.text().unwrap_or_default());
+        let text = excerpt(value.text().unwrap_or_default());
         reader.fail(
             value.at,
             "NotAQuantity",
             format!(
-                "`{path}.{}` is `{told}`, which is no quantity",
+                "`{path}.{}` is `{text}`, which is no quantity",
                 excerpt(&key.text)
             ),
             "write it as `500m`, `128Mi` or `2Gi`",
@@ -369,6 +375,6 @@ fn is_quantity(text: &str) -> bool {
     let end = text.find(|c| !is_number(c)).unwrap_or(text.len());
     let (number, unit) = text.split_at(end);
     let exponent = unit.strip_prefix(['e', 'E']);
-    let is_exponent = exponent.is_some_and(|it| it.parse::<i32>().is_ok());
+    let is_exponent = exponent.is_some_and(|digits| digits.parse::<i32>().is_ok());
     number.contains(|c: char| c.is_ascii_digit()) && (UNITS.contains(&unit) || is_exponent)
 }

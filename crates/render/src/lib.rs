@@ -5,15 +5,14 @@
 //!                                      \--config-----> Fleet, problems
 //! workload + what its pods read --inputs--> digest
 //! file + the place of an object --written--> the bytes of its values
-//! schedule + a moment --hours--> whether it asks for its pods
+//! schedule + a moment --hours--> whether it is active
 //! ```
 //!
-//! It follows links only within what was read of the repository, never guesses what an invalid file meant, and never
-//! lets one bad object take its siblings with it: what is wrong becomes a [`regraft_model::Problem`] with file, line,
-//! column and one next action.
+//! It follows links only within the files that were read, and never guesses what an invalid file meant. One bad object never
+//! blocks its siblings: it becomes a [`regraft_model::Problem`] with file, line, column and one next action.
 
 mod access;
-mod aside;
+mod skipped;
 mod boundary;
 mod build_method;
 mod closest;
@@ -29,9 +28,9 @@ mod hands_off;
 mod health_check;
 mod inputs;
 mod kubernetes;
-mod left_out;
+mod excludes;
 mod list;
-mod made;
+mod generated;
 mod manifests;
 mod metrics;
 mod object;
@@ -55,7 +54,7 @@ pub use closest::{closest, did_you_mean};
 pub use config::configuration;
 pub use encrypted::is_encrypted;
 pub use inputs::{config_maps_of, inputs_of};
-pub use left_out::leaves_out;
+pub use excludes::leaves_out;
 pub use manifests::{MAX_OBJECTS, Rendered, RenderedObject, checked_manifests, manifests};
 pub use order::{Closed, closed};
 pub use schedule::{Hours, hours};

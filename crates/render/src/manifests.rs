@@ -1,20 +1,20 @@
-//! The manifests of one application to objects.
+//! Renders the manifests of one application to objects.
 
-use crate::aside::{Aside, Foreign, Place};
 use crate::build_method::{BUILT_MARK, method_of};
 use crate::duplicates::drop_disputed;
 use crate::encrypted::withhold;
 use crate::fields::{Reader, excerpt, one};
 use crate::files::{Files, Found, files, is_hidden};
 use crate::foreign::{is_foreign, is_lfs_pointer, may_be_manifest};
+use crate::generated::maker;
 use crate::kubernetes;
-use crate::left_out::LeftOut;
+use crate::excludes::Excludes;
 use crate::list::ItemType;
-use crate::made::maker;
 use crate::object::{check, foreign_tool, not_plain};
 use crate::order::{check_marks, name_hook, split_namesakes};
 use crate::schedule::strays;
 use crate::scopes::KindScopes;
+use crate::skipped::{Foreign, Place, Skipped};
 use crate::strip::strip;
 use crate::yaml::{Content, MAX_NODES, Node, Position, documents, problem, text_of};
 use regraft_model::apply::KindScope;
@@ -30,8 +30,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const MAX_OBJECTS: usize = 10_000;
 /// Deepest nesting of `List` objects.
 const MAX_LIST_DEPTH: usize = 4;
-/// Most values of files that are left alone: they are only looked into.
-const MAX_NODES_LEFT_ALONE: usize = 200_000;
+/// Most values to parse in hidden files, which are only inspected.
+const MAX_HIDDEN_NODES: usize = 200_000;
 /// Most words kept of files with errors.
 const MAX_UNCLEAR_WORDS: usize = 50_000;
 /// Longest name that an object may have, in bytes.
@@ -40,22 +40,22 @@ const MAX_NAME_BYTES: usize = 253;
 /// Reason of a build that gives no objects without keys. Members never see it.
 const NOT_CHECKED: &str = "NotChecked";
 
-/// What the manifests of an application say.
+/// The rendered manifests of an application.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Rendered {
     /// The objects, in the order of their files.
     pub objects: Vec<RenderedObject>,
     /// Hooks that have the name of a hook in `objects`, and run at another time.
     pub namesakes: Vec<RenderedObject>,
-    /// What a chart reads of its release and its cluster. With any of it, a cluster may get other objects.
+    /// The values of its release and its cluster that a chart reads. If there are any, clusters may get different objects.
     pub reads: ChartReads,
-    /// What is wrong. An error means that `objects` is not all there is: nothing may be pruned.
+    /// The problems. An error means that `objects` is incomplete: nothing may be pruned.
     pub problems: Vec<Problem>,
     /// The files that gave objects, by their path below the application's. A built folder has its build method instead.
     pub sources: BTreeSet<String>,
-    /// What gave none, though it may have given some before: what may be in it stays.
+    /// Files or documents that gave no object, but may have before. Their objects are not pruned.
     pub doubts: Vec<Doubt>,
-    /// Words of what has errors: an object with such a name may be in it.
+    /// The words in files with errors: such a file may hide an object of that name.
     pub unclear: BTreeSet<String>,
 }
 
@@ -68,22 +68,22 @@ pub struct RenderedObject {
     pub location: Location,
 }
 
-/// Reads all YAML and JSON files below the application's path, sub-directories and what links lead to included, in the
-/// order of their paths, each of them once. Files and directories whose name begins with a dot are left alone. Where a tool
-/// builds the folder, its objects count instead.
+/// Reads each YAML and JSON file below the application's path once, in the order of the paths, including subdirectories and
+/// links. Skips files and directories whose name begins with a dot. If a tool builds the folder, its objects are used
+/// instead.
 pub fn manifests(application: &Application, tree: &SourceTree) -> Rendered {
-    render(application, tree, Judge::Cluster)
+    render(application, tree, Validation::Cluster)
 }
 
-/// The same for somebody who has no cluster at hand: what every Kubernetes refuses is a problem, too.
+/// Like [`manifests`], for use without a cluster: also reports objects that every API server would reject.
 pub fn checked_manifests(application: &Application, tree: &SourceTree) -> Rendered {
-    render(application, tree, Judge::Here)
+    render(application, tree, Validation::Offline)
 }
 
-/// From what a tool built of the application's folder.
-fn rendered(application: &Application, built: &Built, judge: Judge) -> Rendered {
+/// Renders the output of a build.
+fn render_built(application: &Application, built: &Built, validation: Validation) -> Rendered {
     let mut render = Render {
-        judge,
+        validation,
         files: 1,
         problems: built.problems.clone(),
         ..Render::default()
@@ -105,7 +105,7 @@ fn rendered(application: &Application, built: &Built, judge: Judge) -> Rendered 
     render.finish(application)
 }
 
-/// The Application says how a folder is built that nothing can build. As they are, its files may be patches.
+/// The Application has build options, but its folder has nothing to build. Its files may be patches, so none is applied.
 fn nothing_to_build(application: &Application, files: &Files<'_>) -> Rendered {
     let manifests = files
         .found
@@ -127,12 +127,12 @@ fn nothing_to_build(application: &Application, files: &Files<'_>) -> Rendered {
     }
 }
 
-fn render(application: &Application, tree: &SourceTree, judge: Judge) -> Rendered {
+fn render(application: &Application, tree: &SourceTree, validation: Validation) -> Rendered {
     if let Some(built) = &tree.built {
         return Rendered {
             reads: tree.reads,
             sources: method_of(tree, &application.path),
-            ..rendered(application, built, judge)
+            ..render_built(application, built, validation)
         };
     }
     let files = files(tree, &application.path);
@@ -141,32 +141,32 @@ fn render(application: &Application, tree: &SourceTree, judge: Judge) -> Rendere
         below.trim_start_matches('/').to_owned()
     };
     let mut render = Render {
-        judge,
-        room: MAX_NODES,
+        validation,
+        budget: MAX_NODES,
         ..Render::default()
     };
     if !application.build.is_nothing() {
         return nothing_to_build(application, &files);
     }
-    // The configuration was read with them: each is a pattern.
-    let left_out = LeftOut::new(&application.hands_off.files).unwrap_or_default();
+    // The patterns were validated with the configuration.
+    let excludes = Excludes::new(&application.hands_off.files).unwrap_or_default();
     for (path, missed) in &files.missed {
         let place = Place {
             below: &below(path),
             at: path,
         };
-        if !is_hidden(place.below) && !left_out.has(place.below) {
-            render.lay_aside(place.missed(missed));
+        if !is_hidden(place.below) && !excludes.has(place.below) {
+            render.skip(place.missed(missed));
         }
     }
     let is_manifest =
         |path: &str, found: &Found<'_>| is_manifest_name(path) || is_manifest_name(found.at);
     let manifests = files.found.iter();
     let manifests =
-        manifests.filter(|(path, found)| is_manifest(path, found) && !left_out.has(&below(path)));
+        manifests.filter(|(path, found)| is_manifest(path, found) && !excludes.has(&below(path)));
     let (hidden, shown): (Vec<_>, Vec<_>) =
         manifests.partition(|(path, _)| is_hidden(&below(path)));
-    // Where a file stands itself comes before where links show it.
+    // A file's own path comes before links to it.
     let mut taken: BTreeSet<&str> = shown
         .iter()
         .filter(|(path, found)| *path == found.at)
@@ -181,41 +181,41 @@ fn render(application: &Application, tree: &SourceTree, judge: Judge) -> Rendere
     let hidden = hidden
         .into_iter()
         .map(|(path, found)| (below(path), *found));
-    render.leave_alone(hidden.collect());
+    render.scan_hidden(hidden.collect());
     render.finish(application)
 }
 
-/// Who finds what Kubernetes refuses.
+/// The place where invalid objects are detected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Judge {
-    /// The cluster, when the objects are sent there.
+enum Validation {
+    /// The API server, at the apply.
     #[default]
     Cluster,
-    /// This crate: what every Kubernetes refuses is a problem.
-    Here,
+    /// This crate, for objects that every API server would reject.
+    Offline,
 }
 
 #[derive(Default)]
 struct Render {
-    judge: Judge,
+    validation: Validation,
     /// Values that may still be read.
-    room: usize,
+    budget: usize,
     files: usize,
     found: Vec<RenderedObject>,
     problems: Vec<Problem>,
     sources: BTreeSet<String>,
     doubts: Vec<Doubt>,
     unclear: BTreeSet<String>,
-    /// What is left alone, and the objects in it.
+    /// Hidden files and folders, with their objects.
     hidden: BTreeMap<String, Vec<RenderedObject>>,
-    /// What the cluster makes by itself, and who does, by file.
-    made: BTreeMap<String, Vec<(RenderedObject, String)>>,
+    /// Objects that the cluster generates, each with its generator, by file.
+    generated: BTreeMap<String, Vec<(RenderedObject, String)>>,
 }
 
 impl Render {
-    fn lay_aside(&mut self, aside: Aside) {
-        self.problems.push(aside.problem);
-        self.doubts.extend(aside.doubt);
+    fn skip(&mut self, skipped: Skipped) {
+        self.problems.push(skipped.problem);
+        self.doubts.extend(skipped.doubt);
     }
 
     fn file(&mut self, below: &str, found: &Found<'_>) {
@@ -230,16 +230,16 @@ impl Render {
             self.problems
                 .push(not_plain(Position::default().of(found.at), tool));
         } else if let Some(size) = found.cut {
-            self.lay_aside(place.too_large(size, bytes));
+            self.skip(place.too_large(size, bytes));
         } else if let Some(built) = found.decrypted {
             self.problems.extend_from_slice(&built.problems);
             for (object, location) in &built.objects {
                 self.built_object(place, object, location);
             }
         } else if is_lfs_pointer(bytes) {
-            self.lay_aside(place.lfs_pointer());
+            self.skip(place.lfs_pointer());
         } else if bytes.trim_ascii().is_empty() {
-            self.lay_aside(place.empty());
+            self.skip(place.empty());
         } else {
             self.documents(place, bytes);
         }
@@ -248,8 +248,8 @@ impl Render {
         }
         let mut new = self.problems[problems..].iter();
         if new.any(|problem| problem.severity == Severity::Error) {
-            let room = MAX_UNCLEAR_WORDS.saturating_sub(self.unclear.len());
-            self.unclear.extend(words(bytes).take(room));
+            let budget = MAX_UNCLEAR_WORDS.saturating_sub(self.unclear.len());
+            self.unclear.extend(words(bytes).take(budget));
         }
     }
 
@@ -262,17 +262,16 @@ impl Render {
     }
 
     fn documents(&mut self, place: Place<'_>, bytes: &[u8]) {
-        let (nodes, broken) = documents(place.at, bytes, &mut self.room);
+        let (nodes, broken) = documents(place.at, bytes, &mut self.budget);
         let mut foreign = Vec::new();
         for broken in broken {
-            // What takes the room of others is told whatever it is.
+            // A file that exhausts the shared budget is an error, manifest or not.
             let is_error = broken.problem.reason == "TooManyValues";
-            match is_error || may_be_manifest(&broken.text) {
-                true => self.problems.push(broken.problem),
-                false => {
-                    let at = position(&broken.problem.location);
-                    foreign.push((at, Foreign::Broken(broken.problem.message)));
-                }
+            if is_error || may_be_manifest(&broken.text) {
+                self.problems.push(broken.problem)
+            } else {
+                let at = position(&broken.problem.location);
+                foreign.push((at, Foreign::Broken(broken.problem.message)));
             }
         }
         for node in nodes {
@@ -287,14 +286,14 @@ impl Render {
             .into_iter()
             .min_by_key(|(at, _)| (at.line, at.column));
         if let Some((at, first)) = first {
-            self.lay_aside(place.foreign(count, at, &first));
+            self.skip(place.foreign(count, at, &first));
         }
     }
 
-    /// Files whose path has a name that begins with a dot: they are not applied, and still tell what they would give.
-    fn leave_alone(&mut self, files: Vec<(String, Found<'_>)>) {
+    /// Parses hidden files only to learn their objects, and applies none.
+    fn scan_hidden(&mut self, files: Vec<(String, Found<'_>)>) {
         let mut quiet = Render {
-            room: MAX_NODES_LEFT_ALONE,
+            budget: MAX_HIDDEN_NODES,
             ..Render::default()
         };
         for (below, found) in files {
@@ -346,7 +345,7 @@ impl Render {
         let mut reader = Reader::new(place.at);
         name_hook(&mut node);
         check(&mut reader, &node);
-        if self.judge == Judge::Here && reader.problems.is_empty() {
+        if self.validation == Validation::Offline && reader.problems.is_empty() {
             kubernetes::check(&mut reader, &node);
         }
         let good = reader.problems.is_empty();
@@ -362,7 +361,7 @@ impl Render {
             location,
         };
         if let Some(maker) = maker {
-            let made = self.made.entry(place.below.to_owned());
+            let made = self.generated.entry(place.below.to_owned());
             return made.or_default().push((rendered, maker));
         }
         self.problems.extend(stripped);
@@ -390,15 +389,15 @@ impl Render {
         self.problems.extend(strays(application, &self.found));
         let mut scopes = KindScopes::default();
         for rendered in &self.found {
-            scopes.tell_crd(&rendered.object);
+            scopes.register_crd(&rendered.object);
         }
         let (mut objects, mut first) = (Vec::new(), BTreeMap::<ObjectKey, Location>::new());
         for rendered in &mut self.found {
             self.problems
-                .extend(place(rendered, &application.namespace, &scopes));
+                .extend(set_namespace(rendered, &application.namespace, &scopes));
         }
         let mut namesakes = split_namesakes(&mut self.found);
-        namesakes.retain(|it| application.access.refusal(&it.object.key()).is_none());
+        namesakes.retain(|hook| application.access.refusal(&hook.object.key()).is_none());
         let mut duplicates = Vec::new();
         for rendered in std::mem::take(&mut self.found) {
             let key = rendered.object.key();
@@ -436,7 +435,7 @@ impl Render {
                 "correct `spec.path`, or remove the Application; until then nothing is deleted",
             ));
         }
-        self.finish_beside(application, &scopes, &first);
+        self.report_unapplied(application, &scopes, &first);
         self.problems.sort();
         Rendered {
             objects,
@@ -460,15 +459,15 @@ impl Render {
         false
     }
 
-    /// What is not applied and has objects all the same: those of them that are known may not leave the cluster.
-    fn finish_beside(
+    /// Reports hidden files and generated objects. Their known objects must not be pruned.
+    fn report_unapplied(
         &mut self,
         application: &Application,
         scopes: &KindScopes,
         applied: &BTreeMap<ObjectKey, Location>,
     ) {
         let key_of = |mut rendered: RenderedObject| {
-            place(&mut rendered, &application.namespace, scopes);
+            set_namespace(&mut rendered, &application.namespace, scopes);
             rendered.object.key()
         };
         for (below, found) in std::mem::take(&mut self.hidden) {
@@ -479,9 +478,9 @@ impl Render {
                 below: &below,
                 at: &at,
             };
-            self.lay_aside(place.hidden(keys));
+            self.skip(place.hidden(keys));
         }
-        for (below, found) in std::mem::take(&mut self.made) {
+        for (below, found) in std::mem::take(&mut self.generated) {
             let Some((first, maker)) = found.first() else {
                 continue;
             };
@@ -491,13 +490,17 @@ impl Render {
                 below: &below,
                 at: &location.file,
             };
-            self.lay_aside(place.made(&location, &maker, keys.collect()));
+            self.skip(place.generated(&location, &maker, keys.collect()));
         }
     }
 }
 
-/// Puts the default namespace in, or takes out one that cannot be.
-fn place(rendered: &mut RenderedObject, namespace: &str, scopes: &KindScopes) -> Option<Problem> {
+/// Sets the default namespace, or removes the namespace of a cluster-scoped object.
+fn set_namespace(
+    rendered: &mut RenderedObject,
+    namespace: &str,
+    scopes: &KindScopes,
+) -> Option<Problem> {
     let object = &rendered.object;
     let (given, scope) = (
         object.namespace().to_owned(),
@@ -536,15 +539,16 @@ fn place(rendered: &mut RenderedObject, namespace: &str, scopes: &KindScopes) ->
 
 /// A path up to its first name that begins with a dot.
 fn first_hidden(path: &str) -> &str {
-    let start = match path.starts_with('.') {
-        true => 0,
-        false => path.find("/.").map_or(0, |at| at + 1),
+    let start = if path.starts_with('.') {
+        0
+    } else {
+        path.find("/.").map_or(0, |at| at + 1)
     };
     let end = path[start..].find('/').map_or(path.len(), |at| start + at);
     &path[..end]
 }
 
-/// What may be the name of an object in a file.
+/// The words of a file that may be names of objects.
 fn words(bytes: &[u8]) -> impl Iterator<Item = String> {
     let text = match text_of(bytes) {
         Ok(text) => text.into_owned(),

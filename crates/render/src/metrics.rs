@@ -8,13 +8,13 @@ use regraft_model::config::{MetricsSpec, OwnQuery};
 use regraft_model::measure::Metric;
 use std::collections::BTreeMap;
 
-/// More often nothing is scraped; less often a surge is over before it is seen.
+/// Nothing is scraped more often, and a longer interval would miss surges.
 const INTERVALS: std::ops::RangeInclusive<Seconds> = Seconds(5)..=Seconds(600);
-/// An hour tells no usual load; more than 60 days are kept by few.
+/// Less than an hour gives no baseline, and few servers keep more than 60 days.
 const HISTORIES: std::ops::RangeInclusive<Seconds> = Seconds(3600)..=Seconds(60 * 86_400);
-/// Each one is asked for with every read.
+/// Every read runs each of them.
 const QUERIES_MAX: usize = 8;
-/// Bytes of one: proxies refuse a request line above 8 KiB, and some bytes take three there.
+/// Most bytes of a query: proxies reject a request line above 8 KiB, and URL encoding triples some bytes.
 const QUERY_MAX: usize = 2048;
 const NAME_MAX: usize = 32;
 
@@ -27,14 +27,15 @@ pub(crate) fn metrics(reader: &mut Reader<'_>, cluster: Fields<'_>) -> MetricsSp
         return metrics;
     };
     if let Some((url, at)) = reader.text(fields, "url") {
-        match url.starts_with("http://") || url.starts_with("https://") {
-            true => url.trim_end_matches('/').clone_into(&mut metrics.url),
-            false => reader.fail(
+        if url.starts_with("http://") || url.starts_with("https://") {
+            url.trim_end_matches('/').clone_into(&mut metrics.url)
+        } else {
+            reader.fail(
                 at,
                 "BadUrl",
                 format!("`{}` is no http or https URL", excerpt(url)),
                 "write the address that a browser would open, `https://prometheus.example.com`",
-            ),
+            )
         }
     }
     if let Some((name, _)) = reader.text(fields, "credentials") {
@@ -51,7 +52,7 @@ pub(crate) fn metrics(reader: &mut Reader<'_>, cluster: Fields<'_>) -> MetricsSp
     metrics
 }
 
-/// Metrics of people's own.
+/// Reads the custom queries.
 fn queries(reader: &mut Reader<'_>, metrics: Fields<'_>) -> Vec<OwnQuery> {
     const PATH: &str = "spec.metrics.queries";
     let mut queries: Vec<OwnQuery> = Vec::new();
@@ -96,14 +97,14 @@ fn query(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<OwnQuery> {
     let name = reader.required(fields, "name");
     let query = reader.required(fields, "query");
     let hurts = reader.word(fields, "hurts");
-    let ((name, named_at), (query, asked_at)) = (name?, query?);
+    let ((name, named_at), (query, query_at)) = (name?, query?);
     if !is_label(name) || name.len() > NAME_MAX {
         let message = format!("`{}` is no name of a metric", excerpt(name));
         let action = format!("write at most {NAME_MAX} letters, digits and `_`: `queue_length`");
         reader.fail(named_at, "BadName", message, action);
         return None;
     }
-    if Metric::ALL.iter().any(|it| it.as_str() == name) {
+    if Metric::ALL.iter().any(|metric| metric.as_str() == name) {
         let message = format!("regraft measures `{name}` itself");
         reader.fail(named_at, "SameName", message, "give it another name");
         return None;
@@ -113,7 +114,7 @@ fn query(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<OwnQuery> {
         let action = format!(
             "write at most {QUERY_MAX}: a recording rule of your service can hold the long part"
         );
-        reader.fail(asked_at, "TooLong", message, action);
+        reader.fail(query_at, "TooLong", message, action);
         return None;
     }
     Some(OwnQuery {
@@ -158,6 +159,6 @@ fn is_label(name: &str) -> bool {
     let mut letters = name.chars();
     letters
         .next()
-        .is_some_and(|it| it.is_ascii_alphabetic() || it == '_')
-        && letters.all(|it| it.is_ascii_alphanumeric() || it == '_')
+        .is_some_and(|c| c.is_ascii_alphabetic() || c == '_')
+        && letters.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }

@@ -1,4 +1,4 @@
-//! One object as it is written: what it must have.
+//! Validates the fields that every object must have.
 
 use crate::encrypted::holds_ciphertext;
 use crate::fields::{Reader, excerpt, one};
@@ -6,7 +6,7 @@ use crate::texts;
 use crate::yaml::{Content, Key, Node, OUTPUT_OF_HELM, Position, is_template, problem};
 use regraft_model::{Location, Problem};
 
-/// What every object must have.
+/// Checks `apiVersion`, `kind` and `metadata`.
 pub(crate) fn check(reader: &mut Reader<'_>, node: &Node) {
     let Content::Map(entries) = &node.content else {
         reader.fail(
@@ -26,8 +26,8 @@ pub(crate) fn check(reader: &mut Reader<'_>, node: &Node) {
         );
         return;
     }
-    let api_version = mark(reader, node, "apiVersion", entries);
-    let kind = mark(reader, node, "kind", entries);
+    let api_version = type_field(reader, node, "apiVersion", entries);
+    let kind = type_field(reader, node, "kind", entries);
     if let Some((version, at)) = api_version {
         if version.starts_with("kustomize.config.k8s.io/") {
             reader
@@ -70,15 +70,15 @@ pub(crate) fn check(reader: &mut Reader<'_>, node: &Node) {
     }
 }
 
-/// `apiVersion` or `kind`, which somebody may have written in another case.
-fn mark<'n>(
+/// Reads `apiVersion` or `kind`, and reports a spelling in the wrong case.
+fn type_field<'n>(
     reader: &mut Reader<'_>,
     node: &'n Node,
     name: &str,
     entries: &[(Key, Node)],
 ) -> Option<(&'n str, Position)> {
-    let is_meant = |key: &&Key| key.text != name && key.text.eq_ignore_ascii_case(name);
-    match entries.iter().map(|(key, _)| key).find(is_meant) {
+    let is_misspelled = |key: &&Key| key.text != name && key.text.eq_ignore_ascii_case(name);
+    match entries.iter().map(|(key, _)| key).find(is_misspelled) {
         Some(key) if node.get(name).is_none() => {
             let message = format!("`{}` is not a field", key.text);
             reader.fail(key.at, "UnknownField", message, format!("write `{name}`"));
@@ -100,9 +100,10 @@ fn check_metadata(reader: &mut Reader<'_>, metadata: &Node) {
             if let Some((name, at)) = required(reader, metadata.at, "metadata.name", name)
                 && (name.contains(['/', '%', '\n', ' ']) || name == "." || name == "..")
             {
-                let action = match is_template(name) {
-                    true => OUTPUT_OF_HELM,
-                    false => "use lower case letters, digits, `-` and `.`",
+                let action = if is_template(name) {
+                    OUTPUT_OF_HELM
+                } else {
+                    "use lower case letters, digits, `-` and `.`"
                 };
                 let message = format!("`metadata.name` is `{}`", excerpt(name));
                 reader.fail(at, "InvalidName", message, action);
@@ -114,9 +115,9 @@ fn check_metadata(reader: &mut Reader<'_>, metadata: &Node) {
     {
         reader.wrong_type(namespace, "metadata.namespace", "text");
     }
-    for folder in ["labels", "annotations"] {
-        let path = format!("metadata.{folder}");
-        match metadata.get(folder).map(|node| (node, &node.content)) {
+    for section in ["labels", "annotations"] {
+        let path = format!("metadata.{section}");
+        match metadata.get(section).map(|node| (node, &node.content)) {
             None | Some((_, Content::Null)) => {}
             Some((_, Content::Map(entries))) => {
                 for (key, value) in entries {
@@ -163,7 +164,7 @@ pub(crate) fn foreign_tool(name: &str) -> Option<&'static str> {
     }
 }
 
-/// That nobody builds what a file is input for.
+/// The problem of a file for kustomize or Helm in a folder that is not built.
 pub(crate) fn not_plain(location: Location, tool: &str) -> Problem {
     problem(
         location,

@@ -25,18 +25,18 @@ pub(crate) fn operation(
     let clusters = clusters(reader, fields);
     let expires_at = expires_at(reader, fields);
     let timeout = reader.duration(fields, "timeout", Seconds(1)..=Seconds(30 * 24 * 3600));
-    let namespace = application.map_or("default", |it| &it.namespace);
+    let namespace = application.map_or("default", |app| &app.namespace);
     let task = task(reader, fields, namespace);
     let ((named, named_at), clusters, (task, task_at)) = (named?, clusters?, task?);
     let operation = Operation {
         name: name.to_owned(),
         application: named.into(),
-        clusters: clusters.iter().map(|(it, _)| it.clone()).collect(),
+        clusters: clusters.iter().map(|(name, _)| name.clone()).collect(),
         expires_at: expires_at?,
         timeout,
         task,
     };
-    if let Some(refusal) = application.and_then(|it| operation.refusal(it)) {
+    if let Some(refusal) = application.and_then(|app| operation.refusal(app)) {
         reader.fail(task_at, refusal.reason, refusal.message, refusal.action);
     }
     if fleet.operations.len() >= Operation::MAX {
@@ -59,7 +59,7 @@ pub(crate) fn operation(
     Some(operation)
 }
 
-/// The first place where nobody carries the operation out.
+/// The first reference to an application or a cluster that cannot run the operation.
 fn idle(
     application: Option<&Application>,
     (named, named_at): (&str, Position),
@@ -74,7 +74,7 @@ fn idle(
     };
     let (cluster, at) = clusters
         .iter()
-        .find(|(it, _)| !application.clusters.contains(it))?;
+        .find(|(name, _)| !application.clusters.contains(name))?;
     let cluster = excerpt(cluster.as_str());
     Some((
         *at,
@@ -198,7 +198,7 @@ impl Parts<'_, '_> {
             return None;
         };
         let pods = items.iter();
-        pods.map(|it| self.incarnation(it, "pods[]", Some(namespace)))
+        pods.map(|pod| self.incarnation(pod, "pods[]", Some(namespace)))
             .collect()
     }
 
@@ -248,7 +248,10 @@ impl Parts<'_, '_> {
         let path = format!("{}.object", self.path);
         self.reader.fields(node, &path, spec::Object::NAMES)?;
         let mut object = node.clone().into_value();
-        if let Some(metadata) = object.get_mut("metadata").and_then(|it| it.as_object_mut()) {
+        if let Some(metadata) = object
+            .get_mut("metadata")
+            .and_then(|value| value.as_object_mut())
+        {
             metadata.entry("namespace").or_insert(namespace.into());
         }
         Some(Object(object))

@@ -1,4 +1,4 @@
-//! What an Application says of the kustomization or the chart in its folder.
+//! An Application's options for its kustomization or chart.
 
 use crate::fields::{Fields, Reader};
 use crate::sources::sources;
@@ -143,7 +143,7 @@ fn references<'n>(
     known: &[&str],
 ) -> Vec<Reference> {
     let maps = maps(reader, fields, place, known);
-    maps.into_iter().map(|it| reference(reader, it)).collect()
+    maps.into_iter().map(|map| reference(reader, map)).collect()
 }
 
 fn reference(reader: &mut Reader<'_>, fields: Fields<'_>) -> Reference {

@@ -14,7 +14,7 @@ const DASHES: [&str; 2] = ["–", "-"];
 /// The numbers that a field takes.
 struct Unit {
     range: RangeInclusive<f64>,
-    /// What the number stands for, with an example.
+    /// The meaning of the number, with an example.
     meaning: &'static str,
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn playbook(reader: &mut Reader<'_>, name: &str, spec: Fields<'_>) ->
         let Some(rule) = rule(reader, node).filter(|_| reader.problems.len() == known) else {
             continue;
         };
-        if let Some((earlier, at)) = rules.iter().find(|(it, _)| shadows(it, &rule)) {
+        if let Some((earlier, at)) = rules.iter().find(|(other, _)| shadows(other, &rule)) {
             reader.fail(
                 node.at,
                 "UnreachableRule",
@@ -63,13 +63,13 @@ fn rule(reader: &mut Reader<'_>, node: &Node) -> Option<Rule> {
     let issue = reader.word(fields, "issue");
     let action = reader.word(fields, "action");
     let confidence = fields.get("confidence");
-    let confidence = confidence.and_then(|it| ratio(reader, it, "confidence", &CONFIDENCE));
+    let confidence = confidence.and_then(|node| ratio(reader, node, "confidence", &CONFIDENCE));
     let issue = issue?;
     let threshold = threshold(reader, fields, issue);
     let action = action?;
     if action != Remedy::NotifyOncall && !issue.remedies().contains(&action) {
         let allowed = issue.remedies().iter().chain([&Remedy::NotifyOncall]);
-        let allowed: Vec<_> = allowed.map(|it| it.as_str()).collect();
+        let allowed: Vec<_> = allowed.map(|remedy| remedy.as_str()).collect();
         reader.fail(
             fields.get("action")?.at,
             "WrongAction",
@@ -87,7 +87,7 @@ fn rule(reader: &mut Reader<'_>, node: &Node) -> Option<Rule> {
 
 fn threshold(reader: &mut Reader<'_>, fields: Fields<'_>, issue: Issue) -> Option<Ratio> {
     let node = fields.get("threshold");
-    let node = node.filter(|it| !it.text().is_some_and(|it| DASHES.contains(&it)))?;
+    let node = node.filter(|node| !node.text().is_some_and(|text| DASHES.contains(&text)))?;
     let Some(unit) = severity(issue) else {
         reader.fail(
             node.at,
@@ -97,7 +97,7 @@ fn threshold(reader: &mut Reader<'_>, fields: Fields<'_>, issue: Issue) -> Optio
         );
         return None;
     };
-    ratio(reader, node, "threshold", &unit).filter(|it| it.0 > 0)
+    ratio(reader, node, "threshold", &unit).filter(|ratio| ratio.0 > 0)
 }
 
 /// The unit of an issue's severity, if it has one.
@@ -124,7 +124,7 @@ fn severity(issue: Issue) -> Option<Unit> {
 fn ratio(reader: &mut Reader<'_>, node: &Node, name: &str, unit: &Unit) -> Option<Ratio> {
     let (range, meaning) = (&unit.range, unit.meaning);
     let (reason, message) = match &node.content {
-        Content::Number(number) => match number.as_f64().filter(|it| range.contains(it)) {
+        Content::Number(number) => match number.as_f64().filter(|n| range.contains(n)) {
             Some(number) => return Some(Ratio::from(number)),
             None => ("OutOfRange", format!("is {number}")),
         },
@@ -143,7 +143,7 @@ fn ratio(reader: &mut Reader<'_>, node: &Node, name: &str, unit: &Unit) -> Optio
     None
 }
 
-/// Whether a rule leaves nothing to a later one. After another action the ladder may go on; after a page it ends.
+/// Whether a rule makes a later one unreachable. After another action the next rule may follow; after a page none does.
 fn shadows(earlier: &Rule, later: &Rule) -> bool {
     earlier.issue == later.issue
         && (earlier.action == later.action || earlier.action == Remedy::NotifyOncall)

@@ -4,14 +4,14 @@ use crate::fields::{Fields, Reader};
 use regraft_model::Seconds;
 use regraft_model::config::{Mode, Policy};
 
-/// Longest duration in a policy: what takes longer than this nobody waits for.
+/// Longest duration in a policy: nobody waits longer.
 const LONGEST: Seconds = Seconds(30 * 86_400);
-/// Longest time that pods come before their load: beyond, forecasts say little of a moment.
+/// Longest lead time for scaling ahead: forecasts further out are too imprecise.
 const AHEAD_MAX: Seconds = Seconds(7200);
 /// Shortest lease: it has to survive a change of the Raft leader (about 1.5 s) with room to renew.
 const SHORTEST_LEASE: Seconds = Seconds(5);
 
-/// Reads `spec`, defaults filled in, and the mode if it says one.
+/// Reads `spec` with its defaults, and the mode if it sets one.
 pub(crate) fn policy(
     reader: &mut Reader<'_>,
     name: &str,
@@ -24,7 +24,7 @@ pub(crate) fn policy(
     read_spans(reader, spec, &mut policy);
     read_counts(reader, spec, &mut policy);
     let ahead = reader.duration(spec, "scaleAhead", Seconds(0)..=AHEAD_MAX);
-    policy.scaling.ahead = ahead.filter(|it| it.0 > 0);
+    policy.scaling.ahead = ahead.filter(|span| span.0 > 0);
     policy.partial_failure = reader.word(spec, "partialFailure").unwrap_or_default();
     policy.detector = reader.word(spec, "detector").unwrap_or_default();
     policy.review.on_timeout = reader.word(spec, "onApprovalTimeout").unwrap_or_default();
@@ -48,7 +48,7 @@ fn read_spans(reader: &mut Reader<'_>, spec: Fields<'_>, policy: &mut Policy) {
         ("approvalTimeout", &mut policy.review.timeout, SOME),
     ];
     let node_down_for = reader.duration(spec, "nodeDownFor", NONE..=LONGEST);
-    policy.node_down_for = node_down_for.filter(|it| *it != NONE);
+    policy.node_down_for = node_down_for.filter(|span| *span != NONE);
     for (field, place, shortest) in spans {
         if let Some(span) = reader.duration(spec, field, shortest..=LONGEST) {
             *place = span;

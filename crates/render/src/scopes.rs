@@ -54,20 +54,21 @@ const CLUSTER_KINDS: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// Knows where kinds live: those of Kubernetes, and those it was told.
+/// The scopes of kinds: the built-in ones, and those that were registered.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct KindScopes {
-    told: BTreeMap<(String, String), KindScope>,
+    registered: BTreeMap<(String, String), KindScope>,
 }
 
 impl KindScopes {
-    /// Tells where the objects of a kind live, as discovery or a live CRD says.
+    /// Registers the scope of a kind, from discovery or a live CRD.
     pub fn tell(&mut self, group: &str, kind: &str, scope: KindScope) {
-        self.told.insert((group.to_owned(), kind.to_owned()), scope);
+        self.registered
+            .insert((group.to_owned(), kind.to_owned()), scope);
     }
 
-    /// Tells what a CustomResourceDefinition says about its kind; other objects say nothing.
-    pub(crate) fn tell_crd(&mut self, object: &Object) {
+    /// Registers the scope of a CustomResourceDefinition's kind. Ignores other objects.
+    pub(crate) fn register_crd(&mut self, object: &Object) {
         if object.kind() != "CustomResourceDefinition" || object.group() != "apiextensions.k8s.io" {
             return;
         }
@@ -82,17 +83,18 @@ impl KindScopes {
         );
     }
 
-    /// Where the objects of a kind live. Kinds nobody told about are taken to be namespaced, as most are.
+    /// The scope of a kind. An unknown kind counts as namespaced, as most are.
     pub fn of(&self, group: &str, kind: &str) -> KindScope {
-        if let Some(scope) = self.told.get(&(group.to_owned(), kind.to_owned())) {
+        if let Some(scope) = self.registered.get(&(group.to_owned(), kind.to_owned())) {
             return *scope;
         }
         let built_in = CLUSTER_KINDS
             .iter()
             .any(|(known, kinds)| *known == group && kinds.contains(&kind));
-        match built_in {
-            true => KindScope::Cluster,
-            false => KindScope::Namespaced,
+        if built_in {
+            KindScope::Cluster
+        } else {
+            KindScope::Namespaced
         }
     }
 }

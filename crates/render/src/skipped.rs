@@ -1,7 +1,7 @@
-//! What lies beside the manifests and gives no objects: why, what to do about it, and what may be missing because of it.
+//! Files and documents that give no objects: the problem, the next action, and the objects that they may hide.
 //!
-//! A manifest with a mistake is an error, and nothing is pruned while it stands. Everything else is a warning: it stops
-//! nothing, but what it may have given before stays until it is known to have left.
+//! An invalid manifest is an error, and blocks all pruning. Everything else is a warning: it only keeps the objects that the
+//! file may have given before, until they are known to be removed.
 
 use crate::files::Missed;
 use crate::foreign::{advice, may_be_manifest, owner};
@@ -16,21 +16,21 @@ use std::collections::BTreeSet;
 pub(crate) struct Place<'a> {
     /// Its path below the folder.
     pub(crate) below: &'a str,
-    /// Where people find it: through a link, elsewhere.
+    /// Its real path, after links.
     pub(crate) at: &'a str,
 }
 
 /// A document that is no manifest.
 pub(crate) enum Foreign {
     Read(Node),
-    /// It cannot be read, which is why.
+    /// It cannot be parsed. Holds the reason.
     Broken(String),
 }
 
-/// What an entry that gives no objects means.
-pub(crate) struct Aside {
+/// The result of an entry that gives no objects.
+pub(crate) struct Skipped {
     pub(crate) problem: Problem,
-    /// None of an error: that leaves everything open.
+    /// None for an error, which blocks all pruning.
     pub(crate) doubt: Option<Doubt>,
 }
 
@@ -39,36 +39,37 @@ impl Place<'_> {
         Position::default().of(self.at)
     }
 
-    fn error(self, reason: &str, message: String, action: &str) -> Aside {
-        Aside {
+    fn error(self, reason: &str, message: String, action: &str) -> Skipped {
+        Skipped {
             problem: problem(self.location(), reason, message, action),
             doubt: None,
         }
     }
 
-    fn warning(self, reason: &str, why: String, action: &str, holds: Holds) -> Aside {
+    fn warning(self, reason: &str, why: String, action: &str, holds: Holds) -> Skipped {
         let doubt = Doubt {
             path: self.below.to_owned(),
             mark: self.below.to_owned(),
             why: why.clone(),
             holds,
         };
-        Aside {
+        Skipped {
             problem: warning(self.location(), reason, why, action),
             doubt: Some(doubt),
         }
     }
 
-    /// Something that is no file, or whose file cannot be reached. One that is called a manifest is meant as one.
-    pub(crate) fn missed(self, missed: &Missed) -> Aside {
+    /// An entry that is no readable file. It is an error if it has a manifest's name.
+    pub(crate) fn missed(self, missed: &Missed) -> Skipped {
         let is_manifest = is_manifest_name(self.below);
         match missed {
             Missed::Link(lost) => {
                 let why = format!("is a symbolic link that {lost}");
                 let action = "correct the link, or commit the file itself";
-                match is_manifest {
-                    true => self.error("Link", why, action),
-                    false => self.warning("Link", why, action, Holds::Anything),
+                if is_manifest {
+                    self.error("Link", why, action)
+                } else {
+                    self.warning("Link", why, action, Holds::Anything)
                 }
             }
             Missed::Submodule => self.warning(
@@ -79,9 +80,10 @@ impl Place<'_> {
             ),
             Missed::NameNotText => {
                 let why = "has a name that is not UTF-8, and is not read".to_owned();
-                match is_manifest {
-                    true => self.error("NameNotText", why, "rename it"),
-                    false => self.warning("NameNotText", why, "rename it", Holds::Anything),
+                if is_manifest {
+                    self.error("NameNotText", why, "rename it")
+                } else {
+                    self.warning("NameNotText", why, "rename it", Holds::Anything)
                 }
             }
             Missed::NotAFolder => self.error(
@@ -93,7 +95,7 @@ impl Place<'_> {
     }
 
     /// A file of which only the beginning was read.
-    pub(crate) fn too_large(self, size: usize, head: &[u8]) -> Aside {
+    pub(crate) fn too_large(self, size: usize, head: &[u8]) -> Skipped {
         let why = format!("has {size} bytes, more than {MAX_FILE_BYTES}, and is not read");
         let head = String::from_utf8_lossy(head).replace('\0', "");
         // Of a very large file regraft reads nothing, so it cannot rule out a manifest.
@@ -108,8 +110,8 @@ impl Place<'_> {
         }
     }
 
-    /// What Git LFS left in the place of a file.
-    pub(crate) fn lfs_pointer(self) -> Aside {
+    /// A Git LFS pointer instead of a file.
+    pub(crate) fn lfs_pointer(self) -> Skipped {
         self.warning(
             "LfsPointer",
             "is a pointer of Git LFS: its content is not in the repository, and is not read"
@@ -120,13 +122,13 @@ impl Place<'_> {
     }
 
     /// An empty file: somebody emptied it, or a program that wrote it failed.
-    pub(crate) fn empty(self) -> Aside {
+    pub(crate) fn empty(self) -> Skipped {
         let action = "put its content back, or delete it";
         self.warning("Empty", "is empty".to_owned(), action, Holds::Nothing)
     }
 
     /// A file with `count` documents that are no manifests, the first of which is `at` this place.
-    pub(crate) fn foreign(self, count: usize, at: Position, first: &Foreign) -> Aside {
+    pub(crate) fn foreign(self, count: usize, at: Position, first: &Foreign) -> Skipped {
         let node = match first {
             Foreign::Read(node) => Some(node),
             Foreign::Broken(_) => None,
@@ -141,16 +143,21 @@ impl Place<'_> {
                 format!("{why}; it has neither `apiVersion` nor `kind`, and is not applied")
             }
         };
-        let mut aside = self.warning("NoManifest", why, &advice(owner), Holds::Nothing);
-        aside.problem.location = at.of(self.at);
-        if let (Some(doubt), 2..) = (&mut aside.doubt, count) {
+        let mut skipped = self.warning("NoManifest", why, &advice(owner), Holds::Nothing);
+        skipped.problem.location = at.of(self.at);
+        if let (Some(doubt), 2..) = (&mut skipped.doubt, count) {
             doubt.mark = format!("{}#{count}", self.below);
         }
-        aside
+        skipped
     }
 
-    /// Objects in a file that the cluster makes by itself, the first of them here.
-    pub(crate) fn made(self, first: &Location, maker: &str, objects: Vec<ObjectKey>) -> Aside {
+    /// A file with objects that the cluster generates. `first` is the location of the first.
+    pub(crate) fn generated(
+        self,
+        first: &Location,
+        maker: &str,
+        objects: Vec<ObjectKey>,
+    ) -> Skipped {
         let named = objects.first().map(ToString::to_string);
         let named = named.unwrap_or_default();
         let (why, action) = match objects.len() {
@@ -167,21 +174,22 @@ impl Place<'_> {
             ),
         };
         let holds = Holds::These(objects.into_iter().collect());
-        let mut aside = self.warning("MadeByCluster", why, action, holds);
-        aside.problem.location = first.clone();
-        aside
+        let mut skipped = self.warning("MadeByCluster", why, action, holds);
+        skipped.problem.location = first.clone();
+        skipped
     }
 
     /// A file or folder whose name begins with a dot, and the objects that it would give.
-    pub(crate) fn hidden(self, objects: BTreeSet<ObjectKey>) -> Aside {
+    pub(crate) fn hidden(self, objects: BTreeSet<ObjectKey>) -> Skipped {
         let owner = owner(self.at, None);
         let why = match owner {
             Some(owner) => format!("is for {owner}, and is left alone"),
             None => "is left alone, because its name begins with a dot".to_owned(),
         };
-        let action = match objects.is_empty() {
-            true => "leave it there",
-            false => "rename it if it is to be applied, or move it out of the application's path",
+        let action = if objects.is_empty() {
+            "leave it there"
+        } else {
+            "rename it if it is to be applied, or move it out of the application's path"
         };
         self.warning("Hidden", why, action, Holds::These(objects))
     }

@@ -29,11 +29,11 @@ pub struct Dependency {
 #[must_use]
 pub fn dependencies(file: &str, bytes: &[u8]) -> Vec<Dependency> {
     let nodes = parsed(file, bytes);
-    let listed = nodes.iter().find_map(|it| it.get("dependencies"));
-    let Some(Content::List(items)) = listed.map(|it| &it.content) else {
+    let listed = nodes.iter().find_map(|node| node.get("dependencies"));
+    let Some(Content::List(items)) = listed.map(|node| &node.content) else {
         return Vec::new();
     };
-    let text = |item: &Node, field| match item.get(field).map(|it| &it.content) {
+    let text = |item: &Node, field| match item.get(field).map(|node| &node.content) {
         Some(Content::Text(text)) => text.clone(),
         Some(Content::Number(number)) => number.to_string(),
         _ => String::new(),
@@ -54,17 +54,17 @@ pub fn source_location(application: &Application, name: &str, bytes: &[u8]) -> L
     let nodes = parsed(file, bytes);
     let own = nodes
         .iter()
-        .find(|it| it.at.of(file) == application.location);
-    let source = own.and_then(|it| match name {
-        MAIN => it.get("spec")?.get("source"),
-        name => it.get("spec")?.get("extraSources")?.get(name),
+        .find(|node| node.at.of(file) == application.location);
+    let source = own.and_then(|node| match name {
+        MAIN => node.get("spec")?.get("source"),
+        name => node.get("spec")?.get("extraSources")?.get(name),
     });
-    source.map_or_else(|| application.location.clone(), |it| it.at.of(file))
+    source.map_or_else(|| application.location.clone(), |node| node.at.of(file))
 }
 
 fn parsed(file: &str, bytes: &[u8]) -> Vec<Node> {
-    let mut room = MAX_NODES;
-    documents(file, bytes, &mut room).0
+    let mut budget = MAX_NODES;
+    documents(file, bytes, &mut budget).0
 }
 
 /// Reads `source`, `extraSources` and `submodules`.
@@ -76,7 +76,9 @@ pub(crate) fn sources(reader: &mut Reader<'_>, fields: Fields<'_>) -> Sources {
     let is_set = |node: &&Node| node.content != Content::Map(Vec::new());
     if let Some(node) = fields.get("source").filter(is_set) {
         let main = source(reader, node, "spec.source");
-        sources.named.extend(main.map(|it| (MAIN.to_owned(), it)));
+        sources
+            .named
+            .extend(main.map(|source| (MAIN.to_owned(), source)));
     }
     let Some(extra) = fields.get("extraSources") else {
         return sources;
@@ -96,7 +98,9 @@ pub(crate) fn sources(reader: &mut Reader<'_>, fields: Fields<'_>) -> Sources {
             reader.fail(key.at, "InvalidName", message, action);
         }
         let extra = source(reader, node, &format!("spec.extraSources.{}", key.text));
-        sources.named.extend(extra.map(|it| (key.text.clone(), it)));
+        sources
+            .named
+            .extend(extra.map(|source| (key.text.clone(), source)));
     }
     sources
 }
@@ -128,12 +132,13 @@ pub(crate) fn path_in(reader: &mut Reader<'_>, fields: Fields<'_>, main: &Source
 fn source(reader: &mut Reader<'_>, node: &Node, place: &str) -> Option<Source> {
     let url = node.get("url").and_then(Node::text).unwrap_or_default();
     let is_chart = node.get("chart").or(node.get("version")).is_some() || url.starts_with("oci://");
-    let (known, schemes): (&[&str], &[&str]) = match is_chart {
-        true => (spec::Chart::NAMES, &["oci://", "https://", "http://"]),
-        false => (
+    let (known, schemes): (&[&str], &[&str]) = if is_chart {
+        (spec::Chart::NAMES, &["oci://", "https://", "http://"])
+    } else {
+        (
             spec::Git::NAMES,
             &["https://", "http://", "ssh://", "file://"],
-        ),
+        )
     };
     let fields = reader.fields(node, place, known)?;
     if let Some((url, at)) = reader.required(fields, "url") {
@@ -164,7 +169,7 @@ fn check_url(reader: &mut Reader<'_>, url: &str, at: Position, schemes: &[&str])
         let message = "the URL holds a user, a password or a query";
         let action = "remove it; credentials belong under `sources` in regraft.yaml";
         reader.fail(at, "BadUrl", message, action);
-    } else if !is_scp && !schemes.iter().any(|it| url.starts_with(it)) {
+    } else if !is_scp && !schemes.iter().any(|scheme| url.starts_with(scheme)) {
         let message = format!("`{}` is not the URL of a repository", excerpt(url));
         let action = format!("begin it with one of {}", schemes.join(", "));
         reader.fail(at, "BadUrl", message, action);

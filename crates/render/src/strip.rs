@@ -1,6 +1,6 @@
-//! What is not the author's of a manifest to say: the server, a controller of the cluster or regraft writes it.
+//! Strips the fields that the server, a controller or regraft writes.
 //!
-//! `kubectl get -o yaml` prints all of it. Applied, it would be written again and again by both sides.
+//! `kubectl get -o yaml` prints all of them. Applying them would start a fight with their writers.
 
 use crate::yaml::{Content, Node, Position, problem};
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
@@ -8,11 +8,11 @@ use regraft_model::ownership::{APPLIED_FIELDS_ANNOTATION, LEFT_FIELDS_ANNOTATION
 use regraft_model::workload::JOB;
 use regraft_model::{Problem, Severity};
 
-/// Most fields that one message names: what `kubectl get` prints of an object, and some more.
+/// Most fields that one message names: a few more than `kubectl get` prints of an object.
 const MAX_NAMED: usize = 10;
 
-/// Fields of the metadata that the server writes. Owners are named by their UID, which no author knows: the cluster
-/// deletes an object whose owner it does not find.
+/// Metadata that the server writes. Owner references hold UIDs, which no author knows, and the garbage collector deletes an
+/// object whose owner is missing.
 const SERVER_FIELDS: &[&str] = &[
     "managedFields",
     "resourceVersion",
@@ -24,7 +24,7 @@ const SERVER_FIELDS: &[&str] = &[
     "deletionGracePeriodSeconds",
     "ownerReferences",
 ];
-/// Labels and annotations that regraft writes, and those in which controllers keep notes of their own.
+/// Labels and annotations that regraft or a controller writes.
 const MARKS: &[&str] = &[
     APPLICATION_LABEL,
     INSTALLATION_ANNOTATION,
@@ -61,23 +61,23 @@ const INJECTIONS: &[&str] = &[
     "service.beta.openshift.io/inject-cabundle",
 ];
 
-/// Fields that a controller fills in where an object asks for it.
-struct Filled {
+/// Fields that a controller fills in if the object requests it.
+struct Injected {
     kinds: &'static [(&'static str, &'static str)],
-    is_asked: fn(&Node) -> bool,
+    applies: fn(&Node) -> bool,
     /// The map that has them; `*` stands for each element of a list.
     path: &'static [&'static str],
     fields: &'static [&'static str],
 }
 
-const FILLED: &[Filled] = &[
-    Filled {
+const INJECTED: &[Injected] = &[
+    Injected {
         kinds: &[("rbac.authorization.k8s.io", "ClusterRole")],
-        is_asked: |object| at(object, &["aggregationRule"]).is_some(),
+        applies: |object| at(object, &["aggregationRule"]).is_some(),
         path: &[],
         fields: &["rules"],
     },
-    Filled {
+    Injected {
         kinds: &[
             (
                 "admissionregistration.k8s.io",
@@ -88,50 +88,50 @@ const FILLED: &[Filled] = &[
                 "MutatingWebhookConfiguration",
             ),
         ],
-        is_asked: is_injected,
+        applies: is_injected,
         path: &["webhooks", "*", "clientConfig"],
         fields: &["caBundle"],
     },
-    Filled {
+    Injected {
         kinds: &[("apiextensions.k8s.io", "CustomResourceDefinition")],
-        is_asked: is_injected,
+        applies: is_injected,
         path: &["spec", "conversion", "webhook", "clientConfig"],
         fields: &["caBundle"],
     },
-    Filled {
+    Injected {
         kinds: &[("apiregistration.k8s.io", "APIService")],
-        is_asked: is_injected,
+        applies: is_injected,
         path: &["spec"],
         fields: &["caBundle"],
     },
-    Filled {
+    Injected {
         kinds: &[("", "Secret")],
-        is_asked: |object| {
+        applies: |object| {
             let kind = at(object, &["type"]).and_then(Node::text);
             kind == Some("kubernetes.io/service-account-token")
         },
         path: &["data"],
         fields: &["token", "ca.crt", "namespace"],
     },
-    Filled {
+    Injected {
         kinds: &[(JOB.group, JOB.kind)],
-        is_asked: |object| {
+        applies: |object| {
             let selected = at(object, &["spec", "selector", "matchLabels"]);
-            selected.is_some_and(|it| JOB_UIDS.iter().any(|uid| it.get(uid).is_some()))
+            selected.is_some_and(|map| JOB_UIDS.iter().any(|uid| map.get(uid).is_some()))
                 && selects_by_uid(object)
         },
         path: &["spec"],
         fields: &["selector"],
     },
-    Filled {
+    Injected {
         kinds: &[(JOB.group, JOB.kind)],
-        is_asked: selects_by_uid,
+        applies: selects_by_uid,
         path: &["metadata", "labels"],
         fields: JOB_UIDS,
     },
-    Filled {
+    Injected {
         kinds: &[(JOB.group, JOB.kind)],
-        is_asked: selects_by_uid,
+        applies: selects_by_uid,
         path: &["spec", "template", "metadata", "labels"],
         fields: JOB_UIDS,
     },
@@ -140,37 +140,37 @@ const FILLED: &[Filled] = &[
 /// Whether the server chooses by which labels a Job finds its pods.
 fn selects_by_uid(job: &Node) -> bool {
     let manual = at(job, &["spec", "manualSelector"]);
-    manual.is_none_or(|it| it.content != Content::Bool(true))
+    manual.is_none_or(|node| node.content != Content::Bool(true))
 }
 
-/// Takes out what others write; a person who put it there is told.
+/// Removes the fields that others write, and returns a warning that lists them.
 pub(crate) fn strip(path: &str, object: &mut Node) -> Option<Problem> {
     let version = object.get("apiVersion").and_then(Node::text);
     let group = version
-        .and_then(|it| it.split_once('/'))
+        .and_then(|version| version.split_once('/'))
         .map_or("", |(group, _)| group);
     let kind = object.get("kind").and_then(Node::text).unwrap_or_default();
-    let filled = FILLED
+    let injected = INJECTED
         .iter()
-        .filter(|filled| filled.kinds.contains(&(group, kind)) && (filled.is_asked)(object));
-    let filled: Vec<&Filled> = filled.collect();
+        .filter(|injected| injected.kinds.contains(&(group, kind)) && (injected.applies)(object));
+    let injected: Vec<&Injected> = injected.collect();
     let mut taken = Vec::new();
     let mut take = |path: &[&str], fields: &[&str]| take(object, "", path, fields, &mut taken);
     take(&[], &["status"]);
     take(&["metadata"], SERVER_FIELDS);
     take(&["metadata", "labels"], MARKS);
     take(&["metadata", "annotations"], MARKS);
-    for filled in filled {
-        take(filled.path, filled.fields);
+    for injected in injected {
+        take(injected.path, injected.fields);
     }
     taken.sort_by_key(|(_, at)| (at.line, at.column));
-    told(path, &taken)
+    warning(path, &taken)
 }
 
-/// Takes fields out of the map at a path; tells those that said something.
+/// Removes fields from the map at a path, and collects those that were not empty.
 fn take(
     node: &mut Node,
-    told: &str,
+    prefix: &str,
     path: &[&str],
     fields: &[&str],
     taken: &mut Vec<(String, Position)>,
@@ -178,18 +178,24 @@ fn take(
     match (path, &mut node.content) {
         (["*", rest @ ..], Content::List(items)) => {
             for item in items {
-                take(item, told, rest, fields, taken);
+                take(item, prefix, rest, fields, taken);
             }
         }
         ([field, rest @ ..], Content::Map(entries)) => {
             for (key, value) in entries.iter_mut().filter(|(key, _)| key.text == *field) {
-                take(value, &format!("{told}{}.", key.text), rest, fields, taken);
+                take(
+                    value,
+                    &format!("{prefix}{}.", key.text),
+                    rest,
+                    fields,
+                    taken,
+                );
             }
         }
         ([], Content::Map(entries)) => entries.retain(|(key, value)| {
             let is_taken = fields.contains(&key.text.as_str());
-            if is_taken && says_something(value) {
-                taken.push((format!("{told}{}", key.text), key.at));
+            if is_taken && has_value(value) {
+                taken.push((format!("{prefix}{}", key.text), key.at));
             }
             !is_taken
         }),
@@ -197,17 +203,17 @@ fn take(
     }
 }
 
-fn says_something(node: &Node) -> bool {
+fn has_value(node: &Node) -> bool {
     match &node.content {
         Content::Null => false,
         Content::Text(text) => !text.is_empty(),
-        Content::Map(entries) => entries.iter().any(|(_, node)| says_something(node)),
+        Content::Map(entries) => entries.iter().any(|(_, node)| has_value(node)),
         Content::List(items) => !items.is_empty(),
         Content::Bool(_) | Content::Number(_) => true,
     }
 }
 
-fn told(path: &str, taken: &[(String, Position)]) -> Option<Problem> {
+fn warning(path: &str, taken: &[(String, Position)]) -> Option<Problem> {
     let (_, first) = taken.first()?;
     let mut names: Vec<String> = taken
         .iter()
@@ -237,7 +243,7 @@ fn told(path: &str, taken: &[(String, Position)]) -> Option<Problem> {
     })
 }
 
-/// What stands at a path and is not null.
+/// The value at a path, unless it is null.
 fn at<'n>(object: &'n Node, path: &[&str]) -> Option<&'n Node> {
     let found = path.iter().try_fold(object, |node, field| node.get(field));
     found.filter(|node| node.content != Content::Null)
@@ -245,5 +251,5 @@ fn at<'n>(object: &'n Node, path: &[&str]) -> Option<&'n Node> {
 
 fn is_injected(object: &Node) -> bool {
     let annotations = at(object, &["metadata", "annotations"]);
-    annotations.is_some_and(|it| INJECTIONS.iter().any(|name| it.get(name).is_some()))
+    annotations.is_some_and(|map| INJECTIONS.iter().any(|name| map.get(name).is_some()))
 }

@@ -1,11 +1,9 @@
-//! Fields that hold text and nothing else: the API server refuses a number or a boolean there, and so do we, with the
-//! place in the file.
+//! Checks string fields. The API server rejects a number or a boolean there; this reports it with its position in the file.
 
 use crate::fields::{Reader, excerpt};
 use crate::yaml::{Content, Node};
 
-/// Groups of Kubernetes itself, where a field's name says enough. In others, and in the schemas of CRDs, the same name
-/// may mean anything.
+/// Built-in groups, in which a field's name implies its type. In other groups, and in the schemas of CRDs, it does not.
 pub(crate) const GROUPS: &[&str] = &[
     "",
     "apps",
@@ -37,9 +35,9 @@ const CONDITIONS: &[&str] = &["matchExpressions", "matchFields"];
 /// Lists of names with a value that is text.
 const NAMED_VALUES: &[&str] = &["env", "options", "httpHeaders", "sysctls"];
 
-/// Checks an object of a kind that Kubernetes itself has.
+/// Checks an object of a built-in kind.
 pub(crate) fn check(reader: &mut Reader<'_>, object: &Node, group: &str, kind: &str) {
-    // What a ControllerRevision holds is another object's.
+    // A ControllerRevision embeds another object.
     if !GROUPS.contains(&group) || kind == "ControllerRevision" {
         return;
     }
@@ -61,7 +59,7 @@ pub(crate) fn check(reader: &mut Reader<'_>, object: &Node, group: &str, kind: &
     }
 }
 
-/// What a ConfigMap or a Secret holds: text, whatever it looks like.
+/// The data of a ConfigMap or a Secret: every value must be a string.
 fn content(reader: &mut Reader<'_>, node: &Node, path: &str) {
     let Content::Map(entries) = &node.content else {
         return;
@@ -129,7 +127,7 @@ fn text(reader: &mut Reader<'_>, node: &Node, path: &str) {
     }
 }
 
-/// `env[PORT]` for what has a name, `args[]` for the rest.
+/// `env[PORT]` for a named item, `args[]` for the rest.
 fn element(path: &str, item: &Node) -> String {
     let name = item.get("name").and_then(Node::text).unwrap_or_default();
     format!("{path}[{}]", excerpt(name))

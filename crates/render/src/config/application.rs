@@ -77,20 +77,19 @@ pub(super) fn application(
     })
 }
 
-/// The policy that an application names and the mode that says; without a name the one called `default`, which need
-/// not exist.
+/// An application's policy, and that policy's mode. Without a name it is `default`, which need not exist.
 fn named_policy(
     reader: &mut Reader<'_>,
     fields: Fields<'_>,
     names: &Names<'_>,
 ) -> (Policy, Option<Mode>) {
-    let told = reader.text(fields, "policy");
-    let (name, at) = told.unwrap_or((DEFAULT_POLICY, fields.at()));
+    let named = reader.text(fields, "policy");
+    let (name, at) = named.unwrap_or((DEFAULT_POLICY, fields.at()));
     if let Some(found) = names.policies.get(name) {
         return found.clone();
     }
-    // What is there and is no text is told of already.
-    let is_readable = told.is_some() || fields.get("policy").is_none();
+    // A value of the wrong type is already reported.
+    let is_readable = named.is_some() || fields.get("policy").is_none();
     let is_default = name == DEFAULT_POLICY && !names.taken.contains_key(&("Policy", name));
     if is_readable && !is_default {
         names.unknown(reader, "Policy", name, at);

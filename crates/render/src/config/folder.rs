@@ -1,8 +1,8 @@
 //! The YAML documents of the configuration folder.
 
-use crate::aside::Place;
 use crate::boundary::{healing_stopped, may_limit};
 use crate::files::{Missed, files};
+use crate::skipped::Place;
 use crate::yaml::{Content, MAX_NODES, Node, documents};
 use regraft_model::config::CONFIG_FOLDER;
 use regraft_model::source::is_manifest_name;
@@ -12,12 +12,12 @@ use std::collections::BTreeSet;
 
 /// All documents below the configuration folder.
 pub(super) fn read(tree: &SourceTree) -> (Vec<(String, Node)>, Vec<Problem>) {
-    let (mut all, mut problems, mut room) = (Vec::new(), Vec::new(), MAX_NODES);
+    let (mut all, mut problems, mut budget) = (Vec::new(), Vec::new(), MAX_NODES);
     let files = files(tree, CONFIG_FOLDER);
     for (path, missed) in &files.missed {
         let mut problem = place(path).missed(missed).problem;
         if may_configure(path, missed) {
-            // An application that is not read would seem to have left.
+            // An unread application would seem to have been removed.
             problem.severity = Severity::Error;
         }
         problems.push(problem);
@@ -29,10 +29,10 @@ pub(super) fn read(tree: &SourceTree) -> (Vec<(String, Node)>, Vec<Problem>) {
             continue;
         }
         if let Some(size) = found.cut {
-            let aside = place(found.at).too_large(size, &found.file.bytes);
+            let skipped = place(found.at).too_large(size, &found.file.bytes);
             problems.push(Problem {
                 severity: Severity::Error,
-                ..aside.problem
+                ..skipped.problem
             });
             continue;
         }
@@ -40,7 +40,7 @@ pub(super) fn read(tree: &SourceTree) -> (Vec<(String, Node)>, Vec<Problem>) {
             problems.push(place(found.at).empty().problem);
             continue;
         }
-        let (nodes, broken) = documents(found.at, &found.file.bytes, &mut room);
+        let (nodes, broken) = documents(found.at, &found.file.bytes, &mut budget);
         for broken in broken {
             if may_limit(&broken.text) {
                 let why = "this document cannot be read and may limit healing";
@@ -48,14 +48,16 @@ pub(super) fn read(tree: &SourceTree) -> (Vec<(String, Node)>, Vec<Problem>) {
             }
             problems.push(broken.problem);
         }
-        let said = nodes.into_iter().filter(|it| it.content != Content::Null);
-        all.extend(said.map(|node| (found.at.to_owned(), node)));
+        let nodes = nodes
+            .into_iter()
+            .filter(|node| node.content != Content::Null);
+        all.extend(nodes.map(|node| (found.at.to_owned(), node)));
     }
     (all, problems)
 }
 
-/// Whether something that is not read may hold configuration: a manifest or a folder, by its name. Nobody ever read what
-/// a link to outside of the repository leads to.
+/// Whether an unread entry may hold configuration: its name is that of a manifest or a folder. A link out of the repository
+/// never did.
 fn may_configure(path: &str, missed: &Missed) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     let is_folder = !name.trim_start_matches('.').contains('.');

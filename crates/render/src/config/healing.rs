@@ -1,6 +1,6 @@
 //! The objects that steer healing: policies with their playbooks, and boundaries.
 //!
-//! Guarantees: a mistake never widens what regraft may do. A broken Playbook takes the policies that name it along. A broken
+//! Guarantees: a mistake never widens what regraft may do. A broken Playbook invalidates the policies that name it. A broken
 //! Boundary, or a broken Playbook `default`, stops healing in the whole repository.
 
 use super::{Draft, Names};
@@ -15,10 +15,10 @@ use regraft_model::playbook::Playbook;
 use regraft_model::{Mode, Policy, Problem};
 use std::collections::BTreeMap;
 
-/// The name of the Policy and of the Playbook that hold where nobody names another.
+/// The name of the Policy and of the Playbook that apply if no other is named.
 const DEFAULT: &str = super::DEFAULT_POLICY;
 
-/// The policies that could be read, with the modes that they say.
+/// The valid policies, with their modes.
 pub(super) fn policies<'a>(
     drafts: &[Draft<'a>],
     names: &Names<'a>,
@@ -75,7 +75,7 @@ pub(super) fn boundaries(
     boundaries
 }
 
-/// Stops healing if an object is left out that limits it without being named by anybody.
+/// Stops healing if a dropped object would have limited it without any reference to it.
 pub(super) fn dropped(draft: &Draft<'_>) -> Option<Problem> {
     let limits = match draft.kind {
         "Playbook" => matches!(draft.name, DEFAULT | ""),
@@ -87,7 +87,7 @@ pub(super) fn dropped(draft: &Draft<'_>) -> Option<Problem> {
 
 /// Stops healing if a document of no known kind may have been meant to limit it.
 pub(super) fn unknown(file: &str, node: &Node, draft: Option<&Draft<'_>>) -> Option<Problem> {
-    if draft.is_some_and(|draft| KINDS.iter().any(|it| it.name == draft.kind)) {
+    if draft.is_some_and(|draft| KINDS.iter().any(|kind| kind.name == draft.kind)) {
         return None;
     }
     let why = "this document is of no known kind and may limit healing";

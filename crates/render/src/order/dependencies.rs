@@ -41,7 +41,7 @@ pub(crate) fn check_dependencies(
     let mut wrong = cycles(fleet);
     for application in fleet.applications.values() {
         let all = application.order.depends_on.iter();
-        let unmet = all.filter_map(|it| unmet(fleet, application, it, &is_written));
+        let unmet = all.filter_map(|needed| unmet(fleet, application, needed, &is_written));
         wrong.extend(unmet.map(|problem| (application.name.clone(), problem)));
     }
     for (name, _) in &wrong {
@@ -68,7 +68,7 @@ fn unmet(
             let needed = cluster
                 .as_ref()
                 .map_or(&*application.clusters, std::slice::from_ref);
-            let missing = needed.iter().find(|it| !other.clusters.contains(it))?;
+            let missing = needed.iter().find(|name| !other.clusters.contains(name))?;
             let wrong = format!("does not run in `{}`", excerpt(missing.as_str()));
             (
                 wrong,
@@ -105,7 +105,7 @@ fn cycles(fleet: &Fleet) -> Vec<(ApplicationName, Problem)> {
                 continue;
             };
             if let Some(&depth) = depths.get(name) {
-                let others = path[depth..].iter().map(|(it, _)| it.name.as_str());
+                let others = path[depth..].iter().map(|(app, _)| app.name.as_str());
                 found.push((application.name.clone(), cycle(application, others)));
             } else if let (Some(next), true) = (fleet.applications.get(name), visited.insert(name))
             {

@@ -16,7 +16,7 @@ pub(crate) fn name_hook(object: &mut Node) {
     let Some((_, metadata)) = fields.iter_mut().find(|(key, _)| key.text == "metadata") else {
         return;
     };
-    let is_hook = match metadata.get("annotations").map(|it| &it.content) {
+    let is_hook = match metadata.get("annotations").map(|node| &node.content) {
         Some(Content::Map(all)) => all.iter().any(|(key, _)| is_hook_annotation(&key.text)),
         _ => false,
     };
@@ -33,8 +33,8 @@ pub(crate) fn name_hook(object: &mut Node) {
     }
 }
 
-/// Takes out the hooks that share their name with a hook of another occasion or phase. Of each name, the one for upgrades stays.
-/// Hooks that would run at the same time stay too: they are duplicates.
+/// Splits off the hooks that share their name with a hook of another occasion or phase. For each name, the upgrade hook
+/// stays. Hooks that would run at the same time stay too: they are duplicates.
 pub(crate) fn split_namesakes(found: &mut Vec<RenderedObject>) -> Vec<RenderedObject> {
     let mut by_key = BTreeMap::<ObjectKey, Vec<usize>>::new();
     for (index, rendered) in found.iter().enumerate() {
@@ -50,8 +50,11 @@ pub(crate) fn split_namesakes(found: &mut Vec<RenderedObject>) -> Vec<RenderedOb
         }
     }
     let mut indices = 0_usize..;
-    let is_namesake =
-        |_: &mut RenderedObject| indices.next().is_some_and(|it| namesakes.contains(&it));
+    let is_namesake = |_: &mut RenderedObject| {
+        indices
+            .next()
+            .is_some_and(|index| namesakes.contains(&index))
+    };
     found.extract_if(.., is_namesake).collect()
 }
 

@@ -17,7 +17,7 @@ use regraft_model::ClusterName;
 use regraft_model::order::Order;
 use std::collections::BTreeSet;
 
-/// Most entries of each list: a cluster that waits asks all of them again and again.
+/// Most entries of each list: a waiting cluster checks all of them at every reconcile.
 const MAX_ENTRIES: usize = 64;
 
 /// Reads them for an application that runs in `clusters`.
@@ -52,7 +52,7 @@ fn selected(reader: &mut Reader<'_>, fields: Fields<'_>, all: &[ClusterName]) ->
     let (mut selected, mut seen) = (Vec::new(), BTreeSet::new());
     for (pattern, at) in reader.texts(fields, "clusters").unwrap_or_default() {
         let glob = pattern.contains(['*', '?']).then(|| Glob::new(pattern));
-        let glob = glob.and_then(Result::ok).map(|it| it.compile_matcher());
+        let glob = glob.and_then(Result::ok).map(|glob| glob.compile_matcher());
         let fits = |name: &&ClusterName| match &glob {
             Some(glob) => glob.is_match(name.as_str()),
             None => name.as_str() == pattern,

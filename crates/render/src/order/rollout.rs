@@ -11,15 +11,15 @@ use std::collections::BTreeSet;
 /// A longer pause is a mistake.
 const MAX_PAUSE: Seconds = Seconds(30 * 24 * 3600);
 
-/// How fast a partition goes.
+/// The speed of a partition.
 #[derive(Clone, Copy)]
 struct Pace {
-    at_once: AtOnce,
+    at_once: MaxUnavailable,
     pause: Seconds,
 }
 
 #[derive(Clone, Copy)]
-enum AtOnce {
+enum MaxUnavailable {
     Clusters(usize),
     Percent(usize),
 }
@@ -42,7 +42,7 @@ pub(super) fn read(
         let fields = reader.fields(item, "spec.rollout.partitions[]", known)?;
         let problems = reader.problems.len();
         let mut clusters = selected(reader, fields, all);
-        clusters.retain(|it| left.remove(it));
+        clusters.retain(|cluster| left.remove(cluster));
         if clusters.is_empty() && reader.problems.len() == problems {
             let action = "write `clusters` that no earlier partition has, or remove it";
             reader.fail(
@@ -62,7 +62,7 @@ pub(super) fn read(
 
 impl Pace {
     const FASTEST: Self = Self {
-        at_once: AtOnce::Percent(100),
+        at_once: MaxUnavailable::Percent(100),
         pause: Seconds(0),
     };
 
@@ -76,9 +76,9 @@ impl Pace {
 
     fn of(self, clusters: Vec<ClusterName>) -> Partition {
         let max_unavailable = match self.at_once {
-            AtOnce::Clusters(count) => count,
+            MaxUnavailable::Clusters(count) => count,
             // Rounded down, as for a Deployment.
-            AtOnce::Percent(percent) => (clusters.len() * percent / 100).max(1),
+            MaxUnavailable::Percent(percent) => (clusters.len() * percent / 100).max(1),
         };
         Partition {
             clusters,
@@ -88,7 +88,7 @@ impl Pace {
     }
 }
 
-fn at_once(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<AtOnce> {
+fn at_once(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<MaxUnavailable> {
     let node = fields.get("maxUnavailable")?;
     let text = match &node.content {
         Content::Number(number) => number.to_string(),
@@ -98,8 +98,8 @@ fn at_once(reader: &mut Reader<'_>, fields: Fields<'_>) -> Option<AtOnce> {
         text.trim_end_matches('%').trim().parse(),
         text.ends_with('%'),
     ) {
-        (Ok(percent @ 1..=100), true) => Some(AtOnce::Percent(percent)),
-        (Ok(count @ 1..), false) => Some(AtOnce::Clusters(count)),
+        (Ok(percent @ 1..=100), true) => Some(MaxUnavailable::Percent(percent)),
+        (Ok(count @ 1..), false) => Some(MaxUnavailable::Clusters(count)),
         _ => {
             let action = "write a number from 1, or a share from 1% to 100%";
             reader.fail(

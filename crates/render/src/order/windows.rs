@@ -3,7 +3,7 @@
 use super::{entries, selected};
 use crate::cron::Cron;
 use crate::fields::{Fields, Reader};
-use crate::schedule::{moment, place, timezone};
+use crate::schedule::{cron_field, timezone, zone_named};
 use crate::spec;
 use regraft_model::order::{Window, WindowKind};
 use regraft_model::{ClusterName, Seconds, Timestamp};
@@ -19,7 +19,7 @@ pub struct Closed {
     pub by: WindowKind,
     /// The earliest moment at which that changes; none if a schedule cannot be read.
     pub until: Option<Timestamp>,
-    /// Whether `regraft sync` overrides all windows that are in the way.
+    /// Whether `regraft sync` overrides all blocking windows.
     pub manual_sync: bool,
 }
 
@@ -27,8 +27,9 @@ pub struct Closed {
 #[must_use]
 pub fn closed(windows: &[Window], cluster: &ClusterName, now: Timestamp) -> Option<Closed> {
     let of = |kind| -> Vec<(&Window, bool, Option<Timestamp>)> {
-        let windows = windows.iter().filter(|it| it.kind == kind);
-        let windows = windows.filter(|it| it.clusters.is_empty() || it.clusters.contains(cluster));
+        let windows = windows.iter().filter(|window| window.kind == kind);
+        let windows = windows
+            .filter(|window| window.clusters.is_empty() || window.clusters.contains(cluster));
         let state = |window| match state(window, now) {
             Some((is_open, until)) => (window, is_open, Some(until)),
             None => (window, kind == WindowKind::Deny, None),
@@ -60,16 +61,16 @@ pub fn closed(windows: &[Window], cluster: &ClusterName, now: Timestamp) -> Opti
 
 /// Whether a window is open, and until when it stays as it is.
 fn state(window: &Window, now: Timestamp) -> Option<(bool, Timestamp)> {
-    let (cron, place) = (
+    let (cron, zone) = (
         Cron::parse(&window.schedule).ok()?,
-        place(&window.time_zone)?,
+        zone_named(&window.time_zone)?,
     );
     let end = cron
-        .last(&place, now)
+        .last(&zone, now)
         .map(|start| start.plus(window.duration));
     match end.filter(|end| now < *end) {
         Some(end) => Some((true, end)),
-        None => Some((false, cron.next(&place, now)?)),
+        None => Some((false, cron.next(&zone, now)?)),
     }
 }
 
@@ -89,7 +90,7 @@ fn window(reader: &mut Reader<'_>, fields: Fields<'_>, all: &[ClusterName]) -> O
         }
     }
     let kind = reader.word(fields, "kind");
-    let schedule = moment(reader, fields, "schedule");
+    let schedule = cron_field(reader, fields, "schedule");
     let duration = reader.duration(fields, "duration", DURATIONS);
     let time_zone = match fields.get("timeZone") {
         Some(_) => timezone(reader, fields, "timeZone"),

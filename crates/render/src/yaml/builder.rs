@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Deepest nesting, aliases expanded. The deepest CRD schemas in use stay below 60.
 const MAX_DEPTH: usize = 100;
-/// Most values of all documents that are read together, aliases expanded: far above what the largest applications have,
-/// far below what would hurt.
+/// Most values of all documents that are read together, aliases expanded: far above the largest applications, far below a
+/// memory problem.
 pub(crate) const MAX_NODES: usize = 2_000_000;
 
 /// Builds nodes from the events of one chunk.
@@ -21,9 +21,9 @@ pub(super) struct Builder<'a> {
     first_line: u32,
     stack: Vec<Open>,
     anchors: BTreeMap<usize, Anchored>,
-    /// Values that are read, of at most `room`.
+    /// Values read so far, of at most `budget`.
     nodes: usize,
-    room: usize,
+    budget: usize,
     documents: Vec<Node>,
 }
 
@@ -54,7 +54,7 @@ struct Anchored {
 
 type Outcome<T> = Result<T, Box<Problem>>;
 
-/// What the parser finds in a text.
+/// The parser's events for a text.
 pub(super) fn events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), ScanError>> {
     let limits = options! {
         emit_comments: false,
@@ -65,14 +65,14 @@ pub(super) fn events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span
 }
 
 impl<'a> Builder<'a> {
-    pub(super) fn new(file: &'a str, first_line: u32, room: usize) -> Self {
+    pub(super) fn new(file: &'a str, first_line: u32, budget: usize) -> Self {
         Self {
             file,
             first_line,
             stack: Vec::new(),
             anchors: BTreeMap::new(),
             nodes: 0,
-            room,
+            budget,
             documents: Vec::new(),
         }
     }
@@ -84,47 +84,52 @@ impl<'a> Builder<'a> {
 
     pub(super) fn read(&mut self, text: &str) -> Outcome<Vec<Node>> {
         for event in events(text) {
-            let (event, span) = event.map_err(|error| Box::new(self.unread(text, &error)))?;
+            let (event, span) =
+                event.map_err(|error| Box::new(self.syntax_problem(text, &error)))?;
             let taken = self.take(event, &span);
-            taken.map_err(|problem| match problem.reason == "KeyNotText" {
-                true => self.template(text, span.start.line()).unwrap_or(problem),
-                false => problem,
+            taken.map_err(|problem| {
+                if problem.reason == "KeyNotText" {
+                    self.template(text, span.start.line()).unwrap_or(problem)
+                } else {
+                    problem
+                }
             })?;
         }
         Ok(std::mem::take(&mut self.documents))
     }
 
-    /// Why the parser stopped: what the person did, or else what it says itself.
-    fn unread(&self, text: &str, error: &ScanError) -> Problem {
+    /// The problem for a parser error: a hint at the mistake, or else the parser's message.
+    fn syntax_problem(&self, text: &str, error: &ScanError) -> Problem {
         let (line, column) = (error.marker().line(), error.marker().col());
         if matches!(error.kind(), ErrorKind::RecursionLimitExceeded) {
             return *self.too_deep(self.position(line, column));
         }
-        let is_wrong = |why: &str| format!("is not valid YAML: {why}");
+        let invalid = |why: &str| format!("is not valid YAML: {why}");
         if let Some(hint) = hint(text, line) {
             let at = self.position(hint.line, hint.column.saturating_sub(1));
             return problem(
                 at.of(self.file),
                 "Syntax",
-                is_wrong(&hint.message),
+                invalid(&hint.message),
                 hint.action,
             );
         }
-        let action = match is_about_tabs(error.kind()) {
-            true => "indent with spaces, not with tabs",
-            false => "correct the syntax; `regraft` reads what kubectl reads",
+        let action = if is_about_tabs(error.kind()) {
+            "indent with spaces, not with tabs"
+        } else {
+            "correct the syntax; `regraft` reads what kubectl reads"
         };
         let at = self.position(line, column);
-        problem(at.of(self.file), "Syntax", is_wrong(&error.info()), action)
+        problem(at.of(self.file), "Syntax", invalid(&error.info()), action)
     }
 
-    /// That a line is one of a template, which is read as something else.
+    /// The problem for a template line that was parsed as YAML.
     fn template(&self, text: &str, line: usize) -> Option<Box<Problem>> {
         let found = text.lines().nth(line.checked_sub(1)?)?;
         let message = "is a template, which regraft does not fill in";
         let at = self.position(line, 0);
-        let told = problem(at.of(self.file), "NotPlain", message, QUOTE_OR_FILL);
-        is_template(found).then(|| Box::new(told))
+        let error = problem(at.of(self.file), "NotPlain", message, QUOTE_OR_FILL);
+        is_template(found).then(|| Box::new(error))
     }
 
     fn take(&mut self, event: Event<'_>, span: &Span) -> Outcome<()> {
@@ -254,7 +259,7 @@ impl<'a> Builder<'a> {
             )));
         };
         let (nodes, height) = (anchored.nodes, anchored.height);
-        if self.nodes.saturating_add(nodes) > self.room {
+        if self.nodes.saturating_add(nodes) > self.budget {
             return Err(self.too_many(at));
         }
         if self.stack.len() + height > MAX_DEPTH {
@@ -278,7 +283,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Puts a finished node where it belongs. `written` is its text when it is a scalar, and thereby could be a key.
+    /// Adds a finished node to its parent. `written` is the text of a scalar, which may be a key.
     fn add(
         &mut self,
         node: Node,
@@ -287,7 +292,7 @@ impl<'a> Builder<'a> {
         written: Option<(&str, ScalarStyle)>,
     ) -> Outcome<()> {
         self.nodes = self.nodes.saturating_add(nodes);
-        if self.nodes > self.room {
+        if self.nodes > self.budget {
             return Err(self.too_many(node.at));
         }
         let (file, at) = (self.file, node.at);
@@ -411,12 +416,18 @@ fn is_about_tabs(kind: &ErrorKind) -> bool {
     )
 }
 
-/// What every object has: a second one of more than one of them is a second object.
-const OF_EVERY_OBJECT: [&str; 3] = ["apiVersion", "kind", "metadata"];
+/// If two or more of these keys repeat, a second object has begun.
+const OBJECT_KEYS: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
 fn duplicate(file: &str, key: &Key, first: &Key, entries: &[(Key, Node)]) -> Problem {
-    let is_again = |name: &&&str| entries.iter().filter(|(it, _)| it.text == **name).count() > 1;
-    if key.at.column == 1 && OF_EVERY_OBJECT.iter().filter(is_again).count() > 1 {
+    let repeats = |name: &&&str| {
+        entries
+            .iter()
+            .filter(|(other, _)| other.text == **name)
+            .count()
+            > 1
+    };
+    if key.at.column == 1 && OBJECT_KEYS.iter().filter(repeats).count() > 1 {
         return problem(
             key.at.of(file),
             "DuplicateField",

@@ -1,16 +1,15 @@
-//! What a person did where a text is no YAML, in words of people.
+//! Explains YAML syntax errors by their likely cause.
 //!
-//! A parser stops where it can no longer go on, often a line below the mistake, and tells what it expected. This looks at
-//! the lines around that place for what people get wrong. It finds nothing in a text that can be read, because nobody
-//! asks for one. Assumptions: block style; what it cannot tell it leaves to the words of the parser. It never repeats a
-//! value: that may be a secret.
+//! A parser reports the token that it expected, often a line below the mistake. This module checks the nearby lines for
+//! common mistakes. Call it only after a parser error. It never quotes a value, which may be a secret.
+//! Assumptions: block style. Without a hint, the caller shows the parser's message.
 
 use super::line::{Line, closing_quote, open_brackets};
 use regraft_model::text::counted;
 
 /// Lines before the one with the error that may have caused it.
 const LINES_BEFORE: usize = 2;
-/// Lines over which a quoted text, or brackets, may go before they count as closed.
+/// Most lines that a quoted text or brackets may span before they count as closed.
 const QUOTED_LINES_MAX: usize = 100;
 
 /// Characters that look like those of YAML.
@@ -23,9 +22,9 @@ const LOOKALIKES: &[(char, &str)] = &[
     ('\u{201c}', "a curly quotation mark"),
     ('\u{201d}', "a curly quotation mark"),
 ];
-/// What a value cannot begin with, because YAML means something else by it.
+/// YAML indicators that cannot begin a plain value.
 const RESERVED: &[char] = &['@', '`', '%', '*', '&', '!'];
-/// What begins the lines of a merge that nobody finished.
+/// Git's conflict markers.
 const CONFLICT: [&str; 3] = ["<<<<<<< ", "=======", ">>>>>>> "];
 /// Words that a Helm template begins with, besides those that begin with a dot or a dollar.
 const TEMPLATE_WORDS: [&str; 9] = [
@@ -39,26 +38,26 @@ const TEMPLATE_WORDS: [&str; 9] = [
     "template ",
     "/*",
 ];
-/// What to do about a line that may be a template, or text for the cluster: `{{ $labels.pod }}` of an alert.
+/// The action for a line that may be a template, or literal text such as `{{ $labels.pod }}` in an alert.
 pub(super) const QUOTE_OR_FILL: &str = "quote it if it is text; of a Helm chart, commit the output of `helm template`, or list the folder in `exclude`";
-/// What to do about a template among manifests.
+/// The action for a template among manifests.
 pub(crate) const OUTPUT_OF_HELM: &str =
     "commit the output of `helm template`, or list the folder in the Application's `exclude`";
 
 /// A mistake, and how to correct it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hint {
-    /// Where it is, from 1.
+    /// The line, from 1.
     pub line: usize,
-    /// Where it is, from 1.
+    /// The column, from 1.
     pub column: usize,
-    /// What is wrong there.
+    /// The mistake.
     pub message: String,
     /// The one next action.
     pub action: String,
 }
 
-/// Why a text may not be readable at a line (from 1).
+/// The likely cause of a syntax error at a line (from 1).
 #[must_use]
 pub fn hint(text: &str, line: usize) -> Option<Hint> {
     let lines: Vec<&str> = text.lines().collect();
@@ -69,11 +68,11 @@ pub fn hint(text: &str, line: usize) -> Option<Hint> {
     near.mistake()
 }
 
-/// Whether a line has what Helm would fill in.
+/// Whether a line has a Helm template action.
 pub(crate) fn is_template(line: &str) -> bool {
     line.split("{{").skip(1).any(|inner| {
         let inner = inner.trim_start_matches('-').trim_start();
-        inner.starts_with(['.', '$']) || TEMPLATE_WORDS.iter().any(|it| inner.starts_with(it))
+        inner.starts_with(['.', '$']) || TEMPLATE_WORDS.iter().any(|word| inner.starts_with(word))
     })
 }
 
@@ -85,9 +84,9 @@ struct Near<'a> {
 }
 
 impl<'a> Near<'a> {
-    /// The first mistake that explains why the parser stopped; what is certain comes before what is likely.
+    /// The first mistake that explains the error. Certain causes come before likely ones.
     fn mistake(&self) -> Option<Hint> {
-        let looks: [fn(&Near<'a>) -> Option<Hint>; 12] = [
+        let checks: [fn(&Near<'a>) -> Option<Hint>; 12] = [
             Self::conflict,
             Self::separator,
             Self::template,
@@ -101,7 +100,7 @@ impl<'a> Near<'a> {
             Self::indentation,
             Self::no_colon,
         ];
-        looks.iter().find_map(|look| look(self))
+        checks.iter().find_map(|check| check(self))
     }
 
     fn line(&self, at: usize) -> Line<'_> {
@@ -115,7 +114,7 @@ impl<'a> Near<'a> {
 
     fn hint(&self, at: usize, message: impl Into<String>, action: &str) -> Option<Hint> {
         let line = self.lines.get(at).copied().unwrap_or_default();
-        let before = line.chars().take_while(|it| it.is_whitespace()).count();
+        let before = line.chars().take_while(|c| c.is_whitespace()).count();
         Some(Hint {
             line: at + 1,
             column: before + 1,
@@ -125,7 +124,11 @@ impl<'a> Near<'a> {
     }
 
     fn conflict(&self) -> Option<Hint> {
-        let is_mark = |at: &usize| CONFLICT.iter().any(|it| self.lines[*at].starts_with(it));
+        let is_mark = |at: &usize| {
+            CONFLICT
+                .iter()
+                .any(|mark| self.lines[*at].starts_with(mark))
+        };
         let found = self.before().find(is_mark)?;
         let message = "a merge conflict is left here";
         let action = "keep one side, and remove the lines with `<<<<<<<`, `=======` and `>>>>>>>`";
@@ -133,11 +136,11 @@ impl<'a> Near<'a> {
     }
 
     fn separator(&self) -> Option<Hint> {
-        let is_meant = |at: &usize| {
+        let is_dashes = |at: &usize| {
             let line = self.lines[*at].trim_end();
-            line.len() > 1 && line != "---" && line.bytes().all(|it| it == b'-')
+            line.len() > 1 && line != "---" && line.bytes().all(|byte| byte == b'-')
         };
-        let found = self.before().find(is_meant)?;
+        let found = self.before().find(is_dashes)?;
         let message = format!(
             "`{}` does not separate two objects",
             self.lines[found].trim_end()
@@ -159,7 +162,7 @@ impl<'a> Near<'a> {
     fn lookalike(&self) -> Option<Hint> {
         self.before().find_map(|at| {
             let line = self.lines[at];
-            let found = LOOKALIKES.iter().find(|(it, _)| line.contains(*it));
+            let found = LOOKALIKES.iter().find(|(c, _)| line.contains(*c));
             let (name, action) = match found {
                 Some((_, name)) => (*name, "type it again"),
                 None if line.starts_with("```") => ("a fence of Markdown", "remove it"),
@@ -170,12 +173,12 @@ impl<'a> Near<'a> {
     }
 
     fn tab(&self) -> Option<Hint> {
-        let is_indented_so = |at: &usize| {
+        let has_tab = |at: &usize| {
             let line = self.lines.get(*at).copied().unwrap_or_default();
             line.trim_start_matches(' ').starts_with('\t')
         };
-        // Behind a text that could go on there, the parser stops a line early.
-        let found = [self.at, self.at + 1].into_iter().find(is_indented_so)?;
+        // After a plain text that could continue there, the parser stops a line early.
+        let found = [self.at, self.at + 1].into_iter().find(has_tab)?;
         self.hint(
             found,
             "this line is indented with a tab",
@@ -205,9 +208,10 @@ impl<'a> Near<'a> {
             .iter()
             .take(self.at.saturating_sub(found + 1))
             .any(|line| line.contains(quote));
-        match is_closed {
-            true => None,
-            false => self.hint(found, "the quote is not closed", "close it"),
+        if is_closed {
+            None
+        } else {
+            self.hint(found, "the quote is not closed", "close it")
         }
     }
 
@@ -225,23 +229,20 @@ impl<'a> Near<'a> {
             }
             let below: i64 = self.lines[at + 1..]
                 .iter()
-                .map(|it| open_brackets(it))
+                .map(|line| open_brackets(line))
                 .sum();
             let message = format!("the `{bracket}` is not closed");
-            match own > 0 && own + below > 0 {
-                true => self.hint(at, message, &format!("close it with `{close}`")),
-                false => None,
+            if own > 0 && own + below > 0 {
+                self.hint(at, message, &format!("close it with `{close}`"))
+            } else {
+                None
             }
         })
     }
 
     fn reserved(&self) -> Option<Hint> {
         let line = self.line(self.at);
-        let first = line
-            .value
-            .chars()
-            .next()
-            .filter(|it| RESERVED.contains(it))?;
+        let first = line.value.chars().next().filter(|c| RESERVED.contains(c))?;
         let message = match first {
             '*' => "`*` repeats a value that is named before, and none has this name".to_owned(),
             first => format!("a value cannot begin with `{first}` unless it is quoted"),
@@ -265,20 +266,19 @@ impl<'a> Near<'a> {
         self.hint(self.at, message, "quote the value")
     }
 
-    /// A line that begins at no place where one above it began.
+    /// A line whose indentation matches no line above it.
     fn indentation(&self) -> Option<Hint> {
         let own = self.line(self.at);
         let above = (0..self.at).rev().filter(|at| !self.line(*at).is_empty());
         let above: Vec<usize> = above.collect();
         let last = self.line(*above.first()?);
         let fits = |at: &usize| [self.line(*at).start, self.line(*at).text].contains(&own.start);
-        let may_begin = match own.start > last.text {
-            true => {
-                last.value.is_empty()
-                    || last.value.starts_with(['#', '&', '!'])
-                    || open_brackets(last.value) > 0
-            }
-            false => above.iter().any(fits),
+        let may_begin = if own.start > last.text {
+            last.value.is_empty()
+                || last.value.starts_with(['#', '&', '!'])
+                || open_brackets(last.value) > 0
+        } else {
+            above.iter().any(fits)
         };
         if may_begin || own.is_empty() {
             return None;
@@ -299,7 +299,7 @@ impl<'a> Near<'a> {
         let line = self.line(self.at);
         let is_bare = line.key.is_none() && !line.is_empty() && line.start == line.text;
         let above = self.lines[..self.at].iter().rev().take(QUOTED_LINES_MAX);
-        let is_within = above.map(|it| open_brackets(it)).sum::<i64>() > 0;
+        let is_within = above.map(|line| open_brackets(line)).sum::<i64>() > 0;
         (is_bare && !is_within).then_some(())?;
         self.hint(
             self.at,
@@ -315,16 +315,21 @@ mod tests {
 
     const OBJECT: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: a\n";
 
-    /// The place and the words for a text that its parser refuses at a line.
-    fn told(text: &str, line: usize) -> String {
+    /// The hint for a text with a syntax error at a line.
+    fn explain(text: &str, line: usize) -> String {
         match hint(text, line) {
-            Some(it) => format!("{}:{} {} ({})", it.line, it.column, it.message, it.action),
+            Some(Hint {
+                line,
+                column,
+                message,
+                action,
+            }) => format!("{line}:{column} {message} ({action})"),
             None => "-".to_owned(),
         }
     }
 
     #[test]
-    fn what_people_get_wrong_is_told_in_their_words() {
+    fn common_mistakes_get_a_hint() {
         let cases = [
             ("cluster:home\ndataDir: data\n", 1),
             ("apiVersion:v1\nkind: ConfigMap\n", 2),
@@ -347,7 +352,10 @@ mod tests {
             ("a: b\n{{- if .Values.c }}\nd: e\n", 2),
             ("a: b\n{% if c %}\n", 2),
         ];
-        let shown: Vec<String> = cases.iter().map(|(text, line)| told(text, *line)).collect();
+        let shown: Vec<String> = cases
+            .iter()
+            .map(|(text, line)| explain(text, *line))
+            .collect();
         insta::assert_snapshot!(shown.join("\n"), @"
         1:1 there is no space after `cluster:` (put a space after the colon)
         1:1 there is no space after `apiVersion:` (put a space after the colon)
@@ -373,9 +381,9 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_told_of_lines_that_are_as_they_should_be() {
+    fn valid_lines_get_no_hint() {
         for line in 1..=4 {
-            assert_eq!(told(OBJECT, line), "-");
+            assert_eq!(explain(OBJECT, line), "-");
         }
         for text in [
             "",
@@ -388,7 +396,7 @@ mod tests {
             "a: &c\n  b: d\n",
         ] {
             let last = text.lines().count();
-            assert_eq!(told(text, last), "-", "{text}");
+            assert_eq!(explain(text, last), "-", "{text}");
         }
     }
 
@@ -402,7 +410,7 @@ mod tests {
             "password: hunter2: x\n",
         ] {
             for line in [1, 2] {
-                assert!(!told(text, line).contains("hunter2"), "{text}");
+                assert!(!explain(text, line).contains("hunter2"), "{text}");
             }
         }
     }

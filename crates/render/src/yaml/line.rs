@@ -1,13 +1,13 @@
-//! A line of YAML in block style, as far as it can be told without its neighbours.
+//! Parses one line of block-style YAML without its neighbours.
 
 /// One line.
 pub(super) struct Line<'a> {
-    /// Spaces before all of it.
+    /// Its indentation.
     pub(super) start: usize,
-    /// Characters before its text: a field of a list's element stands behind its dash.
+    /// Characters before its text, including the dashes of list items.
     pub(super) text: usize,
     pub(super) key: Option<&'a str>,
-    /// What stands behind the key, or all of a line that has none.
+    /// The text after the key, or the whole line if it has no key.
     pub(super) value: &'a str,
 }
 
@@ -36,7 +36,7 @@ impl<'a> Line<'a> {
         }
     }
 
-    /// Whether nothing is said: it is blank, or a comment.
+    /// Whether it is blank or a comment.
     pub(super) fn is_empty(&self) -> bool {
         self.key.is_none() && (self.value.is_empty() || self.value.starts_with('#'))
     }
@@ -55,9 +55,9 @@ impl<'a> Line<'a> {
     }
 }
 
-/// The quote that a value begins with, and where what follows its closing one begins.
+/// The opening quote of a value, and the offset after its closing quote.
 pub(super) fn closing_quote(value: &str) -> Option<(char, usize)> {
-    let quote = value.chars().next().filter(|it| ['"', '\''].contains(it))?;
+    let quote = value.chars().next().filter(|c| ['"', '\''].contains(c))?;
     let mut letters = value.char_indices().skip(1).peekable();
     while let Some((at, letter)) = letters.next() {
         let next = letters.peek().map(|(_, next)| *next);
@@ -72,8 +72,7 @@ pub(super) fn closing_quote(value: &str) -> Option<(char, usize)> {
     None
 }
 
-/// Brackets that are opened in a line and not closed in it; fewer than none where others are closed. Those in quotes do
-/// not count.
+/// Opened minus closed brackets in a line. Those in quotes do not count.
 pub(super) fn open_brackets(line: &str) -> i64 {
     let (mut open, mut rest) = (0, line);
     while let Some(at) = rest.find(['{', '[', '}', ']', '"', '#']) {

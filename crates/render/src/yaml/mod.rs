@@ -1,4 +1,4 @@
-//! YAML and JSON to values that know where they stand.
+//! Parses YAML and JSON into values with their positions.
 //!
 //! Values are typed as `kubectl` types them, so that the same bytes mean the same here and there (go-yaml behind
 //! `sigs.k8s.io/yaml`, that is YAML 1.1 in the places where it differs): plain `yes`, `on`, `y` are booleans, `0644`
@@ -27,7 +27,7 @@ pub use written::{Entry, Form, Layout, Style, Written, values, written};
 
 /// Largest file read, in bytes. The API server takes requests of 3 MiB; a file may hold several objects.
 pub(crate) const MAX_FILE_BYTES: usize = 4 * 1024 * 1024;
-/// Where something stands; line and column from 1.
+/// A line and a column, from 1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Position {
     pub(crate) line: u32,
@@ -44,14 +44,14 @@ impl Position {
     }
 }
 
-/// A value with its place.
+/// A value with its position.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Node {
     pub(crate) at: Position,
     pub(crate) content: Content,
 }
 
-/// What a [`Node`] holds.
+/// The value of a [`Node`].
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Content {
     Null,
@@ -62,7 +62,7 @@ pub(crate) enum Content {
     Map(Vec<(Key, Node)>),
 }
 
-/// A key with its place.
+/// A key with its position.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Key {
     pub(crate) at: Position,
@@ -89,7 +89,7 @@ impl Node {
         }
     }
 
-    /// What it is, for messages.
+    /// The name of its type, for messages.
     pub(crate) fn type_name(&self) -> &'static str {
         match self.content {
             Content::Null => "nothing",
@@ -101,7 +101,7 @@ impl Node {
         }
     }
 
-    /// A value of which only one place is known.
+    /// Gives a value and all its children the same position.
     pub(crate) fn of(value: Value, at: Position) -> Self {
         let of = |value| Self::of(value, at);
         let content = match value {
@@ -114,7 +114,7 @@ impl Node {
                 let entries = entries.into_iter();
                 Content::Map(
                     entries
-                        .map(|(text, it)| (Key { at, text }, of(it)))
+                        .map(|(text, item)| (Key { at, text }, of(item)))
                         .collect(),
                 )
             }
@@ -122,7 +122,7 @@ impl Node {
         Self { at, content }
     }
 
-    /// Without the places.
+    /// Drops the positions.
     pub(crate) fn into_value(self) -> Value {
         match self.content {
             Content::Null => Value::Null,
@@ -140,16 +140,16 @@ impl Node {
     }
 }
 
-/// What of a file cannot be read.
+/// A document that cannot be parsed.
 pub(crate) struct Broken {
     pub(crate) problem: Problem,
-    /// Its text, as far as it is any.
+    /// Its text, as far as it can be decoded.
     pub(crate) text: String,
 }
 
-/// The documents of a file that can be read, and what is wrong with the others. What is read together has room for
+/// The readable documents of a file, and the problems of the others. Files that are read together share a `budget` of
 /// [`MAX_NODES`] values.
-pub(crate) fn documents(file: &str, bytes: &[u8], room: &mut usize) -> (Vec<Node>, Vec<Broken>) {
+pub(crate) fn documents(file: &str, bytes: &[u8], budget: &mut usize) -> (Vec<Node>, Vec<Broken>) {
     let whole = |reason: &str, message: String, action: &str| {
         let broken = Broken {
             problem: problem(Position::default().of(file), reason, message, action),
@@ -169,20 +169,19 @@ pub(crate) fn documents(file: &str, bytes: &[u8], room: &mut usize) -> (Vec<Node
         Err(why) => return whole("NotText", why.to_owned(), "save it as UTF-8"),
     };
     let json;
-    let text = match is_json(file) {
-        true => {
-            if let Some(line) = comment_in_json(&text) {
-                let message = format!("line {line} has a comment, which JSON does not have");
-                return whole("Syntax", message, "remove it");
-            }
-            json = yaml_of_json(&text);
-            json.as_str()
+    let text = if is_json(file) {
+        if let Some(line) = comment_in_json(&text) {
+            let message = format!("line {line} has a comment, which JSON does not have");
+            return whole("Syntax", message, "remove it");
         }
-        false => &*text,
+        json = yaml_of_json(&text);
+        json.as_str()
+    } else {
+        &*text
     };
     let (mut nodes, mut broken) = (Vec::new(), Vec::new());
     for chunk in chunks(text) {
-        let mut builder = Builder::new(file, chunk.first_line, *room);
+        let mut builder = Builder::new(file, chunk.first_line, *budget);
         match builder.read(chunk.text) {
             Ok(read) => nodes.extend(read),
             Err(found) => broken.push(Broken {
@@ -190,7 +189,7 @@ pub(crate) fn documents(file: &str, bytes: &[u8], room: &mut usize) -> (Vec<Node
                 text: chunk.text.to_owned(),
             }),
         }
-        *room = room.saturating_sub(builder.nodes());
+        *budget = budget.saturating_sub(builder.nodes());
     }
     (nodes, broken)
 }
@@ -203,30 +202,32 @@ pub fn is_json(file: &str) -> bool {
 /// The readable documents of a file as plain values, and the problems of the others.
 #[must_use]
 pub fn values_of(file: &str, bytes: &[u8]) -> (Vec<Value>, Vec<Problem>) {
-    let mut room = MAX_NODES;
-    let (nodes, broken) = documents(file, bytes, &mut room);
+    let mut budget = MAX_NODES;
+    let (nodes, broken) = documents(file, bytes, &mut budget);
     let values = nodes
         .into_iter()
         .map(Node::into_value)
-        .filter(|it| !it.is_null());
+        .filter(|value| !value.is_null());
     (
         values.collect(),
-        broken.into_iter().map(|it| it.problem).collect(),
+        broken
+            .into_iter()
+            .map(|document| document.problem)
+            .collect(),
     )
 }
 
-/// The first line that is a comment: YAML would take it for the start of a key. No text of JSON goes over a line's end.
+/// The first comment line, which YAML would read as the start of a key. No JSON string spans lines.
 fn comment_in_json(text: &str) -> Option<usize> {
     let is_comment = |line: &str| {
         ["//", "/*"]
             .iter()
-            .any(|it| line.trim_start().starts_with(it))
+            .any(|start| line.trim_start().starts_with(start))
     };
     text.lines().position(is_comment).map(|index| index + 1)
 }
 
-/// JSON is YAML but for tabs between values and for characters that YAML wants escaped; JSON has both only where the
-/// replacement means the same.
+/// JSON is YAML, except for tabs between values and characters that YAML must escape. Replacing them keeps the meaning.
 fn yaml_of_json(text: &str) -> String {
     text.chars()
         .fold(String::with_capacity(text.len()), |mut yaml, c| {
@@ -239,7 +240,7 @@ fn yaml_of_json(text: &str) -> String {
         })
 }
 
-/// Whether JSON may have a character as it is, and YAML not.
+/// Whether JSON allows a character unescaped, and YAML does not.
 fn needs_escape(c: char) -> bool {
     matches!(
         c,
@@ -247,7 +248,7 @@ fn needs_escape(c: char) -> bool {
     )
 }
 
-/// An error of which one thing has to be done.
+/// An error with its next action.
 pub(crate) fn problem(
     location: Location,
     reason: &str,
@@ -271,7 +272,7 @@ struct Chunk<'a> {
     first_line: u32,
 }
 
-/// Splits at `---` in the first column, which nothing inside a document may contain: what is broken stays in one part.
+/// Splits at `---` in the first column, which no document may contain. So a syntax error affects only its chunk.
 fn chunks(text: &str) -> Vec<Chunk<'_>> {
     let (mut chunks, mut start, mut start_line, mut offset) = (Vec::new(), 0, 1, 0);
     for (index, line) in text.split_inclusive('\n').enumerate() {

@@ -3,7 +3,7 @@
 use super::Content;
 use serde_json::Number;
 
-/// Types a plain scalar as go-yaml does; `None` for numbers that JSON has not.
+/// Types a plain scalar as go-yaml does; `None` for numbers that JSON cannot hold.
 pub(super) fn plain(text: &str) -> Option<Content> {
     Some(match text {
         "" | "~" | "null" | "Null" | "NULL" => Content::Null,
@@ -76,9 +76,10 @@ fn integer(text: &str) -> Option<Number> {
         return None;
     }
     let value = u64::from_str_radix(digits, radix).ok()?;
-    match negative {
-        false => Some(value.into()),
-        true => i64::try_from(-i128::from(value)).ok().map(Number::from),
+    if negative {
+        i64::try_from(-i128::from(value)).ok().map(Number::from)
+    } else {
+        Some(value.into())
     }
 }
 

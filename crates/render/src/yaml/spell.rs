@@ -1,18 +1,18 @@
-//! Values to text that is read back as the same value.
+//! Formats values as text that parses back to the same value.
 
 use super::written::Style;
 use super::{Content, documents, needs_escape, yaml_of_json};
 use serde_json::Value;
 
-/// One value as it is written in YAML: in this style where that can hold it, else between `"`. Lists and maps become JSON,
-/// which YAML reads as well.
+/// Formats one value as YAML, in this style if possible, or else in double quotes. Lists and maps become JSON, which is
+/// valid YAML.
 #[must_use]
 pub fn spelled(value: &Value, style: Style) -> String {
     let Value::String(text) = value else {
         return value.to_string();
     };
     match style {
-        Style::Plain if is_read_back(text) => text.clone(),
+        Style::Plain if round_trips(text) => text.clone(),
         Style::SingleQuoted if !text.contains(char::is_control) => {
             format!("'{}'", text.replace('\'', "''"))
         }
@@ -20,8 +20,8 @@ pub fn spelled(value: &Value, style: Style) -> String {
     }
 }
 
-/// Whether a text without quotes stays the same text, between brackets too.
-fn is_read_back(text: &str) -> bool {
+/// Whether a text parses back unchanged without quotes, also between brackets.
+fn round_trips(text: &str) -> bool {
     if text.contains(|c: char| c.is_control() || needs_escape(c)) {
         return false;
     }
@@ -30,15 +30,15 @@ fn is_read_back(text: &str) -> bool {
     let [found] = found.as_slice() else {
         return false;
     };
-    let is_it = |content: &Content| *content == Content::Text(text.to_owned());
+    let is_same = |content: &Content| *content == Content::Text(text.to_owned());
     let Content::List(items) = &found.content else {
         return false;
     };
     match items.as_slice() {
         [alone, within] => {
             let is_within = matches!(&within.content, Content::List(items)
-                if items.len() == 2 && is_it(&items[0].content));
-            broken.is_empty() && is_it(&alone.content) && is_within
+                if items.len() == 2 && is_same(&items[0].content));
+            broken.is_empty() && is_same(&alone.content) && is_within
         }
         _ => false,
     }

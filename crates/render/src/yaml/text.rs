@@ -1,11 +1,11 @@
-//! Bytes to text, as kubectl reads files: UTF-8, or what a byte-order mark says.
+//! Decodes a file as kubectl does: UTF-8, or the encoding of its byte-order mark.
 
 use std::borrow::Cow;
 
 /// The text of a file, without its byte-order mark. PowerShell's `>` writes UTF-16 with one.
 ///
 /// # Errors
-/// What is wrong, after the file's name: `is not UTF-8`.
+/// A message to follow the file's name: `is not UTF-8`.
 pub fn text_of(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     let (units, from): (_, fn([u8; 2]) -> u16) = match bytes {
         [0xff, 0xfe, units @ ..] => (units, u16::from_le_bytes),
@@ -19,18 +19,19 @@ pub fn text_of(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
         }
     };
     let (units, rest) = units.as_chunks::<2>();
-    let text: Result<String, _> = char::decode_utf16(units.iter().map(|it| from(*it))).collect();
+    let text: Result<String, _> =
+        char::decode_utf16(units.iter().map(|unit| from(*unit))).collect();
     match text {
         Ok(text) if rest.is_empty() => Ok(Cow::Owned(text)),
         _ => Err("begins as UTF-16 and does not go on so"),
     }
 }
 
-/// YAML and JSON begin with an ASCII character, of which UTF-16 makes two bytes; no text has a NUL there.
+/// YAML and JSON begin with an ASCII character, which has a NUL byte in UTF-16. No other text has a NUL there.
 fn is_unmarked_utf_16(bytes: &[u8]) -> bool {
     match bytes {
         [0, first, ..] => *first != 0,
-        // Twice as many would be UTF-32.
+        // Three NUL bytes would be UTF-32.
         [first, 0, rest @ ..] => *first != 0 && !rest.starts_with(&[0, 0]),
         _ => false,
     }
@@ -44,8 +45,8 @@ mod tests {
     fn text_is_read_as_its_byte_order_mark_says() {
         let text = "a: grün ☂ 🦀\r\n";
         let units: Vec<u16> = std::iter::once(0xfeff).chain(text.encode_utf16()).collect();
-        let little: Vec<u8> = units.iter().flat_map(|it| it.to_le_bytes()).collect();
-        let big: Vec<u8> = units.iter().flat_map(|it| it.to_be_bytes()).collect();
+        let little: Vec<u8> = units.iter().flat_map(|unit| unit.to_le_bytes()).collect();
+        let big: Vec<u8> = units.iter().flat_map(|unit| unit.to_be_bytes()).collect();
         let marked = format!("\u{feff}{text}");
         for bytes in [&*little, &big, marked.as_bytes(), text.as_bytes()] {
             assert_eq!(text_of(bytes).unwrap(), text);

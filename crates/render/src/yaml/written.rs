@@ -1,6 +1,6 @@
-//! How values stand in a file, byte for byte: for those who change one of them and nothing else.
+//! The exact bytes of each value in a file, for edits that change one value and nothing else.
 //!
-//! Guarantees: every range lies within the file, its byte-order mark counted. What is not UTF-8 gives nothing.
+//! Guarantees: every range lies within the file, its byte-order mark counted. A file that is not UTF-8 gives nothing.
 
 use super::builder::events;
 use super::{Chunk, MAX_NODES, chunks, documents, is_json, needs_escape, text_of};
@@ -13,10 +13,10 @@ use std::ops::Range;
 /// A value as its author wrote it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Written {
-    /// Its bytes, with quotes and brackets; none for a value that is left out. The end of a collection in block style is
-    /// where something else begins.
+    /// Its bytes, with quotes and brackets; empty for an omitted value. A collection in block style ends where the next item
+    /// begins.
     pub bytes: Range<usize>,
-    /// Whether an anchor stands before it: aliases may repeat it.
+    /// Whether it has an anchor: aliases may repeat it.
     pub is_anchored: bool,
     /// How it is written.
     pub form: Form,
@@ -26,7 +26,7 @@ pub struct Written {
 /// How a value is written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Form {
-    /// `*name`: it stands elsewhere.
+    /// `*name`: the value is defined elsewhere.
     Alias,
     /// One value.
     Scalar(Style),
@@ -39,7 +39,7 @@ pub enum Form {
 /// How one value is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
-    /// As it is.
+    /// Unquoted.
     Plain,
     /// Between `'`.
     SingleQuoted,
@@ -61,7 +61,7 @@ pub enum Layout {
 /// A key and its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// What the key says; nothing of `<<`, which is no key of the map.
+    /// The key's text; none for `<<`, which is no key of the map.
     pub name: Option<String>,
     /// The key.
     pub key: Written,
@@ -77,16 +77,17 @@ pub fn written(bytes: &[u8], location: &Location) -> Option<Written> {
     };
     let mark = bytes.len() - text.len();
     let json;
-    let text = match is_json(&location.file) {
-        true => {
-            json = yaml_of_same_size(text);
-            json.as_str()
-        }
-        false => text,
+    let text = if is_json(&location.file) {
+        json = yaml_of_same_size(text);
+        json.as_str()
+    } else {
+        text
     };
     let at = (location.line, location.column);
     let chunks = chunks(text);
-    let chunk = chunks.iter().rfind(|it| it.first_line <= location.line)?;
+    let chunk = chunks
+        .iter()
+        .rfind(|chunk| chunk.first_line <= location.line)?;
     let mut documents = read(chunk, mark)?.into_iter();
     documents.find_map(|document| document.map_at(at))
 }
@@ -94,10 +95,12 @@ pub fn written(bytes: &[u8], location: &Location) -> Option<Written> {
 /// The readable documents of a file, each with the place that [`written`] finds it at.
 #[must_use]
 pub fn values(file: &str, bytes: &[u8]) -> Vec<(Location, Value)> {
-    let mut room = MAX_NODES;
-    let (nodes, _) = documents(file, bytes, &mut room);
+    let mut budget = MAX_NODES;
+    let (nodes, _) = documents(file, bytes, &mut budget);
     let nodes = nodes.into_iter();
-    nodes.map(|it| (it.at.of(file), it.into_value())).collect()
+    nodes
+        .map(|node| (node.at.of(file), node.into_value()))
+        .collect()
 }
 
 impl Written {
@@ -105,7 +108,9 @@ impl Written {
     #[must_use]
     pub fn entry(&self, name: &str) -> Option<&Entry> {
         match &self.form {
-            Form::Map(_, entries) => entries.iter().find(|it| it.name.as_deref() == Some(name)),
+            Form::Map(_, entries) => entries
+                .iter()
+                .find(|entry| entry.name.as_deref() == Some(name)),
             _ => None,
         }
     }
@@ -114,14 +119,14 @@ impl Written {
     fn map_at(self, at: (u32, u32)) -> Option<Written> {
         match self.form {
             Form::Map(..) if self.at == at => Some(self),
-            Form::Map(_, entries) => entries.into_iter().find_map(|it| it.value.map_at(at)),
-            Form::List(items) => items.into_iter().find_map(|it| it.map_at(at)),
+            Form::Map(_, entries) => entries.into_iter().find_map(|entry| entry.value.map_at(at)),
+            Form::List(items) => items.into_iter().find_map(|item| item.map_at(at)),
             Form::Alias | Form::Scalar(_) => None,
         }
     }
 }
 
-/// As the other one, for places and not for texts: every character keeps its bytes.
+/// Like `yaml_of_json`, but keeps byte offsets instead of values.
 fn yaml_of_same_size(json: &str) -> String {
     let mut yaml = String::with_capacity(json.len());
     for c in json.chars() {
@@ -242,7 +247,7 @@ mod tests {
                 panic!("no map: {map:?}");
             };
             let mut entries = entries.iter();
-            let found = entries.find(|it| it.name.as_deref() == Some(name));
+            let found = entries.find(|entry| entry.name.as_deref() == Some(name));
             found.expect("it has the field").value.clone()
         };
         let object = written(text.as_bytes(), &location).expect("a map begins there");
