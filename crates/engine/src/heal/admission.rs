@@ -1,4 +1,4 @@
-//! Asks the edge for the dry runs of a plan, and keeps their answers while the head stays.
+//! Requests the dry runs of a plan, and caches their results until the head changes.
 //!
 //! Guarantees: no plan leaves [`Remediation::decide_admitted`] before the clusters have answered for it. The answer is recent if the
 //! plan is to be pushed, or is new to its incident.
@@ -13,10 +13,10 @@ use regraft_remedy::{Admission, Admissions, Decision, admission_request};
 use regraft_state::view::View;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long an acceptance counts. Policies change while a plan waits for a person or a rate.
+/// How long a passed dry run stays valid. Admission policies may change while a plan waits for approval or a rate limit.
 const RECENT_MS: i64 = 30_000;
-/// Pause before dry runs are repeated whose answer never came. The edge gives up sooner.
-const LOST_MS: i64 = 30_000;
+/// An unanswered dry run is retried after this. The edge times out sooner.
+const TIMEOUT_MS: i64 = 30_000;
 /// Most answers kept for an incident: a few rules for each of its workloads.
 const MAX_ANSWERS: usize = 256;
 
@@ -25,27 +25,27 @@ static NONE_YET: Admissions = Admissions::new();
 /// The dry runs of one incident.
 #[derive(Debug, Default)]
 pub(super) struct DryRuns {
-    /// The head under their plans.
+    /// The parent commit of their plans.
     parent: Revision,
     answers: Admissions,
     /// The requests that still lack an answer of some cluster.
-    open: BTreeMap<String, Open>,
+    open: BTreeMap<String, PendingDryRun>,
 }
 
 #[derive(Debug)]
-struct Open {
+struct PendingDryRun {
     request: AdmissionRequest,
-    /// When it is sent again.
-    again: Timestamp,
+    /// When to retry it.
+    retry_at: Timestamp,
     /// When the other clusters last answered.
-    heard_at: Option<Timestamp>,
+    answered_at: Option<Timestamp>,
 }
 
 impl Remediation {
     /// The answers on the tip of a history.
     pub(super) fn admissions(&self, history: &History) -> &Admissions {
-        let runs = Some(&self.dry_runs).filter(|it| it.parent == history.to);
-        runs.map_or(&NONE_YET, |it| &it.answers)
+        let runs = Some(&self.dry_runs).filter(|runs| runs.parent == history.to);
+        runs.map_or(&NONE_YET, |runs| &runs.answers)
     }
 
     /// The decision; none while the dry runs of its plan are under way.
@@ -73,11 +73,11 @@ impl Remediation {
         };
         let runs = &mut self.dry_runs;
         runs.answers.remove(&request.diff_hash);
-        let again = ask(step, step.state, &request);
-        let open = Open {
+        let retry_at = send_dry_run(step, step.state, &request);
+        let open = PendingDryRun {
             request,
-            again,
-            heard_at: None,
+            retry_at,
+            answered_at: None,
         };
         runs.open.insert(plan.diff_hash.clone(), open);
         None
@@ -103,14 +103,17 @@ impl Remediation {
             .first()
             .is_some_and(|first| first.ground == Ground::Unanswered);
         if is_unanswered {
-            open.again = Timestamp(now.0 + DECIDE_AGAIN_MS);
-            open.heard_at = Some(now);
+            open.retry_at = Timestamp(now.0 + DECIDE_AGAIN_MS);
+            open.answered_at = Some(now);
         } else {
             runs.open.remove(hash);
             runs.answers.remove(hash);
         }
-        let clusters = request.rehearsals.iter().flat_map(|it| &it.clusters);
-        // A wait keeps its first words, because each new text is a write to the state.
+        let clusters = request
+            .rehearsals
+            .iter()
+            .flat_map(|rehearsal| &rehearsal.clusters);
+        // Keep the first message of a wait, because each new text is a write to the state.
         runs.answers.entry(hash.clone()).or_insert(Admission {
             since: now,
             clusters: clusters.collect::<BTreeSet<_>>().len(),
@@ -138,35 +141,40 @@ impl DryRuns {
                 open.contains_key(hash) || now.millis_since(answer.since) < RECENT_MS
             });
         }
-        for open in self.open.values_mut().filter(|it| it.again <= now) {
-            open.again = ask(step, view, &open.request);
+        for open in self.open.values_mut().filter(|open| open.retry_at <= now) {
+            open.retry_at = send_dry_run(step, view, &open.request);
         }
     }
 
-    /// Whether the answer with which a plan was decided still counts.
+    /// Whether the plan's dry run is still valid.
     fn has_accepted(&self, step: &Step<'_>, plan: &Plan) -> bool {
         let known = step.incident.plan.as_ref();
         let is_reported = plan.delivery != Delivery::Push
-            && known.is_some_and(|it| it.diff_hash == plan.diff_hash);
+            && known.is_some_and(|known| known.diff_hash == plan.diff_hash);
         let answer = self.answers.get(&plan.diff_hash);
-        let heard_at = self.open.get(&plan.diff_hash).and_then(|it| it.heard_at);
-        let newest = answer.map(|it| heard_at.unwrap_or(it.since));
+        let answered_at = self
+            .open
+            .get(&plan.diff_hash)
+            .and_then(|open| open.answered_at);
+        let newest = answer.map(|answer| answered_at.unwrap_or(answer.since));
         newest.is_some_and(|at| is_reported || step.now.millis_since(at) < RECENT_MS)
     }
 }
 
-/// Sends a request, and returns when to repeat it without an answer.
-fn ask(step: &mut Step<'_>, view: &View, request: &AdmissionRequest) -> Timestamp {
-    let targets = request.rehearsals.iter().flat_map(|it| {
-        let clusters = it.clusters.iter();
-        clusters.map(|cluster| TargetKey::new(&it.application.name, cluster))
+/// Sends a request, and returns the time of its retry.
+fn send_dry_run(step: &mut Step<'_>, view: &View, request: &AdmissionRequest) -> Timestamp {
+    let targets = request.rehearsals.iter().flat_map(|rehearsal| {
+        let clusters = rehearsal.clusters.iter();
+        clusters.map(|cluster| TargetKey::new(&rehearsal.application.name, cluster))
     });
-    let assigned = targets.filter_map(|it| view.assignments.get(&it));
+    let assigned = targets.filter_map(|target| view.assignments.get(&target));
     step.out.push(Effect::Admit {
         incident: step.incident.id.clone(),
         request: Box::new(request.clone()),
         installation: view.installation.clone().unwrap_or_default(),
-        holders: assigned.map(|it| (it.target.clone(), it.member)).collect(),
+        holders: assigned
+            .map(|assignment| (assignment.target.clone(), assignment.member))
+            .collect(),
     });
-    Timestamp(step.now.0 + LOST_MS)
+    Timestamp(step.now.0 + TIMEOUT_MS)
 }

@@ -1,6 +1,6 @@
 //! Proposes the next step of an incident, and notifies people about it.
 
-use super::review::proceeds;
+use super::review::proceeds_on_timeout;
 use super::{intent, ladder, operation, propose};
 use crate::{Facts, Level, Outbox, Sources, compat};
 use regraft_model::incident::OutcomeKind;
@@ -8,22 +8,22 @@ use regraft_model::waiting::{can_page, is_blocked};
 use regraft_model::{Incident, Mode, SignalClass, StepReason};
 use regraft_state::command::{Command, Transition};
 
-/// Proposes a transition, and notifies people when it is the end or when it waits for their word.
+/// Proposes a transition, and notifies people if it ends the incident or needs their approval.
 pub(crate) fn advance(
     facts: Facts<'_>,
     incident: &Incident,
     transition: Transition,
     out: &mut Outbox,
 ) {
-    let mut transition = operation::quietly(incident, transition);
+    let mut transition = operation::mute_cleanup(incident, transition);
     if let Transition::End {
         outcome: OutcomeKind::Escalated,
         message,
         ..
     } = &mut transition
     {
-        let standing = ladder::not_taken_back(incident).into_iter();
-        for text in standing.chain(facts.metrics.explain(facts.sources, facts.now, incident)) {
+        let unreverted = ladder::unreverted_rung(incident).into_iter();
+        for text in unreverted.chain(facts.metrics.explain(facts.sources, facts.now, incident)) {
             message.push_str("; ");
             message.push_str(&text);
         }
@@ -34,9 +34,9 @@ pub(crate) fn advance(
     } = &transition
     {
         let application = facts.sources.application(&incident.application);
-        let observes = application.is_some_and(|it| it.mode == Mode::Observe);
+        let observes = application.is_some_and(|application| application.mode == Mode::Observe);
         let level = match (outcome, observes || is_quiet) {
-            // An application that only observes wakes nobody.
+            // An application in observe mode pages nobody.
             (OutcomeKind::Escalated, true) => Level::Warning,
             (OutcomeKind::Escalated, false) => Level::Page,
             (OutcomeKind::Unverified, _) => Level::Warning,
@@ -53,7 +53,7 @@ pub(crate) fn advance(
     } = &transition
     {
         let mut text = propose::announcement(incident, plan, pushed_to, *deadline);
-        if proceeds(facts.state, facts.sources, incident, plan) {
+        if proceeds_on_timeout(facts.state, facts.sources, incident, plan) {
             text.push_str("; without an answer, regraft then commits it");
         }
         let level = if is_quiet { Level::Info } else { Level::Page };
@@ -97,8 +97,8 @@ fn page_if_blocked(
         _ => Level::Page,
     };
     let mut page = format!("Blocked: the repair waits for {message}");
-    if let Some(standing) = ladder::not_taken_back(incident) {
-        page = format!("{page}; {standing}");
+    if let Some(unreverted) = ladder::unreverted_rung(incident) {
+        page = format!("{page}; {unreverted}");
     }
     out.log(level, incident.id.as_str(), page);
 }

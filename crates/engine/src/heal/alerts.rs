@@ -13,13 +13,13 @@ use regraft_model::{ClusterName, Evidence, Incident, ObjectKey, TargetKey, Times
 use regraft_state::command::{Command, Fault};
 use std::collections::BTreeSet;
 
-/// The field of an alert in a finding's evidence, and the word before it in a signal's.
+/// The field of an alert in a finding's evidence, and its prefix in a signal's evidence.
 const ALERT: &str = "alert";
-/// Most alerts that an incident keeps for one cluster: more of them say the same.
+/// Most alerts that an incident keeps for one cluster. More would be redundant.
 const ALERTS_MAX: usize = 5;
 
 impl Healer {
-    /// Replaces what this member knows of its Alertmanagers.
+    /// Replaces this member's view of its Alertmanagers.
     pub(crate) fn hear(&mut self, alertmanagers: Vec<Alertmanager>, out: &mut Outbox) {
         self.alertmanagers = alertmanagers;
         for remediation in self.remediations.values_mut() {
@@ -30,11 +30,15 @@ impl Healer {
 
     /// Adds the alerts that began after an incident opened, in the clusters that this member works in.
     pub(crate) fn add_late_alerts(&mut self, facts: Facts<'_>, out: &mut Outbox) {
-        // In an old state, an incident that has ended looks open, and the command would open another one.
+        // In a stale state an ended incident seems open, and the command would open another one.
         if !facts.state.is_confirmed(facts.now) {
             return;
         }
-        let open = facts.state.incidents.values().filter(|it| it.is_open());
+        let open = facts
+            .state
+            .incidents
+            .values()
+            .filter(|incident| incident.is_open());
         let faults = open.flat_map(|incident| {
             let clusters = incident.targets.keys();
             clusters.filter_map(|cluster| fault_of(facts, incident, cluster))
@@ -50,15 +54,21 @@ impl Healer {
 
     /// Adds the firing alerts that a fault lacks, and counts them.
     pub(super) fn add_alerts(&self, now: Timestamp, fault: &mut Fault) -> usize {
-        let failing = fault.findings.iter().map(|it| &it.symptom.workload);
-        let workloads = failing.chain(fault.signals.iter().map(|it| &it.workload));
+        let failing = fault
+            .findings
+            .iter()
+            .map(|finding| &finding.symptom.workload);
+        let workloads = failing.chain(fault.signals.iter().map(|signal| &signal.workload));
         let subject = Subject {
             application: fault.application.clone(),
-            workloads: workloads.map(|it| (it.clone(), BTreeSet::new())).collect(),
+            workloads: workloads
+                .map(|workload| (workload.clone(), BTreeSet::new()))
+                .collect(),
             ..Subject::default()
         };
         let all = self.alertmanagers.iter();
-        let firing = all.flat_map(|it| it.alerts_of(now, &subject, &fault.cluster));
+        let firing =
+            all.flat_map(|alertmanager| alertmanager.alerts_of(now, &subject, &fault.cluster));
         let firing: Vec<(Tie<'_>, &Alert)> = firing.collect();
         let mut added = 0;
         for (tie, alert) in firing {
@@ -72,8 +82,8 @@ impl Healer {
     }
 }
 
-/// What an incident has from one of this member's targets, to be sent again with more evidence. Absent unless the target
-/// still shows the fault, because that command opens a new incident if this one has just ended.
+/// The incident's fault in one of this member's targets, to resend with more evidence. None unless the target still shows the
+/// fault, because the command opens a new incident if this one has just ended.
 fn fault_of(facts: Facts<'_>, incident: &Incident, cluster: &ClusterName) -> Option<Fault> {
     let target = TargetKey::new(&incident.application, cluster);
     let assignment = facts.state.assignments.get(&target)?;
@@ -115,26 +125,39 @@ fn add(fault: &mut Fault, now: Timestamp, workload: Option<&ObjectKey>, alert: &
         format!("{} fires since ", alert.name),
         format!("; {ALERT} "),
     );
-    let evidence = fault.findings.iter().flat_map(|it| &it.symptom.evidence);
-    let evidence = evidence.filter(|it| it.field == ALERT);
+    let evidence = fault
+        .findings
+        .iter()
+        .flat_map(|finding| &finding.symptom.evidence);
+    let evidence = evidence.filter(|evidence| evidence.field == ALERT);
     let signals = fault.signals.iter();
-    let signals = signals.flat_map(|it| it.evidence.split(separator.as_str()).skip(1));
-    let known: Vec<&str> = evidence.map(|it| it.text.as_str()).chain(signals).collect();
-    if known.len() >= ALERTS_MAX || known.iter().any(|it| it.starts_with(&start)) {
+    let signals = signals.flat_map(|signal| signal.evidence.split(separator.as_str()).skip(1));
+    let known: Vec<&str> = evidence
+        .map(|evidence| evidence.text.as_str())
+        .chain(signals)
+        .collect();
+    if known.len() >= ALERTS_MAX || known.iter().any(|text| text.starts_with(&start)) {
         return false;
     }
     let mut text = format!("{start}{}", alert.since);
     if !alert.severity.is_empty() {
         text += &format!(" ({})", alert.severity);
     }
-    let is_it = |it: &ObjectKey| workload.is_none_or(|workload| workload == it);
+    let is_subject = |key: &ObjectKey| workload.is_none_or(|workload| workload == key);
     // The evidence of a signal is one sentence, and has no room for summaries.
-    if let Some(signal) = fault.signals.iter_mut().find(|it| is_it(&it.workload)) {
+    if let Some(signal) = fault
+        .signals
+        .iter_mut()
+        .find(|signal| is_subject(&signal.workload))
+    {
         signal.evidence += &format!("{separator}{text}");
         return true;
     }
-    let mut symptoms = fault.findings.iter_mut().map(|it| &mut it.symptom);
-    let Some(symptom) = symptoms.find(|it| is_it(&it.workload)) else {
+    let mut symptoms = fault
+        .findings
+        .iter_mut()
+        .map(|finding| &mut finding.symptom);
+    let Some(symptom) = symptoms.find(|symptom| is_subject(&symptom.workload)) else {
         return false;
     };
     if !alert.summary.is_empty() {

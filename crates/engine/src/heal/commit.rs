@@ -1,8 +1,8 @@
-//! From a plan to a commit: what phases Planned and Locked do.
+//! Phases Planned and Locked: turn a plan into a commit.
 //!
-//! Guarantees: a commit is asked for only under a live lock (I2) and on the plan's parent (I3). A server that takes no push
-//! to the tracked branch is asked a few times at most, by all members together: its refusal is a step of the incident, and
-//! from then on a person is to merge the repair.
+//! Guarantees: a commit is requested only under a live lock (I2) and on the plan's parent (I3). If the server rejects pushes to
+//! the tracked branch, all members together try only a few times. The incident records the refusal, and the repair becomes a
+//! proposal.
 
 use super::advance::advance;
 use super::decide::frozen;
@@ -10,7 +10,7 @@ use super::propose::proposal_branch;
 use super::review::review_deadline;
 use super::signals::is_still_firing;
 use super::{
-    COMMIT_FORGOTTEN_MS, Remediation, Step, TRY_AGAIN_MS, end, intent, verify_deadline, wait,
+    COMMIT_TIMEOUT_MS, RETRY_MS, Remediation, Step, end, intent, verify_deadline, wait,
     waiting_step,
 };
 use crate::deployed::Deployed;
@@ -27,18 +27,18 @@ use regraft_remedy::owed;
 use regraft_state::command::{Command, LockRequest, Transition};
 use regraft_state::record::Lock;
 
-/// Times that a push is asked for which the server declines without saying that it always will.
+/// Most attempts at a push that the server declines without a permanent reason.
 const MAX_DECLINED: u32 = 3;
-/// Pause after the first time that it declines; twice as long after the second.
-const DECLINED_AGAIN_MS: i64 = 5000;
-/// How often the pause after a push that failed doubles: a remote that is down for long is asked every 16 s.
+/// Pause after the first declined push. It doubles after the second.
+const DECLINED_RETRY_MS: i64 = 5000;
+/// How often the backoff after a failed push doubles: a long outage is retried every 16 s.
 const MAX_DOUBLINGS: u32 = 4;
-/// Pushes that fail in a row before people are notified in the incident what stands in the way.
+/// Consecutive failed pushes before the incident reports the error.
 const REPORT_AFTER: u32 = 3;
 /// A new leader gives the targets of a dead member to others within this time.
-const REPORTS_FOLLOW_MS: u64 = SILENT_MS + 2000;
+const REASSIGN_MS: u64 = SILENT_MS + 2000;
 
-/// What became of an incident's pushes to one branch. Who takes the incident over begins anew with it.
+/// Counts an incident's unsuccessful pushes to one branch. A new executor starts from zero.
 #[derive(Debug, Default)]
 pub(super) struct Pushes {
     /// Absent before the first one.
@@ -108,7 +108,7 @@ impl Remediation {
                 return wait(step, message, vec![]);
             }
         }
-        // What is on its way to the remote cannot be called back; what is not yet must not leave.
+        // A push in flight cannot be cancelled, so abort only before it starts.
         if !self.is_committing(step.now)
             && let Some(reason) = step.abort_reason()
         {
@@ -130,10 +130,10 @@ impl Remediation {
         lock: Option<Fence>,
     ) {
         let (now, incident) = (step.now, step.incident);
-        let (confirmed, under_way) = (step.state.is_confirmed(now), self.is_committing(now));
-        // What became of pushes to another branch says nothing of this one.
+        let (confirmed, in_flight) = (step.state.is_confirmed(now), self.is_committing(now));
+        // The backoff applies to one branch only.
         let is_first = self.pushes.to.as_ref() != Some(&push_to);
-        if under_way || !confirmed || (!is_first && now < self.commit_again) {
+        if in_flight || !confirmed || (!is_first && now < self.commit_retry_at) {
             return;
         }
         self.committing = Some(now);
@@ -161,7 +161,7 @@ impl Remediation {
         });
     }
 
-    /// Returns the repository whose tracked branch has got the commit.
+    /// Handles the result of a commit. Returns the repository if the commit landed on its tracked branch.
     pub(crate) fn commit_answered(
         &mut self,
         facts: Facts<'_>,
@@ -171,7 +171,7 @@ impl Remediation {
         out: &mut Outbox,
     ) -> Option<RepositoryName> {
         self.committing = None;
-        self.commit_again = Timestamp(facts.now.0 + TRY_AGAIN_MS);
+        self.commit_retry_at = Timestamp(facts.now.0 + RETRY_MS);
         if !matches!(outcome, CommitOutcome::Failed { .. }) {
             self.pushes.failed = 0;
         }
@@ -234,7 +234,7 @@ impl Remediation {
         }
     }
 
-    /// What follows a push that did not go through.
+    /// Handles a refused, declined or failed push.
     fn not_pushed(
         &mut self,
         now: Timestamp,
@@ -243,25 +243,25 @@ impl Remediation {
         out: &mut Outbox,
     ) -> Option<Transition> {
         let pushes = &mut self.pushes;
-        // Whose push it was is forgotten when the clock is set: it is asked for again.
+        // A clock jump clears the branch. The push is then retried.
         let branch = pushes.to.clone()?;
         let (reason, is_final) = match outcome {
             CommitOutcome::Refused { reason } => (reason, true),
             CommitOutcome::Declined { reason } => {
-                let pause = DECLINED_AGAIN_MS << pushes.declined.min(MAX_DECLINED);
-                self.commit_again = Timestamp(now.0 + pause);
+                let pause = DECLINED_RETRY_MS << pushes.declined.min(MAX_DECLINED);
+                self.commit_retry_at = Timestamp(now.0 + pause);
                 pushes.declined += 1;
                 (reason, pushes.declined >= MAX_DECLINED)
             }
             CommitOutcome::Failed { reason } => {
-                let pause = TRY_AGAIN_MS << pushes.failed.min(MAX_DOUBLINGS);
-                self.commit_again = Timestamp(now.0 + pause);
+                let pause = RETRY_MS << pushes.failed.min(MAX_DOUBLINGS);
+                self.commit_retry_at = Timestamp(now.0 + pause);
                 pushes.failed += 1;
                 let is_reported = pushes.failed == REPORT_AFTER;
                 let warning = format!("commit: {reason}");
                 out.log(Level::Warning, incident.id.as_str(), warning);
                 let message = format!("the push to {branch} to go through: {reason}");
-                return is_reported.then(|| noted(StepReason::Waiting, message));
+                return is_reported.then(|| timeline_entry(StepReason::Waiting, message));
             }
             _ => return None,
         };
@@ -271,8 +271,8 @@ impl Remediation {
         let is_tracked = branch == incident.branch;
         match incident.phase {
             _ if !is_final => None,
-            // Recorded before the lock is given back: whoever goes on with the incident does not begin anew.
-            Phase::Locked if is_tracked => Some(noted(StepReason::PushRefused, warning)),
+            // Record this before releasing the lock, so that the next executor does not retry.
+            Phase::Locked if is_tracked => Some(timeline_entry(StepReason::PushRefused, warning)),
             Phase::Open if !is_tracked => {
                 let message = format!(
                     "{warning}; allow regraft's user to push, or commit the repair that `regraft describe incident {}` shows",
@@ -280,18 +280,18 @@ impl Remediation {
                 );
                 Some(end(OutcomeKind::Escalated, message, incident.blamed()))
             }
-            // The incident moved on since the push was asked for.
+            // The incident's phase has changed since the push was requested.
             _ => None,
         }
     }
 
-    /// Whether a commit was asked for and is not answered yet.
+    /// Whether a commit request is in flight.
     fn is_committing(&self, now: Timestamp) -> bool {
         self.committing
-            .is_some_and(|since| now.millis_since(since) < COMMIT_FORGOTTEN_MS)
+            .is_some_and(|since| now.millis_since(since) < COMMIT_TIMEOUT_MS)
     }
 
-    /// Renews the lock in good time.
+    /// Renews the lock once half of its lease has passed.
     pub(super) fn renew_lease(&mut self, step: &mut Step<'_>, lock: &Lock) -> LeaseState {
         let (now, incident) = (step.now, step.incident);
         let lease = step.application.policy.lock_lease;
@@ -299,15 +299,15 @@ impl Remediation {
         if left > lease.as_millis() / 2 {
             return LeaseState::Held;
         }
-        let holds = left > CONFIRMED_MS;
-        // The lease goes by the leader's clock: where this one is ahead, what was just renewed looks half over.
-        let just_asked = |at: Timestamp| now.millis_since(at) < lease.as_millis() / 3;
+        let is_held = left > CONFIRMED_MS;
+        // The lease follows the leader's clock. If this clock is ahead, a fresh lease seems half over.
+        let is_recent = |at: Timestamp| now.millis_since(at) < lease.as_millis() / 3;
         match self.renewed {
-            Some((at, _)) if just_asked(at) && holds => return LeaseState::Held,
-            Some((at, until)) if just_asked(at) && until < lock.expires_at => {
+            Some((at, _)) if is_recent(at) && is_held => return LeaseState::Held,
+            Some((at, until)) if is_recent(at) && until < lock.expires_at => {
                 return LeaseState::ClocksDiffer;
             }
-            Some((at, _)) if just_asked(at) => return LeaseState::Renewing,
+            Some((at, _)) if is_recent(at) => return LeaseState::Renewing,
             _ => self.renewed = Some((now, lock.expires_at)),
         }
         let command = Command::Renew {
@@ -317,24 +317,24 @@ impl Remediation {
         };
         let intent = Intent::Renew(incident.id.clone());
         step.out.propose(now, intent, command);
-        match holds {
-            true => LeaseState::Held,
-            false => LeaseState::Renewing,
+        if is_held {
+            LeaseState::Held
+        } else {
+            LeaseState::Renewing
         }
     }
 }
 
 impl Step<'_> {
-    /// Whether reports of other members may be from before a time without a majority (I7). Soon they report again, or lose
-    /// their targets.
+    /// Whether other members' reports may predate a loss of quorum (I7). They soon report again, or lose their targets.
     fn awaits_reports(&self) -> bool {
         let mut assignments = self.state.assignments_of(&self.incident.application);
-        self.now.0.abs_diff(self.state.back_since.0) < REPORTS_FOLLOW_MS
-            && assignments.any(|it| it.member != self.state.member)
+        self.now.0.abs_diff(self.state.back_since.0) < REASSIGN_MS
+            && assignments.any(|assignment| assignment.member != self.state.member)
     }
 
-    /// Why a plan that passed every guard must not be carried out any more: guards are about a moment, and a storm or a
-    /// person may come between the plan and its commit (I10).
+    /// Why a plan that passed every guard must now be aborted. A storm or a suspension may begin between the plan and its commit
+    /// (I10).
     fn abort_reason(&mut self) -> Option<String> {
         let application = self.application;
         if application.suspend {
@@ -352,7 +352,7 @@ impl Step<'_> {
             .plan
             .iter()
             .filter(|_| !self.incident.is_approved());
-        let mut others = plan.flat_map(|it| it.undoes().also_restores.keys());
+        let mut others = plan.flat_map(|plan| plan.undoes().also_restores.keys());
         if let Some(reason) = others.find_map(|name| self.state.why_suspended(name)) {
             return Some(reason);
         }
@@ -379,7 +379,7 @@ impl Step<'_> {
         Some(format!("a storm has begun: {}", storm.reason))
     }
 
-    /// A cluster of an incident that was lost since its evidence was taken.
+    /// A cluster of the incident that has become unreachable.
     fn lost_cluster(&self) -> Option<ClusterName> {
         let is_lost = |cluster: &&ClusterName| {
             self.status_in(cluster)
@@ -395,7 +395,7 @@ impl Step<'_> {
     }
 }
 
-/// What cannot have our commit yet.
+/// A revision that cannot contain the plan's commit yet.
 fn searched_from(incident: &Incident, plan: &Plan) -> Revision {
     match &plan.action {
         Action::Rollback(rollback) => rollback.restores.clone(),
@@ -408,7 +408,7 @@ fn searched_from(incident: &Incident, plan: &Plan) -> Revision {
 pub(super) enum LeaseState {
     Held,
     Renewing,
-    /// It was renewed just now, and by this member's clock it is over all the same.
+    /// The lease was just renewed, but has expired by this member's clock.
     ClocksDiffer,
 }
 
@@ -417,13 +417,13 @@ pub(super) fn replan(message: impl Into<String>) -> Transition {
     Transition::Replan { message }
 }
 
-/// A step that tells what was learnt, without a decision.
-pub(super) fn noted(reason: StepReason, message: String) -> Transition {
+/// A timeline entry without guard results.
+pub(super) fn timeline_entry(reason: StepReason, message: String) -> Transition {
     waiting_step(reason, message, vec![])
 }
 
-/// The step that says that the server takes no push to the tracked branch. A person's approval since then asks for
-/// another try: somebody may have allowed it.
+/// The step that records a refused push to the tracked branch. A later approval allows another try, because somebody may have
+/// granted the permission.
 pub(super) fn refusal_of(incident: &Incident) -> Option<&incident::Step> {
     let refusal = incident.newest_step(StepReason::PushRefused)?;
     let approved_at = incident.approval.as_ref().map(|approval| approval.at);

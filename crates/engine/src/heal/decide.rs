@@ -1,6 +1,6 @@
-//! From evidence to a plan: what phase Open does.
+//! Phase Open: turns evidence into a plan.
 
-use super::propose::{as_allowed, proposal_branch};
+use super::propose::{proposal_branch, propose_if_push_refused};
 use super::review::keep_approval;
 use super::storm::is_storm_wait;
 use super::{DECIDE_AGAIN_MS, Remediation, Step, count_guards, end, wait};
@@ -24,14 +24,14 @@ use std::ops::ControlFlow;
 impl Remediation {
     pub(super) fn step_open(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let (now, incident) = (step.now, step.incident);
-        // A lock that was refused to an earlier plan says nothing about the next one.
+        // A lock refusal concerns only the earlier plan.
         self.take_refusal();
-        let looks_back = self.before_leak(step).is_some();
-        if looks_back && self.no_history.take().is_some() {
+        let is_tracing_leak = self.before_leak(step).is_some();
+        if is_tracing_leak && self.history_error.take().is_some() {
             // A restart needs no history.
             self.history_too_long = true;
         }
-        if let Some(message) = self.no_history.take() {
+        if let Some(message) = self.history_error.take() {
             if is_approval_pending(incident) {
                 return keep_approval(step, &message, vec![]);
             }
@@ -48,10 +48,10 @@ impl Remediation {
             return Some(note);
         }
         let decision = self.decide_admitted(step, &history);
-        let again = Timestamp(now.0 + DECIDE_AGAIN_MS);
+        let retry_at = Timestamp(now.0 + DECIDE_AGAIN_MS);
         self.decide_at = match &decision {
-            Some(Decision::Wait { until, .. }) => again.min(*until),
-            _ => again,
+            Some(Decision::Wait { until, .. }) => retry_at.min(*until),
+            _ => retry_at,
         };
         self.decided_for = seen;
         self.follow(step, decision?)
@@ -64,7 +64,7 @@ impl Remediation {
         let incident = step.incident;
         match decision {
             Decision::Act(plan) => self.act(step, plan),
-            Decision::Try(edits) => self.try_out(step, edits),
+            Decision::Try(edits) => self.request_trial(step, edits),
             Decision::Wait {
                 message, guards, ..
             } if is_storm_wait(&guards) => step.hold_for_storm(message, guards),
@@ -76,7 +76,7 @@ impl Remediation {
                 Some(step.adopt(revision))
             }
             Decision::Superseded { by, message } => {
-                if let Some(merged) = self.merged_meanwhile(step) {
+                if let Some(merged) = self.adopt_merge(step) {
                     return Some(merged);
                 }
                 let message = format!("{}: {message}", by.short());
@@ -98,9 +98,10 @@ impl Remediation {
             } => {
                 count_guards(&guards, step.out);
                 Some(Transition::End {
-                    outcome: match reason == regraft_remedy::ALREADY_PAGED {
-                        true => OutcomeKind::Expired,
-                        false => OutcomeKind::Escalated,
+                    outcome: if reason == regraft_remedy::ALREADY_PAGED {
+                        OutcomeKind::Expired
+                    } else {
+                        OutcomeKind::Escalated
                     },
                     message: Outcome::message_with_reason(&reason, &message),
                     closed: incident.blamed(),
@@ -113,7 +114,7 @@ impl Remediation {
 
     fn act(&mut self, step: &mut Step<'_>, plan: Box<Plan>) -> Option<Transition> {
         let incident = step.incident;
-        let plan = as_allowed(incident, plan);
+        let plan = propose_if_push_refused(incident, plan);
         let delivery = match plan.delivery {
             Delivery::Propose if step.state.is_planted(Bug::ConsentIgnored) => Delivery::Push,
             delivery => delivery,
@@ -133,7 +134,7 @@ impl Remediation {
                 (incident.waits_for != message)
                     .then(|| with_plan(StepReason::WouldAct, message, plan))
             }
-            // The commit's answer is taken by the plan the incident carries: record it first.
+            // The commit's result is matched against the incident's plan, so record the plan first.
             Delivery::Propose if incident.plan.as_ref() != Some(&*plan) => {
                 let message = format!("pushing {} for review", proposal_branch(&plan));
                 Some(with_plan(StepReason::Proposing, message, plan))
@@ -146,31 +147,32 @@ impl Remediation {
         }
     }
 
-    /// Records the diagnosis when its causes have changed. One that keeps changing holds up no decision.
+    /// Records the diagnosis when its causes have changed. A flapping diagnosis delays no decision.
     fn note_diagnosis(&mut self, step: &Step<'_>, history: &History) -> Option<Transition> {
         let incident = step.incident;
-        let has_noted = std::mem::take(&mut self.has_noted);
+        let diagnosis_recorded = std::mem::take(&mut self.diagnosis_recorded);
         let is_routine = incident
             .class
             .signal()
-            .is_some_and(|it| it.is_ahead() || it.is_over());
-        if has_noted || is_routine || !step.state.supports(Feature::Notes) {
+            .is_some_and(|class| class.is_ahead() || class.is_over());
+        if diagnosis_recorded || is_routine || !step.state.supports(Feature::Notes) {
             return None;
         }
         let diagnosis = self.with_case(step, history, diagnose);
-        let causes = |it: &Diagnosis| -> Vec<_> {
-            let all = it.hypotheses.iter();
-            all.map(|it| (it.cause, it.subject.clone())).collect()
+        let causes = |diagnosis: &Diagnosis| -> Vec<_> {
+            let all = diagnosis.hypotheses.iter();
+            all.map(|hypothesis| (hypothesis.cause, hypothesis.subject.clone()))
+                .collect()
         };
         let is_known = |known: &Diagnosis| {
-            // The evidence goes when the trouble ends; the record keeps it.
+            // The evidence disappears when the trouble ends, so keep the recorded diagnosis.
             diagnosis.hypotheses.is_empty()
                 || (known.cause, causes(known)) == (diagnosis.cause, causes(&diagnosis))
         };
         if incident.diagnosis.as_ref().is_some_and(is_known) {
             return None;
         }
-        self.has_noted = true;
+        self.diagnosis_recorded = true;
         Some(Transition::Note(Note::Diagnosis(diagnosis)))
     }
 
@@ -178,7 +180,7 @@ impl Remediation {
         compat::downgrade_decision(step.state, self.with_case(step, history, decide))
     }
 
-    /// Puts together everything that a decision depends on.
+    /// Builds the `Case` for a decision, and passes it to `work`.
     pub(super) fn with_case<T>(
         &self,
         step: &Step<'_>,
@@ -224,12 +226,12 @@ impl Remediation {
     pub(super) fn history(&mut self, step: &mut Step<'_>) -> Option<History> {
         let (incident, application) = (step.incident, step.application);
         if incident.class.signal().is_some() {
-            // Load has no suspects; what is looked for is our own commit.
+            // A signal has no suspect commits. The history only has to show regraft's own commit.
             let from = self.before_leak(step);
             return self.history_since(step, from.unwrap_or_else(|| incident.seen_at.clone()));
         }
         let (_, from) = basis(step.state, incident, application);
-        // Never verified here: the history is empty, and remedy says that nothing can be told (I7).
+        // Without a verified revision the history is empty, and remedy reports missing evidence (I7).
         let from = from.or_else(|| step.head())?;
         self.history_since(step, from)
     }
@@ -247,10 +249,10 @@ impl Remediation {
         {
             return Some(history.clone());
         }
-        let question = Some((from.clone(), to.clone()));
-        if self.asked != question || now >= self.ask_again {
-            self.asked = question;
-            self.ask_again = Timestamp(now.0 + crate::ASK_AGAIN_MS);
+        let range = Some((from.clone(), to.clone()));
+        if self.history_request != range || now >= self.history_retry_at {
+            self.history_request = range;
+            self.history_retry_at = Timestamp(now.0 + crate::ASK_AGAIN_MS);
             step.out.push(Effect::History {
                 incident: incident.id.clone(),
                 repository: incident.repository.clone(),
@@ -264,7 +266,7 @@ impl Remediation {
 }
 
 impl Step<'_> {
-    /// Whether what failed works again without us, by itself or with other inputs.
+    /// Ends the incident if its workloads have recovered without a repair, on the same inputs or on new ones.
     pub(super) fn recovered(&self) -> Option<Transition> {
         let (now, incident, application) = (self.now, self.incident, self.application);
         if incident.targets.is_empty() {
@@ -274,25 +276,27 @@ impl Step<'_> {
         for (cluster, findings) in &incident.targets {
             let status = self.status_in(cluster)?;
             let deployed = Deployed::of(status);
-            let well_since = recovered_since(findings, status).filter(|_| deployed.is_complete());
-            if now < well_since?.plus(application.policy.confirm_for)
+            let healthy_since =
+                recovered_since(findings, status).filter(|_| deployed.is_complete());
+            if now < healthy_since?.plus(application.policy.confirm_for)
                 || !is_regression_over(incident, cluster, status)
             {
                 return None;
             }
             same_inputs &= deployed.inputs?.tree == incident.suspect_tree;
         }
-        let (outcome, inputs) = match same_inputs {
-            true => (OutcomeKind::Recovered, "the same"),
-            false => (OutcomeKind::Superseded, "other"),
+        let (outcome, inputs) = if same_inputs {
+            (OutcomeKind::Recovered, "the same")
+        } else {
+            (OutcomeKind::Superseded, "other")
         };
         let message = format!("every cluster that showed it is healthy again with {inputs} inputs");
         Some(end(outcome, message, vec![]))
     }
 }
 
-/// Where to look for causes from: what was verified last in every target of the incident, or where that fails itself,
-/// what was verified before it and replaced not long ago.
+/// The revision where the search for causes starts: the oldest verified one of the incident's targets. If that revision itself
+/// fails, the search starts at the verified one that it recently replaced.
 fn basis(
     state: &MemberState,
     incident: &Incident,
@@ -303,7 +307,8 @@ fn basis(
         state.statuses.get(&key)
     };
     let findings = incident.targets.iter();
-    let findings = findings.flat_map(|(cluster, all)| all.iter().map(move |it| (cluster, it)));
+    let findings =
+        findings.flat_map(|(cluster, all)| all.iter().map(move |finding| (cluster, finding)));
     let mut earlier: Vec<AppliedInputs> = Vec::new();
     let mut is_likely = true;
     for (cluster, finding) in findings {
@@ -311,7 +316,7 @@ fn basis(
         let began = finding
             .trouble
             .as_ref()
-            .map_or(finding.since, |it| it.since);
+            .map_or(finding.since, |trouble| trouble.since);
         let known = status(cluster).filter(|status| {
             finding.change == Change::Unchanged && has_likely_cause(status, workload, began)
         });
@@ -331,7 +336,7 @@ fn basis(
     (Basis::Verified, oldest(verified.collect()))
 }
 
-/// Why healing of an application's repository stands still.
+/// Why healing is frozen for an application's repository.
 pub(super) fn frozen(
     state: &MemberState,
     sources: &Sources,
@@ -353,21 +358,21 @@ pub(super) fn frozen(
     ))
 }
 
-/// Whether metrics say that what they showed is over; true of what they did not show. Nobody can tell without them.
+/// Whether metrics show that every measured finding is over. Missing metrics prove nothing.
 pub(super) fn is_regression_over(
     incident: &Incident,
     cluster: &ClusterName,
     status: &TargetStatus,
 ) -> bool {
     let findings = incident.targets.get(cluster).into_iter().flatten();
-    let mut measured = findings.filter(|it| it.symptom.class.is_measured());
+    let mut measured = findings.filter(|finding| finding.symptom.class.is_measured());
     measured.all(|finding| {
         let workload = finding.symptom.workload.to_string();
         status.signals.is_some() && !status.troubles.contains_key(&workload)
     })
 }
 
-/// A wait that says what would be, or is about to be, done.
+/// A `Wait` transition that records the plan.
 fn with_plan(reason: StepReason, message: String, plan: Box<Plan>) -> Transition {
     Transition::Wait {
         reason: reason.to_string(),

@@ -1,8 +1,8 @@
 //! Judges whether a repair ended its trouble, and climbs the ladder if a rung did not help.
 //!
 //! Guarantees: an incident ends as Verified only on fresh evidence that its signal is gone. The replicated incident holds every
-//! attempt, so another member goes on at the same rung. A value goes back only on fresh evidence. A commit that takes a rung back
-//! needs no verification: once it is applied, the next rung follows.
+//! attempt, so another member continues at the same rung. A value is reverted only on fresh evidence. A commit that reverts a
+//! rung needs no verification: once it is applied, the next rung follows.
 
 use super::{Step, end, open_timeout};
 use crate::assess::well_since_for;
@@ -47,12 +47,12 @@ impl Step<'_> {
             Worked::No(_) if if_lasts == IfSignalLasts::Wait => None,
             Worked::NotBefore(time) if *time < incident.deadline => None,
             Worked::CannotTell => None,
-            // A take-back would make it worse. A signal that goes on opens the next incident, which adds more or pages.
+            // A revert would make it worse. A lasting signal opens the next incident, which adds more or pages.
             Worked::No(_) | Worked::NotBefore(_) => Some(unverified(&applied, remedy, &worked)),
         }
     }
 
-    /// What follows the deadline of a committed repair of a signal; none for all other deadlines.
+    /// Handles the deadline of a committed repair of a signal; none for all other deadlines.
     pub(super) fn rung_timed_out(&self) -> Option<Transition> {
         let incident = self.incident;
         let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
@@ -61,13 +61,13 @@ impl Step<'_> {
         if !has_next_rung(incident) {
             let applied = format!("{} is applied and healthy", committed.short());
             let lacks_only_proof = !is_operation && !matches!(worked, Worked::Yes);
-            return (lacks_only_proof && self.runs_well())
+            return (lacks_only_proof && self.is_head_healthy())
                 .then(|| unverified(&applied, remedy, &worked));
         }
         if is_operation || !matches!(worked, Worked::CannotTell) {
             return Some(climb(self, "it was not verified before its deadline"));
         }
-        // The new pods may be all that carries the load.
+        // The service may depend on the new pods, so keep them.
         let message = format!(
             "regraft has no fresh metrics, and cannot tell whether {} ({}) helped; the commit stays",
             committed.short(),
@@ -85,7 +85,7 @@ impl Step<'_> {
                 (Grade::Wrong, "the trouble went on after it")
             }
             (OutcomeKind::Unverified, _) => (Grade::Unknown, CANNOT_TELL),
-            (OutcomeKind::Escalated, Worked::CannotTell) if self.runs_well() => {
+            (OutcomeKind::Escalated, Worked::CannotTell) if self.is_head_healthy() => {
                 (Grade::Unknown, CANNOT_TELL)
             }
             _ => return None,
@@ -94,13 +94,13 @@ impl Step<'_> {
         Some(Hindsight { grade, message })
     }
 
-    /// The action of a plan and its result; none if the plan answers no trouble that a signal shows.
+    /// The action of a plan and its result; none if the plan does not treat a signal.
     fn worked(&self, plan: &Plan) -> Option<(Remedy, Worked)> {
         let incident = self.incident;
         let issue = incident.class.signal()?.issue()?;
         let remedy = plan.action.remedy()?;
         let is_repaired = |signal: &&Signal| {
-            // A rollback has no subject: it answers for every workload of its incident.
+            // A rollback has no subject: it covers every workload of its incident.
             let mut reported = incident.signals.values().flatten();
             let is_reverted = plan.action.subject().is_none()
                 && reported.any(|known| known.workload == signal.workload);
@@ -109,7 +109,7 @@ impl Step<'_> {
         let mut is_known = true;
         for cluster in incident.signals.keys() {
             let status = self.status_in(cluster);
-            // A leak that has become a kill is the same trouble.
+            // A leak that has become an OOM kill is the same issue.
             let classes = SignalClass::ALL.iter();
             for &class in classes.filter(|class| class.issue() == Some(issue)) {
                 let signals = status.and_then(|status| status.signals_of(class));
@@ -129,11 +129,11 @@ impl Step<'_> {
         Some((remedy, worked))
     }
 
-    /// Whether each cluster of an incident runs the head, and is well.
-    fn runs_well(&self) -> bool {
+    /// Whether each cluster of an incident runs the head, and is healthy.
+    fn is_head_healthy(&self) -> bool {
         let head = self.head_tree();
         let plan = self.incident.plan.as_ref();
-        let is_well = |status: &TargetStatus| {
+        let is_healthy = |status: &TargetStatus| {
             let deployed = Deployed::of(status);
             deployed.is_complete()
                 && plan.is_some_and(|plan| well_since_for(plan, status).is_some())
@@ -142,7 +142,7 @@ impl Step<'_> {
         self.incident
             .signals
             .keys()
-            .all(|cluster| self.status_in(cluster).is_some_and(is_well))
+            .all(|cluster| self.status_in(cluster).is_some_and(is_healthy))
     }
 }
 
@@ -158,7 +158,7 @@ fn unverified(applied: &str, remedy: Remedy, worked: &Worked) -> Transition {
     end(OutcomeKind::Unverified, message, vec![])
 }
 
-/// Whether a failure of the committed plan leads to the next rung, and not to a person at once.
+/// Whether a failure of the committed plan leads to the next rung instead of an escalation.
 pub(super) fn has_next_rung(incident: &Incident) -> bool {
     let is_action = |plan: &Plan| plan.action.remedy().is_some();
     incident.phase == Phase::Committed
@@ -166,22 +166,24 @@ pub(super) fn has_next_rung(incident: &Incident) -> bool {
         && incident.plan.as_ref().is_some_and(is_action)
 }
 
-/// Whether the committed plan takes an earlier rung of the same incident back.
-pub(super) fn is_step_back(incident: &Incident, plan: &Plan) -> bool {
+/// Whether the committed plan reverts an earlier rung of the same incident.
+pub(super) fn reverts_rung(incident: &Incident, plan: &Plan) -> bool {
     matches!(plan.action, Action::TakeBack(_)) && !incident.attempts.is_empty()
 }
 
-/// The sentence of a page about a failed rung that is still in effect.
-pub(super) fn not_taken_back(incident: &Incident) -> Option<String> {
+/// Describes a failed rung that is still in effect, for a page.
+pub(super) fn unreverted_rung(incident: &Incident) -> Option<String> {
     let attempt = left_standing(incident)?;
     let action = &attempt.plan.action;
     let effect = match action.adjustment() {
-        Some(it) => format!(
+        Some(change) => format!(
             "it set `{}` of {} from {} to {}",
-            it.field, it.object, it.from, it.to
+            change.field, change.object, change.from, change.to
         ),
         None => {
-            let operation = action.operation().filter(|it| it.task.stands())?;
+            let operation = action
+                .operation()
+                .filter(|operation| operation.task.stands())?;
             format!("operation {} stays in Git", operation.name)
         }
     };
@@ -191,11 +193,11 @@ pub(super) fn not_taken_back(incident: &Incident) -> Option<String> {
     ))
 }
 
-/// Leaves the committed plan behind. `why` is the evidence that it did not help; a step back needs none.
+/// Moves on to the next rung. `why` is the evidence that the committed plan did not help; a revert needs none.
 pub(super) fn climb(step: &Step<'_>, why: &str) -> Transition {
     let incident = step.incident;
     let revision = incident.committed.clone().unwrap_or_default();
-    let result = match incident.plan.as_ref().map(|it| &it.action) {
+    let result = match incident.plan.as_ref().map(|plan| &plan.action) {
         Some(Action::TakeBack(back)) => format!("{} took {} back", revision.short(), back.remedy),
         Some(action) => format!("{} ({action}) did not help: {why}", revision.short()),
         None => why.to_owned(),

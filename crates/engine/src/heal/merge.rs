@@ -1,7 +1,7 @@
-//! What other people's commits mean for a repair that waits on a branch of its own.
+//! How other people's commits affect a proposal.
 //!
-//! Guarantees: a merge is known by what it made of the files, so that it counts however it was done and whatever its
-//! message says. What cannot be told is over: it is judged by itself.
+//! Guarantees: a merge is recognised by its files, whatever its method or message. If the outcome is unclear, the proposal is
+//! superseded, and the new commit is judged by itself.
 
 use crate::Rendered;
 use crate::deployed::{runs_on, value_of};
@@ -11,21 +11,25 @@ use regraft_model::{Application, BlobId, Edit, Plan, Revision, SourceTree};
 use std::borrow::Cow;
 use std::ops::Range;
 
-/// Where a proposal stands at a head.
+/// The state of a proposal at a head.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
-    /// The workloads still run on what they failed with, and the branch can be merged.
-    Waits,
-    /// What it repairs is repaired on the tracked branch, at the latest by this commit.
+pub(super) enum ProposalState {
+    /// The workloads still have their failing inputs, and the branch can be merged.
+    Mergeable,
+    /// The tracked branch has the repair, since this commit at the latest.
     Merged(Revision),
-    /// The workloads still run on what they failed with, but this file changed where the repair changes it too.
-    Outdated(String),
-    /// The workloads run on something else.
-    Over,
+    /// The workloads still have their failing inputs, but a change to this file conflicts with the repair.
+    Conflicting(String),
+    /// The workloads have other inputs.
+    Superseded,
 }
 
-/// Where a plan stands at the end of a history that has its parent.
-pub(super) fn standing(plan: &Plan, application: &Application, history: &History) -> Standing {
+/// The state of a proposal at the tip of a history that contains its parent.
+pub(super) fn proposal_state(
+    plan: &Plan,
+    application: &Application,
+    history: &History,
+) -> ProposalState {
     let tip = &history.tip;
     let rendered = Rendered::new(application, "", tip.id.clone(), tip.clone());
     let (is_merged, is_unchanged) = match plan.action.footprint() {
@@ -37,30 +41,30 @@ pub(super) fn standing(plan: &Plan, application: &Application, history: &History
             )
         }
         Footprint::Files(rollback) => (
-            is_made(plan, tip) || runs_on(&rollback.restored_inputs, &rendered),
+            has_edits(plan, tip) || runs_on(&rollback.restored_inputs, &rendered),
             runs_on(&rollback.suspect_inputs, &rendered),
         ),
-        // No other commit conflicts with the file of an operation, and `found_operation` sees its merge.
-        Footprint::Operation(_) => return Standing::Waits,
+        // No other commit conflicts with the file of an operation, and `adopt_operation` sees its merge.
+        Footprint::Operation(_) => return ProposalState::Mergeable,
     };
     if is_merged {
-        Standing::Merged(last_change(history))
+        ProposalState::Merged(last_change(history))
     } else if is_unchanged {
         can_be_merged(plan, history)
     } else {
-        Standing::Over
+        ProposalState::Superseded
     }
 }
 
-fn can_be_merged(plan: &Plan, history: &History) -> Standing {
+fn can_be_merged(plan: &Plan, history: &History) -> ProposalState {
     match plan.edits.iter().find(|edit| !can_merge(edit, history)) {
-        Some(edit) => Standing::Outdated(edit.path.clone()),
-        None => Standing::Waits,
+        Some(edit) => ProposalState::Conflicting(edit.path.clone()),
+        None => ProposalState::Mergeable,
     }
 }
 
-/// Whether the files are what the plan makes of them.
-pub(super) fn is_made(plan: &Plan, files: &SourceTree) -> bool {
+/// Whether the files contain every edit of the plan.
+pub(super) fn has_edits(plan: &Plan, files: &SourceTree) -> bool {
     let mut edits = plan.edits.iter();
     let has = |edit: &Edit| {
         let file = files.file(&edit.path);
@@ -76,7 +80,7 @@ pub(super) fn last_change(history: &History) -> Revision {
     last.unwrap_or(&history.to).clone()
 }
 
-/// Whether Git merges an edit without a conflict: nobody touched the file since, or only lines apart from ours.
+/// Whether Git can merge an edit: the file is unchanged since, or changed only in other lines.
 fn can_merge(edit: &Edit, history: &History) -> bool {
     let now = history.tip.file(&edit.path);
     let blob = now.map(|file| &file.blob);
@@ -84,16 +88,16 @@ fn can_merge(edit: &Edit, history: &History) -> bool {
         return true;
     }
     let before = edit.before.as_ref().and_then(|blob| bytes(history, blob));
-    let (Some(now), Some(before), Some(after)) = (now, before, after(edit, history)) else {
+    let (Some(now), Some(before), Some(after)) = (now, before, edited_bytes(edit, history)) else {
         return false;
     };
     let (ours, theirs) = (changed(before, &after), changed(before, &now.bytes));
-    // Changes that touch each other are a conflict as well.
+    // Adjacent changes conflict too.
     ours.end < theirs.start || theirs.end < ours.start
 }
 
-/// What an edit puts.
-fn after<'h>(edit: &Edit, history: &'h History) -> Option<Cow<'h, [u8]>> {
+/// The content of the file after an edit.
+fn edited_bytes<'h>(edit: &Edit, history: &'h History) -> Option<Cow<'h, [u8]>> {
     if edit.parts.is_empty() {
         return bytes(history, edit.after.as_ref()?).map(Cow::Borrowed);
     }
@@ -108,9 +112,9 @@ fn bytes<'h>(history: &'h History, blob: &BlobId) -> Option<&'h [u8]> {
         .flat_map(|tree| {
             tree.files
                 .values()
-                .chain(tree.definition.as_ref().map(|it| &it.file))
+                .chain(tree.definition.as_ref().map(|definition| &definition.file))
         });
-    // Of a built application, one tree has the text of a file.
+    // For a built application, only one tree holds the text of a file.
     files
         .find(|file| file.blob == *blob && !file.bytes.is_empty())
         .map(|file| file.bytes.as_slice())

@@ -1,10 +1,10 @@
-//! Incidents: opened where a failure is confirmed, carried through by their executor.
+//! Opens an incident for each confirmed failure, and advances the incidents that this member executes.
 //!
 //! Expected flow: OpenIncident -> History -> remedy decides -> Plan -> Acquire -> Commit -> verification -> End.
-//! Guarantees: every step is taken from the replicated incident, so another member can take over at any point
-//! (I11); a commit is asked for only in phase Locked, under a live lock (I2), on the plan's parent (I3); every
-//! phase has a deadline (I8). A commit is asked for again until the branch has answered for certain: it was made
-//! (the key is found) or it was lost (the tip moved). Only then is there another plan.
+//! Guarantees: every step follows from the replicated incident, so another member can take over at any point (I11). The executor
+//! requests a commit only in phase Locked, under a live lock (I2), on the plan's parent (I3). Every phase has a deadline (I8).
+//! The executor retries a commit until it has landed (the key is found) or lost the race (the tip moved). Only then does it plan
+//! again.
 //! Assumptions: the runner checks the fence and the edge checks key and tip.
 
 mod admission;
@@ -13,7 +13,7 @@ mod alerts;
 mod commit;
 mod decide;
 mod ladder;
-mod lost;
+mod lost_push;
 mod merge;
 mod nodes;
 mod open;
@@ -46,11 +46,11 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use veto::detect_vetoes;
 
-/// Pause before something is tried again that was refused, or of whose outcome nothing certain is known.
-const TRY_AGAIN_MS: i64 = 1000;
-/// A commit that was asked for and is not answered is forgotten after this.
-const COMMIT_FORGOTTEN_MS: i64 = crate::ASK_AGAIN_MS * 4;
-/// Pause before a decision that waits is taken again although nothing changed.
+/// Pause before retrying a request that was refused, or whose outcome is unknown.
+const RETRY_MS: i64 = 1000;
+/// A commit request times out after this.
+const COMMIT_TIMEOUT_MS: i64 = crate::ASK_AGAIN_MS * 4;
+/// Pause before a waiting decision is retried although nothing changed.
 const DECIDE_AGAIN_MS: i64 = 5000;
 
 /// Opens incidents, and advances those that this member executes.
@@ -60,40 +60,40 @@ pub(crate) struct Healer {
     alertmanagers: Vec<Alertmanager>,
 }
 
-/// What the executor remembers of an incident. All of it can be lost.
+/// The executor's in-memory state for one incident. Losing it is safe.
 #[derive(Debug, Default)]
 pub(crate) struct Remediation {
     history: Option<History>,
-    asked: Option<(Revision, Revision)>,
-    ask_again: Timestamp,
+    history_request: Option<(Revision, Revision)>,
+    history_retry_at: Timestamp,
     decide_at: Timestamp,
     decided_for: Option<(Revision, u64)>,
     committing: Option<Timestamp>,
-    commit_again: Timestamp,
-    /// When a renewal of the lock was last asked for, by this member's clock, and until when the lock was held then.
+    commit_retry_at: Timestamp,
+    /// The time of the last renewal request, by this member's clock, and the lock's expiry at that time.
     renewed: Option<(Timestamp, Timestamp)>,
     /// The lock was refused.
     refused: Option<Rejection>,
-    /// Why the history can never be read: a person has to look.
-    no_history: Option<String>,
-    /// What brought a leak is too far away in the history.
+    /// Why the history can never be read. The incident escalates.
+    history_error: Option<String>,
+    /// The revision before a leak is too far back in the history.
     history_too_long: bool,
-    /// The tree that our commit made of the application.
+    /// The application's tree after the repair's commit.
     repaired: Option<TreeId>,
-    tried: trial::Tried,
+    trial_builds: trial::TrialBuilds,
     dry_runs: admission::DryRuns,
     pushes: commit::Pushes,
     /// The last step recorded a diagnosis, so the next one decides.
-    has_noted: bool,
+    diagnosis_recorded: bool,
     /// Plans without a recorded commit, each with a head up to which nobody reverted one.
     not_reverted: std::collections::BTreeSet<(regraft_model::PlanId, Revision)>,
-    /// Since when metrics say it no more.
-    calm_since: Option<Timestamp>,
-    /// Where the proposal on a parent stands, and at which head.
-    standing: Option<(Revision, Revision, merge::Standing)>,
+    /// When the signal stopped firing.
+    resolved_since: Option<Timestamp>,
+    /// The cached state of the proposal, after its parent and the head that it was computed for.
+    proposal_state: Option<(Revision, Revision, merge::ProposalState)>,
 }
 
-/// An incident that is to be carried one step further.
+/// The inputs and the outbox for one step of an incident.
 struct Step<'a> {
     now: Timestamp,
     incident: &'a Incident,
@@ -106,7 +106,7 @@ struct Step<'a> {
 }
 
 impl Healer {
-    /// Carries on every incident this member executes.
+    /// Advances every incident that this member executes.
     pub(crate) fn heal(&mut self, facts: Facts<'_>, out: &mut Outbox) {
         let me = facts.state.member;
         let incidents = facts.state.incidents.values();
@@ -125,7 +125,7 @@ impl Healer {
         self.remediations.get_mut(id)
     }
 
-    /// The clock was set: no pause or deadline in memory means anything.
+    /// Forgets all pauses and deadlines, after the clock has jumped.
     pub(crate) fn reset(&mut self) {
         self.remediations.clear();
     }
@@ -170,7 +170,7 @@ impl Remediation {
         outcome: Result<History, HistoryError>,
         out: &mut Outbox,
     ) {
-        if self.asked.as_ref() != Some(&(from.clone(), to.clone())) {
+        if self.history_request.as_ref() != Some(&(from.clone(), to.clone())) {
             return;
         }
         match outcome {
@@ -178,31 +178,31 @@ impl Remediation {
                 self.history = Some(history);
                 self.decide_at = now;
             }
-            Err(HistoryError::Unreadable(_)) => self.ask_again = Timestamp(now.0 + TRY_AGAIN_MS),
+            Err(HistoryError::Unreadable(_)) => self.history_retry_at = Timestamp(now.0 + RETRY_MS),
             Err(HistoryError::Rewritten) => {
                 let message = format!("{} does not descend from {}", to.short(), from.short());
-                self.no_history = Some(message);
+                self.history_error = Some(message);
             }
             Err(HistoryError::TooLong { limit }) => {
                 let message = format!(
                     "more than {limit} commits changed it since {}",
                     from.short()
                 );
-                self.no_history = Some(message);
+                self.history_error = Some(message);
             }
         }
         out.queue.resync = true;
     }
 
-    /// Remembers a refusal that a step has to react to.
+    /// Records a rejected command for the next step.
     pub(crate) fn note_refusal(&mut self, now: Timestamp, rejection: &Rejection) {
-        self.decide_at = Timestamp(now.0 + TRY_AGAIN_MS);
+        self.decide_at = Timestamp(now.0 + RETRY_MS);
         if rejection.reason == RejectionReason::Busy {
             self.refused = Some(rejection.clone());
         }
     }
 
-    /// What its phase asks for; none while it waits for what is under way.
+    /// The incident's next transition; none while it waits.
     fn step(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let (now, incident, application) = (step.now, step.incident, step.application);
         if application.repository != incident.repository {
@@ -218,29 +218,29 @@ impl Remediation {
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident)));
         }
-        if self.settles_lost_push(step) {
+        if self.is_checking_lost_push(step) {
             return None;
         }
-        if let std::ops::ControlFlow::Break(found) = self.found_operation(step) {
+        if let ControlFlow::Break(found) = self.adopt_operation(step) {
             return found;
         }
         if let Some(tag) = experiment_of(step.state, now, incident) {
             return Some(tag);
         }
-        // Nobody merges more replicas for a load that is gone.
-        let can_pass = match incident.phase {
+        // A proposal for a signal is obsolete once the signal has ended.
+        let can_resolve = match incident.phase {
             Phase::Open | Phase::Planned => true,
             Phase::Proposed => incident.class.signal().is_some(),
             Phase::Locked | Phase::Committed | Phase::Ended => false,
         };
-        if can_pass && let Some(over) = self.resolved_without_repair(step) {
-            return self.unless_pushed(step, over);
+        if can_resolve && let Some(resolved) = self.resolved_without_repair(step) {
+            return self.unless_pushed(step, resolved);
         }
-        if let ControlFlow::Break(noted) = step.release_after_storm() {
-            return noted;
+        if let ControlFlow::Break(transition) = step.release_after_storm() {
+            return transition;
         }
-        if let Some(noted) = review::approval_overdue(step) {
-            return Some(noted);
+        if let Some(transition) = review::approval_overdue(step) {
+            return Some(transition);
         }
         match incident.phase {
             Phase::Open => self.step_open(step),
@@ -255,9 +255,9 @@ impl Remediation {
     /// The end of an incident that has resolved without a repair.
     fn resolved_without_repair(&mut self, step: &Step<'_>) -> Option<Transition> {
         match step.incident.class.signal() {
-            // A rung that did not help goes back, even if the signal has ended since.
+            // A failed rung is reverted even if the signal has ended since.
             Some(_) if regraft_remedy::owed(step.incident).is_some() => None,
-            Some(class) => self.passed(step, class),
+            Some(class) => self.signal_resolved(step, class),
             None => step.recovered(),
         }
     }
@@ -283,7 +283,7 @@ pub(crate) fn verify_deadline(
 ) -> Timestamp {
     let policy = sources
         .application(application)
-        .map(|it| it.policy.clone())
+        .map(|application| application.policy.clone())
         .unwrap_or_default();
     now.plus(policy.verify_for).plus(policy.verify_deadline)
 }
@@ -294,18 +294,19 @@ fn time_out(incident: &Incident) -> Transition {
         "" => format!("its deadline in phase {} passed", incident.phase),
         waits_for => format!("its deadline passed; it waited: {waits_for}"),
     };
-    let shadow = incident
+    let is_observing = incident
         .plan
         .as_ref()
         .is_some_and(|plan| plan.delivery == Delivery::Observe);
-    let outcome = match incident.phase == Phase::Open && shadow {
-        true => OutcomeKind::Expired,
-        false => OutcomeKind::Escalated,
+    let outcome = if incident.phase == Phase::Open && is_observing {
+        OutcomeKind::Expired
+    } else {
+        OutcomeKind::Escalated
     };
     end(outcome, message, incident.blamed())
 }
 
-/// An end that no decision came before.
+/// An `End` transition without guard results.
 pub(crate) fn end(outcome: OutcomeKind, message: String, closed: Vec<TreeId>) -> Transition {
     Transition::End {
         outcome,
@@ -316,7 +317,7 @@ pub(crate) fn end(outcome: OutcomeKind, message: String, closed: Vec<TreeId>) ->
     }
 }
 
-/// Says what an incident waits for, once.
+/// Records what an incident waits for, unless that is recorded already.
 fn wait(step: &mut Step<'_>, message: String, guards: Vec<GuardResult>) -> Option<Transition> {
     if step.incident.waits_for == message {
         return None;
@@ -325,7 +326,7 @@ fn wait(step: &mut Step<'_>, message: String, guards: Vec<GuardResult>) -> Optio
     Some(waiting_step(StepReason::Waiting, message, guards))
 }
 
-/// A step of the timeline that moves the incident to no other phase.
+/// A timeline entry that leaves the phase unchanged.
 fn waiting_step(reason: StepReason, message: String, guards: Vec<GuardResult>) -> Transition {
     Transition::Wait {
         reason: reason.to_string(),
@@ -338,9 +339,9 @@ fn waiting_step(reason: StepReason, message: String, guards: Vec<GuardResult>) -
 
 /// Counts the invariants whose guards hold a repair back.
 pub(crate) fn count_guards(guards: &[GuardResult], out: &mut Outbox) {
-    let held_back = |said: &&GuardResult| matches!(said.answer, Answer::Wait(_) | Answer::Refused);
-    for said in guards.iter().filter(held_back) {
-        let invariant = match said.guard {
+    let blocks = |result: &&GuardResult| matches!(result.answer, Answer::Wait(_) | Answer::Refused);
+    for result in guards.iter().filter(blocks) {
+        let invariant = match result.guard {
             Guard::Evidence => InvariantId::I7,
             Guard::ConcurrentRepairs
             | Guard::ActionRate
@@ -387,7 +388,7 @@ impl Step<'_> {
         self.state.statuses.get(&key)
     }
 
-    /// Takes a commit that nobody recorded as the incident's own.
+    /// Adopts an unrecorded commit as the incident's repair.
     fn adopt(&self, revision: Revision) -> Transition {
         let deadline = verify_deadline(self.sources, self.now, &self.incident.application);
         Transition::Adopt { revision, deadline }

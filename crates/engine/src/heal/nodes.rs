@@ -1,23 +1,23 @@
-//! Asks the guards HandsOff and Nodes again, right before a commit.
+//! Checks the guards HandsOff and Nodes again, right before a commit.
 
 use super::Step;
 use regraft_model::Incident;
 use regraft_remedy::Standing;
 
 impl Step<'_> {
-    /// Why the plan would get in another controller's way now, or take a node that its cluster cannot spare.
+    /// Why the plan would now conflict with another controller, or take a node that its cluster cannot spare.
     pub(super) fn objection(&self) -> Option<String> {
         let action = &self.incident.plan.as_ref()?.action;
         let incidents: Vec<&Incident> = self.state.incidents.values().collect();
-        let standing = Standing {
+        let context = Standing {
             incident: self.incident,
             incidents: &incidents,
             fleet: self.fleet()?,
             statuses: &self.state.statuses,
         };
-        let objection = standing
+        let objection = context
             .claim(action)
-            .or_else(|| standing.node_objection(action.operation()?));
-        objection.map(|it| it.message)
+            .or_else(|| context.node_objection(action.operation()?));
+        objection.map(|objection| objection.message)
     }
 }

@@ -1,6 +1,6 @@
 //! Opens incidents for workloads that fail.
 //!
-//! Guarantees: one fault is one incident. A fault that was left to people opens none until it has ended or changed.
+//! Guarantees: one fault is one incident. An escalated fault opens no new one until it has ended or changed.
 
 use super::{Healer, open_timeout};
 use crate::deployed::Deployed;
@@ -11,7 +11,7 @@ use regraft_model::{Finding, Incident, Phase, Timestamp, TreeId};
 use regraft_state::command::{Command, Fault};
 
 impl Healer {
-    /// Opens an incident, or joins one, for what a target's report confirms.
+    /// Opens or joins an incident for the findings in a target's status.
     pub(crate) fn open_incident(
         &mut self,
         facts: Facts<'_>,
@@ -29,20 +29,20 @@ impl Healer {
         if is_known_fault(facts.state, status, &applied.tree) {
             return;
         }
-        let is_in_hand = |open: &Incident| {
+        let covers_fault = |open: &Incident| {
             let known = open.targets.get(&status.key.cluster);
-            let known =
-                known.is_some_and(|it| open.phase != Phase::Open || !adds_culprit(it, status));
+            let known = known.is_some_and(|findings| {
+                open.phase != Phase::Open || !adds_culprit(findings, status)
+            });
             let ours = open.phase == Phase::Committed || open.suspect_tree != applied.tree;
             open.class.signal().is_none() && (known || ours)
         };
-        if facts.state.open_incidents(name).any(is_in_hand) {
+        if facts.state.open_incidents(name).any(covers_fault) {
             return;
         }
         let Some(head) = facts.state.heads.get(&application.repository) else {
             return;
         };
-        let patience = open_timeout(&application.policy);
         let mut fault = Fault {
             application: name.clone(),
             repository: application.repository.clone(),
@@ -55,7 +55,7 @@ impl Healer {
             signals: vec![],
             member: status.member,
             fence: status.fence,
-            deadline: facts.now.plus(patience),
+            deadline: facts.now.plus(open_timeout(&application.policy)),
         };
         self.add_alerts(facts.now, &mut fault);
         let command = Command::OpenIncident(fault);
@@ -63,7 +63,7 @@ impl Healer {
     }
 }
 
-/// Whether people were notified of what fails, and it neither worked nor changed since: one fault is one incident.
+/// Whether people already know of this fault, and it has neither recovered nor changed since.
 fn is_known_fault(state: &MemberState, status: &TargetStatus, tree: &TreeId) -> bool {
     let name = &status.key.application;
     let closed = state.closed.get(&(name.clone(), tree.clone()));
@@ -77,11 +77,11 @@ fn is_known_fault(state: &MemberState, status: &TargetStatus, tree: &TreeId) -> 
     };
     let ended = state.incidents.values().filter(|incident| {
         let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
-        let is_left_to_people = matches!(
+        let is_escalated = matches!(
             outcome,
             Some(OutcomeKind::Escalated | OutcomeKind::Vetoed | OutcomeKind::Expired)
         );
-        incident.application == *name && is_left_to_people
+        incident.application == *name && is_escalated
     });
     let ended: Vec<&Incident> = ended.collect();
     status.findings.iter().all(|finding| {
@@ -92,22 +92,24 @@ fn is_known_fault(state: &MemberState, status: &TargetStatus, tree: &TreeId) -> 
     })
 }
 
-/// Whether an incident knows only of failures that no commit explains, and the status has one that a commit may. Callers
-/// can fail before the broken release that they call does.
+/// Whether all known findings have external causes, and the status adds one that a commit may explain. Callers can fail before
+/// the broken release that they call does.
 fn adds_culprit(known: &[Finding], status: &TargetStatus) -> bool {
-    let is_new = |it: &Finding| {
+    let is_new = |finding: &Finding| {
         known
             .iter()
-            .all(|old| old.symptom.workload != it.symptom.workload)
+            .all(|old| old.symptom.workload != finding.symptom.workload)
     };
     let mut blamed = status
         .findings
         .iter()
-        .filter(|it| it.change == Change::Changed && it.outside.is_empty());
-    !known.is_empty() && known.iter().all(|it| !it.outside.is_empty()) && blamed.any(is_new)
+        .filter(|finding| finding.change == Change::Changed && finding.outside.is_empty());
+    !known.is_empty()
+        && known.iter().all(|finding| !finding.outside.is_empty())
+        && blamed.any(is_new)
 }
 
-/// Whether an incident was about a workload on the inputs that it fails with now, or has given it those.
+/// Whether an incident reported or restored the inputs with which the workload fails now.
 fn was_about(incident: &Incident, finding: &Finding) -> bool {
     let workload = &finding.symptom.workload;
     let restored = incident
@@ -119,5 +121,6 @@ fn was_about(incident: &Incident, finding: &Finding) -> bool {
     let mut reported = incident.targets.values().flatten();
     !finding.inputs.is_empty()
         && (restored == Some(&finding.inputs)
-            || reported.any(|it| it.symptom.workload == *workload && it.inputs == finding.inputs))
+            || reported
+                .any(|known| known.symptom.workload == *workload && known.inputs == finding.inputs))
 }

@@ -1,10 +1,10 @@
-//! The incident's side of an operation. Its file lies outside the application's tree, so the configuration at the head tells
-//! whether a commit stands.
+//! Follows an operation for its incident. The file lies outside the application's tree, so the configuration at the head shows
+//! whether its commit is in effect.
 //!
 //! Guarantees: a file is committed once, whatever crashes (I11). A configuration with errors proves no commit.
 
-use super::commit::noted;
-use super::ladder::{climb, is_step_back};
+use super::commit::timeline_entry;
+use super::ladder::{climb, reverts_rung};
 use super::{Remediation, Step, end};
 use crate::fleet::InGit;
 use crate::operate::is_only_tidying;
@@ -20,7 +20,7 @@ use regraft_model::{
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
-/// Shortest pause between two steps that tell how far an operation has come: an incident keeps a hundred steps.
+/// Shortest pause between two progress steps: an incident keeps only a hundred steps.
 const PROGRESS_INTERVAL: Seconds = Seconds(30);
 /// By default a kubelet reports pressure for five minutes after its end (`evictionPressureTransitionPeriod`). One more minute
 /// covers its measurements and its status updates.
@@ -34,8 +34,8 @@ pub(super) fn operation_of(plan: &Plan) -> Option<&str> {
     }
 }
 
-/// Keeps the removal of a file without an effect from paging anybody, and from becoming a proposal.
-pub(super) fn quietly(incident: &Incident, transition: Transition) -> Transition {
+/// Keeps the cleanup of a spent operation's file from paging anybody, and from becoming a proposal.
+pub(super) fn mute_cleanup(incident: &Incident, transition: Transition) -> Transition {
     let why = match &transition {
         _ if !is_only_tidying(incident) => return transition,
         Transition::End {
@@ -56,15 +56,15 @@ pub(super) fn quietly(incident: &Incident, transition: Transition) -> Transition
 
 impl Remediation {
     /// Adopts a commit that nobody recorded: a person merged the proposal, or a member died after its push.
-    pub(super) fn found_operation(
+    pub(super) fn adopt_operation(
         &mut self,
         step: &mut Step<'_>,
     ) -> ControlFlow<Option<Transition>> {
         let incident = step.incident;
-        let plan = incident.plan.as_ref().filter(|it| {
+        let plan = incident.plan.as_ref().filter(|plan| {
             matches!(incident.phase, Phase::Open | Phase::Proposed)
-                && it.delivery != Delivery::Observe
-                && is_at_head(step.state, step.sources, it) == Some(true)
+                && plan.delivery != Delivery::Observe
+                && is_at_head(step.state, step.sources, plan) == Some(true)
         });
         let (Some(plan), Some(head)) = (plan, step.head()) else {
             return ControlFlow::Continue(());
@@ -74,7 +74,9 @@ impl Remediation {
             Ok(history) => history,
             Err(Unrelated) => None,
         };
-        let revision = history.and_then(|it| made_by(plan, &it)).unwrap_or(head);
+        let revision = history
+            .and_then(|history| commit_of(plan, &history))
+            .unwrap_or(head);
         ControlFlow::Break(Some(step.adopt(revision)))
     }
 
@@ -97,13 +99,13 @@ impl Remediation {
         self.related_history(step, from)
     }
 
-    /// The same for the files of the step's application.
+    /// The commits that changed the step's application since a revision; none while they are being read.
     pub(super) fn related_history(
         &mut self,
         step: &mut Step<'_>,
         from: Revision,
     ) -> Result<Option<History>, Unrelated> {
-        if self.no_history.take().is_some() {
+        if self.history_error.take().is_some() {
             return Err(Unrelated);
         }
         Ok(self.history_since(step, from))
@@ -126,14 +128,14 @@ impl Remediation {
             .read_head(step.state, &plan.repository)?
             .operation(name)
         {
-            InGit::Yes(operation) => step.carried_out(plan, operation),
-            InGit::No | InGit::Unclear => step.taken_back(plan, name),
+            InGit::Yes(operation) => step.verify_operation(plan, operation),
+            InGit::No | InGit::Unclear => step.verify_removal(plan, name),
         }
     }
 }
 
 impl Step<'_> {
-    fn carried_out(&self, plan: &Plan, operation: &Operation) -> Option<Transition> {
+    fn verify_operation(&self, plan: &Plan, operation: &Operation) -> Option<Transition> {
         let (mut done_at, mut results) = (None, Vec::new());
         let mut waits_for = None;
         for (cluster, progress) in self.progress_of(&operation.name) {
@@ -157,11 +159,11 @@ impl Step<'_> {
             }
         }
         if let Some(message) = waits_for {
-            return waiting(self, message);
+            return report_progress(self, message);
         }
         let verify_for = self.application.policy.verify_for;
         if self.now < done_at?.plus(verify_for) {
-            return waiting(
+            return report_progress(
                 self,
                 format!("`verifyFor` to pass after operation {}", operation.name),
             );
@@ -175,7 +177,7 @@ impl Step<'_> {
         let may_linger = self.incident.class.signal() == Some(SignalClass::NodePressure)
             && self.now < done_at?.plus(PRESSURE_LINGERS);
         match next {
-            Transition::Climb { .. } if may_linger => waiting(
+            Transition::Climb { .. } if may_linger => report_progress(
                 self,
                 "the kubelet to report the end of the pressure".to_owned(),
             ),
@@ -183,41 +185,49 @@ impl Step<'_> {
         }
     }
 
-    fn taken_back(&self, plan: &Plan, name: &str) -> Option<Transition> {
+    fn verify_removal(&self, plan: &Plan, name: &str) -> Option<Transition> {
         let mut all = self.progress_of(name);
-        let standing = all
-            .find_map(|(cluster, it)| Some((cluster, it.filter(|it| it.stage != Stage::Undone)?)));
-        if let Some((cluster, progress)) = standing {
-            return waiting(
+        let pending = all.find_map(|(cluster, progress)| {
+            Some((
+                cluster,
+                progress.filter(|progress| progress.stage != Stage::Undone)?,
+            ))
+        });
+        if let Some((cluster, progress)) = pending {
+            return report_progress(
                 self,
                 format!("{cluster} to undo operation {name}: {}", progress.message),
             );
         }
-        Some(match is_step_back(self.incident, plan) {
-            true => climb(self, ""),
-            false => end(
+        Some(if reverts_rung(self.incident, plan) {
+            climb(self, "")
+        } else {
+            end(
                 OutcomeKind::Verified,
                 format!("operation {name} has left Git, and has no effect any more"),
                 vec![],
-            ),
+            )
         })
     }
 
-    /// How far each active cluster of the application has come with an operation.
+    /// The progress of an operation in each active cluster of the application.
     fn progress_of<'a>(
         &'a self,
         name: &'a str,
     ) -> impl Iterator<Item = (&'a ClusterName, Option<&'a Progress>)> {
         let fleet = self.fleet().into_iter();
-        let clusters = fleet.flat_map(|it| it.active_clusters(self.application));
+        let clusters = fleet.flat_map(|fleet| fleet.active_clusters(self.application));
         clusters.map(move |cluster| {
             let status = self.status_in(cluster);
-            (cluster, status.and_then(|it| it.operations.get(name)))
+            (
+                cluster,
+                status.and_then(|status| status.operations.get(name)),
+            )
         })
     }
 }
 
-/// Whether the head has what a plan makes of an operation's file; none while nobody can tell.
+/// Whether the head has the plan's change to an operation's file; none while that is unknown.
 pub(super) fn is_at_head(state: &MemberState, sources: &Sources, plan: &Plan) -> Option<bool> {
     let adds = plan.action.operation().is_some();
     match sources
@@ -230,20 +240,25 @@ pub(super) fn is_at_head(state: &MemberState, sources: &Sources, plan: &Plan) ->
     }
 }
 
-/// The head does not descend from a revision, or is far away from it.
+/// The head does not descend from a revision, or is too far from it.
 pub(super) struct Unrelated;
 
 /// The commit that added or removed the file of a plan.
-fn made_by(plan: &Plan, history: &History) -> Option<Revision> {
+fn commit_of(plan: &Plan, history: &History) -> Option<Revision> {
     let edit = plan.edits.first()?;
     let commits = history.commits.iter().rev();
-    let since = commits.take_while(|it| it.tree.file(&edit.path).is_some() == edit.after.is_some());
-    since.last().map(|it| it.revision.clone())
+    let since =
+        commits.take_while(|commit| commit.tree.file(&edit.path).is_some() == edit.after.is_some());
+    since.last().map(|commit| commit.revision.clone())
 }
 
-fn waiting(step: &Step<'_>, message: String) -> Option<Transition> {
+fn report_progress(step: &Step<'_>, message: String) -> Option<Transition> {
     let incident = step.incident;
-    let reported_at = incident.steps.last().map(|it| it.at).unwrap_or_default();
+    let reported_at = incident
+        .steps
+        .last()
+        .map(|last| last.at)
+        .unwrap_or_default();
     let is_due = incident.waits_for.is_empty() || step.now >= reported_at.plus(PROGRESS_INTERVAL);
-    (is_due && incident.waits_for != message).then(|| noted(StepReason::Waiting, message))
+    (is_due && incident.waits_for != message).then(|| timeline_entry(StepReason::Waiting, message))
 }

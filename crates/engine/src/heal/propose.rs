@@ -1,14 +1,14 @@
-//! A repair that waits for a person on a branch of its own: what phase Proposed does.
+//! Phase Proposed: a repair waits for a person on its own branch.
 //!
-//! Expected flow: a person approves it, and it is planned and pushed as any other; or merges its branch, and it is
-//! verified as if we had pushed it.
-//! Guarantees: a merge is known by its content ([`super::merge`]). What people do to other files ends nothing. A branch
-//! that cannot be merged any more is planned again on the new head.
-//! Assumptions: before state format 3 not every member knows how a proposal is merged or planned again: until then any
-//! such commit ends it.
+//! Expected flow: after an approval, regraft plans and pushes the repair like any other. After a merge of its branch, regraft
+//! verifies it like its own push.
+//! Guarantees: a merge is recognised by its content ([`super::merge`]). Changes to other files end nothing. A conflicting
+//! proposal is planned again on the new head.
+//! Assumptions: before state format 3, some members cannot adopt a merge or plan a proposal again. Until then, any such commit
+//! ends the proposal.
 
 use super::commit::refusal_of;
-use super::merge::{Standing, is_made, last_change, standing};
+use super::merge::{ProposalState, has_edits, last_change, proposal_state};
 use super::operation::operation_of;
 use super::{DECIDE_AGAIN_MS, Remediation, Step, end, wait};
 use crate::{Bug, DRILL_TRAILER, Feature};
@@ -24,24 +24,28 @@ impl Remediation {
     pub(super) fn step_proposed(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let incident = step.incident;
         let plan = incident.plan.as_ref()?;
-        let knows_reviews =
+        let supports_reviews =
             step.state.supports(Feature::Reviews) && !step.state.is_planted(Bug::MergeUnseen);
-        match self.standing(step, plan)? {
-            Standing::Waits => {}
-            Standing::Merged(revision) if knows_reviews && !self.is_of_drill(&revision) => {
+        match self.proposal_state(step, plan)? {
+            ProposalState::Mergeable => {}
+            ProposalState::Merged(revision)
+                if supports_reviews && !self.is_drill_commit(&revision) =>
+            {
                 return Some(step.adopt(revision));
             }
-            Standing::Outdated(path) if knows_reviews => {
+            ProposalState::Conflicting(path) if supports_reviews => {
                 let message = format!("{path} changed: the proposal cannot be merged any more");
                 return Some(Transition::Replan { message });
             }
-            Standing::Merged(_) | Standing::Outdated(_) | Standing::Over => {
+            ProposalState::Merged(_)
+            | ProposalState::Conflicting(_)
+            | ProposalState::Superseded => {
                 let message = "a commit changed what the failing workloads run on".to_owned();
                 return Some(end(OutcomeKind::Superseded, message, vec![]));
             }
         }
-        if let Some(over) = self.resolved_without_repair(step) {
-            return Some(over);
+        if let Some(resolved) = self.resolved_without_repair(step) {
+            return Some(resolved);
         }
         if let Some(refusal) = refusal_of(incident) {
             let message = format!(
@@ -55,12 +59,12 @@ impl Remediation {
             return wait(step, why, vec![]);
         }
         if !incident.is_approved() && !incident.has_timed_out() {
-            return self.other_first(step, plan);
+            return self.yield_to_other_workload(step, plan);
         }
         let history = self.history(step)?;
         match self.decide_admitted(step, &history)? {
             Decision::Act(new)
-                if knows_reviews
+                if supports_reviews
                     && new.delivery == Delivery::Propose
                     && new.diff_hash != plan.diff_hash =>
             {
@@ -70,9 +74,10 @@ impl Remediation {
                 })
             }
             Decision::Act(plan) if plan.delivery != Delivery::Push => {
-                let settled = match incident.has_timed_out() {
-                    true => "nobody answered in time",
-                    false => "approved",
+                let settled = if incident.has_timed_out() {
+                    "nobody answered in time"
+                } else {
+                    "approved"
                 };
                 let message = format!(
                     "a person to merge {} or to veto it: {settled}, but the plan now is to {} the diff {}",
@@ -86,9 +91,9 @@ impl Remediation {
         }
     }
 
-    /// A proposal for one workload holds up no other. It ends, with its id and its branch, so that nobody's word about it can be
-    /// taken for one about the other; an incident of its own proposes it again.
-    fn other_first(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Transition> {
+    /// Keeps a proposal for one workload from blocking the repair of another. The incident ends with its id and branch, so that
+    /// an approval or veto cannot reach the wrong repair. A new incident proposes it again.
+    fn yield_to_other_workload(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Transition> {
         let (now, incident) = (step.now, step.incident);
         let proposed = plan.action.subject()?;
         if now < self.decide_at {
@@ -98,62 +103,66 @@ impl Remediation {
         let history = self.history(step)?;
         let other = match self.decide_admitted(step, &history)? {
             Decision::Act(other) if step.alert_hold(Some(&other)).is_none() => other,
-            Decision::Try(edits) => return self.try_out(step, edits),
+            Decision::Try(edits) => return self.request_trial(step, edits),
             _ => return None,
         };
-        let workload = other.action.subject().filter(|it| *it != proposed)?;
+        let workload = other
+            .action
+            .subject()
+            .filter(|subject| *subject != proposed)?;
         let message = format!(
             "{workload} needs no person, and goes first; {proposed} is proposed again after it"
         );
-        let other = as_allowed(incident, other);
+        let other = propose_if_push_refused(incident, other);
         (other.delivery == Delivery::Push).then(|| end(OutcomeKind::Recovered, message, vec![]))
     }
 
-    /// Where the proposal stands at the head; none while that is being read.
-    fn standing(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Standing> {
+    /// The state of the proposal at the head; none while that is being read.
+    fn proposal_state(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<ProposalState> {
         let incident = step.incident;
         let head = step.head()?;
         let tree = step.head_tree();
-        // A step back leads to the first tree again.
+        // Reverting a rung restores the first tree too.
         let is_first = |tree| tree == incident.suspect_tree && incident.attempts.is_empty();
-        // No other commit conflicts with the file of an operation, and `found_operation` sees its merge.
+        // No other commit conflicts with the file of an operation, and `adopt_operation` sees its merge.
         if head == plan.parent || tree.is_none_or(is_first) || operation_of(plan).is_some() {
-            return Some(Standing::Waits);
+            return Some(ProposalState::Mergeable);
         }
-        if let Some((parent, at, standing)) = &self.standing
+        if let Some((parent, at, state)) = &self.proposal_state
             && (parent, at) == (&plan.parent, &head)
         {
-            return Some(standing.clone());
+            return Some(state.clone());
         }
-        if self.no_history.take().is_some() {
-            // The head does not come from what the proposal was made on, or is far away from it.
-            return Some(Standing::Over);
+        if self.history_error.take().is_some() {
+            // The head does not descend from the proposal's parent, or is too far from it.
+            return Some(ProposalState::Superseded);
         }
         let history = self.history(step)?;
-        let standing = standing(plan, step.application, &history);
-        self.standing = Some((plan.parent.clone(), head, standing.clone()));
-        Some(standing)
+        let state = proposal_state(plan, step.application, &history);
+        self.proposal_state = Some((plan.parent.clone(), head, state.clone()));
+        Some(state)
     }
 
-    /// Takes what somebody merged while the repair was planned again for what it is; none when it is not on the branch.
-    pub(super) fn merged_meanwhile(&self, step: &Step<'_>) -> Option<Transition> {
+    /// Adopts a proposal that somebody merged while the repair was planned again.
+    pub(super) fn adopt_merge(&self, step: &Step<'_>) -> Option<Transition> {
         let incident = step.incident;
         let history = self.history.as_ref()?;
         let is_merged = incident.newest_step(StepReason::Proposed).is_some()
-            && is_made(incident.plan.as_ref()?, &history.tip);
+            && has_edits(incident.plan.as_ref()?, &history.tip);
         let revision = last_change(history);
-        (is_merged && !self.is_of_drill(&revision)).then(|| step.adopt(revision))
+        (is_merged && !self.is_drill_commit(&revision)).then(|| step.adopt(revision))
     }
 
     /// The clean-up of a drill may make the same files as the repair. That is no approval.
-    fn is_of_drill(&self, revision: &Revision) -> bool {
-        let mut commits = self.history.iter().flat_map(|it| &it.commits);
-        commits.any(|it| it.revision == *revision && it.trailer(DRILL_TRAILER).is_some())
+    fn is_drill_commit(&self, revision: &Revision) -> bool {
+        let mut commits = self.history.iter().flat_map(|history| &history.commits);
+        commits
+            .any(|commit| commit.revision == *revision && commit.trailer(DRILL_TRAILER).is_some())
     }
 }
 
-/// The plan as the server lets it be carried out: what the tracked branch does not take, a person merges.
-pub(super) fn as_allowed(incident: &Incident, mut plan: Box<Plan>) -> Box<Plan> {
+/// Turns a push into a proposal if the server has refused pushes to the tracked branch.
+pub(super) fn propose_if_push_refused(incident: &Incident, mut plan: Box<Plan>) -> Box<Plan> {
     if plan.delivery == Delivery::Push
         && let Some(refusal) = refusal_of(incident)
     {
@@ -177,7 +186,7 @@ pub(super) fn announcement(
     pushed_to: &BranchName,
     deadline: Timestamp,
 ) -> String {
-    let what = format!(
+    let summary = format!(
         "Proposed: {} of {}, pushed to {pushed_to} for review",
         plan.action,
         counted(plan.edits.len(), "file")
@@ -186,10 +195,10 @@ pub(super) fn announcement(
     let veto = format!("`regraft veto {id} --reason ...`");
     match refusal_of(incident) {
         None => {
-            format!("{what}; `regraft approve {id} --diff {hash}` or {veto}, before {deadline}")
+            format!("{summary}; `regraft approve {id} --diff {hash}` or {veto}, before {deadline}")
         }
         Some(refusal) => format!(
-            "{what}: {}. Merge that branch, or allow the push and run `regraft approve {id} --diff {hash}`; or {veto}; \
+            "{summary}: {}. Merge that branch, or allow the push and run `regraft approve {id} --diff {hash}`; or {veto}; \
              before {deadline}",
             refusal.message
         ),

@@ -5,7 +5,7 @@
 //! then decided again on fresh evidence, and passes every guard like one in the mode `auto`. A proposal with a pull request
 //! proceeds only once the forge has shown, after the deadline, that no person closed it.
 
-use super::commit::{noted, refusal_of, replan};
+use super::commit::{refusal_of, replan, timeline_entry};
 use super::propose::proposal_branch;
 use super::{Step, count_guards, end, waiting_step};
 use crate::{Feature, MemberState, Sources};
@@ -20,7 +20,7 @@ use regraft_state::command::{Note, Transition};
 const FORGE_WAIT: Seconds = Seconds(600);
 
 impl Step<'_> {
-    /// What follows the deadline of a proposal; none for all other deadlines.
+    /// Handles the deadline of a proposal; none for all other deadlines.
     pub(super) fn review_timed_out(&self) -> Option<Transition> {
         let (incident, policy) = (self.incident, &self.application.policy);
         let is_unanswered = incident.phase == Phase::Proposed
@@ -28,7 +28,7 @@ impl Step<'_> {
             && !incident.has_timed_out();
         let plan = incident.plan.as_ref().filter(|_| is_unanswered)?;
         let unconfirmed = self.unconfirmed_pull_request();
-        if proceeds(self.state, self.sources, incident, plan) && unconfirmed.is_none() {
+        if proceeds_on_timeout(self.state, self.sources, incident, plan) && unconfirmed.is_none() {
             let diff_hash = plan.diff_hash.clone();
             return Some(Transition::Note(Note::ReviewTimedOut { diff_hash }));
         }
@@ -58,7 +58,7 @@ impl Step<'_> {
             && incident.phase == Phase::Proposed
             && self.now > incident.deadline
             && !incident.is_approved()
-            && proceeds(self.state, self.sources, incident, plan);
+            && proceeds_on_timeout(self.state, self.sources, incident, plan);
         let pull = self.state.pull_requests.of(&plan.id).filter(|_| is_due)?;
         (pull.unanswered_at < Some(incident.deadline)).then(|| {
             format!(
@@ -72,24 +72,25 @@ impl Step<'_> {
 /// Until when a new proposal waits for a person.
 pub(super) fn review_deadline(sources: &Sources, now: Timestamp, incident: &Incident) -> Timestamp {
     let application = sources.application(&incident.application);
-    let review = application.map(|it| it.policy.review.clone());
+    let review = application.map(|application| application.policy.review.clone());
     now.plus(review.unwrap_or_default().timeout)
 }
 
 /// Whether regraft commits a proposal that nobody answers.
-pub(super) fn proceeds(
+pub(super) fn proceeds_on_timeout(
     state: &MemberState,
     sources: &Sources,
     incident: &Incident,
     plan: &Plan,
 ) -> bool {
     let application = sources.application(&incident.application);
-    application.is_some_and(|it| it.policy.review.on_timeout == OnTimeout::Proceed)
+    application
+        .is_some_and(|application| application.policy.review.on_timeout == OnTimeout::Proceed)
         && state.supports(Feature::Reviews)
         && needs_person(incident, plan).is_none()
 }
 
-/// The wait that takes the place of an escalation, which would remove the approved proposal.
+/// Waits instead of escalating, because an escalation would remove the approved proposal.
 pub(super) fn keep_approval(
     step: &mut Step<'_>,
     obstacle: &str,
@@ -120,23 +121,28 @@ pub(super) fn approval_overdue(step: &Step<'_>) -> Option<Transition> {
             "" => "the commit of the approved repair",
             waits_for => waits_for,
         };
-        return Some(noted(StepReason::ApprovalBlocked, message.to_owned()));
+        return Some(timeline_entry(
+            StepReason::ApprovalBlocked,
+            message.to_owned(),
+        ));
     }
     let is_stuck = matches!(incident.phase, Phase::Planned | Phase::Locked)
         && now > incident.phase_since.plus(PUSH_DEADLINE);
     is_stuck.then(|| replan("the approved repair was not pushed in time"))
 }
 
-/// Why no timeout can stand in for a person.
+/// Why a timeout cannot approve this plan.
 fn needs_person(incident: &Incident, plan: &Plan) -> Option<String> {
     let mut guards = plan.guards.iter();
-    if let Some(said) = guards.find(|it| it.answer == Answer::Propose && it.guard != Guard::Mode) {
-        return Some(said.message.clone());
+    if let Some(result) =
+        guards.find(|result| result.answer == Answer::Propose && result.guard != Guard::Mode)
+    {
+        return Some(result.message.clone());
     }
     match plan.action.remedy() {
         Some(remedy) if !regraft_remedy::spec(remedy).timeout_may_approve => {
             Some(format!("a timeout never approves {remedy}"))
         }
-        _ => refusal_of(incident).map(|it| it.message.clone()),
+        _ => refusal_of(incident).map(|refusal| refusal.message.clone()),
     }
 }

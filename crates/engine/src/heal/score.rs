@@ -1,4 +1,4 @@
-//! Keeps score: records each decision that moves an incident, and grades a plan whose outcome alone does not.
+//! Records each decision that advances an incident, and grades a plan if its outcome alone does not.
 //!
 //! Guarantees: neither changes a decision. A committed repair of a signal gets a note, because versions before format 4 called
 //! it Verified without a check.
@@ -25,7 +25,7 @@ impl Remediation {
         }
     }
 
-    /// The same case gives the same decision, so this makes the one that led to the transition again.
+    /// Repeats the decision that led to the transition: the same case gives the same decision.
     fn record(&self, step: &Step<'_>, transition: &Transition) -> Option<Record> {
         let escalation = match transition {
             Transition::Plan { .. } | Transition::Wait { plan: Some(_), .. } => None,
@@ -92,7 +92,7 @@ impl Remediation {
 }
 
 impl Step<'_> {
-    /// Whether the trouble is over with the files that it began with. A proposal that gives way to another one still has its signal.
+    /// Whether the trouble ended without a change in Git. A proposal that yields to another repair still has its signal.
     fn is_untouched(&self) -> bool {
         let incident = self.incident;
         incident.class.signal().is_none_or(|class| {

@@ -1,4 +1,4 @@
-//! Incidents that metrics open: a surge of load and its end, memory that is nearly full.
+//! Incidents that signals open, such as a load surge, its end, or nearly full memory.
 
 use super::{Healer, Remediation, Step, end};
 use crate::deployed::{DeployPhase, Deployed};
@@ -10,7 +10,7 @@ use regraft_remedy::{before_leak, is_due};
 use regraft_state::command::{Command, Fault, Transition};
 
 impl Healer {
-    /// Opens an incident, or joins one, for what the metrics of a target say.
+    /// Opens or joins an incident for each class of signals in a target's status.
     pub(crate) fn open_for_signals(
         &mut self,
         facts: Facts<'_>,
@@ -34,7 +34,7 @@ impl Healer {
             let reported = reported.filter(|signal| is_due(facts.now, signal));
             let signals: Vec<Signal> = reported.cloned().collect();
             let scaling = &application.policy.scaling;
-            let can_wait = match class {
+            let is_ignored = match class {
                 SignalClass::Surge
                 | SignalClass::AtMaximum
                 | SignalClass::LoadAhead
@@ -45,10 +45,9 @@ impl Healer {
                 SignalClass::OutOfMemory => scaling.memory <= 1,
                 _ => false,
             };
-            if signals.is_empty() || can_wait || is_known(facts.state, status, class, &signals) {
+            if signals.is_empty() || is_ignored || is_known(facts.state, status, class, &signals) {
                 continue;
             }
-            let patience = super::open_timeout(&application.policy);
             let mut fault = Fault {
                 application: name.clone(),
                 repository: application.repository.clone(),
@@ -61,7 +60,7 @@ impl Healer {
                 signals,
                 member: status.member,
                 fence: status.fence,
-                deadline: facts.now.plus(patience),
+                deadline: facts.now.plus(super::open_timeout(&application.policy)),
             };
             self.add_alerts(facts.now, &mut fault);
             let command = Command::OpenIncident(fault);
@@ -71,7 +70,7 @@ impl Healer {
 }
 
 impl Remediation {
-    /// The revision to look for what brought a leak from; none where no commit did, or where that is too far away.
+    /// The last verified revision before a leak; none if no commit introduced it, or if that is too far back.
     pub(super) fn before_leak(&self, step: &Step<'_>) -> Option<Revision> {
         let (incident, application) = (step.incident, step.application);
 
@@ -86,21 +85,25 @@ impl Remediation {
         Some(before.verified.revision)
     }
 
-    /// Whether what metrics said is over before anything was done about it.
-    pub(super) fn passed(&mut self, step: &Step<'_>, class: SignalClass) -> Option<Transition> {
+    /// Ends the incident if its signal has stopped firing for `confirmFor` before any repair.
+    pub(super) fn signal_resolved(
+        &mut self,
+        step: &Step<'_>,
+        class: SignalClass,
+    ) -> Option<Transition> {
         let Step { now, incident, .. } = *step;
-        // Where nobody can tell, it may hold.
-        let holds = is_still_firing(step.state, now, incident, class) != Some(false);
-        if holds {
-            self.calm_since = None;
+        // Without metrics, the signal may still be firing.
+        let may_be_firing = is_still_firing(step.state, now, incident, class) != Some(false);
+        if may_be_firing {
+            self.resolved_since = None;
             return None;
         }
-        let since = *self.calm_since.get_or_insert(now);
+        let since = *self.resolved_since.get_or_insert(now);
         if now < since.plus(step.application.policy.confirm_for) {
             return None;
         }
         let message = match class {
-            _ if step.is_tested() => "somebody runs a load test",
+            _ if step.has_load_test() => "somebody runs a load test",
             SignalClass::Surge => "the load is as usual again",
             SignalClass::AtMaximum => "the autoscaler has pods enough again",
             SignalClass::SurgeOver => "the load came back",
@@ -118,34 +121,34 @@ impl Remediation {
 
 impl Step<'_> {
     /// Whether a workload of an incident has a load test that a person announced.
-    fn is_tested(&self) -> bool {
+    fn has_load_test(&self) -> bool {
         let mut signals = self.incident.signals.iter();
         signals.any(|(cluster, all)| {
             let observed = self.cache.observed.get(cluster);
-            let tested = |it: &Signal| observed?.load_test(self.now, &it.workload);
-            all.iter().any(|it| tested(it).is_some())
+            let tested = |signal: &Signal| observed?.load_test(self.now, &signal.workload);
+            all.iter().any(|signal| tested(signal).is_some())
         })
     }
 }
 
-/// Whether no other cluster of an application is paused or says that its surge goes on: the replicas are for all of them.
-/// Where nobody can tell, the guards wait, and then a person is asked.
+/// Whether no other cluster of an application is suspended or still surging: all share the replica count. If a cluster has no
+/// metrics, the guards wait and then escalate.
 fn is_over_everywhere(state: &MemberState, status: &TargetStatus, class: SignalClass) -> bool {
     let all = state
         .assignments_of(&status.key.application)
-        .map(|it| &it.target);
-    let mut others = all.filter(|it| **it != status.key);
+        .map(|assignment| &assignment.target);
+    let mut others = all.filter(|target| **target != status.key);
     others.all(|target| {
         let reported = state.statuses.get(target);
         reported.is_some_and(|reported| {
             let mut signals = reported.signals.iter().flatten();
             Deployed::of(reported).phase != DeployPhase::Suspended
-                && (reported.signals.is_none() || signals.any(|it| it.says(class)))
+                && (reported.signals.is_none() || signals.any(|signal| signal.says(class)))
         })
     })
 }
 
-/// Whether an incident is open for it here, or people were notified and it never stopped since.
+/// Whether an open incident covers the signals, or they were escalated and have fired ever since.
 fn is_known(
     state: &MemberState,
     status: &TargetStatus,
@@ -156,18 +159,20 @@ fn is_known(
     let same = all.filter(|incident| {
         incident.application == status.key.application && incident.class == Class::Signal(class)
     });
-    let (open, ended): (Vec<&Incident>, Vec<&Incident>) = same.partition(|it| it.is_open());
-    let is_in_hand = |incident: &&Incident| {
+    let (open, ended): (Vec<&Incident>, Vec<&Incident>) =
+        same.partition(|incident| incident.is_open());
+    let covers_cluster = |incident: &&Incident| {
         incident.signals.contains_key(&status.key.cluster) || incident.committed.is_some()
     };
-    // The target itself knows which operations regraft has left to people.
+    // The target itself tracks which operations were escalated.
     let may_be_reported = class != SignalClass::OperationOver;
-    let is_reported =
-        |signal: &Signal| may_be_reported && ended.iter().any(|it| was_escalated(it, signal));
-    open.iter().any(is_in_hand) || signals.iter().all(is_reported)
+    let is_reported = |signal: &Signal| {
+        may_be_reported && ended.iter().any(|incident| was_escalated(incident, signal))
+    };
+    open.iter().any(covers_cluster) || signals.iter().all(is_reported)
 }
 
-/// Whether metrics still say what opened an incident; none where nobody can tell.
+/// Whether the signal that opened an incident still fires; none if a cluster has no fresh evidence.
 pub(super) fn is_still_firing(
     state: &MemberState,
     now: Timestamp,
@@ -178,8 +183,8 @@ pub(super) fn is_still_firing(
     for cluster in incident.signals.keys() {
         let key = TargetKey::new(&incident.application, cluster);
         let status = state.statuses.get(&key);
-        let signals = status.and_then(|it| it.signals_of(class));
-        match signals.map(|mut all| all.any(|it| is_due(now, it))) {
+        let signals = status.and_then(|status| status.signals_of(class));
+        match signals.map(|mut all| all.any(|signal| is_due(now, signal))) {
             Some(true) => return Some(true),
             Some(false) => {}
             None => is_known = false,
@@ -188,11 +193,11 @@ pub(super) fn is_still_firing(
     is_known.then_some(false)
 }
 
-/// Whether an incident that ended left a signal to people. One with a plan was about the workload of that plan.
+/// Whether an ended incident escalated a signal. An incident with a plan covers only the workload of that plan.
 fn was_escalated(ended: &Incident, signal: &Signal) -> bool {
     let outcome = ended.outcome.as_ref().map(|outcome| outcome.kind);
-    // A person's commit that answers it takes a moment to show.
-    let is_left = matches!(
+    // Superseded counts, because a person's fix takes a moment to show.
+    let is_escalated = matches!(
         outcome,
         Some(
             OutcomeKind::Escalated
@@ -203,14 +208,14 @@ fn was_escalated(ended: &Incident, signal: &Signal) -> bool {
     );
     let plan = ended.plan.as_ref();
     let planned = plan.filter(|plan| plan.action.subject().is_some());
-    // Missing resources are a standing fact, and each member dates it anew.
-    let is_standing = signal.class == SignalClass::MissingResources
+    // Missing resources are a permanent condition, and each member gives it a new start time.
+    let is_permanent = signal.class == SignalClass::MissingResources
         && ended
             .signals
             .values()
             .flatten()
-            .any(|it| it.workload == signal.workload);
-    is_left
-        && (is_standing || signal.since <= ended.ended_at.unwrap_or_default())
-        && planned.is_none_or(|it| it.action.answers(signal))
+            .any(|known| known.workload == signal.workload);
+    is_escalated
+        && (is_permanent || signal.since <= ended.ended_at.unwrap_or_default())
+        && planned.is_none_or(|plan| plan.action.answers(signal))
 }

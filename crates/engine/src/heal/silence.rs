@@ -1,4 +1,4 @@
-//! What a silence does to an incident.
+//! How an Alertmanager silence holds an incident.
 //!
 //! Expected flow: step `Silenced`, no plan and no deadline while it lasts, step `Unsilenced`, a new decision.
 //! Guarantees: the deadline follows from the replicated steps, so it holds on a member that takes over. It is paused only while
@@ -22,17 +22,17 @@ impl Step<'_> {
         repair_hold(alertmanagers, self.now, view, self.incident, plan)
     }
 
-    /// Breaks with the step that takes the place of a decision.
+    /// Breaks with the transition that replaces a decision during a hold.
     pub(super) fn hold_back(&mut self, decision: &Decision) -> ControlFlow<Option<Transition>> {
         let plan = match decision {
-            // What has happened in Git is true under a silence too.
+            // A silence does not change what has happened in Git.
             Decision::AlreadyCommitted { .. } | Decision::Superseded { .. } => {
                 return ControlFlow::Continue(());
             }
             Decision::Act(plan) => Some(&**plan),
             Decision::Try(_) | Decision::Wait { .. } | Decision::Escalate { .. } => None,
         };
-        self.heed_holds(plan)
+        self.apply_holds(plan)
     }
 
     /// Without a history there is no decision. The deadline must still start again when the silence ends.
@@ -40,10 +40,10 @@ impl Step<'_> {
         if !is_silenced(self.incident) {
             return None;
         }
-        self.heed_holds(None).break_value().flatten()
+        self.apply_holds(None).break_value().flatten()
     }
 
-    fn heed_holds(&mut self, plan: Option<&Plan>) -> ControlFlow<Option<Transition>> {
+    fn apply_holds(&mut self, plan: Option<&Plan>) -> ControlFlow<Option<Transition>> {
         let (incident, was_silenced) = (self.incident, was_silenced(self.incident));
         let deadline = deadline(incident, &self.application.policy);
         ControlFlow::Break(match self.alert_hold(plan) {
@@ -70,29 +70,30 @@ impl Step<'_> {
         })
     }
 
-    /// Whether the incident has recorded a silence that has not run out, and this member has had no answer since. A member that
-    /// starts while Alertmanager is down knows the silence only from there.
+    /// Whether the incident records an unexpired silence, and Alertmanager has not answered this member since. A member that
+    /// starts while Alertmanager is down knows the silence only from the incident.
     fn may_be_silenced(&self) -> bool {
         let silenced = self.incident.newest_step(Silenced);
         let Some(silenced) = silenced.filter(|_| is_silenced(self.incident)) else {
             return false;
         };
-        let lasts = |it: &GuardResult| matches!(it.answer, Answer::Wait(until) if self.now < until);
-        let is_unheard = |it: &Alertmanager| {
-            it.is_source_of(&silenced.message)
-                && it.problem(self.now).is_some()
-                && it.answer().at < silenced.at
+        let lasts =
+            |result: &GuardResult| matches!(result.answer, Answer::Wait(until) if self.now < until);
+        let is_unreachable = |alertmanager: &Alertmanager| {
+            alertmanager.is_source_of(&silenced.message)
+                && alertmanager.problem(self.now).is_some()
+                && alertmanager.answer().at < silenced.at
         };
-        self.incident.guards.iter().any(lasts) && self.alertmanagers.iter().any(is_unheard)
+        self.incident.guards.iter().any(lasts) && self.alertmanagers.iter().any(is_unreachable)
     }
 }
 
 fn waits_for(hold: &Hold) -> String {
-    let what = match hold.kind {
+    let awaited = match hold.kind {
         HoldKind::Silenced | HoldKind::PartlySilenced => "the end of a silence",
         HoldKind::Unknown | HoldKind::Starting => "an answer",
     };
-    format!("{what}: {}", hold.message)
+    format!("{awaited}: {}", hold.message)
 }
 
 fn guard(hold: Hold, deadline: Timestamp) -> GuardResult {

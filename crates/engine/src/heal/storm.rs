@@ -1,10 +1,10 @@
-//! What a storm does to an incident.
+//! How a storm holds an incident.
 //!
 //! Expected flow: step `StormHold` and a page, no plan and no deadline while the storm lasts, step `StormOver`, a new decision.
 //! Guarantees: the hold and the deadline follow from the replicated steps, so they hold on a member that takes over. Storms keep
 //! an incident open for a week at most (I8).
 
-use super::commit::noted;
+use super::commit::timeline_entry;
 use super::{DECIDE_AGAIN_MS, Step, count_guards, end, waiting_step};
 use crate::{Bug, planted};
 use regraft_model::StepReason::{StormHold, StormOver};
@@ -16,7 +16,7 @@ use regraft_remedy::{Storm, storm_against, storm_may_last};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
-/// Longest pause before a held incident names the failing workloads anew. Each text is a step, and an incident keeps few.
+/// Longest pause before a held incident updates its list of failing workloads. Each update is a step, and an incident keeps few.
 const REFRESH_MAX_MS: i64 = 600_000;
 
 impl Step<'_> {
@@ -34,7 +34,7 @@ impl Step<'_> {
         }
         let is_over = !storm_may_last(&self.state.statuses, &self.application.policy, self.now);
         let message = "a new decision: the storm is over";
-        ControlFlow::Break(is_over.then(|| noted(StormOver, message.to_owned())))
+        ControlFlow::Break(is_over.then(|| timeline_entry(StormOver, message.to_owned())))
     }
 
     /// Records that a storm holds an incident. A storm keeps changing, so the pauses between new texts double.

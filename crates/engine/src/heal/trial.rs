@@ -1,4 +1,4 @@
-//! Asks the edge for the trial builds that a decision needs, and keeps them while the head stays.
+//! Requests the trial builds that a decision needs, and caches them until the head changes.
 
 use super::{DECIDE_AGAIN_MS, Remediation, Step, wait};
 use crate::{Effect, Outbox};
@@ -9,19 +9,19 @@ use regraft_state::command::Transition;
 
 /// Most trials kept for an incident: the guesses for several workloads. Each holds the objects of a build.
 const MAX_TRIALS: usize = 128;
-/// Pause before an unanswered trial is asked for again, and after too many. A trial may build many applications.
+/// Pause before retrying an unanswered trial, and after too many trials. A trial may build many applications.
 const TRY_LATER_MS: i64 = 60_000;
 
 static NONE_YET: Trials = Trials::new();
 
 /// The trials of one incident.
 #[derive(Debug, Default)]
-pub(super) struct Tried {
-    /// The head under their edits.
+pub(super) struct TrialBuilds {
+    /// The parent commit of their edits.
     parent: Revision,
     trials: Trials,
-    /// No other trial is asked for before this moment, unless an answer comes.
-    ask_at: Timestamp,
+    /// The earliest time of the next request, unless a result arrives.
+    retry_at: Timestamp,
     /// Why the last one failed.
     failure: Option<String>,
 }
@@ -29,8 +29,8 @@ pub(super) struct Tried {
 impl Remediation {
     /// The trials on the tip of a history; none if a decision needs none.
     pub(super) fn trials(&self, step: &Step<'_>, history: &History) -> Option<&Trials> {
-        if self.tried.parent == history.to {
-            return Some(&self.tried.trials);
+        if self.trial_builds.parent == history.to {
+            return Some(&self.trial_builds.trials);
         }
         let snapshot = step
             .sources
@@ -41,32 +41,36 @@ impl Remediation {
         (!snapshot.built.is_empty()).then_some(&NONE_YET)
     }
 
-    /// Asks for one trial at a time.
-    pub(super) fn try_out(&mut self, step: &mut Step<'_>, edits: Vec<Edit>) -> Option<Transition> {
+    /// Requests one trial build at a time.
+    pub(super) fn request_trial(
+        &mut self,
+        step: &mut Step<'_>,
+        edits: Vec<Edit>,
+    ) -> Option<Transition> {
         let (now, incident, application) = (step.now, step.incident, step.application);
         let parent = step.head()?;
         let fleet = &step.sources.effective.get(&incident.repository)?.fleet;
-        let tried = &mut self.tried;
-        if tried.parent != parent {
-            *tried = Tried {
+        let builds = &mut self.trial_builds;
+        if builds.parent != parent {
+            *builds = TrialBuilds {
                 parent: parent.clone(),
-                ..Tried::default()
+                ..TrialBuilds::default()
             };
         }
-        if now < tried.ask_at {
-            let message = format!("the repair cannot be built: {}", tried.failure.as_ref()?);
+        if now < builds.retry_at {
+            let message = format!("the repair cannot be built: {}", builds.failure.as_ref()?);
             return wait(step, message, vec![]);
         }
-        tried.ask_at = Timestamp(now.0 + TRY_LATER_MS);
-        if tried.trials.len() >= MAX_TRIALS {
-            tried.trials.clear();
-            tried.failure = Some(format!("none of {MAX_TRIALS} edits gave the wanted result"));
+        builds.retry_at = Timestamp(now.0 + TRY_LATER_MS);
+        if builds.trials.len() >= MAX_TRIALS {
+            builds.trials.clear();
+            builds.failure = Some(format!("none of {MAX_TRIALS} edits gave the wanted result"));
             return None;
         }
         let others = fleet
             .applications
             .values()
-            .filter(|it| it.name != application.name);
+            .filter(|other| other.name != application.name);
         let request = TrialRequest {
             application: application.clone(),
             others: others.cloned().collect(),
@@ -87,13 +91,13 @@ impl Remediation {
         outcome: Result<Box<Trial>, String>,
         out: &mut Outbox,
     ) {
-        if self.tried.parent != request.parent {
+        if self.trial_builds.parent != request.parent {
             return;
         }
-        let tried = &mut self.tried;
-        (tried.ask_at, tried.failure) = match outcome {
+        let builds = &mut self.trial_builds;
+        (builds.retry_at, builds.failure) = match outcome {
             Ok(trial) => {
-                tried.trials.insert(diff_hash(&request.edits), *trial);
+                builds.trials.insert(diff_hash(&request.edits), *trial);
                 (now, None)
             }
             Err(reason) => (Timestamp(now.0 + DECIDE_AGAIN_MS), Some(reason)),

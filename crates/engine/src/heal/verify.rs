@@ -1,8 +1,8 @@
-//! From a commit to its end: what phase Committed does.
+//! Phase Committed: verifies a repair.
 
-use super::commit::noted;
+use super::commit::timeline_entry;
 use super::decide::is_regression_over;
-use super::ladder::{climb, has_next_rung, is_step_back};
+use super::ladder::{climb, has_next_rung, reverts_rung};
 use super::operation::operation_of;
 use super::{Remediation, Step, end};
 use crate::assess::well_since_for;
@@ -18,11 +18,11 @@ use regraft_model::{
 use regraft_state::command::Transition;
 use std::collections::BTreeMap;
 
-/// How far ahead of this member's clock a leader's stamp may be and still be taken for a difference of good clocks.
+/// How far a leader's timestamp may be ahead of this member's clock and still count as normal skew.
 const MAX_CLOCK_SKEW: Seconds = Seconds(60);
 
 impl Remediation {
-    /// Waits until the repair is applied and healthy everywhere for the window.
+    /// Waits until the repair is applied and has been healthy everywhere for `verifyFor`.
     pub(super) fn step_committed(&mut self, step: &mut Step<'_>) -> Option<Transition> {
         let (incident, application) = (step.incident, step.application);
         let (plan, committed) = (incident.plan.as_ref()?, incident.committed.as_ref()?);
@@ -37,20 +37,20 @@ impl Remediation {
         }
         let tree = step.head_tree()?;
         let rendered = step.sources.rendered.get(&application.name);
-        let is_back = step.at_head().has_undone(plan, incident.phase_since);
-        if (tree == incident.suspect_tree && incident.attempts.is_empty()) || is_back {
-            // A person put it back: `detect_vetoes` says so, this is no failure of ours.
+        let is_undone = step.at_head().has_undone(plan, incident.phase_since);
+        if (tree == incident.suspect_tree && incident.attempts.is_empty()) || is_undone {
+            // A person reverted the repair. `detect_vetoes` records that; the repair has not failed.
             return None;
         }
-        // Other commits to the application's folder do not matter while the repaired workloads run on what was restored.
+        // Other commits to the application's folder do not matter while the repaired workloads keep the restored inputs.
         let as_restored = rendered
             .filter(|rendered| rendered.tree == tree)
             .is_some_and(|rendered| has_effect(plan, rendered));
-        if as_restored || self.stands(step, &tree)? {
-            return step.repaired(plan, committed, tree);
+        if as_restored || self.is_repair_at_head(step, &tree)? {
+            return step.verify(plan, committed, tree);
         }
         if is_being_read(step.sources, application, &tree) {
-            // Its files tell whether it puts back what we replaced.
+            // The files will show whether this commit reverts the repair.
             return None;
         }
         let message = format!(
@@ -60,8 +60,8 @@ impl Remediation {
         Some(end(OutcomeKind::Superseded, message, vec![]))
     }
 
-    /// Whether the application's files at the head are those that our commit made; none while that is not known.
-    fn stands(&mut self, step: &mut Step<'_>, tree: &TreeId) -> Option<bool> {
+    /// Whether the application's files at the head are those of the repair's commit; none while that is unknown.
+    fn is_repair_at_head(&mut self, step: &mut Step<'_>, tree: &TreeId) -> Option<bool> {
         let incident = step.incident;
         let committed = incident.committed.clone()?;
         let is_ours = step.head()? == committed;
@@ -71,34 +71,34 @@ impl Remediation {
         if let Some(repaired) = &self.repaired {
             return Some(repaired == tree);
         }
-        if self.no_history.take().is_some() {
-            // The head does not come from our commit, or is far away from it.
+        if self.history_error.take().is_some() {
+            // The head does not descend from the repair's commit, or is too far from it.
             return Some(false);
         }
         let history = self.history_since(step, committed)?;
-        let stands = have_same_files(&history.base, &history.tip);
-        if stands {
+        let is_unchanged = have_same_files(&history.base, &history.tip);
+        if is_unchanged {
             self.repaired = Some(tree.clone());
         }
-        Some(stands)
+        Some(is_unchanged)
     }
 }
 
 impl Step<'_> {
-    /// Whether what the repair made of the application helped, as every cluster of it shows; none while one does not.
-    fn repaired(&self, plan: &Plan, committed: &Revision, tree: TreeId) -> Option<Transition> {
+    /// Judges the repair by the statuses of all its clusters; none while it is too early to say.
+    fn verify(&self, plan: &Plan, committed: &Revision, tree: TreeId) -> Option<Transition> {
         let (now, incident, application) = (self.now, self.incident, self.application);
         let clusters = self
             .fleet()
-            .map(|it| it.active_clusters(application).cloned());
+            .map(|fleet| fleet.active_clusters(application).cloned());
         let mut clusters: Vec<ClusterName> = clusters.into_iter().flatten().collect();
         if !application.order.is_nothing() {
-            // The others may get the repair days later, in their turn.
-            clusters.retain(|it| {
-                incident.targets.contains_key(it) || incident.signals.contains_key(it)
+            // A staged rollout may reach the other clusters days later.
+            clusters.retain(|cluster| {
+                incident.targets.contains_key(cluster) || incident.signals.contains_key(cluster)
             });
         }
-        // What a clock that was far ahead has stamped says nothing; when the repair was applied does.
+        // Ignore a timestamp from a clock that was far ahead. The time of the apply counts instead.
         let committed_at = incident.phase_since;
         let is_credible = committed_at <= now.plus(MAX_CLOCK_SKEW);
         let mut healthy_since = if is_credible {
@@ -110,10 +110,14 @@ impl Step<'_> {
             let status = self.status_in(cluster)?;
             let deployed = Deployed::of(status);
             let applied = deployed.inputs.filter(|applied| applied.tree == tree)?;
-            if is_step_back(incident, plan) {
+            if reverts_rung(incident, plan) {
                 continue;
             }
-            if let Some(finding) = status.findings.iter().find(|it| is_repaired(plan, it)) {
+            if let Some(finding) = status
+                .findings
+                .iter()
+                .find(|finding| is_repaired(plan, finding))
+            {
                 if has_next_rung(incident) {
                     let (workload, class) = (&finding.symptom.workload, finding.symptom.class);
                     return Some(climb(
@@ -125,22 +129,22 @@ impl Step<'_> {
                 let closed = compat::closed_trees(self.state, incident, tree);
                 return Some(end(OutcomeKind::Escalated, message, closed));
             }
-            // What left Git before the repair and waits for a person holds up nothing of it.
+            // An earlier deletion that awaits confirmation does not block the verification.
             let deletes = plan.edits.iter().any(|edit| edit.after.is_none());
-            let is_asked = deployed.awaits_pruning && !deletes;
-            let patience = committed_at.plus(application.policy.confirm_for);
+            let only_awaits_pruning = deployed.awaits_pruning && !deletes;
+            let grace_end = committed_at.plus(application.policy.confirm_for);
             if let DeployPhase::Blocked(obstacle) = deployed.phase
-                && !is_asked
-                && now >= patience
+                && !only_awaits_pruning
+                && now >= grace_end
             {
-                // Only a person can go on: nobody else's repair has to wait for that.
+                // Only a person can unblock it. Escalating frees the lock for other repairs.
                 let message = format!(
                     "{} is committed, but {cluster} cannot follow it: {obstacle}",
                     committed.short()
                 );
                 return Some(end(OutcomeKind::Escalated, message, vec![]));
             }
-            if !deployed.is_complete() && !is_asked {
+            if !deployed.is_complete() && !only_awaits_pruning {
                 return None;
             }
             if !is_regression_over(incident, cluster, status) {
@@ -149,7 +153,7 @@ impl Step<'_> {
             let well_since = well_since_for(plan, status)?;
             healthy_since = healthy_since.max(well_since).max(applied.at);
         }
-        if is_step_back(incident, plan) {
+        if reverts_rung(incident, plan) {
             return Some(climb(self, ""));
         }
         if clusters.is_empty() || now < healthy_since.plus(application.policy.verify_for) {
@@ -157,7 +161,8 @@ impl Step<'_> {
         }
         if let Some(target) = other_in_trouble(self.state, plan, committed_at) {
             let message = format!("{target} to recover, which the commit repairs too");
-            return (incident.waits_for != message).then(|| noted(StepReason::Waiting, message));
+            return (incident.waits_for != message)
+                .then(|| timeline_entry(StepReason::Waiting, message));
         }
         let message = format!(
             "{} is applied and healthy in {} for {}",
@@ -166,22 +171,27 @@ impl Step<'_> {
             application.policy.verify_for
         );
         let next = self.after_repair(plan, message)?;
-        let is_early = now < healthy_since.plus(rates_forget_after(self.sources, incident));
+        let is_early = now < healthy_since.plus(rate_lag(self.sources, incident));
         let is_verified =
             matches!(next, Transition::End { outcome, .. } if outcome == OutcomeKind::Verified);
         (is_verified || !is_early).then_some(next)
     }
 }
 
-/// For so long after a repair, rates still tell of the pods that it replaced. Scrapes and reads add an interval each.
-fn rates_forget_after(sources: &Sources, incident: &Incident) -> Seconds {
-    let is_measured = incident.class.signal().is_some_and(|it| it.is_measured());
+/// For this long after a repair, rates still include the replaced pods. Scrapes and reads add an interval each.
+fn rate_lag(sources: &Sources, incident: &Incident) -> Seconds {
+    let is_measured = incident
+        .class
+        .signal()
+        .is_some_and(|class| class.is_measured());
     let clusters = incident.signals.keys().filter(|_| is_measured);
-    let interval = clusters.map(|it| sources.metrics_of(it).interval.0).max();
+    let interval = clusters
+        .map(|cluster| sources.metrics_of(cluster).interval.0)
+        .max();
     Seconds((SCRAPES + 2) * interval.unwrap_or_default())
 }
 
-/// A target of another repaired application whose trouble from before the commit goes on.
+/// A target of another repaired application that has been failing since before the commit.
 fn other_in_trouble<'a>(
     state: &'a MemberState,
     plan: &Plan,
@@ -195,8 +205,8 @@ fn other_in_trouble<'a>(
             .into_iter()
             .flat_map(BTreeMap::keys);
         workloads
-            .filter_map(|it| status.troubles.get(it))
-            .any(|it| it.since < committed_at)
+            .filter_map(|workload| status.troubles.get(workload))
+            .any(|trouble| trouble.since < committed_at)
     });
     found.map(|status| &status.key)
 }
@@ -210,11 +220,13 @@ fn why_not_helped(
 ) -> String {
     let workload = &finding.symptom.workload;
     let rendered = sources.rendered.get(&incident.application);
-    let mut objects = rendered.into_iter().flat_map(|it| &*it.objects);
-    let is_paused = objects.any(|it| it.key() == *workload && it.0["spec"]["paused"] == true);
-    let next = match is_paused {
-        true => "; Git pauses it, so Kubernetes keeps its pods as they are: take `spec.paused` out",
-        false => "",
+    let mut objects = rendered.into_iter().flat_map(|rendered| &*rendered.objects);
+    let is_paused =
+        objects.any(|object| object.key() == *workload && object.0["spec"]["paused"] == true);
+    let next = if is_paused {
+        "; Git pauses it, so Kubernetes keeps its pods as they are: take `spec.paused` out"
+    } else {
+        ""
     };
     let (committed, class) = (committed.short(), finding.symptom.class);
     let scaled = incident.plan.as_ref().and_then(|plan| plan.action.scale());
@@ -233,14 +245,14 @@ fn why_not_helped(
     }
 }
 
-/// Whether this member reads the application's files and has not read these yet.
+/// Whether this member has yet to read this tree of the application.
 fn is_being_read(sources: &Sources, application: &Application, tree: &TreeId) -> bool {
     let known = sources.rendered.get(&application.name);
     known.is_some_and(|rendered| rendered.tree != *tree)
         && !sources.unreadable_files.contains_key(&application.name)
 }
 
-/// Whether a failure is one of what the plan repaired; of an older plan every failure is.
+/// Whether a finding concerns a workload that the plan repaired. An older plan names none, and covers all.
 fn is_repaired(plan: &Plan, finding: &Finding) -> bool {
     let workload = finding.symptom.workload.to_string();
     if let Some(adjusted) = plan.action.subject() {
@@ -257,6 +269,10 @@ fn have_same_files(one: &SourceTree, other: &SourceTree) -> bool {
             .map(|(path, file)| (path.clone(), file.blob.clone(), file.mode))
             .collect()
     };
-    let options = [one, other].map(|it| it.definition.as_ref().map(|it| &it.options));
+    let options = [one, other].map(|tree| {
+        tree.definition
+            .as_ref()
+            .map(|definition| &definition.options)
+    });
     listed(one) == listed(other) && options[0] == options[1]
 }

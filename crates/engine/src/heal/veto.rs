@@ -1,4 +1,4 @@
-//! Did a person undo a repair? The one answer, and its record as a veto (I9).
+//! Decides whether a person undid a repair, and records that as a veto (I9).
 //!
 //! Guarantees: the answer reads what Git holds, never a commit's message, so any way of undoing counts. regraft's own take-back is no
 //! veto, and neither is a configuration with errors. An operation's file that leaves Git is a veto even if no member ever saw it.
@@ -15,9 +15,9 @@ use regraft_remedy::{PLAN_TRAILER, identity, inputs_are_back, undone};
 use regraft_state::command::Command;
 
 /// The leader records the head of a fresh commit within this time.
-const HEAD_FOLLOWS: Seconds = Seconds(10);
-/// A person who restores a value within this time vetoes its change. Later, plans have changed.
-const UNWANTED_WITHIN: Seconds = Seconds(24 * 3600);
+const HEAD_LAG: Seconds = Seconds(10);
+/// A person who restores a value within this time vetoes its change. Later, it is an ordinary edit.
+const VETO_WINDOW: Seconds = Seconds(24 * 3600);
 
 /// Git at the recorded heads, as far as this member has read it.
 #[derive(Clone, Copy)]
@@ -47,7 +47,7 @@ pub(super) fn detect_vetoes(facts: Facts<'_>, out: &mut Outbox) {
     for incident in state.incidents.values() {
         for repair in incident.repairs() {
             let plan = repair.plan;
-            // Heads only move on, so any other head of the same branch came after the plan's parent and our commit.
+            // Heads only advance, so any other head of the same branch comes after the plan's parent and its commit.
             let later = state.heads.get(&plan.repository).filter(|head| {
                 head.branch == plan.branch
                     && head.revision != plan.parent
@@ -77,7 +77,7 @@ impl<'a> AtHead<'a> {
                 undone(plan, &rendered.files) || inputs_are_back(plan, &rendered.inputs)
             }),
             Footprint::Value(change) => {
-                self.now < committed_at.plus(UNWANTED_WITHIN)
+                self.now < committed_at.plus(VETO_WINDOW)
                     && self
                         .rendered(plan)
                         .and_then(|rendered| value_of(rendered, &change))
@@ -97,7 +97,7 @@ impl<'a> AtHead<'a> {
         }
     }
 
-    /// Whether the head lacks what a plan made of an operation's file, and regraft has not removed the file itself.
+    /// Whether the head lacks a plan's change to an operation's file, and regraft has not removed the file itself.
     pub(super) fn lacks_operation(self, plan: &Plan, name: &str) -> bool {
         let mut removed = self.state.incidents.values().flat_map(removals);
         is_at_head(self.state, self.sources, plan) == Some(false)
@@ -144,7 +144,8 @@ impl Step<'_> {
 }
 
 impl Remediation {
-    /// After a crash, the parent of a plan may come after both its commit and a person's revert. Then the head never moves on.
+    /// Handles a crash after which the plan's parent comes after both its commit and a person's revert. The head then never
+    /// advances.
     pub(super) fn undone_before_recorded(
         &mut self,
         step: &mut Step<'_>,
@@ -152,7 +153,7 @@ impl Remediation {
         committed: &Revision,
     ) {
         let incident = step.incident;
-        if step.now >= incident.phase_since.plus(HEAD_FOLLOWS)
+        if step.now >= incident.phase_since.plus(HEAD_LAG)
             && step.head().as_ref() == Some(&plan.parent)
             && let Ok(Some(history)) = self.history_of_operations(step, committed.clone())
         {
@@ -174,7 +175,7 @@ pub(super) fn is_reverted_in(history: &History, plan: &Plan) -> bool {
         Footprint::Files(_) | Footprint::Value(_) => {
             let is_veto = |revert: &Commit| {
                 revert.trailer(PLAN_TRAILER).is_none()
-                    && revert.committed_at < pushed.committed_at.plus(UNWANTED_WITHIN)
+                    && revert.committed_at < pushed.committed_at.plus(VETO_WINDOW)
             };
             // An incident that plans again keeps the id, so the commit may be about other files.
             !undone(plan, &pushed.tree)
@@ -210,9 +211,9 @@ fn removals(incident: &Incident) -> impl Iterator<Item = &str> {
         plan.delivery != Delivery::Observe
             && (incident.is_open() || incident.committed.is_some() || incident.had_lock())
     };
-    let earlier = incident.attempts.iter().map(|it| &it.plan);
+    let earlier = incident.attempts.iter().map(|attempt| &attempt.plan);
     let plans = earlier.chain(incident.plan.iter().filter(may_be_pushed));
     plans
-        .filter(|it| it.action.operation().is_none())
+        .filter(|plan| plan.action.operation().is_none())
         .filter_map(operation_of)
 }

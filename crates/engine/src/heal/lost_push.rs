@@ -1,7 +1,7 @@
 //! Pushes whose answers were lost. They may have landed (I8), and a person may have reverted them since (I9).
 //!
-//! Guarantees: an incident plans nothing until Git has told whether such a push of its application landed. A rollback needs none
-//! of this: its own history shows the commit and the revert.
+//! Guarantees: an incident plans nothing until Git shows whether such a push of its application landed. A rollback needs no
+//! check: its own history shows the commit and the revert.
 
 use super::operation::{Unrelated, operation_of};
 use super::veto::{is_reverted_in, record_veto};
@@ -12,8 +12,8 @@ use regraft_remedy::{PLAN_TRAILER, identity};
 use regraft_state::command::Transition;
 
 impl Remediation {
-    /// Looks in Git for such a push, and records the veto. While this is true, the incident must plan nothing.
-    pub(super) fn settles_lost_push(&mut self, step: &mut Step<'_>) -> bool {
+    /// Searches Git for such a push, and records its veto. While this returns true, the incident must plan nothing.
+    pub(super) fn is_checking_lost_push(&mut self, step: &mut Step<'_>) -> bool {
         let Some((pusher, plan, head)) = self.lost_push(step) else {
             return false;
         };
@@ -30,20 +30,20 @@ impl Remediation {
         if is_undone {
             record_veto(step.now, &pusher, &plan, head.clone(), step.out);
         }
-        // A decision needs the history of the application, which may have the same ends.
-        (self.history, self.asked) = (None, None);
+        // Clear the cache: a decision needs the application's history, which may span the same revisions.
+        (self.history, self.history_request) = (None, None);
         if !is_undone {
             self.not_reverted.insert((plan.id, head));
         }
         true
     }
 
-    /// The end of an incident whose trouble is over, unless its own push has landed unnoticed. That commit has to count towards
-    /// the rates, and its replicas have to be given back.
+    /// Returns `resolved`, unless the incident's own push has landed unnoticed. That commit must count towards the rate limits,
+    /// and its replicas must be removed later.
     pub(super) fn unless_pushed(
         &mut self,
         step: &mut Step<'_>,
-        over: Transition,
+        resolved: Transition,
     ) -> Option<Transition> {
         let incident = step.incident;
         let may_have_landed = |plan: &&Plan| {
@@ -53,14 +53,14 @@ impl Remediation {
                 && step.head().as_ref() != Some(&plan.parent)
         };
         let Some(plan) = incident.plan.as_ref().filter(may_have_landed) else {
-            return Some(over);
+            return Some(resolved);
         };
         let Ok(history) = self.related_history(step, incident.seen_at.clone()) else {
-            return Some(over);
+            return Some(resolved);
         };
         let mut commits = history?.commits.into_iter();
-        let pushed = commits.find(|it| it.trailer(PLAN_TRAILER) == Some(plan.id.as_str()));
-        Some(pushed.map_or(over, |it| step.adopt(it.revision)))
+        let pushed = commits.find(|commit| commit.trailer(PLAN_TRAILER) == Some(plan.id.as_str()));
+        Some(pushed.map_or(resolved, |commit| step.adopt(commit.revision)))
     }
 
     /// A plan of the same application that had its lock and has no recorded commit, with the head that may have undone it.
