@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import type { Incident } from "../src/api/documents";
+import type { IncidentDetail } from "../src/api/documents";
 import { button, card, confirm, hasFocus, heading, link, scenario, sees, signIn } from "./browser";
 import { inspect } from "./inspect";
 import { ask, incidentOf, release } from "./stage";
@@ -83,8 +83,28 @@ scenario("a story shows alerts and built objects, and admits that old metrics ar
     Object.assign(story.repair ?? {}, { rendered: ["Deployment.apps shop/web", "  .spec.replicas", "  - 3", "  + 12"] });
     incident.alerts = {
       alertmanagers: [{ name: "main", problem: null }],
-      alerts: [{ name: "PaymentsFail", severity: "critical", summary: MARKUP, since, cluster: "eu-west", silenced: false }],
-      silences: [{ id: "1", author: "ada", comment: "migration", until: since + 2 * DAY_MS, matchers: 'namespace="payments"' }],
+      alerts: [
+        {
+          alertmanager: "main",
+          workload: null,
+          name: "PaymentsFail",
+          severity: "critical",
+          summary: MARKUP,
+          since,
+          cluster: "eu-west",
+          silenced: false,
+        },
+      ],
+      silences: [
+        {
+          alertmanager: "main",
+          id: "1",
+          author: "ada",
+          comment: "migration",
+          until: since + 2 * DAY_MS,
+          matchers: 'namespace="payments"',
+        },
+      ],
       hold: "ada silenced payments in eu-west",
     };
   });
@@ -181,8 +201,8 @@ function whenLinked(path: string): Promise<number> {
 }
 
 /** Changes the member's answers on their way. A test cannot wait for a slow Git, a new plan or the next day. */
-async function editStory(page: Page, id: string): Promise<(edit: (incident: Incident) => unknown) => void> {
-  let current: (incident: Incident) => unknown;
+async function editStory(page: Page, id: string): Promise<(edit: (incident: IncidentDetail) => unknown) => void> {
+  let current: (incident: IncidentDetail) => unknown;
   await page.route(`**/api/incidents/${id}`, async (route) => {
     const response = await route.fetch();
     const json = await response.json();

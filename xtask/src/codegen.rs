@@ -1,5 +1,5 @@
-//! What is generated: code from `proto/`, the bundle from `dashboard/`, and the reference of configuration, commands
-//! and metrics from the program itself. It is compared with what is committed.
+//! What is generated: code from `proto/`, the dashboard's types from ours, the bundle from `dashboard/`, and the references
+//! and JSON Schemas from the program itself. It is compared with what is committed.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use anyhow::{Context as _, Result};
 
 use crate::bootstrap::Prepared;
 use crate::cargo;
-use crate::dashboard::bundle;
+use crate::dashboard::{bundle, types};
 use crate::run;
 use crate::say;
 use crate::workspace::Workspace;
@@ -19,13 +19,19 @@ const GENERATOR: &str = "xtask-codegen";
 /// The program that prints the reference, and where that is committed.
 const PROGRAM: &str = "regraft";
 const REFERENCE: &str = "docs/reference";
-const PAGES: [&str; 3] = ["configuration", "commands", "metrics"];
+const PAGES: [(&str, &str); 5] = [
+    ("configuration", "configuration.md"),
+    ("commands", "commands.md"),
+    ("metrics", "metrics.md"),
+    ("member-schema", "member.schema.json"),
+    ("repository-schema", "repository.schema.json"),
+];
 /// Where generated files live. A crate's own file names say which it wants.
 const FOLDERS: [&str; 2] = ["crates/wire/src/generated", "crates/state/src/generated"];
 
 /// Writes the generated files that differ: code first, for the program that prints the reference may need it.
 pub(crate) fn write(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
-    for differing in [code, bundle, reference] {
+    for differing in [code, types, bundle, reference] {
         for (path, text) in differing(workspace, prepared)? {
             std::fs::write(&path, text).with_context(|| format!("write {}", path.display()))?;
             say::line(&format!("generated {}", path.display()));
@@ -40,6 +46,7 @@ pub(crate) fn differing(
     prepared: &Prepared,
 ) -> Result<BTreeMap<PathBuf, String>> {
     let mut differing = code(workspace, prepared)?;
+    differing.extend(types(workspace, prepared)?);
     differing.extend(bundle(workspace, prepared)?);
     differing.extend(reference(workspace, prepared)?);
     Ok(differing)
@@ -55,9 +62,9 @@ fn build(workspace: &Workspace, prepared: &Prepared, name: &str) -> Result<PathB
 fn reference(workspace: &Workspace, prepared: &Prepared) -> Result<BTreeMap<PathBuf, String>> {
     let program = build(workspace, prepared, PROGRAM)?;
     let mut differing = BTreeMap::new();
-    for name in PAGES {
+    for (name, file) in PAGES {
         let page = run::captured(Command::new(&program).args(["reference", name]))?;
-        let home = workspace.root.join(REFERENCE).join(format!("{name}.md"));
+        let home = workspace.root.join(REFERENCE).join(file);
         if std::fs::read_to_string(&home).unwrap_or_default() != page {
             differing.insert(home, page);
         }

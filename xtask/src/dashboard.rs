@@ -7,11 +7,29 @@ use std::process::Command;
 use anyhow::{Context as _, Result};
 
 use crate::bootstrap::{self, Prepared};
+use crate::cargo;
 use crate::run;
 use crate::workspace::Workspace;
 
 /// The crate `web` embeds these files.
 const BUNDLE: &str = "crates/web/bundle";
+/// The types of the documents, and the example of `web` that prints their JSON Schema.
+const TYPES: &str = "dashboard/src/api/documents.ts";
+const EXAMPLE: &str = "documents";
+
+/// Generates the types. Gives the committed file with its right text, if it differs.
+pub(crate) fn types(
+    workspace: &Workspace,
+    prepared: &Prepared,
+) -> Result<BTreeMap<PathBuf, String>> {
+    let build = ["build", "--quiet", "--workspace", "--example", EXAMPLE];
+    run::captured(&mut cargo::command(workspace, prepared, &build))?;
+    let example = workspace.target_dir().join("debug/examples").join(EXAMPLE);
+    let text = run::captured(script(workspace, "types")?.arg("--").arg(example))?;
+    let home = workspace.root.join(TYPES);
+    let differs = std::fs::read_to_string(&home).unwrap_or_default() != text;
+    Ok(differs.then_some((home, text)).into_iter().collect())
+}
 
 /// Builds the bundle aside, and fails if it is too large. Gives the committed files that differ, with their right text.
 pub(crate) fn bundle(workspace: &Workspace, _: &Prepared) -> Result<BTreeMap<PathBuf, String>> {

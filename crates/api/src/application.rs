@@ -18,11 +18,12 @@ use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
 use regraft_model::{SignalClass, SyncReason};
 use regraft_state::view::View;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One application in one cluster.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApplicationDocument {
     /// Its name.

@@ -8,11 +8,12 @@ use regraft_model::id::{ClusterName, MemberId, TargetKey};
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use regraft_state::view::View;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// One cluster, as the answering member sees it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterDocument {
     /// Its name in `.regraft/`.
@@ -38,7 +39,7 @@ pub struct ClusterDocument {
 }
 
 /// Where the metrics of a cluster come from.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MetricsSource {
     /// The service, for people; empty while none is known.

@@ -1,10 +1,11 @@
 //! What differs between Git and clusters.
 
 use regraft_model::id::{ApplicationName, ClusterName};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// What differs between Git and one cluster.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DiffDocument {
     /// The application.
@@ -20,7 +21,9 @@ pub struct DiffDocument {
 }
 
 /// What a comparison came to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum DiffOutcome {
     /// The cluster is what Git says.
     Same,
@@ -35,7 +38,7 @@ pub enum DiffOutcome {
 }
 
 /// One object that is not what Git says.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectDiffDocument {
     /// Its kind, namespace and name.
@@ -47,7 +50,7 @@ pub struct ObjectDiffDocument {
 }
 
 /// What a sync would do to an object.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ObjectChange {
     /// It is not there.

@@ -11,6 +11,7 @@ use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::time::Timestamp;
 use regraft_state::record::{Lock, Veto};
 use regraft_state::view::View;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::ops::Deref;
 
@@ -73,7 +74,7 @@ impl Deref for ListedIncident {
 }
 
 /// A pull request, or a merge request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PullRequestDocument {
     /// Its page, by HTTP or HTTPS.
@@ -86,7 +87,7 @@ pub struct PullRequestDocument {
 }
 
 /// A commit, as people recognise it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CommitDocument {
     /// Its id.

@@ -2,10 +2,11 @@
 
 use regraft_model::id::MemberId;
 use regraft_model::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One member.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberDocument {
     /// Its id.

@@ -4,10 +4,11 @@ use regraft_model::drill::DrillGround;
 use regraft_model::health::Health;
 use regraft_model::id::{ApplicationName, ClusterName};
 use regraft_model::object::ObjectKey;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The objects of one application in one cluster.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectsDocument {
     /// The application.
@@ -24,7 +25,7 @@ pub struct ObjectsDocument {
 }
 
 /// One object that Git says.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectDocument {
     /// Empty for the core API.

@@ -3,10 +3,11 @@
 use regraft_model::finding::TargetStatus;
 use regraft_model::operation::Stage;
 use regraft_model::{ApplicationName, ClusterName, ObjectKey, Remedy, Timestamp};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One operation in one cluster.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct OperationDocument {
     /// Its name.

@@ -3,10 +3,11 @@
 use regraft_model::id::{BranchName, RepositoryName};
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// One repository, as the answering member sees it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RepositoryDocument {
     /// Its name in the members' configuration.
@@ -34,7 +35,7 @@ pub struct RepositoryDocument {
 }
 
 /// What is wrong, and the one next action.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ProblemDocument {
     /// Stable word.

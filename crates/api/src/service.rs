@@ -6,10 +6,11 @@ use regraft_model::measure::Metric;
 use regraft_model::object::ObjectKey;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The workloads of one application in one cluster.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServicesDocument {
     /// The application.
@@ -23,7 +24,7 @@ pub struct ServicesDocument {
 }
 
 /// The metrics of one workload.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceDocument {
     /// Its application and the workload's name: `shop/web`.
@@ -56,7 +57,7 @@ pub struct ServiceDocument {
 }
 
 /// One metric of a workload.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MetricDocument {
     /// Which.
@@ -71,7 +72,7 @@ pub struct MetricDocument {
 }
 
 /// A metric of a person's own.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct OwnDocument {
     /// The name of its query.
@@ -85,7 +86,7 @@ pub struct OwnDocument {
 }
 
 /// A metric at one moment.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PointDocument {
     /// When.

@@ -2,10 +2,10 @@
 
 use super::check::Check;
 use super::schema;
+use crate::spanned::Spanned;
 use regraft_model::sources::has_secret;
 use regraft_repo::CredentialsSource;
 use regraft_source::{Access, Registry};
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 
 const SCHEMES: [&str; 5] = ["oci", "https", "http", "ssh", "file"];

@@ -1,14 +1,14 @@
 //! The Alertmanagers whose alerts and silences a member reads.
 
 use super::check::Check;
+use crate::spanned::Spanned;
 use regraft_engine::alerts::{Coverage, WhenUnreachable};
 use regraft_model::id::ClusterName;
 use regraft_model::time::Seconds;
-use regraft_render::reference::{Field, field};
 use regraft_repo::SecretSource;
+use schemars::JsonSchema;
 use secrecy::SecretString;
 use serde::Deserialize;
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -27,45 +27,42 @@ const ALERTMANAGERS_MAX: usize = 64;
 /// Instances of one group; a poll tries one after the other.
 const URLS_MAX: usize = 8;
 
-/// For the reference.
-#[rustfmt::skip]
-pub(super) const FIELDS: &[Field] = &[
-    field("name", "name", "", "main", "the name in messages and metrics"),
-    field("urls", "list of URLs", "", "['http://alertmanager.monitoring:9093']", "instances that share their silences, without `/api/v2`; the answer of one is enough"),
-    field("clusters", "list of names", "all", "[east]", "the Cluster objects that its alerts and silences are about"),
-    field("clusterLabel", "text", "cluster", "k8s_cluster", "the label that names a cluster"),
-    field("clusterValues", "map", "none", "{east: prod-east-1}", "that label's value, for each Cluster whose name it is not"),
-    field("interval", "duration", "10s", "30s", "time between two polls, from 1s to 5m"),
-    field("whenUnreachable", "wait or repair", "wait", "repair", "what repairs do while its silences are not known"),
-    field("username", "text", "none", "regraft", "user name"),
-    field("passwordFile", "file", "none", "alertmanager.password", "file with the password"),
-    field("passwordEnv", "variable", "none", "ALERTMANAGER_PASSWORD", "environment variable with the password"),
-    field("tokenFile", "file", "none", "alertmanager.token", "file with a bearer token; regraft reads it for each poll"),
-    field("tokenEnv", "variable", "none", "ALERTMANAGER_TOKEN", "environment variable with a bearer token"),
-    field("headers", "map", "none", "{X-Scope-OrgID: east}", "headers to add to each request"),
-    field("caFile", "file", "those of the machine", "ca.pem", "authorities that may sign its certificate"),
-];
-
-/// One of `alertmanagers`, as it is written.
-#[derive(Deserialize)]
+/// One [Alertmanager](../integrate/notifications.md#alertmanager), or one group of its instances. Give all members the same list.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(rename = "Alertmanagers")]
 pub(super) struct Written {
+    /// The name in messages and metrics. Example: `main`.
     name: Spanned<String>,
+    /// Instances that share their silences, without `/api/v2`; the answer of one is enough.
+    /// Example: `['http://alertmanager.monitoring:9093']`.
     urls: Vec<Spanned<String>>,
+    /// The Cluster objects that its alerts and silences are about. Default: `all`. Example: `[east]`.
     clusters: Option<Vec<Spanned<String>>>,
+    /// The label that names a cluster. Default: `cluster`. Example: `k8s_cluster`.
     cluster_label: Option<Spanned<String>>,
+    /// That label's value, for each Cluster whose name it is not. Example: `{east: prod-east-1}`.
     #[serde(default)]
     cluster_values: BTreeMap<String, Spanned<String>>,
+    /// Time between two polls, from 1s to 5m. Default: `10s`. Example: `30s`.
     interval: Option<Spanned<Seconds>>,
+    /// What repairs do while its silences are not known. Default: `wait`. Example: `repair`.
     #[serde(default)]
     when_unreachable: WhenUnreachable,
+    /// User name. Example: `regraft`.
     username: Option<String>,
+    /// File with the password. Example: `alertmanager.password`.
     password_file: Option<Spanned<String>>,
+    /// Environment variable with the password. Example: `ALERTMANAGER_PASSWORD`.
     password_env: Option<Spanned<String>>,
+    /// File with a bearer token; regraft reads it for each poll. Example: `alertmanager.token`.
     token_file: Option<Spanned<String>>,
+    /// Environment variable with a bearer token. Example: `ALERTMANAGER_TOKEN`.
     token_env: Option<Spanned<String>>,
+    /// Headers to add to each request. Example: `{X-Scope-OrgID: east}`.
     #[serde(default)]
     headers: BTreeMap<String, String>,
+    /// Authorities that may sign its certificate. Default: `those of the machine`. Example: `ca.pem`.
     ca_file: Option<Spanned<String>>,
 }
 

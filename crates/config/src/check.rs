@@ -3,11 +3,11 @@
 use super::parse::location;
 use super::schema;
 use super::{AdminAddress, MemberConfig, Peer, Purpose};
+use crate::spanned::Spanned;
 use regraft_identity::check_cluster_id;
 use regraft_model::id::MemberId;
 use regraft_model::problem::{Problem, Severity};
 use regraft_replica::SEATS_END;
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};

@@ -2,9 +2,9 @@
 
 use super::check::Check;
 use super::schema;
+use crate::spanned::Spanned;
 use regraft_cluster::KubeconfigSource;
 use regraft_model::id::ClusterName;
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 
 /// One cluster, by the name that `Cluster` objects give.

@@ -2,15 +2,16 @@
 
 use super::check::Check;
 use super::parse::location;
+use crate::spanned::Spanned;
 use regraft_model::id::IncidentId;
 use regraft_model::problem::{Problem, Severity};
 use regraft_model::time::Seconds;
 use regraft_outbound::is_loopback;
 use regraft_repo::SecretSource;
 use regraft_web::{Role, RoleRule, TOKEN_CHARS_MIN};
+use schemars::JsonSchema;
 use secrecy::ExposeSecret as _;
 use serde::Deserialize;
-use serde_saphyr::Spanned;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -24,52 +25,84 @@ const SESSION_MAX: Seconds = Seconds(30 * 24 * 3600);
 const TOKENS_MAX: usize = 100;
 const SCOPES_DEFAULT: [&str; 2] = ["email", "profile"];
 
-/// `dashboard`, as it is written.
-#[derive(Deserialize, Default)]
+/// The [dashboard](../integrate/dashboard.md) on `listen.http`. `regraft dashboard` signs people in without any of this.
+#[derive(Deserialize, Default, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(rename = "Dashboard")]
 pub(super) struct Written {
+    /// The URL at which browsers reach it; messages and pull requests link to it. Example: `https://regraft.example.com`.
     url: Option<Spanned<String>>,
+    /// How long a sign-in lasts, at most 30 days. Default: `12h`. Example: `8h`.
     session_duration: Option<Spanned<Seconds>>,
+    /// Secrets for the sign-in form, and for programs. Example: `[]`.
     #[serde(default)]
     tokens: Vec<WrittenToken>,
+    /// An OpenID Connect provider; it needs `url`.
+    /// Example: `{issuer: 'https://login.example.com', clientId: regraft, roles: {viewer: {groups: [dev]}}}`.
     oidc: Option<WrittenOidc>,
 }
 
-#[derive(Deserialize)]
+/// One token of at least 32 characters. Changing or removing it ends its sessions.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(rename = "Token")]
 pub(super) struct WrittenToken {
+    /// The audit says `token/NAME`. Example: `ada`.
     name: Spanned<String>,
+    /// A viewer reads; the others also act. Example: `operator`.
     role: Role,
+    /// File with the token; the member reads it at each use. Example: `ada.token`.
     token_file: Option<Spanned<String>>,
+    /// Environment variable with the token. Example: `ADA_TOKEN`.
     token_env: Option<Spanned<String>>,
 }
 
-#[derive(Deserialize)]
+/// The identity provider. Register `URL/auth/callback` there.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(rename = "Oidc")]
 pub(super) struct WrittenOidc {
+    /// The URL above its `/.well-known/openid-configuration`. Example: `https://login.example.com`.
     issuer: Spanned<String>,
+    /// The dashboard's id at the provider. Example: `regraft`.
     client_id: Spanned<String>,
+    /// File with the client's secret; a public client has none. Example: `oidc.secret`.
     client_secret_file: Option<Spanned<String>>,
+    /// Environment variable with the client's secret. Example: `OIDC_SECRET`.
     client_secret_env: Option<Spanned<String>>,
+    /// The authority that signed the provider's certificate. Default: `the system's`. Example: `ca.pem`.
     ca_file: Option<Spanned<String>>,
+    /// The scopes to ask for besides `openid`. Default: `[email, profile]`. Example: `[email, profile, groups]`.
     scopes: Option<Vec<String>>,
+    /// The claim that names the person; `email` counts only with `email_verified`. Default: `email`. Example: `sub`.
     username_claim: Option<String>,
+    /// The claim that lists the person's groups. Default: `groups`. Example: `roles`.
     groups_claim: Option<String>,
+    /// The people of each role; regraft refuses everybody else. Example: `{operator: {groups: [sre]}}`.
     roles: WrittenRoles,
 }
 
-#[derive(Deserialize, Default)]
+/// A person has the highest role that names them.
+#[derive(Deserialize, Default, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[schemars(rename = "Roles")]
 pub(super) struct WrittenRoles {
+    /// Viewers read. Default: `nobody`. Example: `{groups: [dev]}`.
     viewer: WrittenRule,
+    /// Operators also approve, veto, suspend, resume and sync. Default: `nobody`. Example: `{groups: [sre]}`.
     operator: WrittenRule,
+    /// In the dashboard, the same as `operator`. Default: `nobody`. Example: `{users: [ada@example.com]}`.
     admin: WrittenRule,
 }
 
-#[derive(Deserialize, Default)]
+/// The people with one role.
+#[derive(Deserialize, Default, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
+#[schemars(rename = "RoleRule")]
 pub(super) struct WrittenRule {
+    /// Values of `groupsClaim`. Example: `[sre]`.
     groups: Vec<String>,
+    /// Values of `usernameClaim`. Example: `[ada@example.com]`.
     users: Vec<String>,
 }
 

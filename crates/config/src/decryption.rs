@@ -2,9 +2,9 @@
 
 use super::check::Check;
 use super::{Repository, schema};
+use crate::spanned::Spanned;
 use regraft_build::Key;
 use regraft_manifests::DecryptionKey;
-use serde_saphyr::Spanned;
 
 /// How a line of a usable key file begins.
 const KEY_MARKS: [&str; 2] = ["AGE-SECRET-KEY-", "-----BEGIN PGP PRIVATE KEY BLOCK-----"];

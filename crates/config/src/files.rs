@@ -2,8 +2,8 @@
 
 use super::check::Check;
 use super::parse::location;
+use crate::spanned::Spanned;
 use regraft_model::problem::{Problem, Severity};
-use serde_saphyr::Spanned;
 use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};

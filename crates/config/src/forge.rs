@@ -2,17 +2,16 @@
 
 use super::check::Check;
 use super::parse::location;
-use super::reference::Part;
 use super::{Repository, schema};
+use crate::spanned::Spanned;
 use regraft_forge::owners::{Owner, REVIEWERS_MAX};
 use regraft_forge::{Kind, Project};
 use regraft_model::problem::{Problem, Severity};
 use regraft_outbound::{Client, is_loopback};
 use regraft_process::failure;
-use regraft_render::reference::field;
 use regraft_repo::{CredentialsSource, SecretSource};
+use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_saphyr::Spanned;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -25,104 +24,32 @@ const CALL_BOUND: Duration = Duration::from_secs(20);
 /// Largest answer: a page of 50 pull requests with the longest descriptions.
 const ANSWER_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
-pub(super) const FORGE: Part = Part {
-    place: "repositories[].forge",
-    does: "regraft opens [pull requests](../integrate/forges.md) for its proposals there, and sets commit statuses.",
-    fields: &[
-        field(
-            "kind",
-            "text",
-            "",
-            "github",
-            "`github`, `gitlab`, `gitea` or `forgejo`",
-        ),
-        field(
-            "url",
-            "URL",
-            "from the repository's URL",
-            "https://git.example.com/api/v1",
-            "root of the API",
-        ),
-        field(
-            "project",
-            "text",
-            "from the repository's URL",
-            "acme/fleet",
-            "owner and name; on GitLab with its subgroups",
-        ),
-        field(
-            "tokenFile",
-            "file",
-            "the repository's token or password",
-            "forge-token",
-            "file with the token",
-        ),
-        field(
-            "tokenEnv",
-            "name",
-            "none",
-            "FORGE_TOKEN",
-            "environment variable with the token",
-        ),
-        field(
-            "caFile",
-            "file",
-            "the repository's",
-            "forge-ca.pem",
-            "authorities that alone may sign the API's certificate",
-        ),
-        field(
-            "labels",
-            "list of texts",
-            "[regraft]",
-            "[regraft, urgent]",
-            "labels of each pull request",
-        ),
-        field(
-            "reviewers",
-            "list of names",
-            "none",
-            "[alice, acme/sre]",
-            "users and teams that review each proposal",
-        ),
-        field(
-            "codeOwners",
-            "true or false",
-            "true",
-            "false",
-            "whether the owners of the edited files review it, too",
-        ),
-        field(
-            "commitStatus",
-            "true or false",
-            "true",
-            "false",
-            "whether commits show how their applications do",
-        ),
-        field(
-            "dryRunComments",
-            "true or false",
-            "false",
-            "true",
-            "whether regraft comments on people's pull requests that would break",
-        ),
-    ],
-};
-
-/// `repositories[].forge`, as it is written.
-#[derive(Deserialize)]
+/// regraft opens [pull requests](../integrate/forges.md) for its proposals there, and sets commit statuses.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(rename = "Forge")]
 pub(super) struct Written {
+    /// The product. Example: `github`.
     kind: Spanned<Kind>,
+    /// Root of the API. Default: `from the repository's URL`. Example: `https://git.example.com/api/v1`.
     url: Option<Spanned<String>>,
+    /// Owner and name; on GitLab with its subgroups. Default: `from the repository's URL`. Example: `acme/fleet`.
     project: Option<Spanned<String>>,
+    /// File with the token. Default: `the repository's token or password`. Example: `forge-token`.
     token_file: Option<Spanned<String>>,
+    /// Environment variable with the token. Example: `FORGE_TOKEN`.
     token_env: Option<Spanned<String>>,
+    /// Authorities that alone may sign the API's certificate. Default: `the repository's`. Example: `forge-ca.pem`.
     ca_file: Option<Spanned<String>>,
+    /// Labels of each pull request. Default: `[regraft]`. Example: `[regraft, urgent]`.
     labels: Option<Vec<Spanned<String>>>,
+    /// Users and teams that review each proposal. Example: `[alice, acme/sre]`.
     reviewers: Option<Vec<Spanned<String>>>,
+    /// Whether the owners of the edited files review it, too. Default: `true`. Example: `false`.
     code_owners: Option<bool>,
+    /// Whether commits show how their applications do. Default: `true`. Example: `false`.
     commit_status: Option<bool>,
+    /// Whether regraft comments on people's pull requests that would break. Default: `false`. Example: `true`.
     dry_run_comments: Option<bool>,
 }
 

@@ -25,6 +25,7 @@ mod receive;
 pub mod reference;
 mod schema;
 mod sources;
+mod spanned;
 #[cfg(test)]
 mod tests;
 mod trust;

@@ -2,10 +2,10 @@
 
 use super::check::Check;
 use super::schema;
+use crate::spanned::Spanned;
 use regraft_repo::SecretSource;
 use regraft_telemetry::Credentials;
 use secrecy::SecretString;
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 

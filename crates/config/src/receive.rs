@@ -2,10 +2,10 @@
 
 use super::check::Check;
 use super::schema;
+use crate::spanned::Spanned;
 use regraft_model::id::ClusterName;
 use regraft_repo::SecretSource;
 use secrecy::ExposeSecret as _;
-use serde_saphyr::Spanned;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ pub struct Sender {
 }
 
 /// The one kind of data that a token may send. Falco's token lies on every node, so it must not send metrics too.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Sends {
     /// OTLP and remote write.

@@ -1,117 +1,187 @@
-//! The file as it is written; only types are checked here.
+//! The file as it is written; only types are checked here. The doc comments become the [reference](crate::reference).
 
+use crate::spanned::Spanned;
 use regraft_model::time::Seconds;
+use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 
-#[derive(Deserialize)]
+/// The configuration of one member. Paths are relative to the file.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(rename = "regraft.yaml")]
 pub(super) struct File {
+    /// Which member this is. Example: `{id: 1}`.
     pub(super) member: Member,
+    /// The name of the trio, or of the single member; it is in every certificate. Example: `prod`.
     pub(super) cluster: Spanned<String>,
+    /// The folder in which the member keeps its state; only this member uses it. Example: `/var/lib/regraft`.
     pub(super) data_dir: Spanned<String>,
+    /// Where it listens. Default: `loopback`. Example: `{http: '0.0.0.0:7301'}`.
     #[serde(default)]
     pub(super) listen: Listen,
+    /// All members of a trio, as the others reach them; all members may share the list. Example: `[]`.
     #[serde(default)]
     pub(super) peers: Vec<Peer>,
+    /// Certificates; a trio needs them. Example: `{ca: ca.pem, cert: member-1.pem, key: member-1-key.pem}`.
     pub(super) tls: Option<Tls>,
+    /// Instead of `tls`: the member makes and renews its own certificate.
+    /// Example: `{secret: regraft/regraft-authority, kubeconfig: own.kubeconfig, dir: certs}`.
     pub(super) certificates: Option<Certificates>,
+    /// The branches it tracks. Example: `[]`.
     #[serde(default)]
     pub(super) repositories: Vec<Repository>,
+    /// How it reaches the clusters. Example: `[]`.
     #[serde(default)]
     pub(super) clusters: Vec<Cluster>,
+    /// Credentials of metrics services. Example: `[]`.
     #[serde(default)]
     pub(super) metrics: Vec<Metrics>,
+    /// [Alertmanagers](../integrate/notifications.md#alertmanager) whose alerts are evidence, and whose silences hold repairs.
+    /// Example: `[]`.
     #[serde(default)]
     pub(super) alertmanagers: Vec<super::alertmanagers::Written>,
+    /// Where collectors and Prometheus send metrics, if no service can be asked for them.
+    /// Example: `{listen: '127.0.0.1:4318', senders: [{cluster: east, tokenFile: east.token}]}`.
     pub(super) receive: Option<Receive>,
+    /// Credentials for charts and for other Git repositories. Example: `[]`.
     #[serde(default)]
     pub(super) sources: Vec<Source>,
+    /// Private keys for files that SOPS encrypted. Example: `[]`.
     #[serde(default)]
     pub(super) decryption: Vec<Decryption>,
+    /// The dashboard's address, and who may sign in. Example: `{url: 'https://regraft.example.com'}`.
     #[serde(default)]
     pub(super) dashboard: super::dashboard::Written,
+    /// Where notifications of incidents and pages go. Example: `{receivers: []}`.
     #[serde(default)]
     pub(super) notifications: super::notifications::written::Notifications,
+    /// The format and level of its log. Example: `{format: json}`.
     #[serde(default)]
     pub(super) log: Log,
 }
 
-#[derive(Deserialize)]
+/// One file of private keys for [SOPS](../deploy/secrets.md). The member reads it when it starts.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Decryption {
+    /// File with age identities, or with an armored PGP key without a passphrase. Example: `age.key`.
     pub(super) key_file: Spanned<String>,
+    /// The repositories that may use it. Default: `all`. Example: `[fleet]`.
     pub(super) repositories: Option<Vec<Spanned<String>>>,
 }
 
-#[derive(Deserialize)]
+/// This member.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Member {
+    /// Its id, from 1; no other member may have used it. Example: `1`.
     pub(super) id: Spanned<u64>,
+    /// A name for people. Default: `member-ID`. Example: `regraft-1`.
     pub(super) name: Option<String>,
+    /// After the loss of its disk, the member [comes back by itself](../run/operations.md#members-that-rejoin) under a new id;
+    /// set it on all members. Example: `true`.
     #[serde(default)]
     pub(super) rejoin: bool,
 }
 
-#[derive(Deserialize, Default)]
+/// Addresses to listen on, as `IP:PORT`.
+#[derive(Deserialize, Default, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Listen {
+    /// For the other members. Default: `127.0.0.1:7101`. Example: `0.0.0.0:7101`.
     pub(super) raft: Option<Spanned<String>>,
+    /// For `regraft` and people; it may also be `unix:PATH`. Default: `unix:admin.sock in dataDir; with peers 127.0.0.1:7201`.
+    /// Example: `0.0.0.0:7201`.
     pub(super) admin: Option<Spanned<String>>,
+    /// Records, locks and sessions for your own programs. Example: `0.0.0.0:7401`.
     pub(super) store: Option<Spanned<String>>,
+    /// The dashboard; and `/healthz`, `/readyz` and `/metrics`, which need no sign-in. Default: `127.0.0.1:7301`.
+    /// Example: `0.0.0.0:7301`.
     pub(super) http: Option<Spanned<String>>,
+    /// `/webhook/REPOSITORY` for forges, in plain HTTP. Example: `0.0.0.0:7501`.
     pub(super) webhook: Option<Spanned<String>>,
+    /// The path of a Unix socket besides `admin`, on which the member's own user has the role admin.
+    /// Example: `/run/regraft/admin.sock`.
     pub(super) socket: Option<Spanned<String>>,
+    /// Where [agents](../run/operations.md#agents) dial in. Example: `0.0.0.0:7601`.
     pub(super) agents: Option<Spanned<String>>,
 }
 
-#[derive(Deserialize)]
+/// One member of the trio, as the others reach it.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Peer {
+    /// Its id. Example: `2`.
     pub(super) id: Spanned<u64>,
+    /// Where members reach it, as `HOST:PORT`. Example: `regraft-2.example.com:7101`.
     pub(super) raft: Spanned<String>,
+    /// Where people reach it, as `HOST:PORT`. Example: `regraft-2.example.com:7201`.
     pub(super) admin: Option<Spanned<String>>,
 }
 
-#[derive(Deserialize)]
+/// Files of mutual TLS, made by `regraft certs`. The member reads them again when they change, and at SIGHUP.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Tls {
+    /// The authorities it trusts. Example: `certs/ca.pem`.
     pub(super) ca: Spanned<String>,
+    /// Its certificate. Example: `certs/member-1.pem`.
     pub(super) cert: Spanned<String>,
+    /// Its key. Example: `certs/member-1-key.pem`.
     pub(super) key: Spanned<String>,
 }
 
-#[derive(Deserialize)]
+/// The members share an authority in a Secret, and each signs its own certificate.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Certificates {
+    /// An existing Secret, as `NAMESPACE/NAME`; if it is empty, the first member writes `ca.pem` and `ca-key.pem` into it.
+    /// Example: `regraft/regraft-authority`.
     pub(super) secret: Spanned<String>,
+    /// File with credentials that may `get` and `update` this Secret. Example: `own.kubeconfig`.
     pub(super) kubeconfig: Spanned<String>,
+    /// The folder in which the member keeps the files, the authority's key among them. Example: `/run/regraft/certs`.
     pub(super) dir: Spanned<String>,
+    /// Names under which members, agents and people reach it. Default: `loopback only`. Example: `[regraft-1.example.com]`.
     #[serde(default)]
     pub(super) hosts: Vec<String>,
 }
 
-#[derive(Deserialize)]
+/// One tracked branch.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Repository {
+    /// Its name here. Example: `fleet`.
     pub(super) name: Spanned<String>,
+    /// Its URL: https, http, ssh or file, without user and password. Example: `https://git.example.com/fleet.git`.
     pub(super) url: Spanned<String>,
+    /// The branch that clusters follow, and that repairs are pushed to. Example: `main`.
     pub(super) branch: Spanned<String>,
+    /// How often regraft fetches the branch; at least 1s. Default: `30s`. Example: `10s`.
     pub(super) poll_interval: Option<Spanned<Seconds>>,
+    /// How it signs in. Example: `{username: regraft, passwordFile: git-password}`.
     #[serde(default)]
     pub(super) credentials: Credentials,
+    /// Author of its commits. Default: `regraft`. Example: `{name: regraft, mail: regraft@example.com}`.
     pub(super) author: Option<Author>,
+    /// Trusted keys. Example: `{keyFiles: [team.asc]}`.
     #[serde(default, deserialize_with = "not_null")]
+    #[schemars(with = "Verify")]
     pub(super) verify: Option<Verify>,
+    /// Its signing key. Example: `{keyFile: key}`.
     pub(super) sign: Option<Sign>,
+    /// The forge's secret. Example: `{secretFile: secret}`.
     pub(super) webhook: Option<Webhook>,
+    /// Pull requests and commit statuses. Example: `{kind: github}`.
     pub(super) forge: Option<super::forge::Written>,
 }
 
-#[derive(Deserialize)]
+/// regraft applies a head only if one of these keys [signed it](../run/security.md#verify-commits).
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Verify {
+    /// Files with public SSH keys, one a line, or with exported PGP keys. Example: `[allowed_signers, team.asc]`.
     pub(super) key_files: Vec<Spanned<String>>,
 }
 
@@ -120,18 +190,25 @@ fn not_null<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Verify>,
     Verify::deserialize(from).map(Some)
 }
 
-#[derive(Deserialize)]
+/// regraft [signs its commits](../run/security.md#sign-repairs) with this key.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Sign {
+    /// Private SSH key, or armored private PGP key. Example: `signing-key`.
     pub(super) key_file: Spanned<String>,
+    /// File with the key's passphrase. Example: `passphrase`.
     pub(super) passphrase_file: Option<Spanned<String>>,
+    /// Environment variable with the key's passphrase. Example: `SIGNING_PASSPHRASE`.
     pub(super) passphrase_env: Option<Spanned<String>>,
 }
 
-#[derive(Deserialize)]
+/// The secret of the forge's [webhook](../run/security.md#webhooks). It needs `listen.webhook`.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Webhook {
+    /// File with the secret. Example: `webhook-secret`.
     pub(super) secret_file: Option<Spanned<String>>,
+    /// Environment variable with the secret. Example: `WEBHOOK_SECRET`.
     pub(super) secret_env: Option<Spanned<String>>,
 }
 
@@ -142,39 +219,61 @@ pub(super) struct OnlySources {
     pub(super) sources: Vec<Source>,
 }
 
-#[derive(Deserialize)]
+/// How to reach the [sources](../deploy/sources.md#credentials) at or below one URL. Public ones need no entry.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Source {
+    /// The URL; the longest matching entry counts. Example: `oci://registry.example.com/team`.
     pub(super) url: Spanned<String>,
+    /// As for a repository. Example: `{username: bot, passwordEnv: TOKEN}`.
     #[serde(default)]
     pub(super) credentials: Credentials,
+    /// Reaches a registry without TLS. Example: `true`.
     #[serde(default)]
     pub(super) plain_http: bool,
+    /// The URL that may exchange the password for a token. Default: `the registry`. Example: `https://auth.example.com`.
     pub(super) token_service: Option<Spanned<String>>,
+    /// One of these keys must have [signed](../run/security.md#verify-sources) a pinned commit or its tag.
+    /// Example: `{keyFiles: [vendor.asc]}`.
     #[serde(default, deserialize_with = "not_null")]
+    #[schemars(with = "Verify")]
     pub(super) verify: Option<Verify>,
 }
 
-/// Who our commits are by.
-#[derive(Deserialize)]
+/// The author of commits.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Author {
+    /// The name. Example: `regraft`.
     pub(super) name: String,
+    /// Mail address. Example: `regraft@example.com`.
     pub(super) mail: String,
 }
 
-#[derive(Deserialize, Default)]
+/// User and password, a token, or an SSH key. Secrets are in files or environment variables, never here.
+#[derive(Deserialize, Default, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Credentials {
+    /// User for a password. Example: `regraft`.
     pub(super) username: Option<String>,
+    /// File with the password. Example: `git-password`.
     pub(super) password_file: Option<Spanned<String>>,
+    /// Environment variable with the password. Example: `GIT_PASSWORD`.
     pub(super) password_env: Option<Spanned<String>>,
+    /// File with a bearer token. Example: `git-token`.
     pub(super) token_file: Option<Spanned<String>>,
+    /// Environment variable with a bearer token. Example: `GIT_TOKEN`.
     pub(super) token_env: Option<Spanned<String>>,
+    /// Private SSH key. Example: `id_ed25519`.
     pub(super) ssh_key_file: Option<Spanned<String>>,
+    /// File with the key's passphrase. Example: `passphrase`.
     pub(super) passphrase_file: Option<Spanned<String>>,
+    /// Environment variable with the key's passphrase. Example: `SSH_PASSPHRASE`.
     pub(super) passphrase_env: Option<Spanned<String>>,
+    /// Host keys that SSH trusts; needed with an SSH key. Example: `known_hosts`.
     pub(super) known_hosts_file: Option<Spanned<String>>,
+    /// Authorities that alone may sign the server's certificate; the root is enough if the server sends its intermediates.
+    /// Default: `the system's`. Example: `git-ca.pem`.
     pub(super) ca_file: Option<Spanned<String>>,
 }
 
@@ -195,72 +294,113 @@ impl Credentials {
     }
 }
 
-#[derive(Deserialize)]
+/// Credentials of one cluster.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Cluster {
+    /// The name that Cluster objects give it. Example: `east`.
     pub(super) name: Spanned<String>,
+    /// Its kubeconfig file; `proxy-url`, credential plugins and token files work. Example: `east.kubeconfig`.
     pub(super) kubeconfig: Option<Spanned<String>>,
+    /// Instead of `kubeconfig`: the member reaches it through the agent of this name. Example: `true`.
     #[serde(default)]
     pub(super) agent: bool,
+    /// Shows applications and incidents to [kubectl](../integrate/dashboard.md#kubectl) there, and adds Events to workloads.
+    /// Example: `true`.
     #[serde(default)]
     pub(super) mirror: bool,
+    /// Context in the kubeconfig. Default: `the current one`. Example: `admin@east`.
     pub(super) context: Option<String>,
+    /// The only namespace in which its user has rights; each such namespace is a Cluster of its own. Default: `all of them`.
+    /// Example: `shop`.
     pub(super) namespace: Option<Spanned<String>>,
 }
 
-#[derive(Deserialize)]
+/// Credentials of one metrics service. A Cluster refers to them by `metrics.credentials`, and then needs no `url`.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Metrics {
+    /// The name. Example: `mimir`.
     pub(super) name: Spanned<String>,
+    /// Address of the service, without `/api/v1`; regraft sends the credentials only there.
+    /// Example: `https://mimir.example.com/prometheus`.
     pub(super) url: Spanned<String>,
+    /// User name. Example: `regraft`.
     pub(super) username: Option<String>,
+    /// File with the password. Example: `mimir.password`.
     pub(super) password_file: Option<Spanned<String>>,
+    /// Environment variable with the password. Example: `MIMIR_PASSWORD`.
     pub(super) password_env: Option<Spanned<String>>,
+    /// File with a bearer token; after a refusal regraft reads it again. Example: `mimir.token`.
     pub(super) token_file: Option<Spanned<String>>,
+    /// Environment variable with a bearer token. Example: `MIMIR_TOKEN`.
     pub(super) token_env: Option<Spanned<String>>,
+    /// Headers to add to each request. Example: `{X-Scope-OrgID: east}`.
     #[serde(default)]
     pub(super) headers: BTreeMap<String, String>,
+    /// Authorities that may sign the service's certificate. Default: `those of the machine`. Example: `ca.pem`.
     pub(super) ca_file: Option<Spanned<String>>,
+    /// Client certificate, if the service asks for one. Example: `regraft.pem`.
     pub(super) cert_file: Option<Spanned<String>>,
+    /// Its key. Example: `regraft-key.pem`.
     pub(super) key_file: Option<Spanned<String>>,
 }
 
-#[derive(Deserialize)]
+/// Takes metrics from senders, by OTLP (gRPC, and HTTP at `/v1/metrics`) and Prometheus' remote write (`/api/v1/write`). They
+/// count for clusters without a `url` or `credentials` under `metrics`.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Receive {
+    /// The address for all of these protocols. Example: `0.0.0.0:4318`.
     pub(super) listen: Spanned<String>,
+    /// Certificate that senders see; needed beyond loopback. Example: `{cert: member-1.pem, key: member-1-key.pem}`.
     pub(super) tls: Option<ReceiveTls>,
+    /// The senders; at least one. Example: `[{cluster: east, tokenFile: east.token}]`.
     #[serde(default)]
+    #[schemars(!default)]
     pub(super) senders: Vec<Sender>,
 }
 
-#[derive(Deserialize)]
+/// TLS 1.2 or 1.3; senders need no certificate. The member reads the files again when they change.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct ReceiveTls {
+    /// File with the certificate. Example: `certs/member-1.pem`.
     pub(super) cert: Spanned<String>,
+    /// File with its key. Example: `certs/member-1-key.pem`.
     pub(super) key: Spanned<String>,
 }
 
-#[derive(Deserialize)]
+/// One sender, known by its token: its metrics are those of its cluster. Give each of two that send the same metrics its own
+/// token.
+#[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Sender {
+    /// Name of the Cluster object. Example: `east`.
     pub(super) cluster: Spanned<String>,
+    /// The only data that this token may send; security events come from [Falco](../heal/nodes.md#falco) at `/v1/falco`.
+    /// Default: `metrics`. Example: `securityEvents`.
     #[serde(default)]
     pub(super) sends: super::Sends,
+    /// File with the bearer token; the member reads it again when it changes. Example: `east.token`.
     pub(super) token_file: Option<Spanned<String>>,
+    /// Environment variable with the bearer token. Example: `EAST_TOKEN`.
     pub(super) token_env: Option<Spanned<String>>,
 }
 
-#[derive(Deserialize, Default)]
+/// The log, on standard error.
+#[derive(Deserialize, Default, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub(super) struct Log {
+    /// For people, or for collectors. Default: `human`. Example: `json`.
     #[serde(default)]
     pub(super) format: LogFormat,
+    /// One of `error`, `warn`, `info`, `debug` and `trace`; `RUST_LOG` overrides it. Default: `info`. Example: `debug`.
     pub(super) level: Option<Spanned<String>>,
 }
 
 /// How log lines look.
-#[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema, PartialEq, Eq, clap::ValueEnum)]
 #[serde(rename_all = "camelCase")]
 pub enum LogFormat {
     /// For eyes.

@@ -4,11 +4,11 @@ use super::check::Check;
 use super::parse::location;
 use super::schema;
 use super::{POLL_DEFAULT_S, POLL_MIN_S, Repository};
+use crate::spanned::Spanned;
 use regraft_model::problem::Location;
 use regraft_model::time::Seconds;
 use regraft_process::failure;
 use regraft_repo::{Address, Credentials, CredentialsSource, SecretSource};
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 

@@ -2,80 +2,17 @@
 
 use super::check::Check;
 use super::parse::location;
-use super::reference::Part;
 use super::schema;
 use crate::keys::{SigningKey, TrustedKeys};
+use crate::spanned::Spanned;
 use regraft_build::signature::PublicKeys;
 use regraft_model::problem::{Problem, Severity};
 use regraft_process::failure;
-use regraft_render::reference::field;
 use regraft_repo::{SecretSource, Signer as _, Verifier as _};
-use serde_saphyr::Spanned;
 use std::sync::Arc;
 
 /// The member signs this at its start, so that an unusable key does not wait for an incident.
 const PROBE: &[u8] = b"regraft checks its signing key\n";
-
-pub(super) const VERIFY: Part = Part {
-    place: "repositories[].verify",
-    does: "regraft applies a head only if one of these keys [signed it](../run/security.md#verify-commits).",
-    fields: &[field(
-        "keyFiles",
-        "list of files",
-        "",
-        "[allowed_signers, team.asc]",
-        "public SSH keys, one a line, or exported PGP keys",
-    )],
-};
-
-pub(super) const SIGN: Part = Part {
-    place: "repositories[].sign",
-    does: "regraft [signs its commits](../run/security.md#sign-repairs) with this key.",
-    fields: &[
-        field(
-            "keyFile",
-            "file",
-            "",
-            "signing-key",
-            "private SSH key, or armored private PGP key",
-        ),
-        field(
-            "passphraseFile",
-            "file",
-            "none",
-            "passphrase",
-            "file with the key's passphrase",
-        ),
-        field(
-            "passphraseEnv",
-            "name",
-            "none",
-            "SIGNING_PASSPHRASE",
-            "environment variable with the key's passphrase",
-        ),
-    ],
-};
-
-pub(super) const WEBHOOK: Part = Part {
-    place: "repositories[].webhook",
-    does: "The secret of the forge's [webhook](../run/security.md#webhooks). It needs `listen.webhook`.",
-    fields: &[
-        field(
-            "secretFile",
-            "file",
-            "none",
-            "webhook-secret",
-            "file with the secret",
-        ),
-        field(
-            "secretEnv",
-            "name",
-            "none",
-            "WEBHOOK_SECRET",
-            "environment variable with the secret",
-        ),
-    ],
-};
 
 /// Keys and webhook secret of one repository.
 #[derive(Clone, Debug)]

@@ -1,7 +1,7 @@
 //! URLs of other services.
 
 use super::check::Check;
-use serde_saphyr::Spanned;
+use crate::spanned::Spanned;
 use url::Url;
 
 impl Check<'_> {

@@ -4,83 +4,20 @@ pub use regraft_detect::alerts::{
     Alert, Alertmanager, Answer, Coverage, Hold, HoldKind, Matcher, Operator, Reach, Silence,
     WhenUnreachable,
 };
+pub use regraft_model::alerts::{ApplicationAlerts, ShownAlert, ShownAlertmanager, ShownSilence};
 
 #[doc(hidden)]
 pub use regraft_model::waiting::{deadline, is_silenced};
 
 use regraft_detect::alerts::{Subject, Tie};
-use regraft_model::{
-    ApplicationName, ClusterName, Finding, Incident, ObjectKey, Plan, TargetKey, Timestamp,
-};
+use regraft_model::{ApplicationName, Finding, Incident, ObjectKey, Plan, TargetKey, Timestamp};
 use regraft_state::view::View;
-use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most alerts, and most silences, that are shown for one application.
 const SHOWN_MAX: usize = 50;
 /// Most pods of a workload that a silence's regex is tried on.
 const PODS_MAX: usize = 16;
-
-/// What the Alertmanagers say about one application now. All texts are foreign.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ApplicationAlerts {
-    /// Those that speak for one of its clusters.
-    pub alertmanagers: Vec<ShownAlertmanager>,
-    /// The closest and worst first, within each cluster.
-    pub alerts: Vec<ShownAlert>,
-    /// Those that would hold a repair of one of its workloads.
-    pub silences: Vec<ShownSilence>,
-    /// Why regraft would not repair it now.
-    pub hold: Option<String>,
-}
-
-/// An Alertmanager.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct ShownAlertmanager {
-    /// Its name in the configuration.
-    pub name: String,
-    /// Why its alerts and silences are not known.
-    pub problem: Option<String>,
-}
-
-/// A firing alert.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct ShownAlert {
-    /// Where it fires.
-    pub alertmanager: String,
-    /// Its `alertname`.
-    pub name: String,
-    /// May be empty.
-    pub severity: String,
-    /// May be empty.
-    pub summary: String,
-    /// When it began.
-    pub since: Timestamp,
-    /// The cluster that it names.
-    pub cluster: Option<ClusterName>,
-    /// The workload that it names.
-    pub workload: Option<String>,
-    /// Whether Alertmanager applies a silence to it.
-    pub silenced: bool,
-}
-
-/// An active silence.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct ShownSilence {
-    /// Where it was made.
-    pub alertmanager: String,
-    /// Its id there.
-    pub id: String,
-    /// Who made it, by their own word.
-    pub author: String,
-    /// Why.
-    pub comment: String,
-    /// Its end.
-    pub until: Timestamp,
-    /// `namespace="shop", cluster="eu"`.
-    pub matchers: String,
-}
 
 /// Why the Alertmanagers hold the repair of an incident. A plan also answers to the silences of the other applications that it
 /// changes. Nothing holds what a person has approved.
@@ -150,46 +87,49 @@ pub fn of_application(
     for alertmanager in alertmanagers {
         let mut clusters = subject.clusters.iter();
         if clusters.any(|cluster| alertmanager.speaks_for(cluster)) {
-            shown.add(alertmanager, now, &subject);
+            show(&mut shown, alertmanager, now, &subject);
         }
     }
     shown
 }
 
-impl ApplicationAlerts {
-    fn add(&mut self, alertmanager: &Alertmanager, now: Timestamp, subject: &Subject) {
-        let name = &alertmanager.name;
-        self.alertmanagers.push(ShownAlertmanager {
-            name: name.clone(),
-            problem: alertmanager.problem(now).map(str::to_owned),
+fn show(
+    shown: &mut ApplicationAlerts,
+    alertmanager: &Alertmanager,
+    now: Timestamp,
+    subject: &Subject,
+) {
+    let name = &alertmanager.name;
+    shown.alertmanagers.push(ShownAlertmanager {
+        name: name.clone(),
+        problem: alertmanager.problem(now).map(str::to_owned),
+    });
+    for cluster in &subject.clusters {
+        let alerts = alertmanager.alerts_of(now, subject, cluster).into_iter();
+        let alerts = alerts.map(|(tie, alert)| ShownAlert {
+            alertmanager: name.clone(),
+            name: alert.name.clone(),
+            severity: alert.severity.clone(),
+            summary: alert.summary.clone(),
+            since: alert.since,
+            cluster: alert.names_cluster().then(|| cluster.clone()),
+            workload: match tie {
+                Tie::Workload(workload) => Some(workload.to_string()),
+                Tie::Application | Tie::Namespace => None,
+            },
+            silenced: !alert.silenced_by.is_empty(),
         });
-        for cluster in &subject.clusters {
-            let alerts = alertmanager.alerts_of(now, subject, cluster).into_iter();
-            let alerts = alerts.map(|(tie, alert)| ShownAlert {
-                alertmanager: name.clone(),
-                name: alert.name.clone(),
-                severity: alert.severity.clone(),
-                summary: alert.summary.clone(),
-                since: alert.since,
-                cluster: alert.names_cluster().then(|| cluster.clone()),
-                workload: match tie {
-                    Tie::Workload(workload) => Some(workload.to_string()),
-                    Tie::Application | Tie::Namespace => None,
-                },
-                silenced: !alert.silenced_by.is_empty(),
-            });
-            add_new(&mut self.alerts, alerts);
-            let silences = alertmanager.silences_of(now, subject, cluster);
-            let silences = silences.map(|silence| ShownSilence {
-                alertmanager: name.clone(),
-                id: silence.id.clone(),
-                author: silence.author.clone(),
-                comment: silence.comment.clone(),
-                until: silence.span.end,
-                matchers: silence.matchers(),
-            });
-            add_new(&mut self.silences, silences);
-        }
+        add_new(&mut shown.alerts, alerts);
+        let silences = alertmanager.silences_of(now, subject, cluster);
+        let silences = silences.map(|silence| ShownSilence {
+            alertmanager: name.clone(),
+            id: silence.id.clone(),
+            author: silence.author.clone(),
+            comment: silence.comment.clone(),
+            until: silence.span.end,
+            matchers: silence.matchers(),
+        });
+        add_new(&mut shown.silences, silences);
     }
 }
 

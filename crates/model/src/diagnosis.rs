@@ -3,6 +3,7 @@
 use crate::playbook::Remedy;
 use crate::ratio::Ratio;
 use crate::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 words! {
@@ -136,7 +137,7 @@ impl Cause {
 }
 
 /// One observation for or against a cause. It is replicated, so its text is short and free of secrets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Clue {
     /// The cause.
@@ -178,7 +179,7 @@ impl Clue {
 }
 
 /// One possible cause with its evidence.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Hypothesis {
     /// The cause.

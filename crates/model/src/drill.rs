@@ -4,6 +4,7 @@ use crate::incident::Incident;
 use crate::object::Object;
 use crate::time::Timestamp;
 use crate::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
@@ -52,7 +53,7 @@ pub struct Drill {
 }
 
 /// The parts of a cluster that a target's drills may use.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct DrillGround {
     /// The target's namespaces that allow drills.

@@ -11,6 +11,7 @@ use crate::signal::{Signal, SignalClass};
 use crate::source::{Revision, TreeId};
 use crate::time::Timestamp;
 use crate::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -278,7 +279,7 @@ pub struct EarlierInputs {
 }
 
 /// Deletions beyond the cap that wait for `confirm-delete`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingDeletion {
     /// Names exactly this list: a confirmation of another list confirms nothing.

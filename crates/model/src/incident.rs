@@ -11,6 +11,7 @@ use crate::signal::{Signal, SignalClass};
 use crate::source::{Revision, TreeId};
 use crate::time::Timestamp;
 use crate::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -117,7 +118,7 @@ pub struct Repair<'a> {
 }
 
 /// A later judgement of a plan.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Hindsight {
     /// The judgement.
@@ -210,7 +211,7 @@ impl Incident {
 }
 
 /// What an incident is about: a workload that fails, or something that only metrics say.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Class {
     /// A workload fails.
@@ -369,7 +370,7 @@ impl Approval {
 }
 
 /// One thing that happened.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Step {
     /// When, stamped by the leader.

@@ -10,6 +10,7 @@
 
 pub mod access;
 pub mod admission;
+pub mod alerts;
 pub mod apply;
 pub mod boundary;
 pub mod build_options;

@@ -13,6 +13,7 @@ use crate::object::{Object, ObjectKey};
 use crate::playbook::Remedy;
 use crate::time::{Seconds, Timestamp};
 use crate::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The folder that regraft commits operations to.
@@ -82,7 +83,9 @@ pub enum Task {
 }
 
 /// A node or a pod, as it was seen.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "camelCase")]
 pub struct Incarnation {
     /// Its namespace; empty for a node.

@@ -10,6 +10,7 @@ use crate::playbook::Remedy;
 use crate::source::{BlobId, FileMode, Revision};
 use crate::time::Timestamp;
 use crate::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -281,7 +282,7 @@ words! {
 }
 
 /// A guard's answer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GuardResult {
     /// Which guard.
@@ -293,7 +294,9 @@ pub struct GuardResult {
 }
 
 /// What a guard says.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "camelCase")]
 pub enum Answer {
     /// Go on.
@@ -307,7 +310,7 @@ pub enum Answer {
 }
 
 /// An alternative that was not taken.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Rejected {
     /// What it would have been.

@@ -1,10 +1,13 @@
 //! What is wrong with a person's input, where, and what to do about it.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
 /// A place in a file. Lines and columns count from 1; 0 means "the whole file".
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub struct Location {
     /// Path from the repository's root, or of the file given.
     pub file: String,
@@ -24,8 +27,11 @@ impl fmt::Display for Location {
 }
 
 /// How much a problem stops.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(rename_all = "camelCase")]
+#[schemars(rename = "ProblemSeverity")]
 pub enum Severity {
     /// Said, nothing stops.
     Warning,
@@ -34,7 +40,7 @@ pub enum Severity {
 }
 
 /// One problem with a person's input.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Problem {
     /// Where.
     pub location: Location,

@@ -1,5 +1,6 @@
 //! A fraction that compares and replicates exactly.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -7,7 +8,9 @@ use std::fmt;
 const WHOLE: u32 = 1000;
 
 /// A number from 0 up, in thousandths: a confidence, a share of a limit, a multiple of a baseline. JSON holds it as `0.85`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 #[serde(from = "f64", into = "f64")]
 pub struct Ratio(pub u32);
 

@@ -8,6 +8,7 @@ use crate::playbook::Issue;
 use crate::ratio::Ratio;
 use crate::time::{Seconds, Timestamp};
 use crate::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -73,7 +74,7 @@ words! {
 }
 
 /// One signal about one object.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Signal {
     /// The workload; for trouble of nodes, volumes and certificates, that object.

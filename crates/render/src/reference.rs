@@ -54,6 +54,14 @@ macro_rules! kinds {
         /// The kinds of `.regraft/`.
         pub const KINDS: &[Kind] = &[$(spec::$kind::KIND),+];
 
+        /// The names of a kind's fields.
+        pub(crate) fn names(kind: &str) -> &'static [&'static str] {
+            match kind {
+                $(stringify!($kind) => spec::$kind::NAMES,)+
+                _ => &[],
+            }
+        }
+
         fn specs(generator: &mut SchemaGenerator) -> Vec<Schema> {
             vec![$(generator.subschema_for::<spec::$kind>()),+]
         }
@@ -70,8 +78,13 @@ kinds!(
     Operation
 );
 
-/// The schema of one document in `.regraft/`. It defines the `spec` of each kind under the kind's name.
-pub fn schema(generator: &mut SchemaGenerator) -> Schema {
+/// One object in `.regraft/`.
+#[derive(JsonSchema)]
+#[schemars(rename = ".regraft", schema_with = "document")]
+pub struct Document;
+
+/// Defines the `spec` of each kind under the kind's name.
+fn document(generator: &mut SchemaGenerator) -> Schema {
     let names: Vec<&str> = KINDS.iter().map(|kind| kind.name).collect();
     let by_kind = names.iter().zip(specs(generator)).map(|(name, spec)| {
         json!({
@@ -91,11 +104,4 @@ pub fn schema(generator: &mut SchemaGenerator) -> Schema {
         "additionalProperties": false,
         "allOf": by_kind.collect::<Value>(),
     })
-}
-
-/// The names of a kind's fields.
-pub(crate) fn names(kind: &str) -> Vec<&'static str> {
-    let kind = KINDS.iter().find(|it| it.name == kind);
-    let fields = kind.into_iter().flat_map(|kind| kind.fields);
-    fields.map(|field| field.name).collect()
 }

@@ -13,7 +13,6 @@ macro_rules! maps {
         pub(crate) enum $map {}
 
         impl $map {
-            #[allow(dead_code, reason = "the parser reaches a kind through `KINDS`")]
             pub(crate) const NAMES: &[&str] = &[$(stringify!($name)),+];
             pub(crate) const KIND: crate::reference::Kind = crate::reference::Kind {
                 name: stringify!($map),

@@ -9,6 +9,7 @@ use regraft_model::id::{
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -139,7 +140,7 @@ impl Closed {
 }
 
 /// The subject of a suspension.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Subject {
     /// Everything: the kill switch.
@@ -161,7 +162,7 @@ impl fmt::Display for Subject {
 }
 
 /// A suspension.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Suspension {
     /// The subject.
@@ -227,7 +228,7 @@ pub struct Retiring {
 }
 
 /// One entry of the audit chain.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AuditEntry {
     /// Number in the chain, from 1.

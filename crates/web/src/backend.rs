@@ -7,6 +7,7 @@ use futures::future::BoxFuture;
 use regraft_api::{AuditFilter, IncidentFilter, IncidentRow, Search, TargetFilter, Window};
 use regraft_model::id::{ApplicationName, ClusterName, IncidentId, MemberId, RepositoryName};
 use regraft_model::time::Timestamp;
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::sync::Arc;
 use tokio::sync::broadcast;
@@ -121,7 +122,7 @@ pub enum News {
 }
 
 /// How a member stands.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Beat {
     /// Its time.
     pub now: Timestamp,
@@ -134,7 +135,7 @@ pub struct Beat {
 }
 
 /// One or more changes of the state.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct Changed {
     /// The incidents that changed.
     pub incidents: Vec<IncidentId>,

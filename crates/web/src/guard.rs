@@ -8,15 +8,14 @@
 
 use crate::attempts;
 use crate::cookies::Kind;
+use crate::documents::{SessionDocument, Via};
 use crate::refusal::Refusal;
 use crate::secret::{Secret, is_same};
 use crate::server::{Call, Web};
 use crate::sessions::{self, Proof, Record};
 use crate::settings::{Person, Role, TOKEN_CHARS_MIN, Token};
 use axum::http::{Method, StatusCode};
-use regraft_model::time::Timestamp;
 use secrecy::{ExposeSecret as _, SecretString};
-use serde::Serialize;
 use url::Url;
 
 /// The header that carries the CSRF token.
@@ -44,17 +43,6 @@ pub(crate) enum Pass {
     Session(Secret, Record),
     Bearer(SecretString),
     Loopback,
-}
-
-/// What a page knows of its visitor.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct SessionDocument {
-    #[serde(flatten)]
-    person: Person,
-    via: &'static str,
-    csrf: String,
-    expires_at: Option<Timestamp>,
 }
 
 impl Web {
@@ -203,14 +191,14 @@ impl Visitor {
         let (via, csrf, expires_at) = match &self.pass {
             Pass::Session(secret, record) => {
                 let via = match record.proof {
-                    Proof::Token(_) => "token",
-                    Proof::Oidc { .. } => "oidc",
-                    Proof::Link(_) => "link",
+                    Proof::Token(_) => Via::Token,
+                    Proof::Oidc { .. } => Via::Oidc,
+                    Proof::Link(_) => Via::Link,
                 };
                 (via, csrf(secret), Some(record.expires_at))
             }
-            Pass::Bearer(_) => ("bearer", String::new(), None),
-            Pass::Loopback => ("loopback", String::new(), None),
+            Pass::Bearer(_) => (Via::Bearer, String::new(), None),
+            Pass::Loopback => (Via::Loopback, String::new(), None),
         };
         SessionDocument {
             person: self.person.clone(),

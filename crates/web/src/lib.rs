@@ -17,6 +17,7 @@ mod attempts;
 mod backend;
 mod bundle;
 mod cookies;
+pub mod documents;
 mod guard;
 mod oidc;
 mod query;

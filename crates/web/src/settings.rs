@@ -2,6 +2,7 @@
 
 use regraft_model::time::Seconds;
 use regraft_model::words;
+use schemars::JsonSchema;
 use secrecy::SecretString;
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
@@ -86,7 +87,7 @@ words! {
 }
 
 /// Somebody who is identified.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Person {
     /// As the audit says it: `oidc/ada@example.com`.
     pub name: String,

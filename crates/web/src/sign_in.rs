@@ -1,6 +1,7 @@
 //! Signing in with a token or a link, and signing out.
 
 use crate::cookies::{Kind, SetCookie};
+use crate::documents::SignInWays;
 use crate::guard::{Pass, Visitor};
 use crate::oidc::Failure;
 use crate::refusal::Refusal;
@@ -32,10 +33,10 @@ impl Web {
     /// The ways to sign in, and the words for a sign-in that failed at the provider.
     pub(crate) fn ways(&self, call: &Call) -> Response {
         let problem = call.parameter("error").map(Failure::named);
-        Json(json!({
-            "token": !self.settings.tokens.is_empty(),
-            "oidc": self.settings.oidc.is_some(),
-            "problem": problem.map(Failure::problem),
+        Json(json!(SignInWays {
+            token: !self.settings.tokens.is_empty(),
+            oidc: self.settings.oidc.is_some(),
+            problem: problem.map(Failure::problem),
         }))
         .into_response()
     }

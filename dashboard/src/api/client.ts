@@ -1,12 +1,12 @@
 // Requests to the member. A request never throws: it gives a document or a problem.
 
-import type { Problem } from "./documents";
+import type { ProblemDocument } from "./documents";
 import { parse } from "./printable";
 
 /** Longer than the member's own bounds, so that its reason arrives first. */
 const REQUEST_TIMEOUT_MS = 60_000;
 
-export type Answer<T> = { document: T; problem?: undefined } | { document?: undefined; problem: Problem; status: number };
+export type Answer<T> = { document: T; problem?: undefined } | { document?: undefined; problem: ProblemDocument; status: number };
 
 type Query = Record<string, string | number | null | undefined>;
 

@@ -3,7 +3,7 @@
 import { effect } from "@preact/signals";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { get } from "./client";
-import type { Problem } from "./documents";
+import type { ProblemDocument } from "./documents";
 import { checkSession, session } from "./session";
 import { beats, changes } from "./stream";
 
@@ -21,7 +21,7 @@ export interface Reading<T> {
   /** The newest answer. It stays while another query of the same path loads, and while the member is away. */
   document?: T;
   /** Why the newest request failed. */
-  problem?: Problem;
+  problem?: ProblemDocument;
 }
 
 /** `changes` suits the replicated state; `beats` suits metrics and objects, which change without an event. */

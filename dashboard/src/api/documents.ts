@@ -1,353 +1,821 @@
-// The fields that the pages read of the member's documents. crates/api and crates/web define them.
+// `cargo xtask codegen` generates this file from the Rust types in crates/web/examples/documents.rs.
 
-/** Milliseconds since the epoch; `null` or 0 means never. */
-export type Moment = number | null;
+export type AnyDocument =
+  | Answer
+  | ApplicationAlerts
+  | ApplicationDetail
+  | ApplicationName
+  | AuditEntry
+  | AuditPage
+  | Beat
+  | BranchName
+  | Cause
+  | Causes
+  | Changed
+  | ChaosTool
+  | Class
+  | Clue
+  | ClusterDocument
+  | ClusterName
+  | CommitDocument
+  | ConnectionState
+  | Contact
+  | Delivery
+  | DiffDocument
+  | DiffOutcome
+  | DrillGround
+  | EarlierRepair
+  | Experience
+  | FailureClass
+  | Fence
+  | FleetSummary
+  | Grade
+  | Guard
+  | GuardResult
+  | Health
+  | Hindsight
+  | Hypothesis
+  | Incarnation
+  | IncidentDetail
+  | IncidentId
+  | IncidentRow
+  | Layer
+  | LayerCauses
+  | Location
+  | MemberDocument
+  | MemberId
+  | MemberList
+  | MemberRole
+  | Metric
+  | MetricDocument
+  | MetricsSource
+  | Mode
+  | ObjectChange
+  | ObjectDiffDocument
+  | ObjectDocument
+  | ObjectKey
+  | ObjectsDocument
+  | Observation
+  | OperationDocument
+  | OutcomeKind
+  | OwnDocument
+  | PageOfClusterDocument
+  | PageOfIncidentRow
+  | PageOfTargetRow
+  | PendingDeletion
+  | Phase
+  | PlanId
+  | PointDocument
+  | Problem
+  | ProblemDocument
+  | ProblemSeverity
+  | PullRequestDocument
+  | Ratio
+  | Reach
+  | Rejected
+  | Remedy
+  | Repair
+  | RepositoryDocument
+  | RepositoryName
+  | Revision
+  | RevisionRow
+  | Role
+  | Rung
+  | Score
+  | ScoreReport
+  | ScoreRow
+  | ServiceDetail
+  | ServiceDocument
+  | ServiceState
+  | ServicesDocument
+  | SessionDocument
+  | Severity
+  | Sheet
+  | ShownAlert
+  | ShownAlertmanager
+  | ShownSilence
+  | SignInWays
+  | Signal
+  | SignalClass
+  | Stage
+  | Step
+  | Story
+  | Subject
+  | Suspension
+  | SyncState
+  | Tally
+  | TargetRow
+  | TargetState
+  | Timestamp
+  | Unresolved
+  | Via;
+export type Answer =
+  | "passed"
+  | {
+      wait: Timestamp;
+    }
+  | "propose"
+  | "refused";
+export type Timestamp = number;
+export type ClusterName = string;
+export type ApplicationName = string;
+export type Class = FailureClass | SignalClass;
+export type FailureClass =
+  | "CrashLoopBackOff"
+  | "ImagePull"
+  | "ContainerConfig"
+  | "ProgressDeadlineExceeded"
+  | "NotReady"
+  | "NoEndpoints"
+  | "HighErrorRate"
+  | "HighLatency";
+export type SignalClass =
+  | "Surge"
+  | "AtMaximum"
+  | "SurgeOver"
+  | "LoadAhead"
+  | "Scheduled"
+  | "AheadOver"
+  | "Leak"
+  | "OutOfMemory"
+  | "HighMemory"
+  | "Slow"
+  | "Throttled"
+  | "MissingResources"
+  | "VolumeFull"
+  | "ClockSkew"
+  | "NodePressure"
+  | "NodeNotReady"
+  | "BadNode"
+  | "NoCapacity"
+  | "Security"
+  | "AutoscalerThrash"
+  | "MetricsMissing"
+  | "Unavailable"
+  | "Evicted"
+  | "StuckTerminating"
+  | "CertificateExpiry"
+  | "OperationOver";
+export type IncidentId = string;
+export type OutcomeKind = "Verified" | "Recovered" | "Superseded" | "Vetoed" | "Escalated" | "Expired" | "Unverified";
+export type Phase = "Open" | "Planned" | "Locked" | "Committed" | "Proposed" | "Ended";
+export type Severity = "info" | "warning" | "critical";
+export type Unresolved = "unknown" | "failing";
+export type Mode = "observe" | "propose" | "auto";
+export type ProblemSeverity = "warning" | "error";
+export type RepositoryName = string;
+export type Revision = string;
+export type Subject =
+  | "all"
+  | {
+      application: ApplicationName;
+    }
+  | {
+      repository: RepositoryName;
+    };
+export type Fence = number;
+export type Health = "Healthy" | "Suspended" | "Progressing" | "Missing" | "Degraded" | "Unknown";
+export type MemberId = number;
+export type Remedy =
+  | "restart_pod"
+  | "restart_deployment"
+  | "scale_horizontal"
+  | "increase_memory_limit"
+  | "increase_cpu_limit"
+  | "enable_circuit_breaker"
+  | "rollback_deployment"
+  | "notify_oncall"
+  | "cordon_node"
+  | "drain_and_cordon"
+  | "evict_low_priority"
+  | "add_node_capacity"
+  | "isolate_workload"
+  | "set_resources"
+  | "grow_volume"
+  | "stabilize_autoscaler";
+export type Stage = "Waiting" | "Begun" | "Done" | "Failed" | "Expired" | "Lifted" | "Undone";
+export type TargetState = "failing" | "blocked" | "unreachable" | "unknown" | "progressing" | "suspended" | "healthy";
+export type SyncState = "Unknown" | "Synced" | "OutOfSync" | "Blocked" | "Unreachable" | "Suspended";
+export type BranchName = string;
+export type Cause =
+  | "load"
+  | "autoscaler"
+  | "resources"
+  | "security"
+  | "leak"
+  | "memory limit"
+  | "CPU limit"
+  | "process"
+  | "probe"
+  | "finalizer"
+  | "node"
+  | "neighbour"
+  | "zone"
+  | "capacity"
+  | "clock"
+  | "dependency"
+  | "registry"
+  | "DNS"
+  | "quota"
+  | "certificate"
+  | "volume"
+  | "metrics"
+  | "change"
+  | "unknown";
+export type Ratio = number;
+export type Layer = "workload" | "pods" | "node" | "dependency" | "change";
+export type ChaosTool = "chaos-mesh" | "litmus";
+export type ConnectionState = "Unknown" | "Ready" | "Lost";
+export type Contact = "Unknown" | "Reachable" | "Unreachable";
+export type Delivery = "observe" | "propose" | "push";
+export type ObjectChange = "creates" | "changes" | "deletes" | "unknown";
+export type DiffOutcome = "Same" | "Differs" | "Refused" | "Invalid" | "Unreachable";
+export type PlanId = string;
+export type Rung = "observe" | "mitigate" | "remediate" | "roll back" | "escalate";
+export type Experience = "Own" | "Peers";
+export type Grade = "right" | "wrong" | "unknown";
+export type Guard =
+  | "Suspended"
+  | "Frozen"
+  | "Evidence"
+  | "Storm"
+  | "Mode"
+  | "PartialFailure"
+  | "DangerousObjects"
+  | "SharedFiles"
+  | "OtherInstallation"
+  | "Veto"
+  | "Ineffective"
+  | "ConcurrentRepairs"
+  | "ActionRate"
+  | "SameAction"
+  | "Cooldown"
+  | "Playbook"
+  | "Boundaries"
+  | "HandsOff"
+  | "Nodes"
+  | "Admission";
+export type MemberRole = "leader" | "follower" | "learner" | "unknown" | "none";
+export type Metric = "requests" | "errors" | "latency" | "cpu" | "memory" | "throttling" | "pods" | "memoryShare";
+export type Reach = "committed" | "uncommitted" | "observed" | "none";
+export type Role = "viewer" | "operator" | "admin";
+export type ServiceState = "Usual" | "Suspicious" | "Unusual" | "Learning" | "Unknown";
+export type Via = "token" | "oidc" | "link" | "bearer" | "loopback";
 
-export interface Problem {
-  reason: string;
-  message: string;
-  action: string;
-}
-
-export interface Paged<T> {
-  items: T[];
-  total: number;
-  offset: number;
-  limit: number;
-}
-
-export interface Session {
-  name: string;
-  role: "viewer" | "operator" | "admin";
-  via: "token" | "oidc" | "link" | "bearer" | "loopback";
-  csrf: string;
-  expiresAt: Moment;
-}
-
-export interface SignInWays {
-  token: boolean;
-  oidc: boolean;
-  problem?: Problem | null;
-}
-
-export interface Beat {
-  now: number;
-  stale: boolean;
-  leader: number | null;
-  member: number;
-}
-
-/** Worst first. */
-export const TARGET_STATES = ["failing", "blocked", "unreachable", "unknown", "progressing", "suspended", "healthy"] as const;
-export type TargetState = (typeof TARGET_STATES)[number];
-
-export interface Target {
-  name: string;
-  cluster: string;
-  state: TargetState;
-  sync: string;
-  health: string;
-  mode: string;
-  message: string;
-  since: Moment;
-  revision: string | null;
-  verified: string | null;
-  incident: string | null;
-  unresolvedIncident?: string;
-  suspended: string | null;
-  configuration: string | null;
-}
-
-export interface Standing {
-  phase: string;
-  outcome: string | null;
-  unresolved?: "failing" | "unknown";
-  severity: "info" | "warning" | "critical";
-}
-
-export interface IncidentRow extends Standing {
-  id: string;
-  title: string;
-  headline: string;
-  why?: string;
-  experiment?: string;
-  openedAt: Moment;
-  endedAt: Moment;
-}
-
-export interface Suspension {
-  subject: "all" | { application: string } | { repository: string };
-  reason: string;
-  actor: string;
-  at: Moment;
-}
-
-export interface Repository {
-  name: string;
-  frozen: string | null;
-  problem: Problem | null;
-  message: string;
-}
-
-export interface Overview {
-  applications: number;
-  clusters: number;
-  targets: number;
-  states: Record<TargetState, number>;
-  needsPerson: IncidentRow[];
-  needsPersonCount: number;
-  open: IncidentRow[];
-  openCount: number;
-  ended: IncidentRow[];
-  suspensions: Suspension[];
-  repositories: Repository[];
-}
-
-export interface Commit {
-  revision: string;
-  author: string;
-  subject: string;
-  at: Moment;
-}
-
-export interface Alerts {
-  alertmanagers: { name: string; problem: string | null }[];
-  alerts: { name: string; severity: string; summary: string; since: Moment; cluster: string | null; silenced: boolean }[];
-  silences: { id: string; author: string; comment: string; until: Moment; matchers: string }[];
+export interface ApplicationAlerts {
+  alertmanagers: ShownAlertmanager[];
+  alerts: ShownAlert[];
   hold: string | null;
+  silences: ShownSilence[];
 }
-
-export interface Application {
-  alerts: Alerts | null;
+export interface ShownAlertmanager {
   name: string;
-  repository: string;
+  problem: string | null;
+}
+export interface ShownAlert {
+  alertmanager: string;
+  cluster: ClusterName | null;
+  name: string;
+  severity: string;
+  silenced: boolean;
+  since: Timestamp;
+  summary: string;
+  workload: string | null;
+}
+export interface ShownSilence {
+  alertmanager: string;
+  author: string;
+  comment: string;
+  id: string;
+  matchers: string;
+  until: Timestamp;
+}
+export interface ApplicationDetail {
+  alerts: ApplicationAlerts;
+  clusters: ClusterName[];
+  incidents: IncidentRow[];
+  mode: Mode;
+  name: ApplicationName;
   path: string;
-  mode: string;
+  problems: Problem[];
+  repository: RepositoryName;
+  revisions: RevisionRow[];
   suspended: string | null;
   suspension: Suspension | null;
-  clusters: string[];
-  problems: (Problem & { severity: string; location: { file: string; line: number } })[];
-  incidents: IncidentRow[];
-  revisions: { commit: Commit; applied: number; verified: number; at: Moment }[];
+  targets: PageOfTargetRow;
 }
-
+export interface IncidentRow {
+  application: ApplicationName;
+  canApprove: boolean;
+  class: Class;
+  clusterCount: number;
+  clusters: ClusterName[];
+  endedAt: Timestamp | null;
+  experiment?: string;
+  headline: string;
+  id: IncidentId;
+  needsPerson: boolean;
+  openedAt: Timestamp;
+  outcome: OutcomeKind | null;
+  phase: Phase;
+  severity: Severity;
+  title: string;
+  unresolved?: Unresolved | null;
+  why: string;
+}
+export interface Problem {
+  action: string;
+  location: Location;
+  message: string;
+  reason: string;
+  severity: ProblemSeverity;
+}
+export interface Location {
+  column: number;
+  file: string;
+  line: number;
+}
+export interface RevisionRow {
+  applied: number;
+  at: Timestamp;
+  commit: CommitDocument;
+  verified: number;
+}
+export interface CommitDocument {
+  at: Timestamp;
+  author: string;
+  revision: Revision;
+  subject: string;
+}
+export interface Suspension {
+  actor: string;
+  at: Timestamp;
+  reason: string;
+  subject: Subject;
+}
+export interface PageOfTargetRow {
+  items: TargetRow[];
+  limit: number;
+  offset: number;
+  total: number;
+}
+export interface TargetRow {
+  answeredSync: Fence;
+  appliedAt: Timestamp | null;
+  cluster: ClusterName;
+  configuration: string | null;
+  failures: string[];
+  head: Revision | null;
+  health: Health;
+  incident: IncidentId | null;
+  member: MemberId | null;
+  message: string;
+  mode: Mode;
+  name: ApplicationName;
+  operations?: OperationDocument[];
+  path: string;
+  pendingDeletion: PendingDeletion | null;
+  reason: string;
+  repository: RepositoryName;
+  revision: Revision | null;
+  since: Timestamp;
+  state: TargetState;
+  suspended: string | null;
+  sync: SyncState;
+  unresolvedIncident?: IncidentId | null;
+  verified: Revision | null;
+  verifiedAt: Timestamp | null;
+  workloads: number;
+}
+export interface OperationDocument {
+  action: Remedy;
+  application: ApplicationName;
+  cluster: ClusterName;
+  expiresAt: Timestamp;
+  message: string;
+  name: string;
+  since: Timestamp;
+  stage: Stage;
+  subject: ObjectKey;
+}
 export interface ObjectKey {
   group: string;
   kind: string;
+  name: string;
   namespace: string;
-  name: string;
 }
-
-export interface Objects {
-  message: string | null;
-  objects: (ObjectKey & { health: string; reason: string; message: string })[];
+export interface PendingDeletion {
+  objects: ObjectKey[];
+  token: string;
 }
-
-export interface Drift {
-  summary: string;
-  outcome: string;
-  objects: { object: string; change: string; diff: string }[];
-}
-
-export type Band = [low: number, high: number];
-
-export interface Point {
-  at: number;
-  value: number | null;
-  usual: Band | null;
-  unusual?: boolean;
-}
-
-export interface Metric {
-  name: string;
-  value: number;
-  usual: Band | null;
-  course?: Point[];
-}
-
-export interface Service {
-  workload: ObjectKey;
-  replicas: number;
-  restarts: number;
-  state: string;
-  message: string;
-  experience: "Own" | "Peers";
-  at: Moment;
-  metrics: Metric[];
-  own?: { name: string; value: number; usual: Band | null; unusual: boolean }[];
-  signals: { class: string; since: Moment; evidence: string }[];
-}
-
-export interface Services {
-  message: string | null;
-  services: Service[];
-}
-
-export interface ServiceInCluster {
-  cluster: string;
-  clusters: string[];
-  message: string | null;
-  service: Service | null;
-}
-
-export interface Observation {
-  cluster: string;
-  workload: ObjectKey;
-  class: string;
-  since: Moment;
-  evidence: string[];
-}
-
-export interface Repair {
-  plan: string;
-  action: string;
-  rule?: string;
-  subject: string;
-  change: string;
-  delivery: string;
-  proposal: string | null;
-  commit: string | null;
-  committedAt: Moment;
-  decidedBy: string;
-  forbid: string;
-  files: string[];
-  diff: string;
-  diffHash: string;
-  rendered: string[];
-}
-
-export interface Guard {
-  guard: string;
-  answer: "passed" | "propose" | "refused" | { wait: number };
-  message: string;
-}
-
-export interface Step {
-  at: Moment;
+export interface AuditEntry {
   actor: string;
-  reason: string;
+  at: Timestamp;
+  hash: string;
+  index: number;
   message: string;
-}
-
-export interface Hypothesis {
-  cause: string;
-  subject?: string;
-  confidence: number;
-  evidenceFor: string[];
-  evidenceAgainst: string[];
-}
-
-export interface Causes {
-  cause: string;
-  summary: string;
-  layers: { layer: string; hypotheses: Hypothesis[] }[];
-}
-
-export interface EarlierRepair {
-  plan: string;
-  action: string;
-  rung: string | null;
-  change: string;
-  rule: string;
-  commit: string;
-  at: Moment;
-  result: string;
-}
-
-export interface Story extends Standing {
-  id: string;
-  application: string;
-  repository: string;
-  branch: string;
-  title: string;
-  headline: string;
-  why: string;
-  detail: string;
-  since: Moment;
-  openedAt: Moment;
-  endedAt: Moment;
-  seen: Observation[];
-  suspects: Commit[];
-  diagnosis?: Causes;
-  rung: string;
-  attempts?: EarlierRepair[];
-  experiment?: string;
-  hindsight?: { grade: string; message: string };
-  repair: Repair | null;
-  guards: Guard[];
-  rejected: { alternative: string; message: string }[];
-  timeline: Step[];
-  next: string;
-  suspended: string | null;
-  canApprove: boolean;
-  canVeto: boolean;
-}
-
-export interface Incident {
-  story: Story;
-  mode: string | null;
-  suspension: Suspension | null;
-  pullRequest: { url: string; number: number } | null;
-  targets: Target[];
-  alerts: Alerts | null;
-}
-
-export interface Tally {
-  incidents: number;
-  recovered: number;
-  mttrMs: number | null;
-  right: number;
-  falseActions: number;
-  unknown: number;
-  precision: number | null;
-}
-
-export interface ScoreRow extends Tally {
-  application?: string;
-  service?: string;
-  action: string;
-  reach: string;
-}
-
-export interface Sheet {
-  total: Tally;
-  actions: ScoreRow[];
-  services: ScoreRow[];
-}
-
-export interface Score {
-  period: string;
-  score: { real: Sheet; drills: Sheet };
-}
-
-export interface AuditEntry extends Step {
   number: number;
+  previous: string;
+  reason: string;
   subject: string;
 }
-
-export interface Audit {
+export interface AuditPage {
   items: AuditEntry[];
   next: number | null;
 }
-
-export interface Cluster {
-  name: string;
-  connection: string;
-  message: string;
-  version: string;
-  suspend: boolean;
-  metrics: { source: string; at: Moment; message: string } | null;
-  applications: number;
+export interface Beat {
+  leader: MemberId | null;
+  member: MemberId;
+  now: Timestamp;
+  stale: boolean;
 }
-
-export interface Member {
-  id: number;
-  role: string;
+export interface Causes {
+  cause: Cause;
+  layers: LayerCauses[];
+  summary: string;
+}
+export interface LayerCauses {
+  hypotheses: Hypothesis[];
+  layer: Layer;
+}
+export interface Hypothesis {
+  cause: Cause;
+  confidence: Ratio;
+  evidenceAgainst: string[];
+  evidenceFor: string[];
+  subject?: string;
+}
+export interface Changed {
+  incidents: IncidentId[];
+  opened: IncidentRow[];
+}
+export interface Clue {
+  against?: boolean;
+  cause: Cause;
+  subject?: string;
+  text: string;
+  weight: Ratio;
+}
+export interface ClusterDocument {
+  applications: number;
+  connection: ConnectionState;
+  knownSince: Timestamp | null;
+  member: MemberId;
+  message: string;
+  metrics: MetricsSource | null;
+  name: ClusterName;
+  suspend: boolean;
+  uid: string | null;
+  version: string;
+}
+export interface MetricsSource {
+  at: Timestamp | null;
+  message: string;
+  source: string;
+}
+export interface DiffDocument {
+  application: ApplicationName;
+  cluster: ClusterName;
+  objects: ObjectDiffDocument[];
+  outcome: DiffOutcome;
+  summary: string;
+}
+export interface ObjectDiffDocument {
+  change: ObjectChange;
+  diff: string;
+  object: string;
+}
+export interface DrillGround {
+  experiments: string[];
+  namespaces: string[];
+  needsSignature: boolean;
+  nodes: string[];
+  tools: ChaosTool[];
+}
+export interface EarlierRepair {
+  action: string;
+  at: Timestamp;
+  change: string;
+  commit: Revision;
+  plan: PlanId;
+  result: string;
+  rule: string;
+  rung: Rung | null;
+}
+export interface FleetSummary {
+  applications: number;
+  clusters: number;
+  confirmedAt: Timestamp | null;
+  ended: IncidentRow[];
+  health: {
+    [k: string]: number;
+  };
+  leader: MemberId | null;
+  member: MemberId;
+  name: string;
+  needsPerson: IncidentRow[];
+  needsPersonCount: number;
+  now: Timestamp;
+  open: IncidentRow[];
+  openCount: number;
+  repositories: RepositoryDocument[];
+  stale: boolean;
+  states: {
+    blocked?: number;
+    failing?: number;
+    healthy?: number;
+    progressing?: number;
+    suspended?: number;
+    unknown?: number;
+    unreachable?: number;
+  };
+  suspensions: Suspension[];
+  sync: {
+    [k: string]: number;
+  };
+  targets: number;
+  version: string;
+}
+export interface RepositoryDocument {
+  applications: number;
+  branch: BranchName;
+  configured: boolean;
+  frozen: string | null;
+  head: Revision | null;
+  message: string;
+  name: RepositoryName;
+  problem: ProblemDocument | null;
+  recordedAt: Timestamp | null;
+  url: string;
+}
+export interface ProblemDocument {
+  action: string;
+  message: string;
+  reason: string;
+}
+export interface GuardResult {
+  answer: Answer;
+  guard: Guard;
+  message: string;
+}
+export interface Hindsight {
+  grade: Grade;
+  message: string;
+}
+export interface Incarnation {
+  name: string;
+  namespace?: string;
+  uid: string;
+}
+export interface IncidentDetail {
+  alerts: ApplicationAlerts;
+  mode: Mode | null;
+  pullRequest: PullRequestDocument | null;
+  story: Story;
+  suspension: Suspension | null;
+  targets: TargetRow[];
+}
+export interface PullRequestDocument {
+  mergedBy?: string | null;
+  number: number;
+  url: string;
+}
+export interface Story {
+  application: ApplicationName;
+  attempts?: EarlierRepair[];
+  branch: BranchName;
+  canApprove: boolean;
+  canVeto: boolean;
+  class: Class;
+  clusters: ClusterName[];
+  detail: string;
+  diagnosis?: Causes | null;
+  endedAt: Timestamp | null;
+  experiment?: string;
+  guards: GuardResult[];
+  headline: string;
+  hindsight?: Hindsight | null;
+  id: IncidentId;
+  next: string;
+  openedAt: Timestamp;
+  outcome: OutcomeKind | null;
+  phase: Phase;
+  rejected: Rejected[];
+  repair: Repair | null;
+  repository: RepositoryName;
+  rung: Rung;
+  seen: Observation[];
+  severity: Severity;
+  since: Timestamp;
+  suspects: CommitDocument[];
+  suspended: string | null;
+  timeline: Step[];
+  title: string;
+  unresolved?: Unresolved | null;
+  why: string;
+}
+export interface Rejected {
+  alternative: string;
+  message: string;
+}
+export interface Repair {
+  action: string;
+  change: string;
+  commit: Revision | null;
+  committedAt: Timestamp | null;
+  decidedBy: string;
+  delivery: Delivery;
+  diff: string;
+  diffHash: string;
+  files: string[];
+  forbid: string;
+  parent: Revision;
+  plan: PlanId;
+  proposal: BranchName | null;
+  rendered: string[];
+  rule?: string;
+  subject: string;
+}
+export interface Observation {
+  class: Class;
+  cluster: ClusterName;
+  evidence: string[];
+  since: Timestamp;
+  workload: ObjectKey;
+}
+export interface Step {
+  actor: string;
+  at: Timestamp;
+  message: string;
+  reason: string;
+}
+export interface MemberDocument {
   address: string;
-  behind: number | null;
-  applied: number | null;
-  contact: string;
-  trouble: string | null;
+  admin: string | null;
   answering: boolean;
+  applied: number | null;
+  behind: number | null;
+  contact: Contact;
   fullDisk: string | null;
+  id: MemberId;
+  lastContactMs: number | null;
+  role: MemberRole;
+  trouble: string | null;
+}
+export interface MemberList {
+  items: MemberDocument[];
+}
+export interface MetricDocument {
+  course?: PointDocument[];
+  name: Metric;
+  /**
+   * @minItems 2
+   * @maxItems 2
+   */
+  usual: [number, number] | null;
+  value: number;
+}
+export interface PointDocument {
+  at: Timestamp;
+  unusual?: boolean;
+  /**
+   * @minItems 2
+   * @maxItems 2
+   */
+  usual: [number, number] | null;
+  value: number | null;
+}
+export interface ObjectDocument {
+  group: string;
+  health: Health;
+  kind: string;
+  message: string;
+  name: string;
+  namespace: string;
+  reason: string;
+}
+export interface ObjectsDocument {
+  application: ApplicationName;
+  cluster: ClusterName;
+  drills?: DrillGround | null;
+  message: string | null;
+  objects: ObjectDocument[];
+}
+export interface OwnDocument {
+  name: string;
+  unusual: boolean;
+  /**
+   * @minItems 2
+   * @maxItems 2
+   */
+  usual: [number, number] | null;
+  value: number;
+}
+export interface PageOfClusterDocument {
+  items: ClusterDocument[];
+  limit: number;
+  offset: number;
+  total: number;
+}
+export interface PageOfIncidentRow {
+  items: IncidentRow[];
+  limit: number;
+  offset: number;
+  total: number;
+}
+export interface Score {
+  drills: Sheet;
+  isCut: boolean;
+  real: Sheet;
+  since: Timestamp | null;
+}
+export interface Sheet {
+  actions: ScoreRow[];
+  services: ScoreRow[];
+  total: Tally;
+}
+export interface ScoreRow {
+  action: string;
+  application?: string;
+  falseActions: number;
+  incidents: number;
+  mttrMs: number | null;
+  precision: Ratio | null;
+  reach: Reach;
+  recovered: number;
+  recoveryMs: number;
+  right: number;
+  service?: string;
+  unknown: number;
+}
+export interface Tally {
+  falseActions: number;
+  incidents: number;
+  mttrMs: number | null;
+  precision: Ratio | null;
+  recovered: number;
+  recoveryMs: number;
+  right: number;
+  unknown: number;
+}
+export interface ScoreReport {
+  period: string;
+  score: Score;
+}
+export interface ServiceDetail {
+  application: ApplicationName;
+  cluster: ClusterName;
+  clusters: ClusterName[];
+  message: string | null;
+  service: ServiceDocument | null;
+}
+export interface ServiceDocument {
+  at: Timestamp | null;
+  cluster: ClusterName;
+  experience: Experience;
+  message: string;
+  metrics: MetricDocument[];
+  name: string;
+  own?: OwnDocument[];
+  replicas: number;
+  restarts: number;
+  signals: Signal[];
+  state: ServiceState;
+  workload: ObjectKey;
+}
+export interface Signal {
+  autoscaler?: ObjectKey | null;
+  class: SignalClass;
+  clues?: Clue[];
+  container?: string;
+  evidence: string;
+  facts?: {
+    [k: string]: string;
+  };
+  limitAt?: Timestamp | null;
+  node?: Incarnation | null;
+  pods?: Incarnation[];
+  replicas?: number;
+  rolledOutAt?: Timestamp | null;
+  severity?: Ratio | null;
+  since: Timestamp;
+  workload: ObjectKey;
+}
+export interface ServicesDocument {
+  application: ApplicationName;
+  cluster: ClusterName;
+  message: string | null;
+  services: ServiceDocument[];
+}
+export interface SessionDocument {
+  csrf: string;
+  expiresAt: Timestamp | null;
+  name: string;
+  role: Role;
+  via: Via;
+}
+export interface SignInWays {
+  oidc: boolean;
+  problem: ProblemDocument | null;
+  token: boolean;
 }

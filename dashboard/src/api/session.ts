@@ -2,16 +2,16 @@
 
 import { batch, computed, signal } from "@preact/signals";
 import { type Answer, get, post } from "./client";
-import type { Problem, Session } from "./documents";
+import type { ProblemDocument, SessionDocument } from "./documents";
 
 /** The page asks again for an ended session this often, for five minutes. */
 const RECHECK_MS = 2_000;
 const RECHECKS_MAX = 150;
 
 /** `undefined` until the member has answered; `null` without a session. */
-export const session = signal<Session | null | undefined>(undefined);
+export const session = signal<SessionDocument | null | undefined>(undefined);
 /** Why the member could not tell who is signed in. */
-export const sessionProblem = signal<Problem | null>(null);
+export const sessionProblem = signal<ProblemDocument | null>(null);
 /** How the last session ended, for the sign-in page. */
 export const farewell = signal("");
 
@@ -25,7 +25,7 @@ let generation = 0;
 
 export async function checkSession(): Promise<void> {
   const asked = generation;
-  const answer = await get<Session>("/api/session");
+  const answer = await get<SessionDocument>("/api/session");
   if (asked !== generation) {
     return;
   }
@@ -53,8 +53,8 @@ function recheck(left: number): void {
   }, RECHECK_MS);
 }
 
-export async function signIn(proof: { token: string } | { link: string }): Promise<Problem | undefined> {
-  const answer = await post<Session>("/api/sign-in", proof);
+export async function signIn(proof: { token: string } | { link: string }): Promise<ProblemDocument | undefined> {
+  const answer = await post<SessionDocument>("/api/sign-in", proof);
   if (!answer.problem) {
     change(answer.document, "");
   }
@@ -78,13 +78,13 @@ export async function act(url: string, body: object = {}): Promise<Answer<{ mess
   return answer;
 }
 
-function change(next: Session | null, words: string): void {
+function change(next: SessionDocument | null, words: string): void {
   generation += 1;
   set(next, words);
   tabs?.postMessage("changed");
 }
 
-function set(next: Session | null, words: string): void {
+function set(next: SessionDocument | null, words: string): void {
   batch(() => {
     session.value = next;
     sessionProblem.value = null;

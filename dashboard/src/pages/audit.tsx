@@ -1,6 +1,6 @@
 import { withQuery } from "../api/client";
 import { useDocument } from "../api/document";
-import type { Audit, AuditEntry } from "../api/documents";
+import type { AuditEntry, AuditPage as Entries } from "../api/documents";
 import { Chip, Search, Turn } from "../parts/filters";
 import { Loaded } from "../parts/notice";
 import { Card, Page } from "../parts/page";
@@ -19,7 +19,7 @@ const COLUMNS: Column<AuditEntry>[] = [
 
 export function AuditPage() {
   const query = { search: parameter("search"), application: parameter("application"), before: parameter("before") };
-  const audit = useDocument<Audit>(withQuery("/api/audit", query));
+  const audit = useDocument<Entries>(withQuery("/api/audit", query));
   const tools = (
     <div class="tools">
       <Chip name="application" />

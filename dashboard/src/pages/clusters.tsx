@@ -1,6 +1,6 @@
 import { withQuery } from "../api/client";
 import { useDocument } from "../api/document";
-import type { Cluster, Paged } from "../api/documents";
+import type { ClusterDocument, PageOfClusterDocument } from "../api/documents";
 import { State } from "../parts/badge";
 import { Pager, Search } from "../parts/filters";
 import { Loaded } from "../parts/notice";
@@ -10,7 +10,7 @@ import { count, Words } from "../parts/text";
 import { Age } from "../parts/time";
 import { parameter } from "../shell/router";
 
-const COLUMNS: Column<Cluster>[] = [
+const COLUMNS: Column<ClusterDocument>[] = [
   { title: "Cluster", kind: "name", cell: (it) => <a href={withQuery("/", { cluster: it.name })}>{it.name}</a> },
   {
     title: "Connection",
@@ -32,7 +32,10 @@ const COLUMNS: Column<Cluster>[] = [
 
 export function ClustersPage() {
   const search = parameter("search");
-  const clusters = useDocument<Paged<Cluster>>(withQuery("/api/clusters", { search, offset: parameter("offset") }), "beats");
+  const clusters = useDocument<PageOfClusterDocument>(
+    withQuery("/api/clusters", { search, offset: parameter("offset") }),
+    "beats",
+  );
   const empty = search
     ? "No cluster matches. Change the search."
     : "No cluster yet. Commit a Cluster to `.regraft/` in your repository.";

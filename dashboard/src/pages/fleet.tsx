@@ -2,7 +2,7 @@
 
 import { path, withQuery } from "../api/client";
 import { useDocument } from "../api/document";
-import { type Overview, type Paged, type Repository, TARGET_STATES, type Target } from "../api/documents";
+import type { FleetSummary, PageOfTargetRow, RepositoryDocument, TargetState } from "../api/documents";
 import { act } from "../api/session";
 import { Action, Actions, Pause, SuspensionNotice } from "../parts/actions";
 import { toneOf } from "../parts/badge";
@@ -18,9 +18,11 @@ import { parameter } from "../shell/router";
 
 /** Rows of each list above the table: a storm must not push the fleet off the page. */
 const SHOWN_MAX = 5;
+/** Worst first. */
+const TARGET_STATES: TargetState[] = ["failing", "blocked", "unreachable", "unknown", "progressing", "suspended", "healthy"];
 
 export function FleetPage() {
-  const overview = useDocument<Overview>("/api/overview");
+  const overview = useDocument<FleetSummary>("/api/overview");
   const fleet = overview.document;
   const isSuspended = fleet?.suspensions.some((it) => it.subject === "all") ?? false;
   return (
@@ -41,7 +43,7 @@ export function FleetPage() {
   );
 }
 
-function Glance({ fleet }: { fleet: Overview }) {
+function Glance({ fleet }: { fleet: FleetSummary }) {
   const others = [...fleet.open, ...fleet.ended].slice(0, SHOWN_MAX);
   const wideFirst = fleet.suspensions.toSorted((a, b) => Number(b.subject === "all") - Number(a.subject === "all"));
   return (
@@ -74,7 +76,7 @@ function Glance({ fleet }: { fleet: Overview }) {
   );
 }
 
-function RepositoryTrouble({ repository }: { repository: Repository }) {
+function RepositoryTrouble({ repository }: { repository: RepositoryDocument }) {
   const { name, frozen, message, problem } = repository;
   const thaw = (close: () => void) => (
     <Confirmation
@@ -102,7 +104,7 @@ function RepositoryTrouble({ repository }: { repository: Repository }) {
   );
 }
 
-function Counts({ fleet }: { fleet: Overview }) {
+function Counts({ fleet }: { fleet: FleetSummary }) {
   const tile = (state: string, number: number) => (
     <a
       key={state}
@@ -120,7 +122,7 @@ function Counts({ fleet }: { fleet: Overview }) {
   return (
     <nav class="counts" aria-label="Targets by state">
       {tile("", fleet.targets)}
-      {TARGET_STATES.map((state) => tile(state, fleet.states[state]))}
+      {TARGET_STATES.map((state) => tile(state, fleet.states[state] ?? 0))}
     </nav>
   );
 }
@@ -128,7 +130,7 @@ function Counts({ fleet }: { fleet: Overview }) {
 /** It loads beside the overview, but appears only below it, so nothing jumps. */
 function Targets({ isHidden }: { isHidden: boolean }) {
   const filters = { search: parameter("search"), state: parameter("state"), cluster: parameter("cluster") };
-  const targets = useDocument<Paged<Target>>(withQuery("/api/targets", { ...filters, offset: parameter("offset") }));
+  const targets = useDocument<PageOfTargetRow>(withQuery("/api/targets", { ...filters, offset: parameter("offset") }));
   const empty =
     Object.values(filters).some(Boolean) || targets.document?.total
       ? "No target matches. Change the search, or remove a filter."

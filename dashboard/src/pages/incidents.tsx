@@ -1,6 +1,6 @@
 import { withQuery } from "../api/client";
 import { useDocument } from "../api/document";
-import type { IncidentRow, Paged } from "../api/documents";
+import type { PageOfIncidentRow } from "../api/documents";
 import { Chip, Choice, Pager, Search } from "../parts/filters";
 import { IncidentList } from "../parts/incidents";
 import { Loaded } from "../parts/notice";
@@ -17,7 +17,7 @@ const STATES: [string, string][] = [
 
 export function IncidentsPage() {
   const filters = Object.fromEntries(["search", "state", "application", "cluster"].map((it) => [it, parameter(it)]));
-  const incidents = useDocument<Paged<IncidentRow>>(withQuery("/api/incidents", { ...filters, offset: parameter("offset") }));
+  const incidents = useDocument<PageOfIncidentRow>(withQuery("/api/incidents", { ...filters, offset: parameter("offset") }));
   const empty = Object.values(filters).some(Boolean)
     ? "No incident matches. Change the search, or remove a filter."
     : "No incident so far. When a workload fails, its story appears here.";

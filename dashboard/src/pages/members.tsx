@@ -1,12 +1,12 @@
 import { useDocument } from "../api/document";
-import type { Member } from "../api/documents";
+import type { MemberDocument, MemberList } from "../api/documents";
 import { State } from "../parts/badge";
 import { Loaded } from "../parts/notice";
 import { Card, Page } from "../parts/page";
 import { type Column, Table } from "../parts/table";
 import { count, Words } from "../parts/text";
 
-const COLUMNS: Column<Member>[] = [
+const COLUMNS: Column<MemberDocument>[] = [
   { title: "Member", kind: "name", cell: (it) => `${it.id}${it.answering ? " (this one)" : ""}` },
   { title: "Role", cell: (it) => it.role },
   { title: "Contact", cell: (it) => <State word={it.contact} /> },
@@ -17,7 +17,7 @@ const COLUMNS: Column<Member>[] = [
 ];
 
 export function MembersPage() {
-  const members = useDocument<{ items: Member[] }>("/api/members", "beats");
+  const members = useDocument<MemberList>("/api/members", "beats");
   return (
     <Page title="Members" below="The processes of regraft that share one state">
       <Card title={members.document ? count(members.document.items.length, "member") : "Members"}>
@@ -37,7 +37,7 @@ export function MembersPage() {
   );
 }
 
-function message({ fullDisk, trouble, contact }: Member): string {
+function message({ fullDisk, trouble, contact }: MemberDocument): string {
   if (fullDisk) {
     return `Its disk is full: ${fullDisk}`;
   }

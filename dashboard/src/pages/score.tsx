@@ -2,7 +2,7 @@
 
 import { withQuery } from "../api/client";
 import { useDocument } from "../api/document";
-import type { Score, ScoreRow, Sheet } from "../api/documents";
+import type { ScoreReport, ScoreRow, Sheet } from "../api/documents";
 import { Chip } from "../parts/filters";
 import { Loaded } from "../parts/notice";
 import { Card, Facts, Page } from "../parts/page";
@@ -32,7 +32,7 @@ const BY_SERVICE: Column<ScoreRow>[] = [
 ];
 
 export function ScorePage() {
-  const reading = useDocument<Score>(withQuery("/api/score", { application: parameter("application") }));
+  const reading = useDocument<ScoreReport>(withQuery("/api/score", { application: parameter("application") }));
   return (
     <Page
       title="Score"

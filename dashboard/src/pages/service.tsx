@@ -2,7 +2,7 @@
 
 import { path, withQuery } from "../api/client";
 import { useDocument } from "../api/document";
-import type { Service, ServiceInCluster } from "../api/documents";
+import type { ServiceDetail, ServiceDocument } from "../api/documents";
 import { State } from "../parts/badge";
 import { ClusterChoice } from "../parts/filters";
 import { Empty, Loaded, Notice } from "../parts/notice";
@@ -19,7 +19,7 @@ const EXPERIENCE = {
   Peers: "Mostly its history in other clusters, because it is new here",
 };
 
-const OWN: Column<NonNullable<Service["own"]>[number]>[] = [
+const OWN: Column<NonNullable<ServiceDocument["own"]>[number]>[] = [
   { title: "Query", kind: "name", cell: (it) => it.name },
   { title: "State", cell: (it) => <State word={it.unusual ? "Unusual" : it.usual ? "Usual" : "Learning"} /> },
   { title: "Value", kind: "value", cell: (it) => plain(it.value) },
@@ -28,7 +28,7 @@ const OWN: Column<NonNullable<Service["own"]>[number]>[] = [
 
 export function ServicePage({ application, workload }: { application: string; workload: string }) {
   const cluster = parameter("cluster");
-  const reading = useDocument<ServiceInCluster>(withQuery(path`/api/services/${application}/${workload}`, { cluster }), "beats");
+  const reading = useDocument<ServiceDetail>(withQuery(path`/api/services/${application}/${workload}`, { cluster }), "beats");
   const known = reading.document;
   return (
     <Page
@@ -56,7 +56,7 @@ export function ServicePage({ application, workload }: { application: string; wo
   );
 }
 
-function Metrics({ service }: { service: Service }) {
+function Metrics({ service }: { service: ServiceDocument }) {
   const { workload, metrics, own = [] } = service;
   const at = now();
   const marks = [{ at, label: "Now" }];

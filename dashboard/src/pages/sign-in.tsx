@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import { get, withQuery } from "../api/client";
-import type { Problem, SignInWays } from "../api/documents";
+import type { ProblemDocument, SignInWays } from "../api/documents";
 import { farewell, session, signIn } from "../api/session";
 import { Failure, Notice } from "../parts/notice";
 import { Page } from "../parts/page";
@@ -8,7 +8,7 @@ import { address, go, ownPath, parameter } from "../shell/router";
 
 export function SignInPage() {
   const [ways, setWays] = useState<SignInWays>();
-  const [problem, setProblem] = useState<Problem | null>();
+  const [problem, setProblem] = useState<ProblemDocument | null>();
   const [next, error] = [ownPath(parameter("next")), parameter("error")];
   const link = new URLSearchParams(address.value.hash.slice(1)).get("link");
   useEffect(() => {
@@ -52,7 +52,7 @@ export function SignInPage() {
   );
 }
 
-function TokenForm({ isFirst, onAnswer }: { isFirst: boolean; onAnswer: (problem?: Problem) => void }) {
+function TokenForm({ isFirst, onAnswer }: { isFirst: boolean; onAnswer: (problem?: ProblemDocument) => void }) {
   const [token, setToken] = useState("");
   const submit = async (event: Event) => {
     event.preventDefault();

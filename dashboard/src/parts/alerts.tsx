@@ -1,4 +1,4 @@
-import type { Alerts } from "../api/documents";
+import type { ApplicationAlerts } from "../api/documents";
 import { Badge } from "./badge";
 import { Empty, Notice } from "./notice";
 import { Card } from "./page";
@@ -6,7 +6,7 @@ import { sentence, Words } from "./text";
 import { Age, Clock } from "./time";
 
 /** What Alertmanager says of an application now. Without an Alertmanager there is no card. */
-export function AlertCard({ of }: { of: Alerts | null }) {
+export function AlertCard({ of }: { of: ApplicationAlerts | null }) {
   if (!of?.alertmanagers?.length) {
     return null;
   }

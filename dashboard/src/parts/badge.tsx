@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import type { Standing } from "../api/documents";
+import type { IncidentRow, Story } from "../api/documents";
 import { Icon } from "./icon";
 
 export type Tone = "good" | "bad" | "warn" | "busy" | "paused" | "idle";
@@ -31,7 +31,7 @@ export function State({ word }: { word: string }) {
   return <Badge tone={toneOf(word)}>{word.charAt(0).toUpperCase() + word.slice(1)}</Badge>;
 }
 
-export function IncidentState({ of }: { of: Standing }) {
+export function IncidentState({ of }: { of: IncidentRow | Story }) {
   if (of.unresolved) {
     const isFailing = of.unresolved === "failing";
     return <Badge tone={isFailing ? "bad" : "warn"}>{isFailing ? "Still failing" : "Unresolved"}</Badge>;

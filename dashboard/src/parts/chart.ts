@@ -1,7 +1,7 @@
 // Draws the course of one metric with uPlot.
 
 import uPlot from "uplot";
-import type { Point } from "../api/documents";
+import type { PointDocument } from "../api/documents";
 import { minuteOf } from "./time";
 import type { Unit } from "./units";
 
@@ -16,7 +16,7 @@ export interface Mark {
 }
 
 export interface Course {
-  points: Point[];
+  points: PointDocument[];
   marks: Mark[];
   /** The forecast begins here. */
   now: number;
@@ -70,7 +70,7 @@ export function chart(parent: HTMLElement, { format, ticks }: Unit, point: (inde
   return {
     show(next) {
       course = next;
-      const column = <T>(read: (point: Point) => T) => next.points.map(read);
+      const column = <T>(read: (point: PointDocument) => T) => next.points.map(read);
       const [lows, highs] = [column((it) => it.usual && Math.max(it.usual[0], 0)), column((it) => it.usual?.[1] ?? null)];
       plot.setData([column((it) => it.at), lows, highs, column((it) => it.value)]);
     },

@@ -4,7 +4,7 @@ import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Answer } from "../api/client";
-import type { Problem } from "../api/documents";
+import type { ProblemDocument } from "../api/documents";
 import { session } from "../api/session";
 import { changes } from "../api/stream";
 import { address } from "../shell/router";
@@ -59,7 +59,7 @@ interface ConfirmationProps extends DialogProps {
 export function Confirmation({ title, verb, asks, isBlocked, isDangerous, send, onClose, children }: ConfirmationProps) {
   const [reason, setReason] = useState("");
   const [isSending, setSending] = useState(false);
-  const [problem, setProblem] = useState<Problem>();
+  const [problem, setProblem] = useState<ProblemDocument>();
   const submit = async (event: Event) => {
     event.preventDefault();
     if (isSending || isBlocked) {

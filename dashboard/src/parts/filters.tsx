@@ -1,7 +1,7 @@
 // Search, filters and paging. Each keeps its value in the address.
 
 import { useEffect, useRef } from "preact/hooks";
-import type { Paged } from "../api/documents";
+import type { PageOfClusterDocument, PageOfIncidentRow, PageOfTargetRow } from "../api/documents";
 import { go, hereWith, parameter } from "../shell/router";
 import { Icon } from "./icon";
 
@@ -89,7 +89,7 @@ export function Chip({ name }: { name: string }) {
   ) : null;
 }
 
-export function Pager({ page }: { page: Paged<unknown> }) {
+export function Pager({ page }: { page: PageOfTargetRow | PageOfIncidentRow | PageOfClusterDocument }) {
   const { offset, limit, total, items } = page;
   if (offset === 0 && total <= limit) {
     return null;

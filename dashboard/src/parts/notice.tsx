@@ -2,7 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import type { Reading } from "../api/document";
-import type { Problem } from "../api/documents";
+import type { ProblemDocument } from "../api/documents";
 import type { Tone } from "./badge";
 import { Icon } from "./icon";
 import { OwnWords, sentence, Words } from "./text";
@@ -17,7 +17,7 @@ export function Notice({ tone, children, action }: { tone: Tone; children: Compo
   );
 }
 
-export function Failure({ problem }: { problem: Problem }) {
+export function Failure({ problem }: { problem: ProblemDocument }) {
   return (
     <div role="alert">
       <Notice tone="bad">

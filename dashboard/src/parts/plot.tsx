@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Metric, Point } from "../api/documents";
+import type { MetricDocument, PointDocument } from "../api/documents";
 import { isDark } from "../shell/preferences";
 import { type Chart, type Course, chart } from "./chart";
 import { clockOf, minuteOf } from "./time";
@@ -8,7 +8,7 @@ import { range, type Unit, unitOf } from "./units";
 /** A point holds the highest value of this much time, from its moment on. */
 export const STEP_MS = 300_000;
 
-export function Plot({ metric, course }: { metric: Metric; course: Course }) {
+export function Plot({ metric, course }: { metric: MetricDocument; course: Course }) {
   const parent = useRef<HTMLDivElement>(null);
   const [drawn, setDrawn] = useState<Chart>();
   const [pointed, setPointed] = useState<number | null>(null);
@@ -51,7 +51,7 @@ export function Legend({ hasForecast }: { hasForecast: boolean }) {
 }
 
 /** The member leaves out the steps without a measurement. An empty point there keeps the line from bridging them. */
-export function withGaps(points: Point[] = []): Point[] {
+export function withGaps(points: PointDocument[] = []): PointDocument[] {
   return points.flatMap((point, index) => {
     const isGap = (points[index + 1]?.at ?? 0) - point.at > STEP_MS;
     return isGap ? [point, { at: point.at + STEP_MS, value: null, usual: null }] : [point];
@@ -64,7 +64,7 @@ function describe({ title, format }: Unit, { points, marks, now }: Course): stri
   const values = measured.map((it) => it.value ?? 0);
   const expected = points.flatMap((it) => (it.at > now && it.usual ? it.usual : []));
   const extent = (all: number[]) => range([Math.min(...all), Math.max(...all)], format);
-  const period = (all: Point[]) => `from ${minuteOf(all[0]?.at ?? now)} to ${minuteOf(all.at(-1)?.at ?? now)}`;
+  const period = (all: PointDocument[]) => `from ${minuteOf(all[0]?.at ?? now)} to ${minuteOf(all.at(-1)?.at ?? now)}`;
   const unusual = stretches(points).map(period);
   return [
     values.length > 0 ? `${title} ${period(measured)}: ${extent(values)}.` : `${title}: no values.`,
@@ -74,8 +74,8 @@ function describe({ title, format }: Unit, { points, marks, now }: Course): stri
   ].join(" ");
 }
 
-function stretches(points: Point[]): Point[][] {
-  const all: Point[][] = [];
+function stretches(points: PointDocument[]): PointDocument[][] {
+  const all: PointDocument[][] = [];
   points.forEach((point, index) => {
     if (point.unusual) {
       points[index - 1]?.unusual ? all.at(-1)?.push(point) : all.push([point]);

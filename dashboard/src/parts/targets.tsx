@@ -1,18 +1,18 @@
 import { path } from "../api/client";
-import type { Target } from "../api/documents";
+import type { TargetRow } from "../api/documents";
 import { hereWith } from "../shell/router";
 import { State } from "./badge";
 import { type Column, Table } from "./table";
 import { ApplicationLink, Revision, Words } from "./text";
 import { Age } from "./time";
 
-const STANDING: Column<Target>[] = [
+const STANDING: Column<TargetRow>[] = [
   { title: "Sync", cell: (it) => <State word={it.sync} /> },
   { title: "Health", cell: (it) => <State word={it.health} /> },
   { title: "Revision", kind: "value", cell: (it) => it.revision && <Revision id={it.revision} /> },
 ];
 
-const MESSAGE: Column<Target> = {
+const MESSAGE: Column<TargetRow> = {
   title: "Message",
   kind: "text",
   cell: (it) => {
@@ -28,7 +28,7 @@ const MESSAGE: Column<Target> = {
   },
 };
 
-const COLUMNS: Record<"fleet" | "application", Column<Target>[]> = {
+const COLUMNS: Record<"fleet" | "application", Column<TargetRow>[]> = {
   fleet: [
     { title: "Application", kind: "name", cell: (it) => <ApplicationLink name={it.name} cluster={it.cluster} /> },
     { title: "Cluster", cell: (it) => it.cluster },
@@ -45,6 +45,6 @@ const COLUMNS: Record<"fleet" | "application", Column<Target>[]> = {
   ],
 };
 
-export function TargetTable({ of, rows, empty }: { of: keyof typeof COLUMNS; rows: Target[]; empty: string }) {
+export function TargetTable({ of, rows, empty }: { of: keyof typeof COLUMNS; rows: TargetRow[]; empty: string }) {
   return <Table label="Targets" columns={COLUMNS[of]} rows={rows} id={(it) => `${it.name}/${it.cluster}`} empty={empty} />;
 }

@@ -1,8 +1,11 @@
 // Moments, in the browser's time zone. Ages follow the member's clock.
 
 import { signal } from "@preact/signals";
-import type { Moment } from "../api/documents";
+import type { Timestamp } from "../api/documents";
 import { skewMs } from "../api/stream";
+
+/** Milliseconds since the epoch; `null` or 0 means never. */
+type Moment = Timestamp | null;
 
 const TICK_MS = 1_000;
 const CLOCK = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" } as const;

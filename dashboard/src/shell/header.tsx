@@ -1,6 +1,6 @@
 import { useRef, useState } from "preact/hooks";
 import { withQuery } from "../api/client";
-import type { Session } from "../api/documents";
+import type { SessionDocument } from "../api/documents";
 import { session, signOut } from "../api/session";
 import { Confirmation } from "../parts/dialog";
 import { Icon } from "../parts/icon";
@@ -49,7 +49,7 @@ export function Header() {
   );
 }
 
-function Account({ known }: { known: Session }) {
+function Account({ known }: { known: SessionDocument }) {
   const [isOpen, setOpen] = useState(false);
   const everywhere = useRef<HTMLInputElement>(null);
   if (known.via === "loopback") {

@@ -104,14 +104,22 @@ pub(crate) fn test(workspace: &Workspace, options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// The examples in the docs of our libraries, and the tests of the Go helper.
-fn other_tests(workspace: &Workspace, prepared: &Prepared) -> [Task; 2] {
+/// The examples in the docs of our libraries, the tests of the Go helper, and those of the JSON Schemas.
+fn other_tests(workspace: &Workspace, prepared: &Prepared) -> [Task; 3] {
     let args = ["test", "--workspace", "--locked", "--doc"];
     let examples = cargo::command(workspace, prepared, &args);
-    let mut builder = bootstrap::go(&workspace.root.join("builder"));
-    builder.envs(prepared.environment.iter().map(|(key, value)| (key, value)));
-    builder.args(["test", "."]);
-    let tests = [("examples in the docs", examples), ("builder", builder)];
+    let go_test = |args: &[&str]| {
+        let mut go = bootstrap::go(&workspace.root.join("builder"));
+        go.envs(prepared.environment.iter().map(|(key, value)| (key, value)));
+        go.arg("test").args(args);
+        go
+    };
+    let tests = [
+        ("examples in the docs", examples),
+        ("builder", go_test(&["."])),
+        // Go would cache the result although files outside the module have changed.
+        ("schemas", go_test(&["-count=1", "./schemas"])),
+    ];
     tests.map(|(name, command)| Task {
         name: name.to_owned(),
         command,

@@ -3,6 +3,7 @@
 use super::Search;
 use regraft_model::id::ApplicationName;
 use regraft_state::record::{AuditEntry, Subject};
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// Reasons of entries whose subject is an application's bare name. Repositories and clusters may have the same name.
@@ -18,7 +19,7 @@ pub struct AuditFilter {
 }
 
 /// Entries, newest first.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct AuditPage {
     /// The entries.
     pub items: Vec<AuditEntry>,

@@ -9,13 +9,14 @@ use regraft_model::incident::{Class, Incident, OutcomeKind, Phase};
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use regraft_state::view::View;
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// Most clusters that a row names.
 const CLUSTERS_MAX: usize = 5;
 
 /// The head of a [`Story`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct IncidentRow {
     /// The incident.

@@ -21,6 +21,7 @@ use regraft_model::id::{ApplicationName, ClusterName, IncidentId, TargetKey};
 use regraft_model::incident::{Incident, Phase};
 use regraft_state::record::Suspension;
 use regraft_state::view::View;
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,7 +42,7 @@ pub struct Board {
 }
 
 /// How the fleet stands, in numbers.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Counts {
     /// Applications with a target.
@@ -59,7 +60,7 @@ pub struct Counts {
 }
 
 /// The fleet at a glance.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Overview {
     /// The numbers.

@@ -1,5 +1,6 @@
 //! Parts of long lists.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 /// Which part of a list is wanted.
@@ -12,8 +13,9 @@ pub struct Window {
 }
 
 /// A part of a list.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(rename = "PageOf{T}")]
 pub struct Page<T> {
     /// Its rows.
     pub items: Vec<T>,

@@ -10,6 +10,7 @@ use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use regraft_state::view::View;
+use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +35,7 @@ words! {
 }
 
 /// One target in a list.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct TargetRow {
     /// The target.
     #[serde(flatten)]
@@ -57,7 +58,7 @@ pub struct TargetFilter {
 }
 
 /// A revision that an application runs, or ran well.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RevisionRow {
     /// The caller reads its author and subject from Git.

@@ -16,11 +16,12 @@ use regraft_model::plan::Plan;
 use regraft_model::ratio::Ratio;
 use regraft_model::time::Timestamp;
 use regraft_state::MAX_ENDED_INCIDENTS;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// The score of real incidents and of drills.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Score {
     /// It counts the incidents that ended from this moment on; absent if it counts all that there ever were.
@@ -43,7 +44,7 @@ pub struct ScoreFilter {
 }
 
 /// The figures of one kind of incidents.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Sheet {
     /// All together.
@@ -55,7 +56,7 @@ pub struct Sheet {
 }
 
 /// The figures of one action.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ScoreRow {
     /// What it counts.
@@ -67,7 +68,7 @@ pub struct ScoreRow {
 }
 
 /// What a row counts.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ScoreKey {
     /// The application.
@@ -83,7 +84,7 @@ pub struct ScoreKey {
 }
 
 /// Counts, and the figures that follow from them. An incident counts under its last action.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Tally {
     /// Ended incidents.

@@ -7,10 +7,11 @@ use regraft_model::incident::Incident;
 use regraft_model::playbook::Rung;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The possible causes, along the way from the workload to the commits.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Causes {
     /// The likeliest one, or unknown.
@@ -22,7 +23,7 @@ pub struct Causes {
 }
 
 /// The possible causes in one layer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LayerCauses {
     /// The layer.
@@ -32,7 +33,7 @@ pub struct LayerCauses {
 }
 
 /// A commit that an incident has left behind.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EarlierRepair {
     /// Its plan.

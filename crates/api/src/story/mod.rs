@@ -28,11 +28,12 @@ use regraft_model::source::Revision;
 use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// One incident, from its evidence to its next step. It holds no age, so it changes only with the state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Story {
     /// The incident.
@@ -119,7 +120,7 @@ words! {
 }
 
 /// What one workload shows in one cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Observation {
     /// The cluster.
@@ -135,7 +136,7 @@ pub struct Observation {
 }
 
 /// A plan, for people.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Repair {
     /// The plan.

@@ -1,21 +1,19 @@
 //! Receivers of notifications, and the routes to them.
 
 mod channels;
-pub(super) mod reference;
-mod services;
 #[cfg(test)]
 mod tests;
 pub(super) mod written;
 
 use super::check::Check;
 use super::parse::location;
+use crate::spanned::Spanned;
 use globset::{Glob, GlobSet, GlobSetBuilder};
 use regraft_api::Severity;
 use regraft_model::problem::{self, Problem};
 use regraft_model::time::Timestamp;
 use regraft_notify::{Hours, HoursError, Receiver, Route, Subject, Topic};
 use regraft_render::did_you_mean;
-use serde_saphyr::Spanned;
 use std::collections::BTreeMap;
 use written::Text;
 

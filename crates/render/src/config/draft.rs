@@ -44,7 +44,7 @@ impl Draft<'_> {
             content: Content::Map(Vec::new()),
         };
         let value = reader
-            .fields(self.spec.unwrap_or(&empty), "spec", &names(self.kind))
+            .fields(self.spec.unwrap_or(&empty), "spec", names(self.kind))
             .map(|fields| parse(&mut reader, fields));
         let good = self.is_good && reader.problems.is_empty();
         problems.append(&mut reader.problems);

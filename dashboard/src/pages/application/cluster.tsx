@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Answer, get, path, withQuery } from "../../api/client";
 import { useDocument } from "../../api/document";
-import type { Drift, Objects, Service, Services } from "../../api/documents";
+import type { DiffDocument, ObjectsDocument, ServiceDocument, ServicesDocument } from "../../api/documents";
 import { State } from "../../parts/badge";
 import { Diff } from "../../parts/diff";
 import { ClusterChoice } from "../../parts/filters";
@@ -17,7 +17,7 @@ import { unitOf } from "../../parts/units";
 /** Objects shown at first. They come worst first, and an application can have thousands. */
 const OBJECTS_MAX = 25;
 
-const OBJECTS: Column<Objects["objects"][number]>[] = [
+const OBJECTS: Column<ObjectsDocument["objects"][number]>[] = [
   { title: "Name", kind: "name", cell: (it) => it.name },
   { title: "Kind", cell: (it) => it.kind },
   { title: "Namespace", kind: "value", cell: (it) => it.namespace || null },
@@ -53,7 +53,7 @@ export function InCluster({ name, cluster, clusters }: Place & { clusters: strin
 }
 
 function ObjectTable({ name, cluster }: Place) {
-  const reading = useDocument<Objects>(withQuery(path`/api/applications/${name}/objects`, { cluster }), "beats");
+  const reading = useDocument<ObjectsDocument>(withQuery(path`/api/applications/${name}/objects`, { cluster }), "beats");
   const [showsAll, setShowsAll] = useState(false);
   return (
     <Loaded reading={reading}>
@@ -80,13 +80,13 @@ function ObjectTable({ name, cluster }: Place) {
 }
 
 function ServiceCard({ name, cluster }: Place) {
-  const reading = useDocument<Services>(withQuery(path`/api/applications/${name}/services`, { cluster }), "beats");
-  const link = ({ workload }: Service) => (
+  const reading = useDocument<ServicesDocument>(withQuery(path`/api/applications/${name}/services`, { cluster }), "beats");
+  const link = ({ workload }: ServiceDocument) => (
     <a href={withQuery(path`/services/${name}/${workload.name}`, { cluster })}>
       {name}/{workload.name}
     </a>
   );
-  const columns: Column<Service>[] = [
+  const columns: Column<ServiceDocument>[] = [
     { title: "Service", kind: "name", cell: link },
     { title: "Metrics", cell: (it) => <State word={it.state} /> },
     { title: "Replicas", kind: "value", cell: (it) => it.replicas },
@@ -110,9 +110,9 @@ function ServiceCard({ name, cluster }: Place) {
   );
 }
 
-function metricColumn(metric: string): Column<Service> {
+function metricColumn(metric: string): Column<ServiceDocument> {
   const { title, format } = unitOf(metric);
-  const cell = (service: Service) => {
+  const cell = (service: ServiceDocument) => {
     const found = service.metrics.find((it) => it.name === metric);
     return found ? format(found.value) : null;
   };
@@ -121,12 +121,12 @@ function metricColumn(metric: string): Column<Service> {
 
 /** A comparison costs dry runs in the cluster, so it waits for a click. */
 function DriftCard({ name, cluster }: Place) {
-  const [compared, setCompared] = useState<{ at: number; answer: Answer<Drift> }>();
+  const [compared, setCompared] = useState<{ at: number; answer: Answer<DiffDocument> }>();
   const [isComparing, setComparing] = useState(false);
   const compare = async () => {
     if (!isComparing) {
       setComparing(true);
-      const answer = await get<Drift>(withQuery(path`/api/applications/${name}/drift`, { cluster }));
+      const answer = await get<DiffDocument>(withQuery(path`/api/applications/${name}/drift`, { cluster }));
       setCompared({ at: now(), answer });
       setComparing(false);
     }

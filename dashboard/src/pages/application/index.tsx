@@ -3,7 +3,7 @@
 import { useRef } from "preact/hooks";
 import { path, withQuery } from "../../api/client";
 import { useDocument } from "../../api/document";
-import type { Application, Audit, Paged, Target } from "../../api/documents";
+import type { ApplicationDetail, AuditPage, PageOfTargetRow } from "../../api/documents";
 import { act } from "../../api/session";
 import { Action, Actions, ApplicationPause, Suspended } from "../../parts/actions";
 import { AlertCard } from "../../parts/alerts";
@@ -23,7 +23,7 @@ import { InCluster } from "./cluster";
 /** Rows of each list on this page; links lead to the rest. */
 const SHOWN_MAX = 10;
 
-const REVISIONS: Column<Application["revisions"][number]>[] = [
+const REVISIONS: Column<ApplicationDetail["revisions"][number]>[] = [
   { title: "Commit", kind: "name", cell: (it) => <Revision id={it.commit.revision} /> },
   { title: "Subject", kind: "text", cell: (it) => it.commit.subject },
   { title: "Author", cell: (it) => it.commit.author.split(" <")[0] },
@@ -33,7 +33,7 @@ const REVISIONS: Column<Application["revisions"][number]>[] = [
 ];
 
 export function ApplicationPage({ name }: { name: string }) {
-  const reading = useDocument<Application>(path`/api/applications/${name}`);
+  const reading = useDocument<ApplicationDetail>(path`/api/applications/${name}`);
   const known = reading.document;
   return (
     <Page
@@ -57,7 +57,7 @@ export function ApplicationPage({ name }: { name: string }) {
   );
 }
 
-function Buttons({ application: { name, suspension } }: { application: Application }) {
+function Buttons({ application: { name, suspension } }: { application: ApplicationDetail }) {
   return (
     <Actions>
       <Action label="Sync">
@@ -77,7 +77,7 @@ function Buttons({ application: { name, suspension } }: { application: Applicati
   );
 }
 
-function Sections({ application }: { application: Application }) {
+function Sections({ application }: { application: ApplicationDetail }) {
   const { name, clusters, incidents, problems } = application;
   // The worst cluster at first. It must not change while somebody reads.
   const worst = useRef(clusters[0]).current;
@@ -122,7 +122,7 @@ function Sections({ application }: { application: Application }) {
 }
 
 function Targets({ name }: { name: string }) {
-  const targets = useDocument<Paged<Target>>(
+  const targets = useDocument<PageOfTargetRow>(
     withQuery("/api/targets", { application: name, offset: parameter("offset"), limit: SHOWN_MAX }),
   );
   return (
@@ -140,7 +140,7 @@ function Targets({ name }: { name: string }) {
 }
 
 function History({ name }: { name: string }) {
-  const audit = useDocument<Audit>(withQuery("/api/audit", { application: name, limit: SHOWN_MAX }));
+  const audit = useDocument<AuditPage>(withQuery("/api/audit", { application: name, limit: SHOWN_MAX }));
   return (
     <Card title="History" tools={<a href={withQuery("/audit", { application: name })}>All its history</a>}>
       <Loaded reading={audit}>

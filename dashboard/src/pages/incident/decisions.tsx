@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../../api/client";
-import type { Incident, Repair, Story } from "../../api/documents";
+import type { IncidentDetail, Repair, Story } from "../../api/documents";
 import { act } from "../../api/session";
 import { Action, Actions, ApplicationPause } from "../../parts/actions";
 import { Confirmation } from "../../parts/dialog";
@@ -10,7 +10,7 @@ import { Diff, Rendered } from "../../parts/diff";
 import { Notice } from "../../parts/notice";
 import { OwnWords, short } from "../../parts/text";
 
-export function Decisions({ incident: { story, suspension } }: { incident: Incident }) {
+export function Decisions({ incident: { story, suspension } }: { incident: IncidentDetail }) {
   const lacksDiff = story.canApprove && !story.repair?.diff;
   return (
     <Actions whyOff={lacksDiff ? "You can approve once the member has read the diff from Git." : undefined}>

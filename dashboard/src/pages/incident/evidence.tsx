@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 import { path, withQuery } from "../../api/client";
 import { useDocument } from "../../api/document";
-import type { Commit, Metric, Observation, ServiceInCluster, Story } from "../../api/documents";
+import type { CommitDocument, MetricDocument, Observation, ServiceDetail, Story } from "../../api/documents";
 import type { Mark } from "../../parts/chart";
 import { Empty, Loaded } from "../../parts/notice";
 import { Card } from "../../parts/page";
@@ -17,7 +17,7 @@ const OBSERVATIONS_MAX = 3;
 const [BEFORE_MS, AFTER_MS] = [2 * 3_600_000, 30 * 60_000];
 const PLOTS_MAX = 4;
 
-export function Suspects({ commits }: { commits: Commit[] }) {
+export function Suspects({ commits }: { commits: CommitDocument[] }) {
   return commits.length === 0 ? null : (
     <Card title={commits.length === 1 ? "The suspect commit" : "The suspect commits"}>
       <ul class="items">
@@ -92,7 +92,7 @@ function Seen({ observation: { workload, cluster, since, evidence, class: fault 
 
 function Plots({ story, seen }: { story: Story; seen: Observation }) {
   const page = withQuery(path`/services/${story.application}/${seen.workload.name}`, { cluster: seen.cluster });
-  const reading = useDocument<ServiceInCluster>(`/api${page}`, "beats");
+  const reading = useDocument<ServiceDetail>(`/api${page}`, "beats");
   const at = now();
   const [opened, end] = [story.openedAt ?? at, story.endedAt || at];
   const began = seen.since || opened;
@@ -101,13 +101,13 @@ function Plots({ story, seen }: { story: Story; seen: Observation }) {
     [story.repair?.committedAt, "Repair committed"],
     [story.endedAt, story.outcome ?? "Ended"],
   ];
-  const course = (metric: Metric) => {
+  const course = (metric: MetricDocument) => {
     const points = withGaps(metric.course).filter((it) => it.at >= began - BEFORE_MS && it.at <= end + AFTER_MS);
     const marks = moments.flatMap(([at, label]): Mark[] => (at && at >= (points[0]?.at ?? 0) ? [{ at, label }] : []));
     return { points, marks, now: at };
   };
   // A point covers the step after it, and the step before the fault still shows how it began.
-  const covers = ({ course = [] }: Metric) =>
+  const covers = ({ course = [] }: MetricDocument) =>
     course.some((it) => it.value !== null && it.at + 2 * STEP_MS >= began && it.at <= end);
   return (
     <Loaded reading={reading}>
@@ -136,8 +136,8 @@ function Plots({ story, seen }: { story: Story; seen: Observation }) {
 }
 
 /** The metric that names the fault comes first; the others keep the member's order. */
-function mostTelling(metrics: Metric[], fault: string): Metric[] {
+function mostTelling(metrics: MetricDocument[], fault: string): MetricDocument[] {
   const word = /Leak|Memory|OOM/i.test(fault) ? "memory" : (/error|latency/i.exec(fault)?.[0].toLowerCase() ?? "requests");
-  const rank = (metric: Metric) => Number(!metric.name.startsWith(word));
+  const rank = (metric: MetricDocument) => Number(!metric.name.startsWith(word));
   return metrics.toSorted((a, b) => rank(a) - rank(b)).slice(0, PLOTS_MAX);
 }

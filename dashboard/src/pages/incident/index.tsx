@@ -3,7 +3,7 @@
 import { useRef } from "preact/hooks";
 import { path } from "../../api/client";
 import { useDocument } from "../../api/document";
-import type { Incident, Story } from "../../api/documents";
+import type { IncidentDetail, Story } from "../../api/documents";
 import { Suspended } from "../../parts/actions";
 import { AlertCard } from "../../parts/alerts";
 import { IncidentState, State } from "../../parts/badge";
@@ -17,7 +17,7 @@ import { Evidence, Suspects } from "./evidence";
 import { Guards, Rejected, RepairCard } from "./repair";
 
 export function IncidentPage({ id }: { id: string }) {
-  const reading = useDocument<Incident>(path`/api/incidents/${id}`);
+  const reading = useDocument<IncidentDetail>(path`/api/incidents/${id}`);
   const incident = useComplete(reading.document);
   const story = incident?.story;
   return (
@@ -43,7 +43,7 @@ export function IncidentPage({ id }: { id: string }) {
 }
 
 /** The member leaves out the diff and the authors while Git is slow. Those of the same plan still hold. */
-function useComplete(incident?: Incident): Incident | undefined {
+function useComplete(incident?: IncidentDetail): IncidentDetail | undefined {
   const complete = useRef<Story>(undefined);
   const [repair, known] = [incident?.story.repair, complete.current];
   if (repair?.diff) {
@@ -55,7 +55,7 @@ function useComplete(incident?: Incident): Incident | undefined {
   return incident;
 }
 
-function Sections({ incident }: { incident: Incident }) {
+function Sections({ incident }: { incident: IncidentDetail }) {
   const { story } = incident;
   return (
     <>
@@ -81,7 +81,7 @@ function Sections({ incident }: { incident: Incident }) {
   );
 }
 
-function Summary({ incident: { story, pullRequest } }: { incident: Incident }) {
+function Summary({ incident: { story, pullRequest } }: { incident: IncidentDetail }) {
   const told = (text: string) => text && <OwnWords>{sentence(text)}</OwnWords>;
   // A plain proposal waits for the same commands that its next step names.
   const detail = story.canApprove && story.detail.startsWith("waits for a person: `") ? "" : story.detail;
@@ -125,7 +125,7 @@ function Timeline({ story }: { story: Story }) {
   );
 }
 
-function Details({ incident: { story, mode, targets } }: { incident: Incident }) {
+function Details({ incident: { story, mode, targets } }: { incident: IncidentDetail }) {
   const { repair, openedAt, endedAt } = story;
   return (
     <Card title="Details">

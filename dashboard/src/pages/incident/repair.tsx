@@ -1,6 +1,6 @@
 // The plan of an incident, and the decision about it.
 
-import type { Guard, Repair, Story } from "../../api/documents";
+import type { GuardResult, Repair, Story } from "../../api/documents";
 import { Badge, State } from "../../parts/badge";
 import { Diff, Rendered } from "../../parts/diff";
 import { Notice } from "../../parts/notice";
@@ -9,7 +9,7 @@ import { type Column, Table } from "../../parts/table";
 import { OwnWords, Revision, sentence, Words } from "../../parts/text";
 import { Clock } from "../../parts/time";
 
-const GUARDS: Column<Guard>[] = [
+const GUARDS: Column<GuardResult>[] = [
   { title: "Guard", kind: "name", cell: (it) => it.guard },
   {
     title: "Answer",
@@ -57,7 +57,7 @@ export function RepairCard({ repair }: { repair: Repair }) {
 }
 
 /** Objections come first. */
-export function Guards({ guards }: { guards: Guard[] }) {
+export function Guards({ guards }: { guards: GuardResult[] }) {
   const passed = guards.filter((it) => it.answer === "passed");
   const rows = [...guards.filter((it) => it.answer !== "passed"), ...passed];
   return (

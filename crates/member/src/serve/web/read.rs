@@ -12,6 +12,9 @@ use regraft_model::id::{ApplicationName, ClusterName, IncidentId, RepositoryName
 use regraft_model::text::printable;
 use regraft_process::clock;
 use regraft_state::view::View;
+use regraft_web::documents::{
+    ApplicationDetail, FleetSummary, IncidentDetail, MemberList, ScoreReport, ServiceDetail,
+};
 use regraft_web::{Aspect, Question, Refusal};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -52,7 +55,8 @@ impl Dashboard {
                     application,
                 };
                 let score = viewers.read(|view, _| Score::of(view.incidents.values(), &filter));
-                written(&json!({"period": score.period(), "score": score}))
+                let period = score.period();
+                written(&json!(ScoreReport { period, score }))
             }
             Question::Audit {
                 filter,
@@ -61,7 +65,8 @@ impl Dashboard {
             } => written(&audit::page(member, &filter, before, limit).await?),
             Question::Clusters(search, window) => self.clusters(viewers, &search, window).await,
             Question::Members => {
-                written(&json!({"items": documents::members(member, Asked::AsItIs)}))
+                let items = documents::members(member, Asked::AsItIs);
+                written(&json!(MemberList { items }))
             }
         }
     }
@@ -78,18 +83,14 @@ impl Dashboard {
                 own.message.clone_from(&refused.message);
             }
         }
-        let of_member = json!({
-            "name": member.config.cluster,
-            "version": env!("CARGO_PKG_VERSION"),
-            "confirmedAt": member.confirmed_at(),
-            "repositories": repositories,
-        });
-        let parts = [json!(overview), json!(beat(member)), of_member];
-        let fields = parts.into_iter().filter_map(|part| match part {
-            Value::Object(fields) => Some(fields),
-            _ => None,
-        });
-        Value::Object(fields.flatten().collect())
+        json!(FleetSummary {
+            overview,
+            beat: beat(member),
+            name: member.config.cluster.clone(),
+            version: env!("CARGO_PKG_VERSION"),
+            confirmed_at: member.confirmed_at(),
+            repositories,
+        })
     }
 
     async fn application(
@@ -110,30 +111,31 @@ impl Dashboard {
                 ..IncidentFilter::default()
             };
             let clusters = board.clusters_of(name);
-            let document = json!({
-                "name": name,
-                "repository": application.repository,
-                "path": application.path,
-                "mode": application.mode,
-                "suspended": regraft_api::suspended(view, application).map(|it| it.why),
-                "suspension": view.suspension_of(name),
-                "clusters": clusters,
-                "targets": board.targets(view, &targets, TARGETS),
-                "problems": troubles.report.problems_in(&application.repository, &application.path),
-                "incidents": board.incidents(view, &incidents, INCIDENTS).items,
-                "alerts": self.member.alerts.of(view, name),
-            });
-            let revisions = regraft_api::revisions(view, name, &clusters);
-            Some((document, application.repository.clone(), revisions))
+            Some(ApplicationDetail {
+                name: name.clone(),
+                repository: application.repository.clone(),
+                path: application.path.clone(),
+                mode: application.mode,
+                suspended: regraft_api::suspended(view, application).map(|it| it.why),
+                suspension: view.suspension_of(name).cloned(),
+                targets: board.targets(view, &targets, TARGETS),
+                problems: troubles
+                    .report
+                    .problems_in(&application.repository, &application.path),
+                incidents: board.incidents(view, &incidents, INCIDENTS).items,
+                alerts: self.member.alerts.of(view, name),
+                revisions: regraft_api::revisions(view, name, &clusters),
+                clusters,
+            })
         });
-        let Some((mut document, repository, mut revisions)) = found else {
+        let Some(mut page) = found else {
             return Err(self.no_application(viewers, name).await);
         };
-        revisions.truncate(REVISIONS_MAX);
+        page.revisions.truncate(REVISIONS_MAX);
         // Commits that Git does not give in time are still named.
-        let _ = tokio::time::timeout(GIT_BOUND, self.explain(&repository, &mut revisions)).await;
-        document["revisions"] = json!(revisions);
-        Ok(document)
+        let explained = self.explain(&page.repository, &mut page.revisions);
+        let _ = tokio::time::timeout(GIT_BOUND, explained).await;
+        Ok(json!(page))
     }
 
     async fn explain(&self, repository: &RepositoryName, revisions: &mut [RevisionRow]) {
@@ -169,14 +171,14 @@ impl Dashboard {
             Aspect::Services => json!(admin::services(member, &key, holder, None).await),
             Aspect::Service(workload) => {
                 let told = admin::services(member, &key, holder, Some(&workload)).await;
-                let service = told.services.first();
+                let service = told.services.into_iter().next();
                 let missing = || format!("{key} has no workload `{workload}`");
-                json!({
-                    "application": name,
-                    "cluster": key.cluster,
-                    "clusters": clusters,
-                    "message": told.message.or_else(|| service.is_none().then(missing)),
-                    "service": service,
+                json!(ServiceDetail {
+                    application: name.clone(),
+                    cluster: key.cluster.clone(),
+                    clusters,
+                    message: told.message.or_else(|| service.is_none().then(missing)),
+                    service,
                 })
             }
             Aspect::Drift => {
@@ -196,7 +198,7 @@ impl Dashboard {
         if viewers.read(|view, _| !view.incidents.contains_key(id)) {
             regraft_web::Store::catch_up(&*self.member).await;
         }
-        let (told, mut document) = viewers.read(|view, board| {
+        let (told, suspension, targets, alerts) = viewers.read(|view, board| {
             let incident = admin::incident(view, id)?;
             let clusters = incident.targets.keys().chain(incident.signals.keys());
             let targets = TargetFilter {
@@ -205,18 +207,20 @@ impl Dashboard {
                 ..TargetFilter::default()
             };
             let told = regraft_api::incident(view, incident, String::new());
-            let document = json!({
-                "mode": told.mode,
-                "suspension": view.suspension_of(&incident.application),
-                "targets": board.targets(view, &targets, TARGETS).items,
-                "alerts": self.member.alerts.of(view, &incident.application),
-            });
-            Ok::<_, Refusal>((told, document))
+            let suspension = view.suspension_of(&incident.application).cloned();
+            let targets = board.targets(view, &targets, TARGETS).items;
+            let alerts = self.member.alerts.of(view, &incident.application);
+            Ok::<_, Refusal>((told, suspension, targets, alerts))
         })?;
         let told = documents::explained(&self.member, told, GIT_BOUND).await;
-        document["story"] = json!(Story::of(&told));
-        document["pullRequest"] = json!(told.pull_request);
-        Ok(document)
+        Ok(json!(IncidentDetail {
+            story: Story::of(&told),
+            mode: told.mode,
+            suspension,
+            pull_request: told.pull_request,
+            targets,
+            alerts,
+        }))
     }
 
     async fn clusters(

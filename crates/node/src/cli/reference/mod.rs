@@ -1,10 +1,10 @@
 //! `regraft reference`: the pages of the docs that come from the code.
 
 mod commands;
-mod configuration;
 mod metrics;
 
 use crate::cli::output;
+use regraft_config::reference;
 use regraft_process::failure::Failure;
 
 /// A page of the reference.
@@ -17,12 +17,18 @@ pub(super) enum Page {
     Commands,
     /// Every metric of a member
     Metrics,
+    /// The JSON Schema of `regraft.yaml`, for editors
+    MemberSchema,
+    /// The JSON Schema of the files in `.regraft/`, for editors
+    RepositorySchema,
 }
 
 pub(super) fn run(page: Page) -> Result<(), Failure> {
     output::print(&match page {
-        Page::Configuration => configuration::page(),
+        Page::Configuration => reference::page(),
         Page::Commands => commands::page(),
         Page::Metrics => metrics::page(),
+        Page::MemberSchema => reference::member_schema(),
+        Page::RepositorySchema => reference::repository_schema(),
     })
 }
