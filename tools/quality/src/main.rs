@@ -20,7 +20,6 @@
 mod ad;
 mod ahead;
 mod alarms;
-mod chart;
 mod cold;
 mod effort;
 mod fc;

@@ -5,9 +5,7 @@ mod axis;
 use std::fmt::Write as _;
 
 use regraft_model::Timestamp;
-use regraft_signals::metrics::Grade;
-
-use crate::chart::{Chart, Point};
+use regraft_signals::metrics::{Chart, Grade, Point};
 
 const WIDTH: f64 = 900.0;
 const HEIGHT: f64 = 290.0;

@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result, ensure};
-use regraft_signals::metrics::{Learning, Verdict};
+use regraft_signals::metrics::{Chart, Learning, Verdict};
 
-use crate::chart::{Chart, announced};
 use crate::suite::{self, Table};
 use crate::{ad, picture};
 
@@ -66,7 +65,7 @@ fn walk(series: &Path, table: &Table, from: usize, to: usize) -> Result<Judged> 
         for ((chart, value), band) in charts.iter_mut().zip(values).zip(bands) {
             chart.push(at, value, band, &verdict);
         }
-        if announced(&verdict).is_some() {
+        if verdict.told().is_some() {
             told.push((row, verdict));
         }
     }

@@ -62,7 +62,7 @@ pub(super) struct Strangeness {
 }
 
 /// Where a value would be no news, in the metric's unit.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Band {
     /// Its lower end: 99 of 100 values are between it and the upper one.
     pub low: f64,
@@ -87,7 +87,7 @@ pub(super) struct Baseline {
 }
 
 /// Whether a value can be one of a metric.
-pub fn is_number(value: f64) -> bool {
+pub(super) fn is_number(value: f64) -> bool {
     value.abs() <= VALUE_MAX
 }
 

@@ -16,7 +16,7 @@ const STEP_MS: u32 = 60_000;
 
 /// What a sample's time says about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Arrival {
+pub(crate) enum Arrival {
     /// The next one.
     Next,
     /// The first one, or the first after a gap or a clock that was set back.
@@ -27,7 +27,7 @@ pub enum Arrival {
 
 /// Follows the times of samples, and tells gaps and late samples from the usual step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Cadence {
+pub(crate) struct Cadence {
     last_ms: Option<i64>,
     step_ms: u32,
     recent_ms: [u32; REMEMBERED],
@@ -49,7 +49,7 @@ impl Default for Cadence {
 
 impl Cadence {
     /// Takes note of a sample's time.
-    pub fn arrive(&mut self, at_ms: i64) -> Arrival {
+    pub(crate) fn arrive(&mut self, at_ms: i64) -> Arrival {
         let Some(last_ms) = self.last_ms else {
             self.last_ms = Some(at_ms);
             return Arrival::AfterGap;

@@ -17,7 +17,8 @@ mod baseline;
 mod bounds;
 mod cadence;
 pub mod change_point;
-pub mod compare;
+pub mod chart;
+mod compare;
 mod forest;
 mod grain;
 mod level;
@@ -38,8 +39,8 @@ mod watch;
 #[cfg(test)]
 mod tests;
 
-pub use baseline::{Band, Feature, is_number};
-pub use cadence::{Arrival, Cadence};
+pub use baseline::{Band, Feature};
+pub use chart::{CHART_POINTS_MAX, CHART_TOLD_MAX, Chart, Point, Told};
 pub use forest::{FOREST_BYTES_MAX, ForestWatch};
 pub use settings::{Settings, Threshold};
 pub use stored::FORMAT;

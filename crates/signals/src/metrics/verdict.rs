@@ -58,7 +58,8 @@ pub enum Episode {
 }
 
 /// What an anomaly is good for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
 pub enum Grade {
     /// Evidence among others, too weak to call anybody.
     Suspicion,
@@ -112,6 +113,17 @@ pub struct MetricEvidence {
     pub strangeness: f64,
     /// What of it is strange, strangest first, with the sign of the difference.
     pub features: Vec<(Feature, f64)>,
+}
+
+impl Verdict {
+    /// The grade of an episode that begins or rises with this sample.
+    #[must_use]
+    pub fn told(&self) -> Option<Grade> {
+        match self {
+            Self::Strange(anomaly) if anomaly.episode != Episode::GoesOn => Some(anomaly.grade),
+            Self::Strange(_) | Self::Usual { .. } | Self::Unknown(_) => None,
+        }
+    }
 }
 
 impl fmt::Display for Verdict {

@@ -1,13 +1,12 @@
 //! A stretch of a metric as data for a picture.
 
-use super::*;
-use regraft_signals::metrics::Anomaly;
+use super::series::minute;
+use crate::metrics::{
+    Anomaly, Band, CHART_POINTS_MAX, CHART_TOLD_MAX, Chart, Episode, Grade, Verdict,
+};
+use regraft_model::Timestamp;
 
 const USUAL: Verdict = Verdict::Usual { surprise: 1.0 };
-
-fn minute(index: usize) -> Timestamp {
-    Timestamp(index as i64 * 60_000)
-}
 
 fn strange(episode: Episode, grade: Grade) -> Verdict {
     Verdict::Strange(Box::new(Anomaly {
@@ -30,7 +29,7 @@ fn chart(count: usize, peak: usize, dip: usize, gap: usize) -> Chart {
         let value = match index {
             _ if index == peak => 50.0,
             _ if index == dip => -50.0,
-            _ => (index as f64 / 100.0).sin(),
+            _ => libm::sin(index as f64 / 100.0),
         };
         chart.push(minute(index + late), value, None, &USUAL);
     }
@@ -132,4 +131,18 @@ fn bad_samples_are_left_out_and_a_clock_set_back_begins_anew() {
     let points = chart.points();
     assert!(points.iter().all(|it| it.value == 3.0), "{points:?}");
     assert!(points[0].after_gap);
+}
+
+#[test]
+fn its_json_is_what_its_documentation_says() {
+    let mut chart = Chart::new("shop latency".to_owned());
+    let band = Band {
+        low: 1.0,
+        middle: 1.2,
+        high: 1.6,
+    };
+    let alarm = strange(Episode::Begins, Grade::Alarm);
+    chart.push(Timestamp(0), 1.5, None, &USUAL);
+    chart.push(Timestamp(60_000), 2.5, Some(band), &alarm);
+    insta::assert_snapshot!(serde_json::to_string(&chart).unwrap(), @r#"{"title":"shop latency","points":[{"at":0,"value":1.5,"band":null,"afterGap":true},{"at":60000,"value":2.5,"band":{"low":1.0,"middle":1.2,"high":1.6},"afterGap":false}],"told":[{"at":60000,"grade":"alarm"}]}"#);
 }

@@ -1,58 +1,76 @@
 //! A stretch of one metric as data for a picture: what was seen, what was expected, when somebody was told.
 
+use super::baseline::{Band, is_number};
+use super::cadence::{Arrival, Cadence};
+use super::verdict::{Grade, Verdict};
 use regraft_model::Timestamp;
-use regraft_signals::metrics::{Arrival, Band, Cadence, Episode, Grade, Verdict, is_number};
-
-#[cfg(test)]
-mod tests;
+use serde::Serialize;
 
 /// Most points: on a screen more cannot be told apart.
-pub(crate) const CHART_POINTS_MAX: usize = 512;
+pub const CHART_POINTS_MAX: usize = 512;
 /// Most tellings: more would be a wall of lines.
-pub(crate) const CHART_TOLD_MAX: usize = 64;
+pub const CHART_TOLD_MAX: usize = 64;
 /// Points that stand for a stretch: its lowest and its highest.
 const PAIR: usize = 2;
 
 /// What is drawn of one metric. Memory is bounded by [`CHART_POINTS_MAX`] and [`CHART_TOLD_MAX`], however much is pushed.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Chart {
+///
+/// As JSON, with times in milliseconds since 1970 and values in the metric's unit:
+///
+/// ```text
+/// { "title": "shop latency",
+///   "points": [{ "at": 0, "value": 1.5, "band": { "low": 1.0, "middle": 1.2, "high": 1.6 }, "afterGap": true }, …],
+///   "told": [{ "at": 60000, "grade": "alarm" }, …] }
+/// ```
+///
+/// `band` is null where nothing was expected yet.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Chart {
     title: String,
     points: Vec<Point>,
     told: Vec<Told>,
+    #[serde(skip)]
     cadence: Cadence,
     /// Samples that a pair of points stands for.
+    #[serde(skip)]
     stretch: usize,
     /// Samples that the newest pair stands for so far.
+    #[serde(skip)]
     newest: usize,
     /// Whether there was a gap at points that were thinned out, and none was kept since.
+    #[serde(skip)]
     was_gap: bool,
 }
 
 /// One sample that is drawn.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Point {
+#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Point {
     /// When.
-    pub(crate) at: Timestamp,
+    pub at: Timestamp,
     /// What was seen.
-    pub(crate) value: f64,
+    pub value: f64,
     /// Where it would have been no news; none while too little was known.
-    pub(crate) band: Option<Band>,
+    pub band: Option<Band>,
     /// Whether nothing came for longer than a few steps before it, so that no line leads to it. The first point has one.
-    pub(crate) after_gap: bool,
+    pub after_gap: bool,
 }
 
 /// Somebody was told.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Told {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Told {
     /// When.
-    pub(crate) at: Timestamp,
+    pub at: Timestamp,
     /// How strong it was. A suspicion that rises to an alarm is told twice.
-    pub(crate) grade: Grade,
+    pub grade: Grade,
 }
 
 impl Chart {
     /// A chart without points.
-    pub(crate) fn new(title: String) -> Self {
+    #[must_use]
+    pub fn new(title: String) -> Self {
         Self {
             title,
             points: Vec::new(),
@@ -64,18 +82,12 @@ impl Chart {
         }
     }
 
-    /// Adds a sample of the metric: its time, its value, its band before it was learned, and what
+    /// Adds a sample of the metric: its time, its value, its [band](super::Watch::band) before it was learned, and what
     /// was said of the service then.
     ///
     /// When it is full, pairs of points stand for longer stretches, by their lowest and their highest value. A value that
     /// is no number is left out, a doubled or late sample too. A clock that was set back begins the chart anew.
-    pub(crate) fn push(
-        &mut self,
-        at: Timestamp,
-        value: f64,
-        band: Option<Band>,
-        verdict: &Verdict,
-    ) {
+    pub fn push(&mut self, at: Timestamp, value: f64, band: Option<Band>, verdict: &Verdict) {
         if is_number(value) {
             match self.cadence.arrive(at.0) {
                 Arrival::Late => return,
@@ -95,23 +107,26 @@ impl Chart {
                 after_gap,
             });
         }
-        if let Some(grade) = announced(verdict) {
+        if let Some(grade) = verdict.told() {
             self.tell(Told { at, grade });
         }
     }
 
     /// What it is about.
-    pub(crate) fn title(&self) -> &str {
+    #[must_use]
+    pub fn title(&self) -> &str {
         &self.title
     }
 
     /// What is drawn, in the order of time.
-    pub(crate) fn points(&self) -> &[Point] {
+    #[must_use]
+    pub fn points(&self) -> &[Point] {
         &self.points
     }
 
     /// When somebody was told, in the order of time: the newest, and the oldest suspicions go first.
-    pub(crate) fn told(&self) -> &[Told] {
+    #[must_use]
+    pub fn told(&self) -> &[Told] {
         &self.told
     }
 
@@ -188,12 +203,4 @@ fn extremes(stretch: &[Point], was_gap: &mut bool) -> [Option<Point>; PAIR] {
         }
     }
     kept
-}
-
-/// The grade of an episode that begins or rises.
-pub(crate) fn announced(verdict: &Verdict) -> Option<Grade> {
-    match verdict {
-        Verdict::Strange(anomaly) if anomaly.episode != Episode::GoesOn => Some(anomaly.grade),
-        Verdict::Strange(_) | Verdict::Usual { .. } | Verdict::Unknown(_) => None,
-    }
 }
