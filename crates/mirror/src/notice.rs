@@ -5,10 +5,10 @@
 use super::text::{Audience, time};
 use data_encoding::HEXLOWER;
 use regraft_api::{Story, after_colon};
-use regraft_model::ObjectKey;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::text::{one_line, printable, truncate};
 use regraft_model::time::Timestamp;
+use regraft_model::{ObjectKey, StepReason};
 use regraft_state::record::Veto;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -132,7 +132,8 @@ fn name(story: &Story, workload: &ObjectKey, reason: &str, audience: Audience<'_
 fn opened(story: &Story, audience: Audience<'_>) -> Turn {
     let own = format!("{}:", audience.cluster);
     let mut steps = story.timeline.iter();
-    let joined = steps.find(|it| it.reason == "ClusterJoined" && it.message.starts_with(&own));
+    let joined =
+        steps.find(|step| step.is(StepReason::ClusterJoined) && step.message.starts_with(&own));
     let at = joined.map_or(story.opened_at, |it| it.at);
     let signal = story.class.signal();
     let kind = match signal.is_some_and(|it| it.is_routine() || it.is_quiet()) {
@@ -145,8 +146,11 @@ fn opened(story: &Story, audience: Audience<'_>) -> Turn {
 
 fn proposed(story: &Story) -> Option<Turn> {
     let repair = story.repair.as_ref()?;
-    let newest = story.timeline.rsplit(|it| it.reason == "NextRung").next()?;
-    let step = newest.iter().find(|it| it.reason == "Proposed")?;
+    let newest = story
+        .timeline
+        .rsplit(|step| step.is(StepReason::NextRung))
+        .next()?;
+    let step = newest.iter().find(|step| step.is(StepReason::Proposed))?;
     let message = format!("regraft proposed \"{}\". {}", repair.subject, story.why);
     Some((step.at, Kind::Warning, "RepairProposed", message))
 }

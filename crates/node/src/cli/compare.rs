@@ -95,9 +95,10 @@ fn not_the_same(target: &DiffDocument) -> Option<Failure> {
 /// What differs, cluster by cluster. What cannot be compared is no difference: it is told as an error.
 pub(super) fn differences(targets: &[DiffDocument]) -> String {
     let mut out = Page::new(Width::Endless);
+    let failed = [DiffOutcome::Invalid, DiffOutcome::Unreachable];
     let compared = targets
         .iter()
-        .filter(|target| target.outcome <= DiffOutcome::Refused);
+        .filter(|target| !failed.contains(&target.outcome));
     for target in compared {
         out.whole(&format!(
             "{} in {}: {}",

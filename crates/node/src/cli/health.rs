@@ -4,7 +4,7 @@ use super::{Exit, Failure, complain, output, print, table};
 use clap::{Args, ValueEnum};
 use regraft_diff::health::{Profile, Rules, status_word};
 use regraft_manifests::{configured, errors};
-use regraft_model::health::{Health, Verdict};
+use regraft_model::health::Verdict;
 use regraft_model::object::Object;
 use regraft_model::problem::Problem;
 use regraft_process::clock;
@@ -72,7 +72,7 @@ pub(super) fn run(args: &HealthArgs) -> Result<(), Failure> {
     }
     let is_well = rows
         .iter()
-        .all(|(_, _, verdict)| verdict.health <= Health::Suspended);
+        .all(|(_, _, verdict)| verdict.health.is_healthy_or_suspended());
     print(&shown(rows, args.output)?)?;
     match args.exit_code && !is_well {
         true => Err(Failure::quiet(Exit::Failed)),

@@ -3,6 +3,7 @@
 use super::fault::Fault;
 use crate::cli::table::{Width, table};
 use crate::cli::{Failure, Format, output};
+use regraft_model::StepReason::{ClusterJoined, Diagnosed, Experiment, Opened};
 use regraft_model::drill::{Drill, DrillKind};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
@@ -255,9 +256,9 @@ fn stages(incident: &Incident, start: Timestamp) -> Vec<Stage> {
     )];
     // The first diagnosis has no step of its own. It comes right before the first decision.
     let mut steps = incident.steps.iter();
-    let changed = steps.clone().rfind(|it| it.reason == "Diagnosed");
+    let changed = incident.newest_step(Diagnosed);
     let decided =
-        steps.find(|it| !matches!(&*it.reason, "Opened" | "ClusterJoined" | "Experiment"));
+        steps.find(|step| !(step.is(Opened) || step.is(ClusterJoined) || step.is(Experiment)));
     if let Some((diagnosis, step)) = incident.diagnosis.as_ref().zip(changed.or(decided)) {
         let subject = diagnosis.likeliest().map_or("", |it| &it.subject);
         let named = format!("{} {subject}", diagnosis.cause);
