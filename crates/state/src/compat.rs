@@ -38,6 +38,8 @@ pub enum Feature {
     Unverified,
     /// The leader records that a pull request is still open.
     ForgeConfirmation,
+    /// A full timeline keeps the steps that decisions read. Before, it dropped its second step.
+    LastingSteps,
 }
 
 impl Feature {
@@ -48,7 +50,7 @@ impl Feature {
             Sessions => OPERATION_FORMAT,
             Troubles | Signals | Notes | Reviews | Policies | Operations | Waves | Memos
             | TakeOver | DetailedAudit => TROUBLE_FORMAT,
-            Unsettled | Unverified | ForgeConfirmation => STATUS_FORMAT,
+            Unsettled | Unverified | ForgeConfirmation | LastingSteps => STATUS_FORMAT,
         }
     }
 }

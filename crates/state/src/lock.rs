@@ -15,6 +15,7 @@ use crate::queue::{self, Claim};
 use crate::record::Lock;
 use crate::table::{self, prefix};
 use crate::transaction::Transaction;
+use regraft_model::StepReason;
 use regraft_model::id::{Fence, IncidentId, LockScope};
 use regraft_model::incident::Phase;
 use regraft_model::time::Seconds;
@@ -64,7 +65,7 @@ pub(crate) fn acquire(
     transaction.put(table::incident(prefix::LOCKS, id), &lock)?;
     incident.lock = Some(granted);
     incident::enter(&mut incident, Phase::Locked, transaction.now);
-    incident::record(transaction, &mut incident, "LockGranted", message)?;
+    incident::record(transaction, &mut incident, StepReason::LockGranted, message)?;
     incident::save(transaction, &incident)?;
     Ok(Response::Granted { fence: granted })
 }

@@ -7,6 +7,7 @@ use crate::machine::{Halt, rejected};
 use crate::record::{Configuration, Confirmation, Head, Subject, Suspension, SyncRequest, Veto};
 use crate::table::{self, prefix};
 use crate::transaction::Transaction;
+use regraft_model::StepReason;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::id::{ApplicationName, Fence, IncidentId};
 use regraft_model::incident::{Approval, OutcomeKind, Phase};
@@ -93,7 +94,7 @@ pub(crate) fn approve(
         diff_hash,
         at: transaction.now,
     });
-    incident::record(transaction, &mut incident, "Approved", message)?;
+    incident::record(transaction, &mut incident, StepReason::Approved, message)?;
     incident::save(transaction, &incident)?;
     Ok(Response::Done)
 }
@@ -309,7 +310,7 @@ fn end_by_veto(
         )?;
     } else {
         let message = format!("never again, by {by}: {reason}");
-        incident::step(transaction, &mut incident, "Vetoed", message);
+        incident::step(transaction, &mut incident, StepReason::Vetoed, message)?;
         incident::save(transaction, &incident)?;
     }
     Ok(Response::Done)

@@ -8,7 +8,7 @@ use crate::machine::{Halt, rejected};
 use crate::record::{Assignment, ClusterIdentity, Confirmation};
 use crate::table::{self, prefix};
 use crate::transaction::Transaction;
-use regraft_model::finding::{CORRECTING_DRIFT, SyncState, TargetStatus};
+use regraft_model::finding::{SyncReason, SyncState, TargetStatus};
 use regraft_model::id::{ClusterName, Fence, MemberId, TargetKey};
 use regraft_model::text::truncate;
 
@@ -125,7 +125,9 @@ pub(crate) fn assign(
 
 /// Audits a drift correction.
 fn note_drift(transaction: &mut Transaction<'_>, status: &TargetStatus) -> Result<(), Halt> {
-    if status.sync.reason != CORRECTING_DRIFT || !transaction.supports(Feature::DetailedAudit)? {
+    if !status.sync.is(SyncReason::CorrectingDrift)
+        || !transaction.supports(Feature::DetailedAudit)?
+    {
         return Ok(());
     }
     let before: Option<TargetStatus> =

@@ -5,6 +5,7 @@ use crate::command::Note;
 use crate::lock;
 use crate::machine::Halt;
 use crate::transaction::Transaction;
+use regraft_model::StepReason::{Diagnosed, Experiment, NextRung, ReviewTimedOut};
 use regraft_model::incident::{Approval, Attempt, Incident, Phase};
 use regraft_model::time::Timestamp;
 
@@ -31,7 +32,7 @@ pub(super) fn climb(
     }
     enter(incident, Phase::Open, transaction.now);
     incident.deadline = deadline;
-    record(transaction, incident, "NextRung", result)
+    record(transaction, incident, NextRung, result)
 }
 
 pub(super) fn note(
@@ -44,13 +45,13 @@ pub(super) fn note(
             let known = incident.diagnosis.as_ref().map(|known| known.cause);
             if known.is_some_and(|known| known != diagnosis.cause) {
                 let message = format!("the likeliest cause is now {}", diagnosis.cause);
-                step(transaction, incident, "Diagnosed", message);
+                step(transaction, incident, Diagnosed, message)?;
             }
             incident.diagnosis = Some(diagnosis);
         }
         Note::Experiment(name) => {
             let message = format!("{name} is under way");
-            step(transaction, incident, "Experiment", message);
+            step(transaction, incident, Experiment, message)?;
             incident.experiment = name;
         }
         Note::Hindsight(hindsight) => incident.hindsight = Some(hindsight),
@@ -63,7 +64,7 @@ pub(super) fn note(
                 at: transaction.now,
             });
             let message = "nobody answered in time, and the policy lets the repair proceed";
-            return record(transaction, incident, "ReviewTimedOut", message.to_owned());
+            return record(transaction, incident, ReviewTimedOut, message.to_owned());
         }
     }
     Ok(())

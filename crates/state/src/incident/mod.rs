@@ -18,6 +18,9 @@ use crate::record::Closed;
 use crate::table::{self, prefix};
 use crate::targets;
 use crate::transaction::Transaction;
+use regraft_model::StepReason::{
+    ClusterJoined, Committed, ExecutorChanged, Opened, Planned, Proposed, Replanned,
+};
 use regraft_model::finding::{Finding, TargetStatus};
 use regraft_model::id::{Fence, IncidentId, MemberId, TargetKey};
 use regraft_model::incident::{Approval, Incident, Outcome, OutcomeKind, Phase, Step};
@@ -94,7 +97,7 @@ fn join_or_create(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Res
         .insert(fault.cluster, fault.findings)
         .is_none();
     if joined {
-        step(transaction, &mut incident, "ClusterJoined", message);
+        step(transaction, &mut incident, ClusterJoined, message)?;
     }
     save(transaction, &incident)?;
     Ok(Response::Opened {
@@ -123,7 +126,7 @@ pub(crate) fn assign_executor(
     );
     incident.executor = member;
     incident.executor_fence = transaction.fence();
-    record(transaction, &mut incident, "ExecutorChanged", message)?;
+    record(transaction, &mut incident, ExecutorChanged, message)?;
     save(transaction, &incident)?;
     Ok(Response::Done)
 }
@@ -215,7 +218,7 @@ fn apply_transition(
                 incident.plan = Some(*plan);
             }
             incident.waits_for.clone_from(&message);
-            step(transaction, incident, &reason, message);
+            step(transaction, incident, &reason, message)?;
         }
         Transition::Plan { plan, deadline } => {
             planned(transaction, incident, *plan, deadline)?;
@@ -268,7 +271,7 @@ fn planned(
     enter(incident, Phase::Planned, transaction.now);
     // Replanning must end (I8): a new plan never extends the deadline.
     incident.deadline = incident.deadline.min(deadline);
-    record(transaction, incident, "Planned", message)
+    record(transaction, incident, Planned, message)
 }
 
 fn replanned(
@@ -279,18 +282,14 @@ fn replanned(
     lock::release(transaction, &incident.id)?;
     incident.lock = None;
     enter(incident, Phase::Open, transaction.now);
-    record(transaction, incident, "Replanned", message)
+    record(transaction, incident, Replanned, message)
 }
 
 /// A person who merges a proposal has approved its diff.
 fn merged(incident: &mut Incident, revision: &Revision, now: Timestamp) -> String {
     let diff_hash = incident.plan.as_ref().map(|plan| plan.diff_hash.clone());
     if let (Some(diff_hash), false) = (diff_hash, incident.is_approved()) {
-        incident.approval = Some(Approval {
-            actor: format!("commit {revision}"),
-            diff_hash,
-            at: now,
-        });
+        incident.approval = Some(Approval::by_merge(revision, diff_hash, now));
     }
     format!("the proposal was merged as {revision}")
 }
@@ -312,7 +311,7 @@ fn committed(
     incident.committed_at = Some(transaction.now);
     enter(incident, Phase::Committed, transaction.now);
     incident.deadline = deadline;
-    record(transaction, incident, "Committed", message)
+    record(transaction, incident, Committed, message)
 }
 
 fn proposed(
@@ -327,7 +326,7 @@ fn proposed(
     incident.plan = Some(plan);
     enter(incident, Phase::Proposed, transaction.now);
     incident.deadline = deadline;
-    record(transaction, incident, "Proposed", message)
+    record(transaction, incident, Proposed, message)
 }
 
 /// The incident, or a `NotFound` rejection.
@@ -373,7 +372,7 @@ pub(crate) fn end(
     incident.lock = None;
     enter(incident, Phase::Ended, transaction.now);
     incident.ended_at = Some(transaction.now);
-    record(transaction, incident, outcome.as_str(), message.clone())?;
+    record(transaction, incident, outcome, message.clone())?;
     incident.outcome = Some(Outcome {
         kind: outcome,
         message,
@@ -408,30 +407,35 @@ pub(crate) fn enter(incident: &mut Incident, phase: Phase, now: Timestamp) {
 pub(crate) fn step(
     transaction: &Transaction<'_>,
     incident: &mut Incident,
-    reason: &str,
+    reason: impl ToString,
     message: String,
-) {
+) -> Result<(), Halt> {
     if incident.steps.len() >= Incident::MAX_STEPS {
-        // The first step says why the incident exists: it stays.
-        incident.steps.remove(1);
+        if transaction.supports(Feature::LastingSteps)? {
+            incident.drop_repeated_step();
+        } else {
+            incident.steps.remove(1);
+        }
     }
     incident.steps.push(Step {
         at: transaction.now,
         actor: transaction.actor.clone(),
-        reason: reason.to_owned(),
+        reason: reason.to_string(),
         message,
     });
+    Ok(())
 }
 
 /// A step that the audit chain keeps too.
 pub(crate) fn record(
     transaction: &mut Transaction<'_>,
     incident: &mut Incident,
-    reason: &str,
+    reason: impl ToString,
     message: String,
 ) -> Result<(), Halt> {
-    step(transaction, incident, reason, message.clone());
-    audit::append(transaction, reason, incident.id.as_str(), message)
+    let reason = reason.to_string();
+    step(transaction, incident, &reason, message.clone())?;
+    audit::append(transaction, &reason, incident.id.as_str(), message)
 }
 
 pub(crate) fn save(transaction: &mut Transaction<'_>, incident: &Incident) -> Result<(), Halt> {
@@ -477,7 +481,7 @@ fn create(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Response, H
         experiment: String::new(),
         hindsight: None,
     };
-    step(transaction, &mut incident, "Opened", message.clone());
+    step(transaction, &mut incident, Opened, message.clone())?;
     save(transaction, &incident)?;
     audit::append(transaction, "IncidentOpened", id.as_str(), message)?;
     Ok(Response::Opened { incident: id })

@@ -2,13 +2,16 @@
 
 use crate::client::loose;
 use crate::harness::{Machine, end, fault, plan_for, target, trouble};
+use regraft_model::StepReason;
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::id::MemberId;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Answer, Guard, GuardResult, Rejected};
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::time::Timestamp;
-use regraft_state::command::{Command, RejectionReason, Response, TROUBLE_FORMAT, Transition};
+use regraft_state::command::{
+    Command, RejectionReason, Response, STATUS_FORMAT, TROUBLE_FORMAT, Transition,
+};
 use regraft_state::operation::{RaiseFormat, Request};
 
 #[test]
@@ -268,4 +271,53 @@ fn an_incident_keeps_what_its_newest_decision_was_made_on() {
         machine.view.incidents[&id].rejected.len(),
         Incident::MAX_REJECTED
     );
+}
+
+/// An incident that had its lock, and then waited for more steps than its timeline keeps.
+fn with_full_timeline(format: u32) -> Incident {
+    let mut machine = Machine::default();
+    machine.operate(
+        "member/1",
+        loose(Request::RaiseFormat(RaiseFormat { format })),
+    );
+    let id = machine.open("shop");
+    machine.plan(&id);
+    machine.acquire(&id, 1);
+    let rare = [
+        StepReason::PushRefused,
+        StepReason::Silenced,
+        StepReason::Unsilenced,
+        StepReason::StormOver,
+    ];
+    let frequent = [StepReason::Waiting, StepReason::StormHold].repeat(Incident::MAX_STEPS);
+    for reason in rare.into_iter().chain(frequent) {
+        let wait = Transition::Wait {
+            reason: reason.to_string(),
+            message: String::new(),
+            plan: None,
+            guards: vec![],
+            rejected: vec![],
+        };
+        assert_eq!(machine.advance(&id, wait), Response::Done);
+    }
+    let incident = machine.view.incidents[&id].clone();
+    assert_eq!(incident.steps.len(), Incident::MAX_STEPS);
+    assert!(incident.steps[0].is(StepReason::Opened));
+    incident
+}
+
+#[test]
+fn a_full_timeline_keeps_the_steps_that_decisions_read() {
+    use StepReason::{PushRefused, Silenced, StormHold, StormOver, Unsilenced};
+    let incident = with_full_timeline(STATUS_FORMAT);
+    assert!(incident.had_lock());
+    assert!(incident.newest_step(PushRefused).is_some());
+    assert!(incident.step_in_force(Unsilenced, Silenced).is_some());
+    assert!(incident.step_in_force(StormHold, StormOver).is_some());
+    assert!(incident.step_in_force(StormOver, StormHold).is_none());
+}
+
+#[test]
+fn beside_an_older_member_a_full_timeline_drops_the_same_steps_as_that_member() {
+    assert!(!with_full_timeline(TROUBLE_FORMAT).had_lock());
 }
