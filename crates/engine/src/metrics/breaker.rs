@@ -1,24 +1,24 @@
 //! Whether a slow workload can get a circuit breaker: Istio runs in its pods, and no DestinationRule covers its Service.
 
-use super::others::selects;
-use super::strain::Scene;
+use super::external_causes::selects;
+use super::strain::WorkloadContext;
 use regraft_model::{Object, Ratio, Signal, facts};
 use regraft_signals::monitor::Slowness;
 
 const GROUP: &str = "networking.istio.io";
 const KIND: &str = "DestinationRule";
-/// A pod admits so many times its share of the requests that were under way at once on the day before (Little's law).
+/// A pod admits this multiple of its share of the previous day's concurrent requests (Little's law).
 const HEADROOM: f32 = 4.0;
-/// It never admits fewer than so many.
+/// The lowest limit of concurrent requests.
 const REQUESTS_MIN: u32 = 16;
 
 /// Adds the facts that a plan needs, or the reason why there can be none.
-pub(super) fn describe(scene: &Scene<'_>, slow: &Slowness, signal: &mut Signal) {
-    match service(scene) {
+pub(super) fn describe(context: &WorkloadContext<'_>, slow: &Slowness, signal: &mut Signal) {
+    match service(context) {
         Err(why) => facts::NO_BREAKER.set(signal, why),
         Ok(service) => {
             let at_once = slow.baseline.requests * slow.baseline.latency_s;
-            let limit = limit_per_proxy(at_once, scene.running().count());
+            let limit = limit_per_proxy(at_once, context.running().count());
             facts::SERVICE.set(signal, service.to_owned());
             facts::REQUESTS_AT_ONCE.set(signal, limit);
         }
@@ -33,27 +33,29 @@ fn limit_per_proxy(usual_at_once: f32, pods: usize) -> u32 {
     limit.0.div_ceil(Ratio::ONE.0).max(REQUESTS_MIN)
 }
 
-fn service<'a>(scene: &Scene<'a>) -> Result<&'a str, String> {
+fn service<'a>(context: &WorkloadContext<'a>) -> Result<&'a str, String> {
     let has_proxy = |pod: &Object| {
         let lists = ["/status/containerStatuses", "/status/initContainerStatuses"];
         lists
             .iter()
-            .flat_map(|it| pod.list(it))
-            .any(|it| it["name"] == "istio-proxy")
+            .flat_map(|path| pod.list(path))
+            .any(|container| container["name"] == "istio-proxy")
     };
-    if !scene.running().any(has_proxy) {
+    if !context.running().any(has_proxy) {
         return Err("its pods have no Istio sidecar".to_owned());
     }
-    let foreign = &scene.observed.foreign;
+    let foreign = &context.observed.foreign;
     if !foreign.is_listed(GROUP, KIND) {
         return Err(
             "regraft cannot list DestinationRules; allow it to `list` and `watch` them".to_owned(),
         );
     }
-    let objects = scene.rendered.objects.iter();
-    let mut services = objects.filter(|it| it.group().is_empty() && it.kind() == "Service");
-    let service = services
-        .find(|it| it.text("/spec/clusterIP") != "None" && selects(it, scene.view.workload));
+    let objects = context.rendered.objects.iter();
+    let mut services =
+        objects.filter(|object| object.group().is_empty() && object.kind() == "Service");
+    let service = services.find(|service| {
+        service.text("/spec/clusterIP") != "None" && selects(service, context.view.workload)
+    });
     let service = service.ok_or("no Service in the application's files selects its pods")?;
     match foreign.of(GROUP, KIND).find(|rule| covers(rule, service)) {
         Some(rule) => Err(format!(

@@ -1,17 +1,16 @@
-//! Shares the baselines of the workloads that this member looks after, and asks what is known of those that are
-//! new here.
+//! Shares the baselines of this member's workloads, and recalls those of new workloads.
 //!
-//! Expected flow: in each round one workload is shared (`ShareBaselines`), the one that has waited the longest, and a few new ones
-//! are asked for (`Recall` -> `Recalled`). What the own cluster told before goes before what others did: a member that takes a
-//! target over goes on from there.
+//! Expected flow: each round shares the workload that has waited longest (`ShareBaselines`), and recalls a few new ones (`Recall`
+//! -> `Recalled`). Baselines of the same cluster come before those of peers, so a member that takes over a target continues from
+//! them.
 //!
-//! Guarantees: at most [`SHARES_A_MINUTE`], however many workloads there are; where an hour has no room for all of them, each
-//! is told less often. Assumptions: none; a share or an answer that is lost comes again.
+//! Guarantees: at most [`SHARES_A_MINUTE`] shares. If an hour is too short for all workloads, each is shared less often.
+//! Assumptions: none; a lost share or answer is repeated.
 //!
-//! Of workloads of one application with the same name, only the first is told and asked for: the state keeps them by name.
+//! The state stores baselines by name. If two workloads of an application have the same name, only the first takes part.
 
 use super::Metrics;
-use super::pods::workloads;
+use super::replicas::workloads;
 use crate::baselines::{own, peers, share_summary};
 use crate::{Effect, Intent, Level, MemberState, Outbox, Sources};
 use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
@@ -22,16 +21,16 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Most commands a minute that share baselines.
 pub const SHARES_A_MINUTE: i64 = 30;
 const EXCHANGE_MS: i64 = 60_000 / SHARES_A_MINUTE;
-/// Time between sharing the same workload twice: what is usual changes by the day.
+/// Time between two shares of one workload. Baselines change slowly.
 const SHARE_AGAIN_MS: i64 = 3_600_000;
 /// The same while there is nothing to share yet.
 const NOTHING_YET_MS: i64 = 60_000;
-/// Workloads that are asked for in one round.
-const QUESTIONS: usize = 8;
-/// Time between asking for the same workload twice: somebody may have told something since.
-const ASK_AGAIN_MS: i64 = 300_000;
+/// Most workloads recalled in one round.
+const RECALLS_A_ROUND: usize = 8;
+/// Time between two recalls of one workload. A cluster may have shared it since.
+const RECALL_AGAIN_MS: i64 = 300_000;
 
-/// When what is due.
+/// When each workload is shared and recalled next.
 #[derive(Debug, Default)]
 pub(crate) struct Exchange {
     next_at: Timestamp,
@@ -41,7 +40,7 @@ pub(crate) struct Exchange {
 #[derive(Clone, Copy, Debug, Default)]
 struct Due {
     share: Timestamp,
-    ask: Timestamp,
+    recall: Timestamp,
 }
 
 impl Metrics {
@@ -58,26 +57,27 @@ impl Metrics {
         }
         self.exchange.next_at = Timestamp(now.0 + EXCHANGE_MS);
         let mut sharing: Option<(Timestamp, &TargetKey, &ObjectKey)> = None;
-        let mut asking = Vec::new();
+        let mut recalls = Vec::new();
         for (target, workload, monitor) in self.known_workloads(state, sources) {
             let due = self.exchange.due(&target.cluster, workload);
             let is_first = sharing.is_none_or(|(first, ..)| due.share < first);
             if due.share <= now && is_first {
                 sharing = Some((due.share, target, workload));
             }
-            if due.ask <= now && asking.len() < QUESTIONS && monitor.wants_peers(workload) {
-                asking.push((target.clone(), workload.clone()));
+            if due.recall <= now && recalls.len() < RECALLS_A_ROUND && monitor.wants_peers(workload)
+            {
+                recalls.push((target.clone(), workload.clone()));
             }
         }
         let sharing = sharing.map(|(_, target, workload)| (target.clone(), workload.clone()));
         let measured = &self.measured;
         self.exchange.forget(|cluster, workload| {
             let measured = measured.get(cluster);
-            measured.is_none_or(|it| !it.monitor.knows(workload))
+            measured.is_none_or(|measured| !measured.monitor.knows(workload))
         });
-        for (target, workload) in asking {
+        for (target, workload) in recalls {
             let due = self.exchange.due_mut(&target.cluster, &workload);
-            due.ask = Timestamp(now.0 + ASK_AGAIN_MS);
+            due.recall = Timestamp(now.0 + RECALL_AGAIN_MS);
             out.push(Effect::Recall { target, workload });
         }
         if let Some((target, workload)) = sharing {
@@ -85,7 +85,7 @@ impl Metrics {
         }
     }
 
-    /// Takes in what clusters told of a workload.
+    /// Loads the baselines that clusters shared for a workload.
     pub(crate) fn recalled(
         &mut self,
         target: &TargetKey,
@@ -101,7 +101,9 @@ impl Metrics {
         measured.monitor.start_from(workload, &own, &peers);
         unusable.extend(more);
         let unreadable = shared.unreadable.iter().map(ToString::to_string);
-        let unusable = unusable.iter().map(|it| format!("{it}: {}", it.error));
+        let unusable = unusable
+            .iter()
+            .map(|entry| format!("{entry}: {}", entry.error));
         let mut problems = unreadable.chain(unusable);
         if let Some(problem) = problems.next() {
             let more = match problems.count() {
@@ -127,13 +129,14 @@ impl Metrics {
             return;
         }
         let measured = self.measured.get(&target.cluster);
-        let summary = measured.and_then(|it| it.monitor.summary(workload));
+        let summary = measured.and_then(|measured| measured.monitor.summary(workload));
         let assignment = state.assignments.get(&target);
         let command = summary
             .zip(assignment)
-            .and_then(|((until, summary), held)| {
-                // The few metrics of a workload fit into one.
-                let mut commands = share_summary(held, &workload.name, until, &summary).into_iter();
+            .and_then(|((until, summary), assignment)| {
+                // The few metrics of a workload fit into one command.
+                let mut commands =
+                    share_summary(assignment, &workload.name, until, &summary).into_iter();
                 commands.next()
             });
         let again = match command {
@@ -168,7 +171,10 @@ impl Metrics {
 
 impl Exchange {
     fn due(&self, cluster: &ClusterName, workload: &ObjectKey) -> Due {
-        let due = self.due.get(cluster).and_then(|it| it.get(workload));
+        let due = self
+            .due
+            .get(cluster)
+            .and_then(|workloads| workloads.get(workload));
         due.copied().unwrap_or_default()
     }
 

@@ -1,24 +1,24 @@
-//! The ladder's first rung: a close look at the pods of suspect workloads.
+//! The ladder's first rung: frequent samples of the single pods of suspect workloads.
 //!
 //! Expected flow: a reading -> `Focus` with the suspects -> `MeasuredClosely`, several times an interval, until none is left.
-//! Guarantees: at most [`MAX_SUSPECTS`] workloads of a cluster are in focus. A close look confirms signals and names pods; it
-//! begins no signal, and teaches no baseline.
+//! Guarantees: at most [`MAX_SUSPECTS`] workloads of a cluster are in focus. These samples confirm signals and name pods. They
+//! start no signal, and change no baseline.
 
-use super::pods::workloads;
-use super::strain::{asked_of, reported_signals};
+use super::replicas::workloads;
+use super::strain::{open_strain_classes, reported_signals};
 use super::{Measured, memory};
 use crate::{Effect, Facts, Feature, Outbox, Target};
 use regraft_model::measure::Sample;
 use regraft_model::{ClusterName, ObjectKey, SignalClass, Timestamp};
 use std::collections::BTreeSet;
 
-/// Close looks in one interval.
+/// Samples of a suspect's pods in one interval.
 pub const LOOKS_AN_INTERVAL: u32 = 4;
 /// Most workloads of a cluster in focus. More at once are a storm, and the metrics service has enough to do then.
 const MAX_SUSPECTS: usize = 8;
 
 impl Measured {
-    /// Tells the edge when the suspects of a cluster change.
+    /// Notifies the edge when the suspects of a cluster change.
     pub(crate) fn focus(
         &mut self,
         cluster: &ClusterName,
@@ -32,7 +32,7 @@ impl Measured {
         }
     }
 
-    /// Takes samples of the suspects in, and returns the suspects.
+    /// Records samples of the suspects, and returns the suspects.
     pub(crate) fn take_closely(
         &mut self,
         now: Timestamp,
@@ -44,7 +44,7 @@ impl Measured {
     }
 }
 
-/// The workloads of a cluster that need a close look most.
+/// The workloads of a cluster that most need samples of their pods.
 pub(crate) fn top_suspects(facts: Facts<'_>, cluster: &ClusterName) -> BTreeSet<ObjectKey> {
     let keys = facts.state.my_targets_in(cluster);
     let keys = keys.filter(|_| facts.state.supports(Feature::Signals));
@@ -61,16 +61,16 @@ fn suspects<'a>(target: Target<'a>) -> Vec<(u8, &'a ObjectKey)> {
     };
     let patience = target.patience();
     let rank = |key: &'a ObjectKey| {
-        if asked_of(target, key).next().is_some() {
+        if open_strain_classes(target, key).next().is_some() {
             return Some((0, key));
         }
         let strain = measured.monitor.strain(key, target.now, patience);
         let is_full = strain
             .fullness
-            .is_some_and(|it| memory::is_suspect(it) || is_killed(target, key));
+            .is_some_and(|fullness| memory::is_suspect(fullness) || is_killed(target, key));
         let mut reported = reported_signals(target).iter();
-        let is_reported =
-            reported.any(|it| it.workload == *key && it.class != SignalClass::MissingResources);
+        let is_reported = reported
+            .any(|signal| signal.workload == *key && signal.class != SignalClass::MissingResources);
         (strain.slowness.is_some() || is_full).then_some((1 + u8::from(is_reported), key))
     };
     workloads(rendered).filter_map(rank).collect()
@@ -79,6 +79,6 @@ fn suspects<'a>(target: Target<'a>) -> Vec<(u8, &'a ObjectKey)> {
 fn is_killed(target: Target<'_>, key: &ObjectKey) -> bool {
     let view = target
         .observed
-        .and_then(|it| Some(it.view_of(it.live.get(key)?)));
-    view.is_some_and(|it| regraft_detect::killed_for_memory(&it, target.now).is_some())
+        .and_then(|observed| Some(observed.view_of(observed.live.get(key)?)));
+    view.is_some_and(|view| regraft_detect::killed_for_memory(&view, target.now).is_some())
 }

@@ -1,8 +1,9 @@
-//! What this member learned of metrics before it started.
+//! Keeps the learned metrics across a restart of the member.
 //!
-//! Expected flow: [`Metrics::kept`] now and then -> the edge stores it -> after a restart one `Kept` for each cluster, before
-//! anything else -> `Measure` reads back less. Guarantees: what was learned of another source is not used. Assumptions: the edge
-//! gives back what it was given.
+//! Expected flow: the edge stores [`Metrics::kept`] periodically -> after a restart, one `Kept` for each cluster comes first ->
+//! `Measure` reads less history.
+//! Guarantees: data from another metrics source is not used.
+//! Assumptions: the edge returns the bytes unchanged.
 
 use super::{Measured, Metrics};
 use crate::{Level, Outbox};
@@ -11,16 +12,16 @@ use regraft_model::{ClusterName, Seconds, Timestamp};
 use regraft_signals::Error;
 use regraft_signals::monitor::Monitor;
 
-/// Bytes before those of the monitor: the length of the text behind it, which says where the metrics are from.
+/// The stored form is a length of this size, the metrics source as JSON, and the monitor.
 const LENGTH_BYTES: usize = 4;
 
-/// Clusters that this member does not look after by then are another one's now.
+/// A cluster that is not assigned to this member by then belongs to another one.
 const KEPT_FOR: Seconds = Seconds(3600);
 
-/// What was learned of one cluster.
+/// The learned metrics of one cluster.
 #[derive(Debug)]
 pub(crate) struct Kept {
-    /// When it was given back.
+    /// When they were restored or set aside.
     at: Timestamp,
     spec: MetricsSpec,
     monitor: Monitor,
@@ -46,18 +47,18 @@ impl Metrics {
         bytes: &[u8],
         out: &mut Outbox,
     ) {
-        match read(now, bytes) {
+        match decode(now, bytes) {
             Some(Ok(kept)) => {
                 self.kept.insert(cluster, kept);
             }
-            Some(Err(error)) => unusable(&cluster, &error.to_string(), out),
-            None => unusable(&cluster, "it is cut off", out),
+            Some(Err(error)) => log_unusable(&cluster, &error.to_string(), out),
+            None => log_unusable(&cluster, "it is cut off", out),
         }
     }
 
-    /// Keeps what was learned of a cluster that cannot be seen for a while.
+    /// Keeps the learned metrics of a cluster that is unreachable for a while.
     pub(crate) fn set_aside(&mut self, now: Timestamp, cluster: &ClusterName, measured: &Measured) {
-        // None once the clock was set: then its moments mean nothing.
+        // After a clock jump there is no spec, and the monitor's timestamps mean nothing.
         let Some(spec) = measured.spec().cloned() else {
             return;
         };
@@ -71,19 +72,19 @@ impl Metrics {
         }
     }
 
-    /// Lets go of what nobody needs.
+    /// Drops the metrics that no cluster has claimed in time.
     pub(crate) fn forget_kept(&mut self, now: Timestamp) {
         self.kept.retain(|_, kept| now < kept.at.plus(KEPT_FOR));
     }
 
-    /// What was learned of a cluster whose metrics come from the same place.
+    /// The kept monitor of a cluster if its metrics source is the same, or else a new one.
     pub(crate) fn recover(&mut self, cluster: &ClusterName, spec: &MetricsSpec) -> Monitor {
         let kept = self.kept.remove(cluster).filter(|kept| kept.spec == *spec);
         kept.map(|kept| kept.monitor).unwrap_or_default()
     }
 }
 
-fn read(at: Timestamp, bytes: &[u8]) -> Option<Result<Kept, Error>> {
+fn decode(at: Timestamp, bytes: &[u8]) -> Option<Result<Kept, Error>> {
     let (length, rest) = bytes.split_first_chunk::<LENGTH_BYTES>()?;
     let length = usize::try_from(u32::from_le_bytes(*length)).ok()?;
     let (spec, monitor) = rest.split_at_checked(length)?;
@@ -91,7 +92,7 @@ fn read(at: Timestamp, bytes: &[u8]) -> Option<Result<Kept, Error>> {
     Some(Monitor::from_bytes(monitor).map(|monitor| Kept { at, spec, monitor }))
 }
 
-fn unusable(cluster: &ClusterName, why: &str, out: &mut Outbox) {
+fn log_unusable(cluster: &ClusterName, why: &str, out: &mut Outbox) {
     let message = format!(
         "what this member had learned of its metrics cannot be used, so it reads their history again: {why}"
     );

@@ -1,22 +1,22 @@
-//! What metrics say about the workloads that this member looks after.
+//! Turns the metrics of this member's workloads into signals.
 //!
-//! Expected flow: `Measure` -> `Measured` with history, oldest first, then with what is new -> signals in a target's status.
-//! Guarantees: metrics that are old, or come from a source that failed since, say nothing (I7). Assumptions: the edge asks
-//! again by itself.
+//! Expected flow: `Measure` -> `Measured` with history, oldest first, then with new samples -> signals in a target's status.
+//! Guarantees: stale metrics, and those of a source that has failed since, give no signal (I7).
+//! Assumptions: the edge retries by itself.
 
-mod ahead;
 mod breaker;
-mod causes;
 mod exchange;
+mod explain;
+mod external_causes;
 mod focus;
 mod kept;
+mod latency;
 mod memory;
-mod others;
-mod pods;
+mod replicas;
 mod resources;
+mod schedules;
 mod services;
 mod signals;
-mod slow;
 mod strain;
 mod survey;
 mod thrash;
@@ -27,7 +27,7 @@ pub use services::{Scope, ServiceMetrics};
 pub use survey::SURVEY_INTERVALS;
 
 pub(crate) use focus::top_suspects;
-pub(crate) use pods::{workloads, workloads_of};
+pub(crate) use replicas::{workloads, workloads_of};
 pub(crate) use services::services;
 pub(crate) use signals::{reportable_signals, signals};
 pub(crate) use thrash::thrashing;
@@ -39,8 +39,8 @@ use regraft_model::{ApplicationName, ClusterName, ObjectKey, Seconds, Timestamp}
 use regraft_signals::monitor::{Monitor, Workload, Worse};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What metrics said longer ago says nothing of now: people live with it, or nobody measures it any more.
-const FORGOTTEN: Seconds = Seconds(24 * 3600);
+/// An older regression no longer counts: people have accepted it, or nobody measures it any more.
+const REGRESSION_MAX_AGE: Seconds = Seconds(24 * 3600);
 
 /// Namespaces with the applications that have workloads there.
 type Namespaces = BTreeMap<String, BTreeSet<ApplicationName>>;
@@ -49,17 +49,17 @@ type Namespaces = BTreeMap<String, BTreeSet<ApplicationName>>;
 #[derive(Debug, Default)]
 pub(crate) struct Measured {
     pub(crate) monitor: Monitor,
-    /// What the edge was last asked for; none once the clock was set, and moments that are known mean nothing.
-    asked: Option<(MetricsSpec, Namespaces)>,
-    /// Why there is nothing new; empty while there is.
+    /// The last request to the edge; none after a clock jump, which makes the known timestamps meaningless.
+    requested: Option<(MetricsSpec, Namespaces)>,
+    /// Why no new samples arrive; empty while they do.
     pub(crate) problem: String,
-    /// Since when they are read.
+    /// When the member began to read them.
     pub(crate) since: Timestamp,
-    /// The applications whose pods follow the load that is expected.
+    /// The applications that scale ahead of their load.
     ahead: BTreeSet<ApplicationName>,
-    /// The workloads whose metrics were unusual when they were read last: that was logged.
+    /// The workloads whose current anomaly is already logged.
     unusual: BTreeSet<ObjectKey>,
-    /// The workloads that the edge looks at closely.
+    /// The workloads whose single pods the edge samples.
     suspects: BTreeSet<ObjectKey>,
     survey: survey::Survey,
 }
@@ -73,12 +73,12 @@ pub(crate) struct Metrics {
 }
 
 impl Measured {
-    /// Where the metrics come from; none before they were asked for.
+    /// The source of the metrics; none before the first request.
     pub(crate) fn spec(&self) -> Option<&MetricsSpec> {
-        self.asked.as_ref().map(|(spec, _)| spec)
+        self.requested.as_ref().map(|(spec, _)| spec)
     }
 
-    /// Logs once that the metrics of a workload are so rare that somebody should look.
+    /// Logs each anomaly once.
     pub(crate) fn log_anomalies(&mut self, cluster: &ClusterName, out: &mut Outbox) {
         let mut unusual = BTreeSet::new();
         for (workload, anomaly) in self.monitor.alarms() {
@@ -100,7 +100,7 @@ impl Measured {
         cluster: ClusterName,
         workloads: &BTreeMap<ObjectKey, Workload>,
     ) -> Option<Effect> {
-        let (spec, namespaces) = self.asked.clone()?;
+        let (spec, namespaces) = self.requested.clone()?;
         let back = self.monitor.reads_back(now, workloads);
         let back = back.map_or(spec.history, |back| back.min(spec.history));
         Some(Effect::Measure {
@@ -124,12 +124,12 @@ impl Metrics {
             .filter(|measured| measured.spec() == Some(spec))
     }
 
-    /// The clock was set: everything is read again.
+    /// Reads everything again after a clock jump.
     pub(crate) fn reset(&mut self) {
         self.measured
             .values_mut()
-            .for_each(|measured| measured.asked = None);
-        // Its moments may be wrong as well.
+            .for_each(|measured| measured.requested = None);
+        // Their timestamps may be wrong too.
         self.kept.clear();
         self.exchange = exchange::Exchange::default();
     }
@@ -146,8 +146,9 @@ impl Metrics {
         let mut wanted: BTreeMap<ClusterName, Namespaces> = BTreeMap::new();
         for target in state.my_targets() {
             let observed = cache.observed.get(&target.cluster);
-            let is_seen = observed.is_some_and(|it| matches!(it.connection, Connection::Up { .. }));
-            if let (true, Some(rendered)) = (is_seen, sources.rendered.get(&target.application)) {
+            let is_connected = observed
+                .is_some_and(|observed| matches!(observed.connection, Connection::Up { .. }));
+            if is_connected && let Some(rendered) = sources.rendered.get(&target.application) {
                 let namespaces = wanted.entry(target.cluster.clone()).or_default();
                 for key in workloads(rendered) {
                     let applications = namespaces.entry(key.namespace.clone()).or_default();
@@ -158,11 +159,13 @@ impl Metrics {
         wanted.retain(|_, namespaces| !namespaces.is_empty());
         self.forget_kept(now);
         let known = self.measured.iter();
-        let gone = known.filter(|(it, measured)| {
-            let namespaces = wanted.get(*it).filter(|_| measured.asked.is_some());
-            namespaces.is_none_or(|it| needs_past(sources, measured, it))
+        let gone = known.filter(|(cluster, measured)| {
+            let namespaces = wanted
+                .get(*cluster)
+                .filter(|_| measured.requested.is_some());
+            namespaces.is_none_or(|namespaces| needs_history(sources, measured, namespaces))
         });
-        for cluster in gone.map(|(it, _)| it.clone()).collect::<Vec<_>>() {
+        for cluster in gone.map(|(cluster, _)| cluster.clone()).collect::<Vec<_>>() {
             if let Some(measured) = self.measured.remove(&cluster) {
                 self.set_aside(now, &cluster, &measured);
             }
@@ -172,18 +175,18 @@ impl Metrics {
         for (cluster, namespaces) in wanted {
             let spec = sources.metrics_of(&cluster);
             let ahead = with_forecasts(sources, &namespaces);
-            let asked = Some((spec.clone(), namespaces));
+            let requested = Some((spec.clone(), namespaces));
             let known = self.measured.remove(&cluster);
-            // What was learned may be another cluster's.
-            let known = known.filter(|it| it.spec().is_none_or(|known| *known == spec));
+            // Another source may describe another cluster.
+            let known = known.filter(|known| known.spec().is_none_or(|before| *before == spec));
             let mut measured = known.unwrap_or_else(|| Measured {
                 monitor: self.recover(&cluster, &spec),
                 since: now,
                 ..Measured::default()
             });
             measured.ahead = ahead;
-            if measured.asked != asked {
-                measured.asked = asked;
+            if measured.requested != requested {
+                measured.requested = requested;
                 changed.push(cluster.clone());
             }
             self.measured.insert(cluster, measured);
@@ -192,17 +195,17 @@ impl Metrics {
     }
 }
 
-/// The applications among these whose pods follow the load that is expected.
+/// The applications in these namespaces that scale ahead of their load.
 fn with_forecasts(sources: &Sources, namespaces: &Namespaces) -> BTreeSet<ApplicationName> {
     let ahead = namespaces.values().flatten().filter(|name| {
         let rendered = sources.rendered.get(name);
-        rendered.is_some_and(|it| it.application.policy.scaling.ahead.is_some())
+        rendered.is_some_and(|rendered| rendered.application.policy.scaling.ahead.is_some())
     });
     ahead.cloned().collect()
 }
 
-/// Whether a forecast is new to an application whose metrics are known: without their past it would take days.
-fn needs_past(sources: &Sources, measured: &Measured, namespaces: &Namespaces) -> bool {
+/// Whether an application with known metrics has just begun to scale ahead. Without history, its forecast would take days.
+fn needs_history(sources: &Sources, measured: &Measured, namespaces: &Namespaces) -> bool {
     let is_known = |name: &ApplicationName| {
         let mut keys = sources.rendered.get(name).into_iter().flat_map(workloads);
         keys.any(|key| measured.monitor.knows(key))
@@ -211,14 +214,13 @@ fn needs_past(sources: &Sources, measured: &Measured, namespaces: &Namespaces) -
     ahead.difference(&measured.ahead).any(is_known)
 }
 
-/// How a workload answers since its newest version came, if that is worse than before; also while nobody can tell whether
-/// it goes on.
+/// The regression of a workload's newest version, and whether its samples are fresh.
 pub(crate) fn worse<'a>(target: Target<'a>, workload: &ObjectKey) -> Option<(&'a Worse, bool)> {
     let worse = target.measured?.monitor.worse(workload)?;
     let age = target.now.0.abs_diff(worse.at.0);
     let is_tested = target
         .observed
-        .is_some_and(|it| it.load_test(target.now, workload).is_some());
+        .is_some_and(|observed| observed.load_test(target.now, workload).is_some());
     let is_fresh = !is_tested && age <= target.patience().0.saturating_mul(1000);
-    (age <= FORGOTTEN.0 * 1000).then_some((worse, is_fresh))
+    (age <= REGRESSION_MAX_AGE.0 * 1000).then_some((worse, is_fresh))
 }

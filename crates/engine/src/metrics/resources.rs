@@ -1,6 +1,6 @@
 //! Requests and a memory limit for a container that has none, from its usage.
 
-use super::strain::Scene;
+use super::strain::WorkloadContext;
 use crate::Rendered;
 use regraft_model::boundary::Duty;
 use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, facts, quantity};
@@ -12,7 +12,7 @@ const MEBIBYTE: f64 = 1024.0 * 1024.0;
 /// The request and the limit, as multiples of the most memory that a pod held. A day may have missed the weekly peak.
 const REQUEST_TIMES: f64 = 1.15;
 const LIMIT_TIMES: f64 = 2.0;
-/// Values are rounded up to so many millicores and mebibytes.
+/// Values are rounded up to multiples of these millicores and mebibytes.
 const CPU_STEP: f64 = 10.0;
 const MEMORY_STEP: f64 = 16.0;
 
@@ -24,18 +24,17 @@ pub(super) fn are_wanted(rendered: &Rendered) -> bool {
         .contains(&Duty::Resources)
 }
 
-/// Usage is known for whole pods, so only a workload with one container gets a signal. Its facts are the missing values.
-/// Those of an open incident, `asked`, outlast a restart: a person is reviewing them.
+/// Usage is known for whole pods, so only a workload with one container gets a signal. Its facts are the missing values. The
+/// values of an `open` incident outlast a restart, because a person is reviewing them.
 pub(super) fn signal(
-    scene: &Scene<'_>,
-    asked: Option<&Signal>,
+    context: &WorkloadContext<'_>,
+    open: Option<&Signal>,
     patience: Seconds,
 ) -> Option<Signal> {
-    let containers = scene.view.workload.pod_list("containers");
-    let ([container], true) = (
-        containers,
-        are_wanted(scene.rendered) && scene.strain.is_measured,
-    ) else {
+    if !are_wanted(context.rendered) || !context.strain.is_measured {
+        return None;
+    }
+    let [container] = context.view.workload.pod_list("containers") else {
         return None;
     };
     let name = container["name"].as_str()?;
@@ -43,18 +42,22 @@ pub(super) fn signal(
     let of_pod = |pod: &Object| {
         pod.list("/spec/containers")
             .iter()
-            .find(|it| it["name"] == name)
+            .find(|container| container["name"] == name)
             .cloned()
     };
-    let in_pod = scene.running().find_map(of_pod).unwrap_or_default();
-    let has = |kind: &str, resource: &str| {
-        let whole_pod = scene.view.workload.pod_spec();
-        let values = [container, &in_pod, whole_pod].map(|it| &it["resources"][kind][resource]);
-        values.into_iter().find(|it| !it.is_null())
+    let in_pod = context.running().find_map(of_pod).unwrap_or_default();
+    let value_of = |kind: &str, resource: &str| {
+        let whole_pod = context.view.workload.pod_spec();
+        let values =
+            [container, &in_pod, whole_pod].map(|owner| &owner["resources"][kind][resource]);
+        values.into_iter().find(|value| !value.is_null())
     };
-    let usage = scene.measured.monitor.usage(scene.key, scene.now, patience);
-    let values = missing(usage.unwrap_or_default(), has);
-    let known = scene.known(&[SignalClass::MissingResources]).or(asked);
+    let usage = context
+        .measured
+        .monitor
+        .usage(context.key, context.now, patience);
+    let values = missing(usage.unwrap_or_default(), value_of);
+    let known = context.known(&[SignalClass::MissingResources]).or(open);
     if let Some(known) = known
         && known.container == name
         && facts::resources(known).keys().eq(values.keys())
@@ -76,9 +79,9 @@ pub(super) fn signal(
         container: name.to_owned(),
         clues: vec![Clue::of(Cause::Resources, "", 95, &evidence)],
         ..Signal::new(
-            scene.key,
+            context.key,
             SignalClass::MissingResources,
-            scene.now,
+            context.now,
             evidence,
         )
     };
@@ -89,16 +92,16 @@ pub(super) fn signal(
 /// The values by their path below `resources`. Kubernetes takes a limit for a missing request.
 fn missing<'v>(
     usage: Usage,
-    has: impl Fn(&str, &str) -> Option<&'v Value>,
+    value_of: impl Fn(&str, &str) -> Option<&'v Value>,
 ) -> BTreeMap<String, String> {
     let rounded = |value: f64, step: f64| (value / step).ceil().max(1.0) * step;
     let memory = |bytes: f64| format!("{:.0}Mi", rounded(bytes / MEBIBYTE, MEMORY_STEP));
     let lacks_request = |resource| {
-        has("requests", resource)
-            .or(has("limits", resource))
+        value_of("requests", resource)
+            .or(value_of("limits", resource))
             .is_none()
     };
-    let requested = has("requests", "memory")
+    let requested = value_of("requests", "memory")
         .and_then(quantity::of)
         .unwrap_or_default();
     let values = [
@@ -114,7 +117,7 @@ fn missing<'v>(
         ),
         (
             "limits.memory",
-            has("limits", "memory").is_none(),
+            value_of("limits", "memory").is_none(),
             memory(requested.max(LIMIT_TIMES * usage.memory_bytes)),
         ),
     ];

@@ -1,7 +1,7 @@
 //! The metrics of a target's workloads, for people.
 
-use super::ahead::no_pods_ahead;
-use super::pods::{DesiredReplicas, workloads};
+use super::replicas::{DesiredReplicas, workloads};
+use super::schedules::no_pods_ahead;
 use super::strain::strain_signals;
 use super::worse;
 use crate::{ObservedCluster, Target};
@@ -16,29 +16,29 @@ pub struct ServiceMetrics {
     pub workload: ObjectKey,
     /// Replicas that Git asks for.
     pub replicas: u32,
-    /// How often containers of its pods were started again.
+    /// The restarts of its containers.
     pub restarts: u64,
-    /// What was measured last; none before anything was.
+    /// The newest reading; none before the first.
     pub reading: Option<Reading>,
-    /// What its metrics say; none where nobody can tell.
+    /// Its signals; none if they are unknown.
     pub signals: Option<Vec<Signal>>,
-    /// How it answers since its newest version came, where that is worse than before.
+    /// The regression of its newest version.
     pub worse: Option<Worse>,
-    /// Its metrics over the last hours, where they were asked for.
+    /// Its metrics over the last hours, for [`Scope::Hours`].
     pub course: Vec<(Metric, Vec<Point>)>,
-    /// What people measure beside.
+    /// Its custom metrics.
     pub own: Vec<OwnReading>,
-    /// Why there are no new ones; empty while there are.
+    /// Why no new samples arrive; empty while they do.
     pub problem: String,
-    /// Why it gets no pods ahead of its load, though somebody wants it to.
+    /// Why regraft cannot scale it ahead of its load, although its policy asks for that.
     pub no_pods_ahead: Option<String>,
     /// Why regraft would notice no surge.
     pub misses_surges: Option<&'static str>,
-    /// What people are to know of a load test that somebody announced.
+    /// An announced load test, for people.
     pub load_test: Option<String>,
 }
 
-/// How much of a workload's metrics is asked for.
+/// The time range of a workload's metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// The newest.
@@ -65,25 +65,25 @@ pub(crate) fn services(target: Target<'_>, scope: Scope) -> Result<Vec<ServiceMe
         for strain in strain_signals(target, rendered, key) {
             signals.get_or_insert_default().push(strain);
         }
-        let old = reading
+        let stale = reading
             .as_ref()
-            .filter(|it| target.now > it.at.plus(patience));
+            .filter(|reading| target.now > reading.at.plus(patience));
         ServiceMetrics {
             workload: key.clone(),
             own: measured.monitor.own(key, target.now, patience),
             replicas: git.replicas(key).unwrap_or(1),
             restarts: observed
-                .and_then(|it| Some(it.view_of(it.live.get(key)?).restarts()))
+                .and_then(|observed| Some(observed.view_of(observed.live.get(key)?).restarts()))
                 .unwrap_or_default(),
-            load_test: observed.and_then(|it| it.describe_load_test(target.now, key)),
-            no_pods_ahead: observed.and_then(|it| no_pods_ahead(target, &git, it, key)),
+            load_test: observed.and_then(|observed| observed.describe_load_test(target.now, key)),
+            no_pods_ahead: observed.and_then(|observed| no_pods_ahead(target, &git, observed, key)),
             misses_surges: observed
-                .filter(|it| git.decides(it, key) || autoscalers.contains_key(key))
+                .filter(|observed| git.decides(observed, key) || autoscalers.contains_key(key))
                 .and_then(|_| measured.monitor.misses_surges(key)),
             signals,
-            problem: match old {
-                Some(old) if measured.problem.is_empty() => {
-                    format!("nothing new is measured since {}", old.at)
+            problem: match stale {
+                Some(stale) if measured.problem.is_empty() => {
+                    format!("nothing new is measured since {}", stale.at)
                 }
                 _ => measured.problem.clone(),
             },

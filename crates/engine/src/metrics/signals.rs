@@ -1,10 +1,10 @@
 //! Gathers the signals of a target from all of its metrics.
 //!
-//! Guarantees: while an open incident asks about something that the metrics do not show, the signals are unknown, never empty.
+//! Guarantees: while an open incident needs metrics that are missing, the signals are unknown, never empty.
 
-use super::ahead::{ScheduleSignals, clocks};
-use super::pods::workloads;
-use super::strain::{eased, shows_strain, strain_signals};
+use super::replicas::workloads;
+use super::schedules::{ScheduleSignals, schedule_signals};
+use super::strain::{scale_back_signals, shows_strain, strain_signals};
 use super::survey::{is_surveyed, shows_surveyed, survey_signals};
 use crate::{Bug, Feature, Target, planted};
 use regraft_detect::{Killed, killed_for_memory};
@@ -15,7 +15,7 @@ use regraft_model::{
 };
 use regraft_remedy::is_due;
 
-/// What the metrics of a target say, once it lasted; none where nobody can tell.
+/// The confirmed signals of a target; none if they are unknown.
 pub(crate) fn signals(target: Target<'_>) -> Option<Vec<Signal>> {
     let measured = target.measured?;
     let rendered = target.base()?;
@@ -23,79 +23,88 @@ pub(crate) fn signals(target: Target<'_>) -> Option<Vec<Signal>> {
         return None;
     }
     let counts_for_ever = target.state.is_planted(Bug::OldMetricsCount);
-    let patience = match counts_for_ever {
-        true => Seconds(u64::MAX),
-        false => target.patience(),
+    let patience = if counts_for_ever {
+        Seconds(u64::MAX)
+    } else {
+        target.patience()
     };
     let policy = &rendered.application.policy;
     let interval = target.interval();
-    // Without requests nobody knows the load, but whether memory is full again.
+    // A workload without requests has no known load, but its memory is still known.
     let mut open = target.open_incidents();
-    let asks_memory = open.any(|incident| {
+    let awaits_memory = open.any(|incident| {
         let class = incident.class.signal();
         matches!(class, Some(SignalClass::Leak | SignalClass::OutOfMemory))
     });
-    let clocks = clocks(target, rendered);
-    let mut lasting = match shows_surveyed(target) {
-        Some(false) => return without_metrics(target, clocks),
+    let scheduled = schedule_signals(target, rendered);
+    let mut confirmed = match shows_surveyed(target) {
+        Some(false) => return without_metrics(target, scheduled),
         shown => shown.map(|_| Vec::new()),
     };
     let mut more = survey_signals(target, rendered);
-    more.extend(eased(target, rendered));
-    let (observed, surging) = (target.observed, surging(target));
+    more.extend(scale_back_signals(target, rendered));
+    let (observed, surging) = (target.observed, surging_workloads(target));
     for key in workloads(rendered) {
-        if observed.is_some_and(|it| it.load_test(target.now, key).is_some()) {
-            lasting.get_or_insert_with(Vec::new);
+        if observed.is_some_and(|observed| observed.load_test(target.now, key).is_some()) {
+            confirmed.get_or_insert_with(Vec::new);
             continue;
         }
-        if asks_memory && measured.monitor.knows_memory(key, target.now, patience) {
-            lasting.get_or_insert_with(Vec::new);
-        } else if verifies_memory(target, key) && !is_off(target, key) {
-            return without_metrics(target, clocks);
+        if awaits_memory && measured.monitor.knows_memory(key, target.now, patience) {
+            confirmed.get_or_insert_with(Vec::new);
+        } else if verifies_memory(target, key) && !is_scaled_to_zero(target, key) {
+            return without_metrics(target, scheduled);
         }
-        if let Some(killed) = killed(target, key) {
-            lasting.get_or_insert_with(Vec::new).push(killed);
+        if let Some(killed) = oom_signal(target, key) {
+            confirmed.get_or_insert_with(Vec::new).push(killed);
         }
         match shows_strain(target, rendered, key) {
-            Some(false) if !is_off(target, key) => {
-                return without_metrics(target, clocks);
+            Some(false) if !is_scaled_to_zero(target, key) => {
+                return without_metrics(target, scheduled);
             }
-            Some(_) => lasting = lasting.or(Some(Vec::new())),
+            Some(_) => confirmed = confirmed.or(Some(Vec::new())),
             None => {}
         }
         more.extend(strain_signals(target, rendered, key));
         let awaits_surge = surging.contains(&key);
         let Some((at, signals)) = measured.monitor.signals(key, target.now, patience) else {
             let is_lost = measured.monitor.has_lost(key, target.now, patience);
-            let is_missed = awaits_surge || (is_lost && is_concerned(target, key));
-            if is_missed && !is_off(target, key) {
-                return without_metrics(target, clocks);
+            let is_missed = awaits_surge || (is_lost && has_open_incident(target, key));
+            if is_missed && !is_scaled_to_zero(target, key) {
+                return without_metrics(target, scheduled);
             }
             continue;
         };
         let at = if counts_for_ever { target.now } else { at };
-        // What was measured once has not lasted, however long ago that was.
-        let lasted = |it: &&Signal| at >= it.since.plus(dwell(policy, it.class, interval));
-        if awaits_surge && signals.iter().any(|it| is_surge(it) && !lasted(it)) {
-            return without_metrics(target, clocks);
+        // A single sample confirms nothing, however old it is.
+        let lasted = |signal: &&Signal| {
+            at >= signal
+                .since
+                .plus(confirmation_time(policy, signal.class, interval))
+        };
+        if awaits_surge
+            && signals
+                .iter()
+                .any(|signal| is_surge(signal) && !lasted(signal))
+        {
+            return without_metrics(target, scheduled);
         }
         let signals = signals.into_iter().filter(lasted);
-        let signals = signals.filter(|it| clocks.allows(it));
-        let signals = signals.map(|it| planted::hurry_leak(target.state, target.now, it));
-        lasting.get_or_insert_with(Vec::new).extend(signals);
+        let signals = signals.filter(|signal| scheduled.allows(signal));
+        let signals = signals.map(|signal| planted::hurry_leak(target.state, target.now, signal));
+        confirmed.get_or_insert_with(Vec::new).extend(signals);
     }
     if !more.is_empty() {
-        join(target.now, lasting.get_or_insert_with(Vec::new), more);
+        merge(target.now, confirmed.get_or_insert_with(Vec::new), more);
     }
-    if !clocks.signals.is_empty() {
-        let lasting = lasting.get_or_insert_with(Vec::new);
-        lasting.extend(clocks.signals);
+    if !scheduled.signals.is_empty() {
+        let confirmed = confirmed.get_or_insert_with(Vec::new);
+        confirmed.extend(scheduled.signals);
     }
-    lasting.or_else(|| sees_ended_trouble(target).then(Vec::new))
+    confirmed.or_else(|| sees_ended_trouble(target).then(Vec::new))
 }
 
-/// Whether metrics show the memory or the volume that an ended incident was about. A workload without requests has no other
-/// signals, and nobody could ever tell that its trouble is over.
+/// Whether metrics show the memory or the volume of an ended incident. A workload without requests has no other signals, so
+/// nothing else shows that its trouble is over.
 fn sees_ended_trouble(target: Target<'_>) -> bool {
     let measured = target.measured;
     let is_seen = |signal: &Signal| match signal.class.issue() {
@@ -113,20 +122,20 @@ fn sees_ended_trouble(target: Target<'_>) -> bool {
 }
 
 /// The workloads whose surge an open incident has yet to answer. A member that has not confirmed it cannot call it over.
-fn surging(target: Target<'_>) -> Vec<&ObjectKey> {
+fn surging_workloads(target: Target<'_>) -> Vec<&ObjectKey> {
     let open = target.open_incidents();
-    let waiting = open.filter(|it| it.committed.is_none());
+    let waiting = open.filter(|incident| incident.committed.is_none());
     let signals = waiting
-        .filter_map(|it| it.signals.get(&target.key.cluster))
+        .filter_map(|incident| incident.signals.get(&target.key.cluster))
         .flatten();
     signals
-        .filter(|it| is_surge(it))
-        .map(|it| &it.workload)
+        .filter(|signal| is_surge(signal))
+        .map(|signal| &signal.workload)
         .collect()
 }
 
-/// Whether an open incident is about a workload. Without its metrics nobody can tell whether that is over.
-fn is_concerned(target: Target<'_>, workload: &ObjectKey) -> bool {
+/// Whether an open incident is about a workload. Only its metrics can show that the trouble is over.
+fn has_open_incident(target: Target<'_>, workload: &ObjectKey) -> bool {
     let mut open = target.open_incidents();
     open.any(|incident| {
         let plan = incident.plan.as_ref();
@@ -134,8 +143,8 @@ fn is_concerned(target: Target<'_>, workload: &ObjectKey) -> bool {
         let mut signals = incident.signals.values().flatten();
         let mut findings = incident.targets.values().flatten();
         planned.as_ref() == Some(workload)
-            || signals.any(|it| it.workload == *workload)
-            || findings.any(|it| it.symptom.workload == *workload)
+            || signals.any(|signal| signal.workload == *workload)
+            || findings.any(|finding| finding.symptom.workload == *workload)
     })
 }
 
@@ -150,21 +159,23 @@ fn verifies_memory(target: Target<'_>, workload: &ObjectKey) -> bool {
     })
 }
 
-/// Whether a workload is to have no pods: then it has no metrics either.
-fn is_off(target: Target<'_>, workload: &ObjectKey) -> bool {
-    let live = target.observed.and_then(|it| it.live.get(workload));
+/// A workload without replicas has no metrics.
+fn is_scaled_to_zero(target: Target<'_>, workload: &ObjectKey) -> bool {
+    let live = target
+        .observed
+        .and_then(|observed| observed.live.get(workload));
     live.is_some_and(|workload| workload.number(workload.workload_kind().replicas) == Some(0))
 }
 
-/// What can be said while nobody can tell what metrics say: the time, unless an incident waits for them.
-fn without_metrics(target: Target<'_>, clocks: ScheduleSignals) -> Option<Vec<Signal>> {
+/// The signals while metrics are missing: those of schedules, unless an incident waits for metrics.
+fn without_metrics(target: Target<'_>, scheduled: ScheduleSignals) -> Option<Vec<Signal>> {
     let mut open = target.open_incidents();
-    let waits = open.any(|it| !it.class.signal().is_some_and(SignalClass::is_ahead));
-    (!clocks.signals.is_empty() && !waits).then_some(clocks.signals)
+    let waits = open.any(|incident| !incident.class.signal().is_some_and(SignalClass::is_ahead));
+    (!scheduled.signals.is_empty() && !waits).then_some(scheduled.signals)
 }
 
-/// A container that is killed for its memory though that does not leak: it needs more.
-fn killed(target: Target<'_>, key: &ObjectKey) -> Option<Signal> {
+/// The signal for a container that needs more memory: the kernel kills it, and it does not leak.
+fn oom_signal(target: Target<'_>, key: &ObjectKey) -> Option<Signal> {
     let measured = target.measured?;
     let observed = target.observed?;
     let view = observed.view_of(observed.live.get(key)?);
@@ -218,19 +229,21 @@ pub(crate) fn reportable_signals(target: Target<'_>, state: SyncState) -> Option
 }
 
 /// Adds signals, so that one trouble of a workload opens one incident. Pods stay while their workload is strained.
-fn join(now: Timestamp, signals: &mut Vec<Signal>, more: Vec<Signal>) {
+fn merge(now: Timestamp, signals: &mut Vec<Signal>, more: Vec<Signal>) {
     for signal in more {
         let issue = signal.class.issue();
-        let mut own = signals.iter().filter(|it| it.workload == signal.workload);
-        let is_same = |it: &Signal| match issue {
-            Some(_) => it.class.issue() == issue,
-            None => it.class == signal.class,
+        let mut own = signals
+            .iter()
+            .filter(|known| known.workload == signal.workload);
+        let is_same = |known: &Signal| match issue {
+            Some(_) => known.class.issue() == issue,
+            None => known.class == signal.class,
         };
-        if own.any(|it| is_same(it) && is_due(now, it)) {
+        if own.any(|known| is_same(known) && is_due(now, known)) {
             continue;
         }
         if signal.class.has_to_end() {
-            signals.retain(|it| it.workload != signal.workload || !it.class.is_over());
+            signals.retain(|known| known.workload != signal.workload || !known.class.is_over());
         }
         signals.push(signal);
     }
@@ -241,10 +254,10 @@ fn is_surge(signal: &Signal) -> bool {
 }
 
 /// How long a signal has to last before it counts. Rates rise over three scrapes: before that they show a part of a surge.
-fn dwell(policy: &Policy, class: SignalClass, interval: Seconds) -> Seconds {
+fn confirmation_time(policy: &Policy, class: SignalClass, interval: Seconds) -> Seconds {
     match class {
         SignalClass::SurgeOver | SignalClass::AheadOver => policy.scaling.back_after,
-        // They say since when on their own, after hours of it.
+        // These come with their own start, after hours of evidence.
         SignalClass::Leak | SignalClass::OutOfMemory | SignalClass::Scheduled => Seconds(0),
         _ => policy.confirm_for.max(Seconds(interval.0 * 2)),
     }

@@ -1,10 +1,10 @@
-//! From the figures of a strained workload to its signals.
+//! The signals of a strained workload: one with high latency or high memory.
 //!
-//! Guarantees: a signal changes only if a rule of the playbook could tell the difference, because each change is replicated.
-//! It begins anew when it first reaches a higher threshold, so a page at a lower one does not hide that rule.
+//! Guarantees: each change of a signal is replicated, so it changes only if that matters to a rule of the playbook. It starts
+//! again when it first reaches a higher threshold, so a page at a lower one does not hide that rule.
 
-use super::pods::{DesiredReplicas, min_replicas};
-use super::{Measured, memory, resources, slow};
+use super::replicas::{DesiredReplicas, min_replicas};
+use super::{Measured, latency, memory, resources};
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_detect::WorkloadView;
 use regraft_model::plan::{Bound, Purpose, replicas_of};
@@ -21,7 +21,7 @@ const LOWEST: Thresholds = Thresholds {
 };
 
 /// Everything known about one workload.
-pub(super) struct Scene<'a> {
+pub(super) struct WorkloadContext<'a> {
     pub(super) now: Timestamp,
     pub(super) key: &'a ObjectKey,
     pub(super) rendered: &'a Rendered,
@@ -40,7 +40,7 @@ pub(crate) fn thresholds(policy: &Policy) -> Thresholds {
         policy
             .playbook
             .rules_for(issue)
-            .filter_map(|it| it.threshold)
+            .filter_map(|rule| rule.threshold)
             .min()
     };
     let shipped = Thresholds::default();
@@ -60,27 +60,31 @@ pub(super) fn strain_signals(
     rendered: &Rendered,
     key: &ObjectKey,
 ) -> Vec<Signal> {
-    let Some(scene) = scene(target, rendered, key) else {
+    let Some(context) = context(target, rendered, key) else {
         return Vec::new();
     };
-    let strained = [slow::signal(&scene), memory::signal(&scene)]
+    let strained = [latency::signal(&context), memory::signal(&context)]
         .into_iter()
         .flatten();
-    let mut signals: Vec<Signal> = strained.map(|it| scene.steadied(it)).collect();
-    let mut asking = asking(target);
-    let asked = asking.find(|it| it.workload == *key && it.class == SignalClass::MissingResources);
-    signals.extend(resources::signal(&scene, asked, target.patience()));
+    let mut signals: Vec<Signal> = strained.map(|signal| context.debounce(signal)).collect();
+    let open = open_signals(target)
+        .find(|signal| signal.workload == *key && signal.class == SignalClass::MissingResources);
+    signals.extend(resources::signal(&context, open, target.patience()));
     signals
 }
 
-/// None for a workload that is plainly well: its pods stay packed.
-fn scene<'a>(target: Target<'a>, rendered: &'a Rendered, key: &'a ObjectKey) -> Option<Scene<'a>> {
+/// None for a workload that is plainly healthy, so that its pods stay packed.
+fn context<'a>(
+    target: Target<'a>,
+    rendered: &'a Rendered,
+    key: &'a ObjectKey,
+) -> Option<WorkloadContext<'a>> {
     let (measured, observed) = (target.measured?, target.observed?);
     let strain = measured.monitor.strain(key, target.now, target.patience());
     if strain.slowness.is_none() && strain.fullness.is_none() && !resources::are_wanted(rendered) {
         return None;
     }
-    Some(Scene {
+    Some(WorkloadContext {
         now: target.now,
         key,
         rendered,
@@ -96,29 +100,29 @@ fn scene<'a>(target: Target<'a>, rendered: &'a Rendered, key: &'a ObjectKey) -> 
 pub(super) fn reported_signals(target: Target<'_>) -> &[Signal] {
     let status = target.reported();
     status
-        .and_then(|it| it.signals.as_deref())
+        .and_then(|status| status.signals.as_deref())
         .unwrap_or_default()
 }
 
 /// The signals that the open incidents have from a target.
-pub(super) fn asking(target: Target<'_>) -> impl Iterator<Item = &Signal> {
+pub(super) fn open_signals(target: Target<'_>) -> impl Iterator<Item = &Signal> {
     let open = target.open_incidents();
-    open.filter_map(|it| it.signals.get(&target.key.cluster))
+    open.filter_map(|incident| incident.signals.get(&target.key.cluster))
         .flatten()
 }
 
 /// The classes of the open incidents about a workload's strain.
-pub(super) fn asked_of<'a>(
+pub(super) fn open_strain_classes<'a>(
     target: Target<'a>,
     key: &'a ObjectKey,
 ) -> impl Iterator<Item = SignalClass> + 'a {
-    asking(target)
-        .filter(move |it| it.workload == *key && it.class.has_to_end())
-        .map(|it| it.class)
+    open_signals(target)
+        .filter(move |signal| signal.workload == *key && signal.class.has_to_end())
+        .map(|signal| signal.class)
 }
 
-/// Whether metrics show how the strain of a workload goes on; none if no open incident asks that. Strain that this member
-/// has not confirmed yet, as after a takeover, is neither a signal nor over.
+/// Whether metrics show the strain of a workload; none if no open incident needs that. Strain that this member has not confirmed
+/// yet, as after a takeover, is neither a signal nor over.
 pub(super) fn shows_strain(
     target: Target<'_>,
     rendered: &Rendered,
@@ -126,26 +130,27 @@ pub(super) fn shows_strain(
 ) -> Option<bool> {
     let (monitor, patience) = (&target.measured?.monitor, target.patience());
     let shows = |class| {
-        let scene = scene(target, rendered, key);
+        let context = context(target, rendered, key);
         let strain = monitor.strain(key, target.now, patience);
         match class {
             SignalClass::HighMemory => {
                 monitor.knows_memory(key, target.now, patience)
                     && !memory::is_unjudged(&strain)
-                    && !scene.as_ref().is_some_and(memory::is_in_doubt)
+                    && !context.as_ref().is_some_and(memory::is_unconfirmed)
             }
-            _ => strain.knows_latency && !scene.as_ref().is_some_and(slow::is_in_doubt),
+            _ => strain.knows_latency && !context.as_ref().is_some_and(latency::is_unconfirmed),
         }
     };
-    asked_of(target, key).map(shows).min()
+    open_strain_classes(target, key).map(shows).min()
 }
 
-/// Autoscalers whose minimum regraft raised for strain that has been over for `scaleBackAfter`.
-pub(super) fn eased(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
+/// The signals to lower an autoscaler's minimum again, once the strain has been over for `scaleBackAfter`.
+pub(super) fn scale_back_signals(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
     let own = target.incidents();
-    let scales = own.filter_map(|it| it.plan.as_ref()?.action.scale());
-    let raises = scales.filter(|it| (it.bound, it.purpose) == (Bound::Least, Purpose::Load));
-    let mut workloads: Vec<&ObjectKey> = raises.map(|it| &it.workload).collect();
+    let scales = own.filter_map(|incident| incident.plan.as_ref()?.action.scale());
+    let raises =
+        scales.filter(|scale| (scale.bound, scale.purpose) == (Bound::Least, Purpose::Load));
+    let mut workloads: Vec<&ObjectKey> = raises.map(|scale| &scale.workload).collect();
     workloads.sort();
     workloads.dedup();
     let of = |key: &ObjectKey| {
@@ -154,21 +159,23 @@ pub(super) fn eased(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
             .monitor
             .strain(key, target.now, target.patience())
             .eased_since?;
-        let least = min_replicas(
+        let minimum = min_replicas(
             target,
             &DesiredReplicas::of(rendered),
             observed,
             Some(&observed.autoscaler_of(key)?),
             key,
         )?;
-        let raised = least.raised.filter(|it| it.purpose == Purpose::Load)?;
+        let raised = minimum
+            .raised
+            .filter(|raised| raised.purpose == Purpose::Load)?;
         let since = since.max(raised.at);
         let pods = counted(raised.from as usize, "replica");
         let evidence =
             format!("its load and its answers are as usual, so a minimum of {pods} will do");
         let signal = Signal::of_load(
             key,
-            least.autoscaler.as_ref(),
+            minimum.autoscaler.as_ref(),
             SignalClass::AheadOver,
             since,
             raised.from,
@@ -179,7 +186,7 @@ pub(super) fn eased(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
     workloads.into_iter().filter_map(of).collect()
 }
 
-impl<'a> Scene<'a> {
+impl<'a> WorkloadContext<'a> {
     pub(super) fn policy(&self) -> &'a Policy {
         &self.rendered.application.policy
     }
@@ -188,7 +195,7 @@ impl<'a> Scene<'a> {
     pub(super) fn known(&self, classes: &[SignalClass]) -> Option<&'a Signal> {
         self.reported
             .iter()
-            .find(|it| it.workload == *self.key && classes.contains(&it.class))
+            .find(|signal| signal.workload == *self.key && classes.contains(&signal.class))
     }
 
     pub(super) fn running(&self) -> impl Iterator<Item = &'a Object> + '_ {
@@ -196,14 +203,14 @@ impl<'a> Scene<'a> {
     }
 
     /// The running pods with their newest samples. A node with a wrong clock may date samples wrongly, so its pods are left out.
-    pub(super) fn looks(&self) -> impl Iterator<Item = (&'a Object, &'a PodLook)> + '_ {
+    pub(super) fn pod_samples(&self) -> impl Iterator<Item = (&'a Object, &'a PodLook)> + '_ {
         let trusted = self
             .running()
-            .filter(|it| !self.measured.survey.is_skewed(it.text("/spec/nodeName")));
+            .filter(|pod| !self.measured.survey.is_skewed(pod.text("/spec/nodeName")));
         trusted.filter_map(|pod| Some((pod, self.strain.close?.pods.get(pod.name())?)))
     }
 
-    /// Asks for so many times the pods, if Git or an autoscaler decides their number.
+    /// Asks to multiply the replicas by `times`, if Git or an autoscaler owns their number.
     pub(super) fn ask_for_pods(&self, signal: &mut Signal, times: f64) {
         let autoscaler = self.observed.autoscaler_of(self.key);
         if autoscaler.is_none()
@@ -228,17 +235,17 @@ impl<'a> Scene<'a> {
     }
 
     /// The signal as the status has it, unless it has changed in a way that matters.
-    fn steadied(&self, mut signal: Signal) -> Signal {
+    fn debounce(&self, mut signal: Signal) -> Signal {
         signal.clues.truncate(Clue::MAX_EACH);
         let reaches = |signal: &Signal| {
             let rules = signal
                 .class
                 .issue()
                 .into_iter()
-                .flat_map(|it| self.policy().playbook.rules_for(it));
+                .flat_map(|issue| self.policy().playbook.rules_for(issue));
             let reached = rules
-                .filter_map(|it| it.threshold)
-                .filter(|it| Some(*it) <= signal.severity);
+                .filter_map(|rule| rule.threshold)
+                .filter(|threshold| Some(*threshold) <= signal.severity);
             reached.max().unwrap_or_default()
         };
         let known = self.known(&[signal.class]);
@@ -248,20 +255,20 @@ impl<'a> Scene<'a> {
         let (Some(known), Some(before)) = (known, before) else {
             return signal;
         };
-        let gist = |it: &Signal| {
-            let clues = it
+        let essentials = |signal: &Signal| {
+            let clues = signal
                 .clues
                 .iter()
-                .map(|it| (it.cause, it.subject.clone(), it.against, it.weight));
+                .map(|clue| (clue.cause, clue.subject.clone(), clue.against, clue.weight));
             (
-                reaches(it),
+                reaches(signal),
                 clues.collect::<Vec<_>>(),
-                it.pods.clone(),
-                it.container.clone(),
-                it.facts.clone(),
+                signal.pods.clone(),
+                signal.container.clone(),
+                signal.facts.clone(),
             )
         };
-        if gist(known) == gist(&signal) && signal.replicas <= known.replicas {
+        if essentials(known) == essentials(&signal) && signal.replicas <= known.replicas {
             return known.clone();
         }
         signal.since = if reached > before {
@@ -273,10 +280,10 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// The pods of a workload that run, and are not on their way out.
+/// The running pods of a workload that are not terminating.
 pub(super) fn running<'a>(view: &WorkloadView<'a>) -> impl Iterator<Item = &'a Object> {
     let pods = view.pods.iter().copied();
-    pods.filter(|it| {
-        it.text("/status/phase") == "Running" && it.text("/metadata/deletionTimestamp").is_empty()
+    pods.filter(|pod| {
+        pod.text("/status/phase") == "Running" && pod.text("/metadata/deletionTimestamp").is_empty()
     })
 }

@@ -1,9 +1,9 @@
 //! Full volumes and wrong clocks. The edge surveys them every few intervals.
 //!
-//! Guarantees: an old survey says nothing (I7). The thresholds are those of the Kubernetes and node-exporter mixins.
+//! Guarantees: a stale survey gives no signal (I7). The thresholds are those of the Kubernetes and node-exporter mixins.
 
 use super::Measured;
-use super::strain::{asking, reported_signals};
+use super::strain::{open_signals, reported_signals};
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_model::boundary::Duty;
 use regraft_model::measure::{Gauge, Sample};
@@ -15,15 +15,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Intervals between two surveys.
 pub const SURVEY_INTERVALS: u32 = 5;
-/// Surveys that may be missed before nobody can tell.
+/// Missed surveys after which the last one is stale.
 const SURVEYS_BEHIND: u64 = 3;
-/// A volume is full from this share on. It is filling from that one on, if it will be full within four days.
+/// A volume is full from this share. From `FILLING`, it counts if it will be full within four days.
 const FULL: f64 = 0.97;
 const FILLING: f64 = 0.85;
-/// Surveys that a forecast has to last, and that a wrong clock has to: an hour and ten minutes by default.
+/// Surveys that confirm a filling volume and a wrong clock: an hour and ten minutes by default.
 const FILLING_SURVEYS: u64 = 12;
 const SKEW_SURVEYS: u64 = 2;
-/// A clock is wrong from so many seconds on.
+/// A clock is wrong from this offset.
 const SKEW_S: f64 = 0.05;
 /// Most full volumes, and most wrong clocks, that one target reports.
 const MAX_REPORTED: usize = 16;
@@ -35,12 +35,12 @@ pub(super) struct Survey {
     /// All claims that it has figures of.
     measured: BTreeSet<ObjectKey>,
     /// The claims with their used share, and the nodes with their offset.
-    volumes: BTreeMap<ObjectKey, Lasting>,
-    clocks: BTreeMap<String, Lasting>,
+    volumes: BTreeMap<ObjectKey, Observation>,
+    clocks: BTreeMap<String, Observation>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Lasting {
+struct Observation {
     since: Timestamp,
     value: f64,
 }
@@ -50,27 +50,31 @@ impl Survey {
         self.clocks.contains_key(node)
     }
 
-    fn follow(&self, at: Timestamp, samples: &[Sample], observed: &ObservedCluster) -> Self {
-        let of = |gauge| samples.iter().filter(move |it| it.gauge == gauge);
-        let lasting = |known: Option<&Lasting>, value| Lasting {
-            since: known.map_or(at, |it| it.since),
+    fn update(&self, at: Timestamp, samples: &[Sample], observed: &ObservedCluster) -> Self {
+        let of = |gauge| samples.iter().filter(move |sample| sample.gauge == gauge);
+        let observe = |known: Option<&Observation>, value| Observation {
+            since: known.map_or(at, |known| known.since),
             value,
         };
-        let claim = |it: &Sample| core_key("PersistentVolumeClaim", &it.namespace, &it.name);
+        let claim =
+            |sample: &Sample| core_key("PersistentVolumeClaim", &sample.namespace, &sample.name);
         let filling: BTreeSet<ObjectKey> = of(Gauge::VolumeExpected)
-            .filter(|it| it.value >= 1.0)
+            .filter(|sample| sample.value >= 1.0)
             .map(claim)
             .collect();
-        let used = of(Gauge::VolumeUsed).map(|it| (claim(it), it.value));
+        let used = of(Gauge::VolumeUsed).map(|sample| (claim(sample), sample.value));
         let full =
             used.filter(|(key, used)| *used >= FULL || (*used >= FILLING && filling.contains(key)));
-        let volumes = full.map(|(key, used)| (key.clone(), lasting(self.volumes.get(&key), used)));
+        let volumes = full.map(|(key, used)| (key.clone(), observe(self.volumes.get(&key), used)));
         let skewed = of(Gauge::ClockOffset)
-            .filter(|it| it.value > SKEW_S)
+            .filter(|sample| sample.value > SKEW_S)
             .take(MAX_REPORTED);
-        let clocks = skewed.filter_map(|it| {
-            let node = node_named(observed, &it.name)?;
-            Some((node.to_owned(), lasting(self.clocks.get(node), it.value)))
+        let clocks = skewed.filter_map(|sample| {
+            let node = node_named(observed, &sample.name)?;
+            Some((
+                node.to_owned(),
+                observe(self.clocks.get(node), sample.value),
+            ))
         });
         Self {
             at,
@@ -82,7 +86,7 @@ impl Survey {
 }
 
 impl Measured {
-    /// Takes a survey in. Returns whether it, or the one before, found trouble.
+    /// Records a survey. Returns whether it, or the one before, found trouble.
     pub(crate) fn take_survey(
         &mut self,
         now: Timestamp,
@@ -92,18 +96,17 @@ impl Measured {
     ) -> bool {
         let known = Some(std::mem::take(&mut self.survey));
         let known = known
-            .filter(|it| is_fresh(it, now, interval))
+            .filter(|survey| is_fresh(survey, now, interval))
             .unwrap_or_default();
-        self.survey = known.follow(now, samples, observed);
-        let has_trouble = |it: &Survey| !it.volumes.is_empty() || !it.clocks.is_empty();
+        self.survey = known.update(now, samples, observed);
+        let has_trouble = |survey: &Survey| !survey.volumes.is_empty() || !survey.clocks.is_empty();
         has_trouble(&known) || has_trouble(&self.survey)
     }
 }
 
-/// Whether the survey shows how the volume or the clock of an open incident goes on; none if no incident asks that.
+/// Whether the survey covers the volume or the clock of each open incident; none if no incident needs that.
 pub(super) fn shows_surveyed(target: Target<'_>) -> Option<bool> {
-    let asking = asking(target);
-    let shown = asking.filter_map(|signal| is_surveyed(target, signal));
+    let shown = open_signals(target).filter_map(|signal| is_surveyed(target, signal));
     shown.min()
 }
 
@@ -118,54 +121,62 @@ pub(super) fn is_surveyed(target: Target<'_>, signal: &Signal) -> Option<bool> {
     Some(is_covered && is_fresh(survey, target.now, target.interval()))
 }
 
-/// The full volumes of a target, and the wrong clocks if it looks after the nodes.
+/// The full volumes of a target, and the wrong clocks if its policy has the duty `nodes`.
 pub(super) fn survey_signals(target: Target<'_>, rendered: &Rendered) -> Vec<Signal> {
     let interval = target.interval();
-    let survey = target.measured.map(|it| &it.survey);
-    let survey = survey.filter(|it| is_fresh(it, target.now, interval));
+    let survey = target.measured.map(|measured| &measured.survey);
+    let survey = survey.filter(|survey| is_fresh(survey, target.now, interval));
     let (Some(survey), Some(observed)) = (survey, target.observed) else {
         return Vec::new();
     };
     let policy = &rendered.application.policy;
-    let has_lasted = |it: &Lasting, count| {
+    let has_lasted = |observation: &Observation, count| {
         survey.at
-            >= it
+            >= observation
                 .since
                 .plus(surveys(interval, count).max(policy.confirm_for))
     };
-    let volumes = survey.volumes.iter().filter(|(key, it)| {
-        let count = if it.value >= FULL { 0 } else { FILLING_SURVEYS };
+    let volumes = survey.volumes.iter().filter(|(key, used)| {
+        let count = if used.value >= FULL {
+            0
+        } else {
+            FILLING_SURVEYS
+        };
         // The member before a takeover has confirmed the volume of an open incident.
-        let is_asked =
-            || asking(target).any(|it| it.class == SignalClass::VolumeFull && it.workload == **key);
-        ((has_lasted(it, count) && survey.at > it.since) || is_asked()) && is_own(rendered, key)
+        let has_open_incident = || {
+            open_signals(target)
+                .any(|signal| signal.class == SignalClass::VolumeFull && signal.workload == **key)
+        };
+        ((has_lasted(used, count) && survey.at > used.since) || has_open_incident())
+            && is_own(rendered, key)
     });
     let volumes = volumes
         .take(MAX_REPORTED)
-        .map(|(key, it)| volume_full(observed, key, *it));
+        .map(|(key, used)| volume_full(observed, key, *used));
     let clocks = survey.clocks.iter();
-    let clocks = clocks
-        .filter(|(_, it)| policy.duties.contains(&Duty::Nodes) && has_lasted(it, SKEW_SURVEYS));
-    let clocks = clocks.map(|(node, it)| clock_skew(observed, node, *it));
-    // Each change is replicated, so figures stay as they were first told, unless the volume has become full.
-    let gist = |it: &Signal| {
+    let clocks = clocks.filter(|(_, offset)| {
+        policy.duties.contains(&Duty::Nodes) && has_lasted(offset, SKEW_SURVEYS)
+    });
+    let clocks = clocks.map(|(node, offset)| clock_skew(observed, node, *offset));
+    // Each change is replicated, so the first reported figures stay, unless the volume has become full.
+    let essentials = |signal: &Signal| {
         (
-            it.class,
-            it.workload.clone(),
-            it.facts.clone(),
-            it.severity >= Some(FULL.into()),
+            signal.class,
+            signal.workload.clone(),
+            signal.facts.clone(),
+            signal.severity >= Some(FULL.into()),
         )
     };
     let as_reported = |signal: Signal| {
         let known = reported_signals(target)
             .iter()
-            .find(|it| gist(it) == gist(&signal));
+            .find(|reported| essentials(reported) == essentials(&signal));
         known.cloned().unwrap_or(signal)
     };
     volumes.chain(clocks).map(as_reported).collect()
 }
 
-fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Lasting) -> Signal {
+fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Observation) -> Signal {
     let soon = if used.value >= FULL {
         ""
     } else {
@@ -175,8 +186,8 @@ fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Lasting) -> 
     let capacity = observed
         .live
         .get(claim)
-        .map(|it| it.text("/status/capacity/storage"));
-    let capacity = capacity.filter(|it| !it.is_empty());
+        .map(|live| live.text("/status/capacity/storage"));
+    let capacity = capacity.filter(|size| !size.is_empty());
     let mut signal = Signal {
         severity: Some(used.value.into()),
         clues: vec![Clue::of(
@@ -191,7 +202,7 @@ fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Lasting) -> 
     signal
 }
 
-fn clock_skew(observed: &ObservedCluster, node: &str, offset: Lasting) -> Signal {
+fn clock_skew(observed: &ObservedCluster, node: &str, offset: Observation) -> Signal {
     let key = core_key("Node", "", node);
     let evidence = format!(
         "its clock is wrong by {:.2}s; check its time synchronisation",
@@ -209,7 +220,7 @@ fn is_own(rendered: &Rendered, claim: &ObjectKey) -> bool {
     if !rendered
         .locations
         .keys()
-        .any(|it| it.namespace == claim.namespace)
+        .any(|key| key.namespace == claim.namespace)
     {
         return false;
     }
@@ -222,20 +233,20 @@ fn is_own(rendered: &Rendered, claim: &ObjectKey) -> bool {
         claim
             .name
             .strip_prefix(&prefix)
-            .is_some_and(|it| it.parse::<u32>().is_ok())
+            .is_some_and(|ordinal| ordinal.parse::<u32>().is_ok())
     };
     let mut objects = rendered
         .objects
         .iter()
-        .filter(|it| it.namespace() == claim.namespace);
-    objects.any(|it| match it.kind() {
+        .filter(|object| object.namespace() == claim.namespace);
+    objects.any(|object| match object.kind() {
         "PersistentVolumeClaim" => {
-            it.name() == claim.name && it.list("/spec/accessModes") != ["ReadOnlyMany"]
+            object.name() == claim.name && object.list("/spec/accessModes") != ["ReadOnlyMany"]
         }
-        _ => it
+        _ => object
             .list("/spec/volumeClaimTemplates")
             .iter()
-            .any(|template| makes(it, template)),
+            .any(|template| makes(object, template)),
     })
 }
 
@@ -246,12 +257,12 @@ fn node_named<'a>(observed: &'a ObservedCluster, name: &str) -> Option<&'a str> 
     let is_at = |node: &&Object| {
         node.list("/status/addresses")
             .iter()
-            .any(|it| it["address"] == address)
+            .any(|entry| entry["address"] == address)
     };
     let named = observed.live.get(&core_key("Node", "", host));
     let keys = observed.live.keys_like(core_key("Node", "", ""));
     named
-        .or_else(|| keys.filter_map(|it| observed.live.get(it)).find(is_at))
+        .or_else(|| keys.filter_map(|key| observed.live.get(key)).find(is_at))
         .map(Object::name)
 }
 

@@ -1,6 +1,6 @@
-//! The notice of an autoscaler that goes up and down. It needs no metrics: the watch shows what the autoscaler wants.
+//! The notice of a flapping autoscaler. It needs no metrics: the watch shows the autoscaler's desired replicas.
 
-use super::pods::workloads;
+use super::replicas::workloads;
 use crate::Target;
 use regraft_model::{Cause, Clue, ObjectKey, Signal, SignalClass};
 

@@ -1,4 +1,4 @@
-//! Who decides how many pods a workload has, and how many: what Git says, what a cluster shows, and what regraft has changed.
+//! The replicas of a workload: their owner, the numbers in Git and in the cluster, and regraft's changes.
 
 use super::strain::thresholds;
 use crate::cache::Autoscaler;
@@ -13,33 +13,35 @@ use regraft_signals::metrics::Learning;
 use regraft_signals::monitor::{Floor, Scaler, TOLD_APART, Workload};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Steps of forecasts: where metrics are read more rarely than the short one, each step has a value of its own.
+/// Steps of forecasts. Metrics with a long interval get the long step, so that each step has a sample.
 const STEPS: [Seconds; 2] = [Seconds(300), Seconds(600)];
-/// The state keeps 500 incidents that ended. From so many on, those of [`REMEMBERED`] have to fit.
-const CROWDED: usize = 400;
-/// What a person asked for is known from the incident that raised it: that has to be kept until the wave is over.
-const REMEMBERED: Seconds = Seconds(2 * 24 * 3600);
+/// The state keeps 500 ended incidents. From this number on, they must span [`INCIDENT_RETENTION`].
+const MANY_INCIDENTS: usize = 400;
+/// Only the incident that raised the replicas knows their original number, so it must outlast the load peak.
+const INCIDENT_RETENTION: Seconds = Seconds(2 * 24 * 3600);
 
 /// The minimum of pods in Git: the workload's replicas, or its autoscaler's minimum.
 #[derive(Clone, Debug)]
 pub(crate) struct MinReplicas {
     pub(crate) autoscaler: Option<ObjectKey>,
     pub(crate) replicas: u32,
-    /// What regraft made of a person's number.
+    /// How regraft raised the original number.
     pub(crate) raised: Option<Raised>,
     /// The most that it may become.
     pub(crate) most: u32,
 }
 
 impl MinReplicas {
-    /// The pods that stay where so many are still asked for.
+    /// The replicas that stay while a schedule still asks for `replicas`.
     pub(crate) fn left(&self, replicas: u32, raised: Raised) -> u32 {
         raised.from.max(replicas.min(self.most))
     }
 
-    /// The pods that stay where a schedule has brought more than another one asks for.
+    /// The replicas that stay if an earlier schedule added more than the current one asks for.
     pub(crate) fn surplus(&self, replicas: u32) -> Option<u32> {
-        let raised = self.raised.filter(|it| it.purpose == Purpose::Schedule)?;
+        let raised = self
+            .raised
+            .filter(|raised| raised.purpose == Purpose::Schedule)?;
         Some(self.left(replicas, raised)).filter(|left| *left < self.replicas)
     }
 }
@@ -59,21 +61,23 @@ pub(crate) fn workloads_of(
             Some(autoscaler) => autoscaled(target, &git, autoscaler),
             None => workload(target, &git, observed, key),
         };
-        // Each version of a Deployment has a ReplicaSet of its own, and its pods its name where that is not too long.
+        // Each version of a Deployment has its own ReplicaSet. The names of its pods show which, unless they are truncated.
         let version = match key.workload_kind().owns {
             Owns::ReplicaSets if key.name.len() <= TOLD_APART => String::new(),
             _ => rendered.inputs[key].clone(),
         };
-        let is_tested = observed.is_some_and(|it| it.load_test(target.now, key).is_some());
+        let is_tested =
+            observed.is_some_and(|observed| observed.load_test(target.now, key).is_some());
         let workload = Workload {
             version,
             version_since: runs_since(target, rendered, key),
             floor: floor(target, &git, observed, autoscaler, key),
             is_tested,
-            // People's own metrics go by this alone.
-            learning: match is_tested || has_experiment {
-                true => Learning::Frozen,
-                false => workload.learning,
+            // Custom metrics follow only this setting.
+            learning: if is_tested || has_experiment {
+                Learning::Frozen
+            } else {
+                workload.learning
             },
             ..workload
         };
@@ -103,13 +107,13 @@ fn workload(
     observed: Option<&ObservedCluster>,
     key: &ObjectKey,
 ) -> Workload {
-    let is_ours = observed.is_some_and(|it| git.decides(it, key));
+    let is_ours = observed.is_some_and(|observed| git.decides(observed, key));
     let scaler = if is_ours { Scaler::Git } else { Scaler::Other };
     let replicas = git.replicas(key).unwrap_or(1);
     scaled_by(target, scaler, git, key, replicas)
 }
 
-/// What is to be known of a workload whose replicas this object says.
+/// The monitor's description of a workload whose replicas `object` sets.
 fn scaled_by(
     target: Target<'_>,
     scaler: Scaler,
@@ -119,18 +123,23 @@ fn scaled_by(
 ) -> Workload {
     let application = &git.application.name;
     let incidents = target.state.incidents.values();
-    // Where pods come before their load, nothing is wrong: every day is as usual.
-    let is_wrong = |incident: &Incident| {
+    // Scaling ahead of load is no fault, so learning goes on.
+    let is_fault = |incident: &Incident| {
         let class = incident.class.signal();
         // These may wait a day for a person, and leave the workloads' metrics as they are.
-        let is_aside = |it| matches!(it, SignalClass::MissingResources | SignalClass::VolumeFull);
-        !class.is_some_and(|it| it.is_ahead() || is_aside(it))
+        let leaves_metrics_alone = |class| {
+            matches!(
+                class,
+                SignalClass::MissingResources | SignalClass::VolumeFull
+            )
+        };
+        !class.is_some_and(|class| class.is_ahead() || leaves_metrics_alone(class))
     };
-    let is_calm = !target.state.open_incidents(application).any(is_wrong);
+    let is_calm = !target.state.open_incidents(application).any(is_fault);
     let raised = raised(incidents, application, object, Bound::Most, replicas);
     Workload {
         replicas,
-        raised_from: raised.map(|it| it.from),
+        raised_from: raised.map(|raised| raised.from),
         scaler,
         floor: None,
         version: String::new(),
@@ -146,7 +155,7 @@ fn scaled_by(
     }
 }
 
-/// The fewest pods of a workload, where its policy has them follow the load that is expected.
+/// The minimum replicas of a workload whose policy scales ahead of its load.
 fn floor(
     target: Target<'_>,
     git: &DesiredReplicas<'_>,
@@ -158,8 +167,8 @@ fn floor(
     let interval = target.interval();
     let [short, long] = STEPS;
     let step = if interval <= short { short } else { long };
-    let Some(least) = min_replicas(target, git, observed?, autoscaler, key) else {
-        // Who decides does not show just now: requests are learned, and nothing is asked for.
+    let Some(minimum) = min_replicas(target, git, observed?, autoscaler, key) else {
+        // The owner of the replicas is unknown for now. The monitor learns the load, and asks for no pods.
         let replicas = git.replicas(key).unwrap_or(1);
         return Some(Floor {
             ahead: Seconds(0),
@@ -169,18 +178,22 @@ fn floor(
             most: replicas,
         });
     };
-    let is_done = is_left_to_people(target, git.application, key, &least, None)
-        || had_its_wave(target, git.application, key);
+    let is_done = is_scale_up_vetoed(target, git.application, key, &minimum, None)
+        || scaled_ahead_today(target, git.application, key);
     Some(Floor {
         ahead,
         step,
-        replicas: least.replicas,
-        raised_from: least.raised.map(|it| it.from),
-        most: if is_done { least.replicas } else { least.most },
+        replicas: minimum.replicas,
+        raised_from: minimum.raised.map(|raised| raised.from),
+        most: if is_done {
+            minimum.replicas
+        } else {
+            minimum.most
+        },
     })
 }
 
-/// The number that says how few pods a workload has; none where it is not in the application's files, or not for Git to say.
+/// The minimum replicas of a workload; none if the application's files do not set them, or Git does not own them.
 pub(crate) fn min_replicas(
     target: Target<'_>,
     git: &DesiredReplicas<'_>,
@@ -188,7 +201,7 @@ pub(crate) fn min_replicas(
     autoscaler: Option<&Autoscaler>,
     key: &ObjectKey,
 ) -> Option<MinReplicas> {
-    let autoscaler = autoscaler.map(|it| it.key.clone());
+    let autoscaler = autoscaler.map(|autoscaler| autoscaler.key.clone());
     let (object, bound) = match &autoscaler {
         Some(autoscaler) => (autoscaler, Bound::Least),
         None if git.decides(observed, key) => (key, Bound::Most),
@@ -198,10 +211,11 @@ pub(crate) fn min_replicas(
     let replicas = bound.of(found);
     let incidents = target.state.incidents.values();
     let raised = raised(incidents, &git.application.name, object, bound, replicas);
-    let asked = raised.map_or(replicas, |it| it.from);
-    let most = match has_room(target) {
-        true => most(git.application, found, bound, asked),
-        false => replicas,
+    let original = raised.map_or(replicas, |raised| raised.from);
+    let most = if keeps_enough_incidents(target) {
+        most(git.application, found, bound, original)
+    } else {
+        replicas
     };
     Some(MinReplicas {
         autoscaler,
@@ -211,13 +225,13 @@ pub(crate) fn min_replicas(
     })
 }
 
-/// Whether a person took back what regraft gave a workload ahead of its load: for the next load that is expected, or for the
-/// schedule that began then.
-pub(crate) fn is_left_to_people(
+/// Whether a person reverted a scale-up ahead of load. That holds for the next forecast, or for the schedule that started at
+/// `began`.
+pub(crate) fn is_scale_up_vetoed(
     target: Target<'_>,
     application: &Application,
     workload: &ObjectKey,
-    least: &MinReplicas,
+    minimum: &MinReplicas,
     began: Option<Timestamp>,
 ) -> bool {
     let purpose = match began {
@@ -226,14 +240,14 @@ pub(crate) fn is_left_to_people(
     };
     let scale = Scale {
         workload: workload.clone(),
-        autoscaler: least.autoscaler.clone(),
-        bound: match least.autoscaler {
+        autoscaler: minimum.autoscaler.clone(),
+        bound: match minimum.autoscaler {
             Some(_) => Bound::Least,
             None => Bound::Most,
         },
         purpose,
-        from: least.replicas,
-        to: least.most,
+        from: minimum.replicas,
+        to: minimum.most,
     };
     let since = unwanted_since(target.now, purpose, began.unwrap_or_default());
     let is_vetoed = |identity: &str| target.state.vetoes.contains_key(identity);
@@ -241,8 +255,8 @@ pub(crate) fn is_left_to_people(
     is_unwanted(incidents, is_vetoed, &application.name, &scale, since)
 }
 
-/// Whether a workload got pods for a wave of today: one commit up a day is enough, and what goes beyond it is a surge.
-fn had_its_wave(target: Target<'_>, application: &Application, workload: &ObjectKey) -> bool {
+/// Whether a forecast has scaled a workload up today. One such commit a day is enough, and more load is a surge.
+fn scaled_ahead_today(target: Target<'_>, application: &Application, workload: &ObjectKey) -> bool {
     let since = unwanted_since(target.now, Purpose::Forecast, target.now);
     let mut incidents = target.state.incidents.values();
     incidents.any(|incident| {
@@ -250,19 +264,22 @@ fn had_its_wave(target: Target<'_>, application: &Application, workload: &Object
         let scale = plan.and_then(|plan| plan.action.scale());
         incident.application == application.name
             && incident.committed_at >= Some(since)
-            && scale.is_some_and(|it| {
-                it.workload == *workload && it.purpose == Purpose::Forecast && it.to > it.from
+            && scale.is_some_and(|scale| {
+                scale.workload == *workload
+                    && scale.purpose == Purpose::Forecast
+                    && scale.to > scale.from
             })
     })
 }
 
-/// Whether the state keeps incidents long enough to know what a person asked for when a wave is over.
-pub(crate) fn has_room(target: Target<'_>) -> bool {
+/// Whether the state keeps incidents long enough to restore the original replicas after a load peak.
+pub(crate) fn keeps_enough_incidents(target: Target<'_>) -> bool {
     let incidents = target.state.incidents.values();
-    let ended: Vec<Timestamp> = incidents.filter_map(|it| it.ended_at).collect();
+    let ended: Vec<Timestamp> = incidents.filter_map(|incident| incident.ended_at).collect();
     let first = ended.iter().min();
-    ended.len() < CROWDED
-        || first.is_some_and(|first| target.now.millis_since(*first) > REMEMBERED.as_millis())
+    ended.len() < MANY_INCIDENTS
+        || first
+            .is_some_and(|first| target.now.millis_since(*first) > INCIDENT_RETENTION.as_millis())
 }
 
 /// The workloads of an application that have metrics of their own.
@@ -271,7 +288,7 @@ pub(crate) fn workloads(rendered: &Rendered) -> impl Iterator<Item = &ObjectKey>
     keys.filter(|key| key.workload_kind().is_long_running())
 }
 
-/// What Git says of an application's pods, looked up once for all of its workloads.
+/// The replicas of an application in Git, indexed once for all of its workloads.
 pub(crate) struct DesiredReplicas<'a> {
     pub(crate) application: &'a Application,
     objects: BTreeMap<ObjectKey, &'a Object>,
@@ -297,34 +314,34 @@ impl<'a> DesiredReplicas<'a> {
     /// person may decide instead; pods of a StatefulSet have a place and data of their own, and a volume may be for one pod
     /// only.
     pub(crate) fn decides(&self, observed: &ObservedCluster, key: &ObjectKey) -> bool {
-        let (Some(wanted), Some(live)) = (self.objects.get(key), observed.live.get(key)) else {
+        let (Some(desired), Some(live)) = (self.objects.get(key), observed.live.get(key)) else {
             return false;
         };
         let replicas = |object: &Object| object.0.pointer("/spec/replicas").cloned();
         let kind = key.workload_kind();
         kind.is_healed
             && kind.pods == Pods::Interchangeable
-            && replicas(wanted).is_some()
-            && replicas(wanted) == replicas(live)
+            && replicas(desired).is_some()
+            && replicas(desired) == replicas(live)
             && !observed.scaled.contains(key)
             && !observed.are_scalers_unseen()
             && !self.scaled.contains(key)
-            && !wanted.recreates_pods()
-            && !wanted.claims_volumes()
+            && !desired.recreates_pods()
+            && !desired.claims_volumes()
     }
 }
 
-/// Since when a workload is to run the newest version in Git; none while that is not applied.
+/// When the workload's newest version in Git was applied; none until then.
 fn runs_since(target: Target<'_>, rendered: &Rendered, workload: &ObjectKey) -> Option<Timestamp> {
     let status = target.reported()?;
     let applied = status.applied.as_ref();
-    let applied = applied.filter(|it| it.tree == rendered.tree)?;
+    let applied = applied.filter(|applied| applied.tree == rendered.tree)?;
     let (key, inputs) = (workload.to_string(), &rendered.inputs[workload]);
     if status.verified_inputs.get(&key) == Some(inputs) {
-        return status.earlier.get(&key).map(|it| it.until);
+        return status.earlier.get(&key).map(|earlier| earlier.until);
     }
-    // Other files may have been applied since; what it fails with was there when that began.
+    // Other files may have been applied since. The failing version is at least as old as its trouble.
     let trouble = status.troubles.get(&key);
-    let trouble = trouble.filter(|it| it.inputs == *inputs);
-    Some(trouble.map_or(applied.at, |it| it.since.min(applied.at)))
+    let trouble = trouble.filter(|trouble| trouble.inputs == *inputs);
+    Some(trouble.map_or(applied.at, |trouble| trouble.since.min(applied.at)))
 }

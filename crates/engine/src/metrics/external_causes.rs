@@ -1,110 +1,122 @@
-//! Clues that put the cause of slow answers elsewhere: in a callee, a neighbour on the node, or the newest release.
+//! Clues that put the cause of high latency elsewhere: in a callee, a neighbour on the node, or the newest release.
 
-use super::slow::Split;
-use super::strain::{Scene, running};
+use super::latency::PodsByLatency;
+use super::strain::{WorkloadContext, running};
 use crate::cache::clue_scene;
 use regraft_detect::clues::Suspect;
 use regraft_model::{Cause, Clue, Object, ObjectKey, Seconds, Timestamp};
 use regraft_signals::monitor::Slowness;
 use std::collections::BTreeSet;
 
-/// Trouble that began longer before is no reason for this.
+/// Older trouble of another workload explains nothing.
 const RECENT: Seconds = Seconds(600);
 /// The causes that regraft would treat in the slow workload itself.
-const OWN: [Cause; 3] = [Cause::Load, Cause::Process, Cause::CpuLimit];
+const OWN_CAUSES: [Cause; 3] = [Cause::Load, Cause::Process, Cause::CpuLimit];
 
-pub(super) fn clues(scene: &Scene<'_>, slow: &Slowness, split: &Split<'_>) -> Vec<Clue> {
-    let found = callee(scene, slow).or_else(|| neighbour(scene, split));
+pub(super) fn clues(
+    context: &WorkloadContext<'_>,
+    slow: &Slowness,
+    split: &PodsByLatency<'_>,
+) -> Vec<Clue> {
+    let found = callee(context, slow).or_else(|| neighbour(context, split));
     let text = "its answers have been slow since its newest rollout";
     let found = found.or_else(|| {
         slow.came_with_rollout
             .then(|| Clue::of(Cause::Change, "", 70, text))
     });
     let Some(clue) = found else {
-        return coincidence(scene, slow);
+        return coincidence(context, slow);
     };
-    let against = OWN.map(|cause| Clue::against(cause, 90, &clue.text));
+    let against = OWN_CAUSES.map(|cause| Clue::against(cause, 90, &clue.text));
     std::iter::once(clue).chain(against).collect()
 }
 
 /// A Service that the workload names, and whose pods are gone, slow or failing.
-fn callee(scene: &Scene<'_>, slow: &Slowness) -> Option<Clue> {
-    let (census, caller) = (&scene.observed.census, named(scene.key));
-    let callees = callees(scene, scene.view.workload);
+fn callee(context: &WorkloadContext<'_>, slow: &Slowness) -> Option<Clue> {
+    let (census, caller) = (&context.observed.census, qualified_name(context.key));
+    let callees = callees(context, context.view.workload);
     let mut outages = callees
         .iter()
-        .filter_map(|(namespace, name)| census.outage(namespace, name, &caller, scene.now));
-    if let Some(outage) = outages.find(|it| !it.is_over && it.since.is_some()) {
+        .filter_map(|(namespace, name)| census.outage(namespace, name, &caller, context.now));
+    if let Some(outage) = outages.find(|outage| !outage.is_over && outage.since.is_some()) {
         let text = format!("it calls {}, which has no ready pods", outage.callee);
         return Some(Clue::of(Cause::Dependency, &outage.callee, 90, text));
     }
     // Both may first show in the same reading, or the callee in the next one.
     let mut troubled =
-        troubled(scene).filter(|(since, _)| *since <= slow.since.plus(scene.interval));
-    let (_, key) = troubled.find(|(_, key)| callees.iter().any(|it| is_behind(scene, it, key)))?;
+        troubled(context).filter(|(since, _)| *since <= slow.since.plus(context.interval));
+    let (_, key) = troubled.find(|(_, key)| {
+        callees
+            .iter()
+            .any(|service| is_behind(context, service, key))
+    })?;
     let text = format!(
         "it calls {}, which got slow, busy or failing first",
-        named(key)
+        qualified_name(key)
     );
-    Some(Clue::of(Cause::Dependency, &named(key), 90, text))
+    Some(Clue::of(Cause::Dependency, &qualified_name(key), 90, text))
 }
 
 /// Trouble that began just before in a workload that is no known caller. Settings do not name every callee.
-fn coincidence(scene: &Scene<'_>, slow: &Slowness) -> Vec<Clue> {
+fn coincidence(context: &WorkloadContext<'_>, slow: &Slowness) -> Vec<Clue> {
     let is_caller = |key: &ObjectKey| {
-        let callees = scene.observed.live.get(key).map(|it| callees(scene, it));
+        let callees = context
+            .observed
+            .live
+            .get(key)
+            .map(|workload| callees(context, workload));
         callees
             .iter()
             .flatten()
-            .any(|it| is_behind(scene, it, scene.key))
+            .any(|service| is_behind(context, service, context.key))
     };
-    let mut earlier = troubled(scene)
+    let mut earlier = troubled(context)
         .filter(|(since, _)| *since <= slow.since && slow.since <= since.plus(RECENT));
     let Some((_, key)) = earlier.find(|(_, key)| !is_caller(key)) else {
         return Vec::new();
     };
-    let text = format!("{} got slow, busy or failing no later", named(key));
+    let text = format!("{} got slow, busy or failing no later", qualified_name(key));
     vec![
-        Clue::of(Cause::Dependency, &named(key), 40, &text),
+        Clue::of(Cause::Dependency, &qualified_name(key), 40, &text),
         Clue::against(Cause::Process, 50, &text),
         Clue::against(Cause::Load, 10, text),
     ]
 }
 
 /// A busy workload on the one node whose pods are slow.
-fn neighbour(scene: &Scene<'_>, split: &Split<'_>) -> Option<Clue> {
+fn neighbour(context: &WorkloadContext<'_>, split: &PodsByLatency<'_>) -> Option<Clue> {
     let node = split.slow.first()?.text("/spec/nodeName");
-    let is_there = |pod: &Object| pod.text("/spec/nodeName") == node;
-    let is_local =
-        split.slow.iter().all(|it| is_there(it)) && !split.fast.iter().any(|it| is_there(it));
+    let is_on_node = |pod: &Object| pod.text("/spec/nodeName") == node;
+    let is_local = split.slow.iter().all(|pod| is_on_node(pod))
+        && !split.fast.iter().any(|pod| is_on_node(pod));
     if node.is_empty() || !is_local || split.fast.is_empty() {
         return None;
     }
-    let mut busy = scene
+    let mut busy = context
         .measured
         .monitor
         .others()
         .busy
         .iter()
-        .filter(|it| *it != scene.key);
+        .filter(|key| *key != context.key);
     let key = busy.find(|key| {
-        let view = scene
+        let view = context
             .observed
             .live
             .get(key)
-            .map(|it| scene.observed.view_of(it));
-        view.is_some_and(|it| running(&it).any(is_there))
+            .map(|workload| context.observed.view_of(workload));
+        view.is_some_and(|view| running(&view).any(is_on_node))
     })?;
     let text = format!(
         "only its pods on node {node} are slow, and {} uses far more CPU there than usual",
-        named(key)
+        qualified_name(key)
     );
-    Some(Clue::of(Cause::Neighbour, &named(key), 80, text))
+    Some(Clue::of(Cause::Neighbour, &qualified_name(key), 80, text))
 }
 
-fn troubled<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a (Timestamp, ObjectKey)> {
-    let own = scene.key;
-    scene
+fn troubled<'a>(context: &WorkloadContext<'a>) -> impl Iterator<Item = &'a (Timestamp, ObjectKey)> {
+    let own = context.key;
+    context
         .measured
         .monitor
         .others()
@@ -114,14 +126,21 @@ fn troubled<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a (Timestamp, Objec
 }
 
 /// The Services that a workload's settings name, as namespace and name.
-fn callees(scene: &Scene<'_>, workload: &Object) -> BTreeSet<(String, String)> {
-    let view = scene.observed.view_of(workload);
-    clue_scene(scene.observed, &view, Suspect::Nobody, scene.now, scene.now).callees()
+fn callees(context: &WorkloadContext<'_>, workload: &Object) -> BTreeSet<(String, String)> {
+    let view = context.observed.view_of(workload);
+    clue_scene(
+        context.observed,
+        &view,
+        Suspect::Nobody,
+        context.now,
+        context.now,
+    )
+    .callees()
 }
 
 /// Whether a Service leads to a workload: it selects its pods, or has its name.
 fn is_behind(
-    scene: &Scene<'_>,
+    context: &WorkloadContext<'_>,
     (namespace, name): &(String, String),
     workload: &ObjectKey,
 ) -> bool {
@@ -131,7 +150,7 @@ fn is_behind(
         namespace: namespace.clone(),
         name: name.clone(),
     };
-    let live = &scene.observed.live;
+    let live = &context.observed.live;
     workload.namespace == *namespace
         && match (live.get(&service), live.get(workload)) {
             (Some(service), Some(workload)) => selects(service, workload),
@@ -144,11 +163,12 @@ pub(super) fn selects(service: &Object, workload: &Object) -> bool {
     let labels = &workload.pod_template()["metadata"]["labels"];
     let selector = service.0["spec"]["selector"]
         .as_object()
-        .filter(|it| !it.is_empty());
+        .filter(|selector| !selector.is_empty());
     service.namespace() == workload.namespace()
-        && selector.is_some_and(|it| it.iter().all(|(key, value)| labels[key] == *value))
+        && selector
+            .is_some_and(|selector| selector.iter().all(|(key, value)| labels[key] == *value))
 }
 
-fn named(key: &ObjectKey) -> String {
+fn qualified_name(key: &ObjectKey) -> String {
     format!("{}/{}", key.namespace, key.name)
 }

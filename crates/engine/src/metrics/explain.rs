@@ -1,4 +1,4 @@
-//! What metrics say of a failure, for people who are woken by it.
+//! Explains a failure from metrics, for the text of a page.
 
 use super::Metrics;
 use crate::Sources;
@@ -7,11 +7,11 @@ use regraft_signals::metrics::figure;
 use regraft_signals::monitor::OwnReading;
 use std::collections::BTreeSet;
 
-/// Most metrics of people's own that are named: more of them say the same.
+/// Most custom metrics that a page names. More would add nothing.
 const NAMED_MAX: usize = 3;
 
 impl Metrics {
-    /// The likeliest cause, and the metrics of people's own that hurt, in the clusters that this member works in.
+    /// The likeliest cause and the harmful custom metrics, in this member's clusters.
     pub(crate) fn explain(
         &self,
         sources: &Sources,
@@ -19,30 +19,37 @@ impl Metrics {
         incident: &Incident,
     ) -> Vec<String> {
         let findings = incident.targets.iter().flat_map(|(cluster, all)| {
-            let workloads = all.iter().map(|it| &it.symptom.workload);
-            workloads.map(move |it| (cluster, it))
+            let workloads = all.iter().map(|finding| &finding.symptom.workload);
+            workloads.map(move |workload| (cluster, workload))
         });
         let signals = incident.signals.iter().flat_map(|(cluster, all)| {
-            let workloads = all.iter().map(|it| &it.workload);
-            workloads.map(move |it| (cluster, it))
+            let workloads = all.iter().map(|signal| &signal.workload);
+            workloads.map(move |workload| (cluster, workload))
         });
-        let concerned: BTreeSet<_> = findings.chain(signals).collect();
-        let hurting = concerned.into_iter().flat_map(|(cluster, workload)| {
+        let affected: BTreeSet<_> = findings.chain(signals).collect();
+        let harmful = affected.into_iter().flat_map(|(cluster, workload)| {
             let measured = self.measured.get(cluster);
-            let own = measured.map(|it| it.monitor.own(workload, now, sources.patience(cluster)));
-            let own = own.into_iter().flatten().filter(|it| it.hurts);
-            own.map(|it| describe(cluster, workload, &it))
+            let own = measured.map(|measured| {
+                measured
+                    .monitor
+                    .own(workload, now, sources.patience(cluster))
+            });
+            let own = own.into_iter().flatten().filter(|reading| reading.hurts);
+            own.map(|reading| describe(cluster, workload, &reading))
                 .collect::<Vec<_>>()
         });
         let cause = self.cause(incident).into_iter();
-        cause.chain(hurting.take(NAMED_MAX)).collect()
+        cause.chain(harmful.take(NAMED_MAX)).collect()
     }
 
     fn cause(&self, incident: &Incident) -> Option<String> {
         let mut clusters = incident.targets.iter().filter(|(_, all)| !all.is_empty());
         clusters.find_map(|(cluster, findings)| {
-            let began = findings.iter().map(|it| it.since).min()?;
-            let failing = findings.iter().map(|it| &it.symptom.workload).collect();
+            let began = findings.iter().map(|finding| finding.since).min()?;
+            let failing = findings
+                .iter()
+                .map(|finding| &finding.symptom.workload)
+                .collect();
             self.measured.get(cluster)?.monitor.cause(began, &failing)
         })
     }
