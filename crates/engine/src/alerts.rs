@@ -19,8 +19,8 @@ const SHOWN_MAX: usize = 50;
 /// Most pods of a workload that a silence's regex is tried on.
 const PODS_MAX: usize = 16;
 
-/// Why the Alertmanagers hold the repair of an incident. A plan also answers to the silences of the other applications that it
-/// changes. Nothing holds what a person has approved.
+/// Why the Alertmanagers hold the repair of an incident. Silences of other applications that the plan changes count too. Nothing
+/// holds a plan that a person has approved.
 #[must_use]
 pub fn repair_hold(
     alertmanagers: &[Alertmanager],
@@ -31,9 +31,9 @@ pub fn repair_hold(
 ) -> Option<Hold> {
     let approval = incident.approval.as_ref();
     let is_approved = match plan {
-        Some(plan) => {
-            approval.is_some_and(|it| it.diff_hash == plan.diff_hash && it.is_by_person())
-        }
+        Some(plan) => approval.is_some_and(|approval| {
+            approval.diff_hash == plan.diff_hash && approval.is_by_person()
+        }),
         None => incident.is_approved(),
     };
     if is_approved {
@@ -75,13 +75,15 @@ pub fn of_application(
     let mut subject = subject(view, application);
     for cluster in &subject.clusters {
         let status = view.statuses.get(&TargetKey::new(application, cluster));
-        let verified = status.into_iter().flat_map(|it| it.verified_inputs.keys());
-        for workload in verified.filter_map(|text| workload(text)) {
+        let verified = status
+            .into_iter()
+            .flat_map(|status| status.verified_inputs.keys());
+        for workload in verified.filter_map(|text| parse_key(text)) {
             subject.workloads.entry(workload).or_default();
         }
     }
     let mut shown = ApplicationAlerts {
-        hold: hold(alertmanagers, now, view, application).map(|it| it.message),
+        hold: hold(alertmanagers, now, view, application).map(|hold| hold.message),
         ..ApplicationAlerts::default()
     };
     for alertmanager in alertmanagers {
@@ -150,12 +152,12 @@ fn subject(view: &View, name: &ApplicationName) -> Subject {
     if let Some(application) = view.application(name) {
         subject.namespace.clone_from(&application.namespace);
         let fleet = view.configurations.get(&application.repository);
-        let clusters = fleet.map(|it| it.fleet.active_clusters(application).cloned());
+        let clusters = fleet.map(|recorded| recorded.fleet.active_clusters(application).cloned());
         subject.clusters.extend(clusters.into_iter().flatten());
     }
     for cluster in &subject.clusters {
         let status = view.statuses.get(&TargetKey::new(name, cluster));
-        for finding in status.into_iter().flat_map(|it| &it.findings) {
+        for finding in status.into_iter().flat_map(|status| &status.findings) {
             subject.failing.insert(cluster.clone());
             add_finding(&mut subject.workloads, finding);
         }
@@ -179,14 +181,20 @@ fn subject(view: &View, name: &ApplicationName) -> Subject {
 fn add_finding(workloads: &mut BTreeMap<ObjectKey, BTreeSet<String>>, finding: &Finding) {
     let pods = workloads.entry(finding.symptom.workload.clone());
     let pods = pods.or_default();
-    let seen = finding.symptom.evidence.iter().map(|it| &it.object);
-    let seen = seen.filter(|it| it.kind == "Pod").map(|it| it.name.clone());
+    let seen = finding
+        .symptom
+        .evidence
+        .iter()
+        .map(|evidence| &evidence.object);
+    let seen = seen
+        .filter(|object| object.kind == "Pod")
+        .map(|pod| pod.name.clone());
     let room = PODS_MAX.saturating_sub(pods.len());
     pods.extend(seen.take(room));
 }
 
 /// Reads `Deployment.apps shop/web`.
-fn workload(text: &str) -> Option<ObjectKey> {
+fn parse_key(text: &str) -> Option<ObjectKey> {
     let (kind, place) = text.split_once(' ')?;
     let (kind, group) = kind.split_once('.').unwrap_or((kind, ""));
     let (namespace, name) = place.split_once('/')?;

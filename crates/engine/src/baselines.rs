@@ -1,18 +1,18 @@
-//! What a cluster has learned of a service, to the replicated state and back.
+//! Converts a cluster's baselines of a service to commands, and the replicated baselines back to summaries.
 //!
 //! ```text
 //! Watch of this cluster ─ share ─> ShareBaselines, a few commands ─> state ─ view::baselines ─ peers ─> Watch::start_from
 //!                                                                                             in another cluster
 //! ```
 //!
-//! Expected flow: `crate::exchange` proposes what [`share_summary`] makes of each workload, now and then, and gives what [`own`]
-//! and [`peers`] make of the state's answer to workloads that are new here.
+//! Expected flow: `metrics::exchange` periodically proposes [`share_summary`] for each workload. New workloads start from [`own`]
+//! and [`peers`].
 //!
-//! Guarantees: what is shared keeps every bound of `state::baseline`, but that of time. Sharing again what did not change is
-//! refused as already done and costs no write. What cannot be used is left out and named, and hinders nothing else.
+//! Guarantees: a share keeps every bound of `state::baseline` except that of time. An unchanged share is refused as already done,
+//! and costs no write. Unusable entries are skipped and named.
 //!
-//! Errors: the state refuses a share as `OutOfBounds` whose newest sample is further ahead of the leader's time than
-//! `state::baseline::AHEAD_MAX`; the next one after the clock was set right is taken.
+//! Errors: the state refuses a share as `OutOfBounds` if its newest sample is more than `state::baseline::AHEAD_MAX` ahead of the
+//! leader's time. It accepts the next one after the clock is corrected.
 
 use regraft_model::{ClusterName, Timestamp};
 use regraft_signals::metrics::{
@@ -31,22 +31,21 @@ const _: () = {
     assert!(METRICS_MAX + 2 <= BASELINES_MAX);
 };
 
-/// What a cluster told of a metric, and this version cannot use: damaged, or of a newer version.
+/// A shared baseline that this version cannot use: it is damaged, or of a newer version.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error("the baseline of {metric} that cluster {cluster} shares cannot be used")]
 pub struct Unusable {
-    /// Who told it.
+    /// The cluster that shared it.
     pub cluster: ClusterName,
-    /// Of what; [`SERVICE_ENTRY`] for the service as a whole.
+    /// Its metric; [`SERVICE_ENTRY`] for the service as a whole.
     pub metric: String,
     /// Why.
     #[source]
     pub error: regraft_signals::Error,
 }
 
-/// The commands that tell others what a watch has learned of a workload, at most `SHARED_MAX` baselines in each; in any
-/// order, and any of them twice. None while too little is known. A metric without a name is not told: the state has no
-/// place for it.
+/// The commands that share a watch's baselines, at most `SHARED_MAX` in each. Their order does not matter, and they may be
+/// repeated. None while the watch knows too little. Metrics without a name are skipped.
 #[must_use]
 pub fn share(assignment: &Assignment, workload: &str, watch: &Watch) -> Vec<Command> {
     let until = watch.learned_until();
@@ -54,7 +53,7 @@ pub fn share(assignment: &Assignment, workload: &str, watch: &Watch) -> Vec<Comm
     shared.unwrap_or_default()
 }
 
-/// The same for a summary, of which the newest sample is from `until`.
+/// The same for a summary whose newest sample is from `until`.
 #[must_use]
 pub fn share_summary(
     assignment: &Assignment,
@@ -82,8 +81,8 @@ pub fn share_summary(
     commands.collect()
 }
 
-/// What other clusters know of a service, in the order of their names, from what the state knows of it
-/// (`state::view::baselines`). The own cluster is no peer of itself. Beside them, what cannot be used.
+/// The summaries of a service from the other clusters, ordered by cluster, and the unusable entries. `known` comes from
+/// `state::view::baselines`.
 #[must_use]
 pub fn peers(
     known: &BTreeMap<ClusterName, BTreeMap<String, Baseline>>,
@@ -99,7 +98,7 @@ pub fn peers(
     (summaries, unusable)
 }
 
-/// What a cluster itself told before, empty when that is nothing. Beside it, what cannot be used.
+/// The summary that a cluster shared itself, empty if there is none, and the unusable entries.
 #[must_use]
 pub fn own(
     known: &BTreeMap<ClusterName, BTreeMap<String, Baseline>>,
@@ -117,8 +116,9 @@ fn read(
     unusable: &mut Vec<Unusable>,
 ) -> Summary {
     let entries = baselines.iter();
-    let (summary, problems) =
-        Summary::read(entries.map(|(metric, it)| (metric.as_str(), it.summary.as_slice())));
+    let (summary, problems) = Summary::read(
+        entries.map(|(metric, baseline)| (metric.as_str(), baseline.summary.as_slice())),
+    );
     unusable.extend(problems.into_iter().map(|(metric, error)| Unusable {
         cluster: cluster.clone(),
         metric,

@@ -23,7 +23,7 @@ pub(crate) fn experiments(target: Target<'_>) -> Vec<String> {
         .observed
         .filter(|_| target.state.supports(Feature::Notes));
     let both = observed.zip(namespaces_of(target));
-    both.map(|(it, namespaces)| it.experiments(target.now, &namespaces))
+    both.map(|(observed, namespaces)| observed.experiments(target.now, &namespaces))
         .unwrap_or_default()
 }
 
@@ -46,5 +46,5 @@ pub(crate) fn experiment_of(
 
 fn namespaces_of(target: Target<'_>) -> Option<BTreeSet<&str>> {
     let workloads = target.base()?.inputs.keys();
-    Some(workloads.map(|it| it.namespace.as_str()).collect())
+    Some(workloads.map(|key| key.namespace.as_str()).collect())
 }

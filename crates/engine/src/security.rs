@@ -33,9 +33,9 @@ impl Journals {
         let key = key.strip_prefix(prefix::MEMOS.as_bytes())?;
         let key = str::from_utf8(key.strip_prefix(Journal::KEYS.as_bytes())?).ok()?;
         let (cluster, namespace) = key.rsplit_once('/')?;
-        let memo = value.and_then(|it| serde_json::from_slice::<Memo>(it).ok());
+        let memo = value.and_then(|bytes| serde_json::from_slice::<Memo>(bytes).ok());
         let journals = self.0.entry(cluster.into()).or_default();
-        match memo.and_then(|it| serde_json::from_str(&it.text).ok()) {
+        match memo.and_then(|memo| serde_json::from_str(&memo.text).ok()) {
             Some(journal) => journals.insert(namespace.to_owned(), journal),
             None => journals.remove(namespace),
         };
@@ -43,8 +43,11 @@ impl Journals {
     }
 
     fn events(&self, cluster: &ClusterName, namespace: &str) -> &[SecurityEvent] {
-        let journal = self.0.get(cluster).and_then(|it| it.get(namespace));
-        journal.map_or(&[], |it| &it.events)
+        let journal = self
+            .0
+            .get(cluster)
+            .and_then(|journals| journals.get(namespace));
+        journal.map_or(&[], |journal| &journal.events)
     }
 }
 
@@ -54,7 +57,7 @@ pub(crate) fn security_notices(target: Target<'_>) -> Vec<Signal> {
     let (Some(rendered), Some(observed)) = parts else {
         return Vec::new();
     };
-    let workloads = rendered.inputs.keys().filter(|it| it.kind != "Service");
+    let workloads = rendered.inputs.keys().filter(|key| key.kind != "Service");
     let notices = workloads.filter_map(|workload| {
         let namespace = workload.namespace.as_str();
         let sent = target
@@ -64,8 +67,9 @@ pub(crate) fn security_notices(target: Target<'_>) -> Vec<Signal> {
             .iter();
         let all = sent.chain(observed.reported_events(namespace));
         let policy = &rendered.application.policy;
-        let counting = all.filter(|it| !it.has_expired(target.now) && is_severe(policy, it));
-        security_notice(target, workload, observed, counting.collect())
+        let relevant =
+            all.filter(|event| !event.has_expired(target.now) && is_severe(policy, event));
+        security_notice(target, workload, observed, relevant.collect())
     });
     notices.collect()
 }
@@ -80,8 +84,8 @@ fn security_notice(
     let namespace = &workload.namespace;
     let view = observed.view_of(observed.live.get(workload)?);
     // A report's time comes from another clock. From the future, it would outlast the end of each incident.
-    events.retain(|it| {
-        it.at <= target.now && ran_in(&view, &it.pod, observed.pod(namespace, &it.pod))
+    events.retain(|event| {
+        event.at <= target.now && ran_in(&view, &event.pod, observed.pod(namespace, &event.pod))
     });
     events.first()?;
     if is_isolated(target, workload) {
@@ -89,12 +93,12 @@ fn security_notice(
     }
     // A report lists each repeat, and only the first is news.
     let mut known = BTreeSet::new();
-    events.retain(|it| known.insert((&it.rule, &it.pod, it.priority)));
+    events.retain(|event| known.insert((&event.rule, &event.pod, event.priority)));
     let ended = target.state.incidents.values();
     let answered_at = ended
-        .filter_map(|it| answered_at(it, target.key, workload))
+        .filter_map(|incident| answered_at(incident, target.key, workload))
         .max();
-    events.retain(|it| Some(it.at) > answered_at);
+    events.retain(|event| Some(event.at) > answered_at);
     events.first()?;
     let violations = observed.violations(namespace);
     let around = Neighbourhood {
@@ -109,21 +113,22 @@ fn security_notice(
 fn is_isolated(target: Target<'_>, workload: &ObjectKey) -> bool {
     let status = target.reported();
     let has_failed = |name: &str| {
-        let progress = status.and_then(|it| it.operations.get(name));
-        progress.is_some_and(|it| matches!(it.stage, Stage::Failed | Stage::Expired))
+        let progress = status.and_then(|status| status.operations.get(name));
+        progress.is_some_and(|progress| matches!(progress.stage, Stage::Failed | Stage::Expired))
     };
     let mut operations = target
         .sources
         .fleets()
-        .flat_map(|it| it.operations.values());
+        .flat_map(|fleet| fleet.operations.values());
     let mut open = target.open_incidents();
-    operations.any(|it| {
-        it.application == target.key.application
-            && it.clusters.contains(&target.key.cluster)
-            && matches!(&it.task, Task::Isolate { workload: own, .. } if own == workload)
-            && !has_failed(&it.name)
-    }) && !open.any(|it| {
-        it.class == Class::Signal(SignalClass::Security) && is_about(it, target.key, workload)
+    operations.any(|operation| {
+        operation.application == target.key.application
+            && operation.clusters.contains(&target.key.cluster)
+            && matches!(&operation.task, Task::Isolate { workload: own, .. } if own == workload)
+            && !has_failed(&operation.name)
+    }) && !open.any(|incident| {
+        incident.class == Class::Signal(SignalClass::Security)
+            && is_about(incident, target.key, workload)
     })
 }
 
@@ -144,8 +149,14 @@ fn answered_at(incident: &Incident, target: &TargetKey, workload: &ObjectKey) ->
 
 /// An incident with a plan is about the workload and the cluster of that plan.
 fn is_about(incident: &Incident, target: &TargetKey, workload: &ObjectKey) -> bool {
-    match incident.plan.as_ref().and_then(|it| it.action.operation()) {
-        Some(it) => it.task.subject() == *workload && it.clusters.contains(&target.cluster),
+    match incident
+        .plan
+        .as_ref()
+        .and_then(|plan| plan.action.operation())
+    {
+        Some(operation) => {
+            operation.task.subject() == *workload && operation.clusters.contains(&target.cluster)
+        }
         None => incident.signals.contains_key(&target.cluster),
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
         let live = || observed.live.get(key);
         let kind = key.workload_kind();
         match (key.group.as_str(), key.kind.as_str()) {
-            // Most targets are healthy, and their pods need no second look.
+            // Most targets are healthy, and their pods need no further check.
             _ if kind.is_healed_service()
                 && status.health == Health::Healthy
                 && observed.census.has_only_ready_pods(key) => {}
@@ -45,23 +45,23 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
                     .into_iter()
                     .flat_map(|workload| context.of_workload(workload)),
             ),
-            ("", "Service") => all.extend(live().and_then(|it| context.of_service(it))),
+            ("", "Service") => all.extend(live().and_then(|service| context.of_service(service))),
             ("", "Secret") | ("cert-manager.io", "Certificate") => {
-                all.extend(live().and_then(|it| notices::certificate_expiry(it, target.now)));
+                all.extend(live().and_then(|live| notices::certificate_expiry(live, target.now)));
             }
             ("autoscaling", "HorizontalPodAutoscaler") => all.extend(context.of_autoscaler(key)),
             ("keda.sh", "ScaledObject") => {
-                all.extend(live().and_then(|it| context.of_scaled_object(it)))
+                all.extend(live().and_then(|scaled| context.of_scaled_object(scaled)))
             }
             _ => {}
         }
     }
-    all.retain(|it| {
-        it.class != SignalClass::Unavailable || !is_covered(target, status, &it.workload)
+    all.retain(|notice| {
+        notice.class != SignalClass::Unavailable || !is_covered(target, status, &notice.workload)
     });
     for notice in all
         .iter_mut()
-        .filter(|it| it.class != SignalClass::CertificateExpiry)
+        .filter(|notice| notice.class != SignalClass::CertificateExpiry)
     {
         // The clocks of nodes differ from this one, so `confirmFor` counts from the first observation.
         notice.since = known_since(target, notice, notice.since).unwrap_or(target.now);
@@ -69,19 +69,22 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
     all
 }
 
-/// Whether a finding speaks for a workload. A notice that came first stays, so that the finding does not page again.
+/// Whether a finding covers a workload. A notice that came first stays, so that the finding does not page again.
 fn is_covered(target: Target<'_>, status: &TargetStatus, workload: &ObjectKey) -> bool {
-    let mut reported = target.reported().into_iter().flat_map(|it| &it.notices);
-    let came_first =
-        reported.any(|it| it.class == SignalClass::Unavailable && it.workload == *workload);
+    let mut reported = target
+        .reported()
+        .into_iter()
+        .flat_map(|reported| &reported.notices);
+    let came_first = reported
+        .any(|notice| notice.class == SignalClass::Unavailable && notice.workload == *workload);
     let open = target.open_incidents();
-    let in_hand = open
-        .filter_map(|it| it.targets.get(&status.key.cluster))
+    let in_incidents = open
+        .filter_map(|incident| incident.targets.get(&status.key.cluster))
         .flatten();
     !came_first
-        && in_hand
+        && in_incidents
             .chain(&status.findings)
-            .any(|it| it.symptom.workload == *workload)
+            .any(|finding| finding.symptom.workload == *workload)
 }
 
 impl NoticeContext<'_> {
@@ -90,7 +93,7 @@ impl NoticeContext<'_> {
         let rollout_wait = self.rendered.application.policy.rollout_wait;
         let shortage = notices::shortage(&view, census, self.now, rollout_wait);
         let all = [
-            shortage.and_then(|it| self.unavailable(&view, &it)),
+            shortage.and_then(|shortage| self.unavailable(&view, &shortage)),
             notices::evicted(&view, self.now),
             notices::stuck_terminating(&view, census, self.now, rollout_wait),
         ];
@@ -101,13 +104,13 @@ impl NoticeContext<'_> {
         let key = view.workload.key();
         let trouble = self.status.troubles.get(&key.to_string());
         let inputs = trouble
-            .map(|it| &it.inputs)
+            .map(|trouble| &trouble.inputs)
             .or(self.rendered.inputs.get(&key))?;
         let suspect = match change_of(self.status, &key, inputs) {
             Change::Changed => Suspect::Unverified,
             Change::Unchanged | Change::Unknown => Suspect::Nobody,
         };
-        let since = trouble.map_or(self.now, |it| it.since);
+        let since = trouble.map_or(self.now, |trouble| trouble.since);
         notices::unavailable(
             &clue_scene(self.observed, view, suspect, since, self.now),
             shortage,
@@ -117,16 +120,18 @@ impl NoticeContext<'_> {
     /// A Service in front of pods that the application does not hold, such as an operator's.
     fn of_service(&self, service: &Object) -> Option<Signal> {
         let wanted = selector(service)?;
-        let near = |key: &&ObjectKey| !is_service(key) && key.namespace == service.namespace();
-        let own = self.rendered.inputs.keys().filter(near);
-        let mut own = own.filter_map(|it| self.observed.live.get(it));
+        let is_nearby_workload =
+            |key: &&ObjectKey| !is_service(key) && key.namespace == service.namespace();
+        let own = self.rendered.inputs.keys().filter(is_nearby_workload);
+        let mut own = own.filter_map(|key| self.observed.live.get(key));
         let is_own = own.any(|workload| {
             let labels = &workload.pod_template()["metadata"]["labels"];
             wanted.iter().all(|(key, value)| labels[*key] == *value)
         });
         // Pods that a commit takes away are not lost.
         let verified = self.status.verified.as_ref();
-        let verified = verified.filter(|it| !is_own && it.tree == self.rendered.tree)?;
+        let verified =
+            verified.filter(|verified| !is_own && verified.tree == self.rendered.tree)?;
         let settled = verified
             .at
             .plus(self.rendered.application.policy.verify_for);
@@ -143,8 +148,12 @@ impl NoticeContext<'_> {
         });
         let owners = kinds.filter_map(|kind| live.get(&kind.key(namespace, name)));
         let sets = live.keys_like(REPLICA_SET.key(namespace, name));
-        let sets = sets.take_while(|it| it.name.starts_with(name));
-        let sets = sets.filter(|it| it.name.rsplit_once('-').is_some_and(|(it, _)| it == name));
+        let sets = sets.take_while(|set| set.name.starts_with(name));
+        let sets = sets.filter(|set| {
+            set.name
+                .rsplit_once('-')
+                .is_some_and(|(owner, _)| owner == name)
+        });
         let all = sets.filter_map(|key| live.get(key)).chain(owners);
         all.map(Object::desired_pods).max() == Some(0)
     }

@@ -1,4 +1,4 @@
-//! How well a target is, what fails in it, and whether its inputs are known to be good.
+//! The health of a target, and its findings.
 
 use super::Assessor;
 use super::objects::{ObjectHealth, judged};
@@ -19,7 +19,7 @@ use regraft_model::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How long after a change what it replaced may still be named as the likely way back. A leak takes hours to show.
+/// For this long after a change, the replaced inputs still count as the likely rollback target. A leak takes hours to show.
 pub(crate) const LIKELY_CAUSE: Seconds = Seconds(24 * 3600);
 
 /// The health of the objects that are no workloads, now and before the newest files were applied.
@@ -40,9 +40,9 @@ impl NonWorkloadHealth {
         }
     }
 
-    /// Whether something is broken that was well before.
-    fn are_worse(&self) -> bool {
-        let was_well = |key: &ObjectKey| {
+    /// Whether an object is broken that was healthy before.
+    fn have_regressed(&self) -> bool {
+        let was_healthy = |key: &ObjectKey| {
             let found = self.before.binary_search_by_key(&key, |(key, _)| key);
             found.is_ok_and(|at| self.before[at].1 == Health::Healthy)
         };
@@ -50,12 +50,12 @@ impl NonWorkloadHealth {
             .now
             .iter()
             .filter(|(_, health)| matches!(health, Health::Degraded | Health::Missing));
-        broken.any(|(key, _)| was_well(key))
+        broken.any(|(key, _)| was_healthy(key))
     }
 }
 
-/// Objects that remove themselves once they are done, with the digests they were made with.
-type Made = BTreeMap<ObjectKey, String>;
+/// Objects that delete themselves when they are done, with their digests.
+type RanOnce = BTreeMap<ObjectKey, String>;
 
 /// The inputs of one health check.
 pub(super) struct HealthContext<'a> {
@@ -63,25 +63,25 @@ pub(super) struct HealthContext<'a> {
     rendered: &'a Rendered,
     observed: &'a ObservedCluster,
     pub(super) application: &'a Application,
-    /// Whether what Git says is applied in full: between a new head and its apply nothing that fails is told.
+    /// Whether the head is fully applied. Between a new head and its apply, no failure is reported.
     pub(super) is_settled: bool,
-    /// Whether the format allows to tell of lost readiness, and on what a workload ran.
-    tells_troubles: bool,
-    /// A known bug.
+    /// Whether the state's format has lost readiness, and the inputs that a workload ran on.
+    supports_troubles: bool,
+    /// A planted bug.
     blames_newest: bool,
-    /// What removes itself once it is done, and was made.
-    made: Option<&'a Made>,
+    /// The objects that have run, and that delete themselves when they are done.
+    ran_once: Option<&'a RanOnce>,
     rollout: Rollout<'a>,
-    /// How the repository wants objects to be judged.
+    /// The repository's health rules.
     rules: &'a Rules,
-    /// How workloads answer since their newest versions came, where that is worse.
-    pub(super) worse: BTreeMap<&'a ObjectKey, Regression<'a>>,
+    /// The regressions of the workloads' newest versions.
+    pub(super) regressions: BTreeMap<&'a ObjectKey, Regression<'a>>,
     /// How often its metrics are read.
     pub(super) interval: Seconds,
 }
 
 impl Assessor {
-    /// Health and findings from what is live; Unknown when it cannot be seen.
+    /// Derives health and findings from the live objects; Unknown if they cannot be seen.
     pub(super) fn check_health(
         &mut self,
         target: Target<'_>,
@@ -96,8 +96,12 @@ impl Assessor {
             SyncState::Suspended => is_seen(target),
             SyncState::Unknown | SyncState::Unreachable => false,
         };
-        let parts = (target.rendered(), target.observed, target.application());
-        let (true, (Some(rendered), Some(observed), Some(application))) = (visible, parts) else {
+        let parts = (
+            target.rendered(),
+            target.observed.filter(|_| visible),
+            target.application(),
+        );
+        let (Some(rendered), Some(observed), Some(application)) = parts else {
             status.health = Health::Unknown;
             status.health_message.clone_from(&status.sync.message);
             self.health = None;
@@ -107,7 +111,7 @@ impl Assessor {
             return;
         };
         let inventory = target.inventory();
-        let made = inventory.map(|inventory| &inventory.notes.ran);
+        let ran_once = inventory.map(|inventory| &inventory.notes.ran);
         let rules = target.sources.rules(&application.repository);
         let workloads = rendered.inputs.keys().filter(|key| !is_service(key));
         status.workloads = u32::try_from(workloads.count()).unwrap_or(u32::MAX);
@@ -117,13 +121,13 @@ impl Assessor {
             rendered,
             observed,
             application,
-            is_settled: applied.is_some_and(|it| it.tree == rendered.tree),
-            tells_troubles: target.state.supports(Feature::Troubles),
+            is_settled: applied.is_some_and(|applied| applied.tree == rendered.tree),
+            supports_troubles: target.state.supports(Feature::Troubles),
             blames_newest: target.state.is_planted(Bug::NewestBlamed),
-            made,
+            ran_once,
             rollout,
             rules: &rules,
-            worse: regressions(target, rendered),
+            regressions: regressions(target, rendered),
             interval: target.interval(),
         };
         let (mut health, mut message) = context.worst(self, status);
@@ -132,18 +136,18 @@ impl Assessor {
             (health, message) = (Health::Progressing, status.sync.message.clone());
         }
         if suspended {
-            // A person has what is suspended in hand: it shows how it is, and asks for no repair.
+            // A suspended target is a person's concern. It reports its health, and asks for no repair.
             status.findings.clear();
         }
-        // A rollout that goes on beside pods that are known to fail is not on its way. What only metrics say is no health.
+        // A rollout with failing pods is Degraded, not Progressing. Findings from metrics do not change health.
         let mut failing = status.findings.iter();
-        let failing = failing.find(|it| !it.symptom.class.is_measured());
+        let failing = failing.find(|finding| !finding.symptom.class.is_measured());
         if let (Some(finding), true) = (failing, health < Health::Degraded) {
             let Symptom {
                 workload, class, ..
             } = &finding.symptom;
             health = Health::Degraded;
-            message = format!("{workload}: {class}: {}", seen(&finding.symptom));
+            message = format!("{workload}: {class}: {}", first_evidence(&finding.symptom));
         }
         status.health = health;
         status.health_message = message;
@@ -153,19 +157,20 @@ impl Assessor {
         };
         self.health = Some((health, since));
         status.health_since = since;
-        let is_rest_well = status.unfinished.is_none() && !self.non_workloads.are_worse();
-        let is_well = is_rest_well && unhealthy.is_empty();
+        let are_others_healthy =
+            status.unfinished.is_none() && !self.non_workloads.have_regressed();
+        let is_healthy = are_others_healthy && unhealthy.is_empty();
         if target.state.supports(Feature::Unsettled) {
             self.unhealthy
                 .update(target.now, rendered, &unhealthy, status);
         }
-        if !is_rest_well {
+        if !are_others_healthy {
             self.unhealthy.interrupt();
             status.unsettled.others_well_since = None;
         }
-        self.well_since = is_well.then(|| self.well_since.unwrap_or(target.now));
-        status.well_since = self.well_since.filter(|_| context.tells_troubles);
-        if !context.tells_troubles {
+        self.well_since = is_healthy.then(|| self.well_since.unwrap_or(target.now));
+        status.well_since = self.well_since.filter(|_| context.supports_troubles);
+        if !context.supports_troubles {
             status.troubles.clear();
         }
     }
@@ -181,7 +186,7 @@ impl HealthContext<'_> {
         let is_wanted = |key: &ObjectKey| self.rendered.inputs.contains_key(key);
         assessor.dwell.keep_only(is_wanted);
         assessor.workloads.keep_only(is_wanted);
-        // At first those that another member reported, or this one before it was started anew.
+        // After a start or a takeover, continue from the reported troubles.
         let reported = std::mem::take(&mut status.troubles);
         let mut troubles = assessor.troubles.take().unwrap_or(reported);
         let mut unhealthy = BTreeSet::new();
@@ -189,7 +194,10 @@ impl HealthContext<'_> {
             let trouble = troubles.remove(&key.to_string());
             let Some(workload) = self.observed.live.get(key) else {
                 assessor.dwell.forget(key);
-                if !self.made.is_some_and(|made| made.contains_key(key)) {
+                if !self
+                    .ran_once
+                    .is_some_and(|ran_once| ran_once.contains_key(key))
+                {
                     unhealthy.insert(key.clone());
                 }
                 continue;
@@ -203,9 +211,9 @@ impl HealthContext<'_> {
                 }
                 continue;
             }
-            let (trouble, is_well) =
+            let (trouble, is_healthy) =
                 self.check_workload(assessor, status, (key, workload), trouble);
-            if !is_well {
+            if !is_healthy {
                 unhealthy.insert(key.clone());
             }
             if let Some(trouble) = trouble {
@@ -217,7 +225,9 @@ impl HealthContext<'_> {
         assessor
             .excuses
             .prolong(&mut status.findings, self.now, confirm_for);
-        status.findings.retain(|it| !is_unready_with_node(it));
+        status
+            .findings
+            .retain(|finding| !is_unready_with_node(finding));
         unhealthy
     }
 
@@ -231,42 +241,40 @@ impl HealthContext<'_> {
         let view = self.observed.view_of(workload);
         let confirm_for = self.application.policy.confirm_for;
         let held = assessor.dwell.observe_view(&view, self.now, confirm_for);
-        let is_well = held.is_empty() && self.is_healthy(workload);
+        let is_healthy = held.is_empty() && self.is_healthy(workload);
         let seen = Observation {
             now: self.now,
             key,
             view: &view,
-            wanted: self.due(status, key),
+            wanted: self.desired_inputs(status, key),
             applied: status.applied.clone(),
             is_unsent: !self.is_settled && !self.rollout.is_applying,
             fails_since: held.iter().map(|held| held.since).min(),
             is_only_unready: held
                 .iter()
-                .all(|it| it.symptom.class == FailureClass::NotReady),
-            is_well: is_well && !self.worse.contains_key(key),
+                .all(|held| held.symptom.class == FailureClass::NotReady),
+            is_healthy: is_healthy && !self.regressions.contains_key(key),
             quiet: confirm_for,
         };
         let trouble = assessor
             .workloads
             .observe(&seen, trouble.filter(|_| !self.blames_newest));
-        let speaks = self.is_settled
+        let blames_inputs = self.is_settled
             && !self.rollout.unsent.contains(key)
-            && assessor
-                .workloads
-                .speaks_against_inputs(&seen, trouble.as_ref());
+            && assessor.workloads.blames_inputs(&seen, trouble.as_ref());
         let confirmed = held
             .into_iter()
-            .filter(|held| speaks && held.confirmation == Confirmation::Confirmed);
+            .filter(|held| blames_inputs && held.confirmation == Confirmation::Confirmed);
         for held in confirmed {
             let finding = self.finding(status, held, &seen, trouble.as_ref());
             status.findings.extend(finding);
         }
         let trouble = self.check_regression(&assessor.workloads, status, &seen, trouble);
-        (trouble, is_well)
+        (trouble, is_healthy)
     }
 
-    /// The inputs that a workload is to run on now. A commit that was kept from it causes none of its failures.
-    fn due(&self, status: &TargetStatus, key: &ObjectKey) -> Ran {
+    /// The inputs that a workload should run on now. A commit that is held back causes none of its failures.
+    fn desired_inputs(&self, status: &TargetStatus, key: &ObjectKey) -> Ran {
         if self.rollout.unsent.contains(key) {
             let verified = status.verified_inputs.get(&key.to_string());
             return Ran {
@@ -317,7 +325,7 @@ impl HealthContext<'_> {
         let is_known = status.verified_inputs.contains_key(&key.to_string());
         let follows = is_known && change_of(status, key, inputs) == Change::Changed;
         let counts = held.confirmation == Confirmation::Confirmed && self.is_settled;
-        if !(self.tells_troubles && follows && counts) {
+        if !(self.supports_troubles && follows && counts) {
             return trouble;
         }
         let trouble = trouble.unwrap_or_else(|| Trouble {
@@ -337,13 +345,13 @@ impl HealthContext<'_> {
         Some(trouble)
     }
 
-    /// The worst health among the application's objects, and who has it.
+    /// The worst health among the application's objects, and its description.
     fn worst(&self, assessor: &mut Assessor, status: &TargetStatus) -> (Health, String) {
         let has_run = status.applied.is_some();
         let mut worst = (Health::Healthy, String::new());
         let mut non_workloads = BTreeMap::new();
         let placed = self.observed.placed(&self.rendered.objects);
-        for object in judged(self.now, self.rules, &placed, self.observed, self.made) {
+        for object in judged(self.now, self.rules, &placed, self.observed, self.ran_once) {
             if object.health == Health::Missing
                 && self.rollout.unsent.contains(&object.key)
                 && has_run
@@ -370,7 +378,7 @@ impl HealthContext<'_> {
         worst
     }
 
-    /// Whether a workload does what it is for; one that a person paused, and a Job on its way, do as well.
+    /// Whether a workload is healthy. A suspended one and a running Job count as healthy.
     fn is_healthy(&self, workload: &Object) -> bool {
         let health = self
             .rules
@@ -384,14 +392,15 @@ impl HealthContext<'_> {
     }
 
     /// A text that members of before format 3 do not know.
-    fn if_known(&self, text: String) -> String {
-        match self.tells_troubles {
-            true => text,
-            false => String::new(),
+    fn if_supported(&self, text: String) -> String {
+        if self.supports_troubles {
+            text
+        } else {
+            String::new()
         }
     }
 
-    /// A failure that counts, and what it may be put down to.
+    /// The finding for a confirmed failure, with its clues.
     pub(super) fn finding(
         &self,
         status: &TargetStatus,
@@ -406,21 +415,22 @@ impl HealthContext<'_> {
             Change::Unchanged if has_likely_cause(status, seen.key, held.since) => Suspect::Recent,
             Change::Unchanged => Suspect::Nobody,
         };
-        let clues = match self.tells_troubles {
-            true => clues(&clue_scene(
+        let clues = if self.supports_troubles {
+            clues(&clue_scene(
                 self.observed,
                 seen.view,
                 suspect,
                 held.since,
                 self.now,
-            )),
-            false => Vec::new(),
+            ))
+        } else {
+            Vec::new()
         };
         let outside = decisive(&clues);
         if held.symptom.class == FailureClass::NotReady {
-            // Readiness comes and goes with what a service depends on: it is a failure where it follows a commit.
+            // Readiness also follows a service's dependencies. Its loss is a failure only after a commit.
             let follows = change == Change::Changed || suspect == Suspect::Recent;
-            if !self.tells_troubles || !follows {
+            if !self.supports_troubles || !follows {
                 return None;
             }
         }
@@ -428,9 +438,9 @@ impl HealthContext<'_> {
             symptom: held.symptom,
             since: held.since,
             change,
-            inputs: self.if_known(seen.wanted.inputs.clone()),
-            trouble: trouble.filter(|_| self.tells_troubles).cloned(),
-            outside: outside.map(|it| it.text.clone()).unwrap_or_default(),
+            inputs: self.if_supported(seen.wanted.inputs.clone()),
+            trouble: trouble.filter(|_| self.supports_troubles).cloned(),
+            outside: outside.map(|clue| clue.text.clone()).unwrap_or_default(),
             clues,
         })
     }
@@ -438,7 +448,7 @@ impl HealthContext<'_> {
 
 /// Pods lose their readiness with their node. That is a notice if it lasts, and never a failure of the workload.
 fn is_unready_with_node(finding: &Finding) -> bool {
-    let layer = decisive(&finding.clues).and_then(|it| it.cause.layer());
+    let layer = decisive(&finding.clues).and_then(|clue| clue.cause.layer());
     finding.symptom.class == FailureClass::NotReady && layer == Some(Layer::Node)
 }
 
@@ -446,7 +456,7 @@ pub(super) fn is_service(key: &ObjectKey) -> bool {
     key.group.is_empty() && key.kind == "Service"
 }
 
-/// Whether a workload was given other inputs not long before it began to fail, and what it had before was verified.
+/// Whether a workload got new inputs shortly before it began to fail, and its earlier ones were verified.
 pub(crate) fn has_likely_cause(
     status: &TargetStatus,
     workload: &ObjectKey,
@@ -456,9 +466,12 @@ pub(crate) fn has_likely_cause(
     earlier.is_some_and(|earlier| began < earlier.until.plus(LIKELY_CAUSE))
 }
 
-/// The first thing that was seen of a failure.
-fn seen(symptom: &Symptom) -> &str {
-    symptom.evidence.first().map_or("", |it| it.text.as_str())
+/// The first evidence of a failure.
+fn first_evidence(symptom: &Symptom) -> &str {
+    symptom
+        .evidence
+        .first()
+        .map_or("", |evidence| evidence.text.as_str())
 }
 
 pub(super) fn change_of(status: &TargetStatus, workload: &ObjectKey, inputs: &str) -> Change {
@@ -468,8 +481,10 @@ pub(super) fn change_of(status: &TargetStatus, workload: &ObjectKey, inputs: &st
         (None, _) => Change::Unknown,
         _ if status.unsettled.unverified.contains(&key) => Change::Unknown,
         (Some(_), Some(verified)) if verified == inputs => Change::Unchanged,
-        // What ran since before the newest verified inputs was good as well.
-        (Some(_), _) if earlier.is_some_and(|it| it.inputs == inputs) => Change::Unchanged,
+        // The inputs before the newest verified ones were verified too.
+        (Some(_), _) if earlier.is_some_and(|earlier| earlier.inputs == inputs) => {
+            Change::Unchanged
+        }
         (Some(_), _) => Change::Changed,
     }
 }

@@ -33,10 +33,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The current release and two before it.
 const MAX_RELEASES: usize = 3;
 
-/// By how much the pods that a load needs have to grow before they are reported again.
-const NEEDS_MORE: f64 = 1.25;
+/// The factor by which the needed replicas must grow before they are reported again.
+const REPORT_GROWTH: f64 = 1.25;
 
-/// Words alone are reported again after this: counts of pods change all the time, and reports are replicated.
+/// A status with only a new message is reported after this. Pod counts change all the time, and reports are replicated.
 const MESSAGE_REFRESH_MS: i64 = 5_000;
 
 /// Assesses one target. All of its state can be lost.
@@ -45,14 +45,14 @@ pub(crate) struct Assessor {
     dwell: Dwell,
     excuses: regraft_detect::clues::Excuses,
     health: Option<(Health, Timestamp)>,
-    /// Since when every workload does its work and nothing else is worse than before.
+    /// Since when every workload is healthy, and no other object has regressed.
     well_since: Option<Timestamp>,
     workloads: trouble::Workloads,
     unhealthy: unsettled::UnhealthyWorkloads,
     /// The troubles that were reported last, by the workload's key.
     troubles: Option<BTreeMap<String, Trouble>>,
     non_workloads: health::NonWorkloadHealth,
-    /// Workloads whose leak people were warned of.
+    /// The workloads whose leak is already logged.
     leaks: BTreeSet<ObjectKey>,
     noticed: notices::Noticed,
     /// People were paged for a failure that opens no incident.
@@ -97,7 +97,7 @@ impl Assessor {
         }
         if let Some((revision, tree)) = result.in_sync_with
             && (
-                before.applied.as_ref().map(|it| &it.tree),
+                before.applied.as_ref().map(|applied| &applied.tree),
                 before.unfinished,
             ) != (Some(&tree), result.unfinished)
         {
@@ -112,9 +112,13 @@ impl Assessor {
             self.unhealthy.interrupt();
         }
         status.answered_sync = answered_sync(target, &status.sync, before.answered_sync);
-        let asks =
-            |status: &TargetStatus| status.pending_deletion.as_ref().map(|it| it.token.clone());
-        if status.pending_deletion.is_some() && asks(before) != asks(&status) {
+        let token = |status: &TargetStatus| {
+            status
+                .pending_deletion
+                .as_ref()
+                .map(|pending| pending.token.clone())
+        };
+        if status.pending_deletion.is_some() && token(before) != token(&status) {
             out.prevented(InvariantId::I5);
         }
         match why_health_unknown(target, status.sync.state) {
@@ -151,7 +155,7 @@ impl Assessor {
         }
     }
 
-    /// Whether people would read something old, although nothing that is decided by has changed.
+    /// Whether the reported message is stale, although nothing has changed that a decision reads.
     fn is_message_stale(
         &self,
         target: Target<'_>,
@@ -176,8 +180,8 @@ impl Assessor {
         status: &mut TargetStatus,
         out: &mut Outbox,
     ) {
-        let is_calm = status.sync.state == SyncState::Synced && status.health == Health::Healthy;
-        if is_calm {
+        let is_steady = status.sync.state == SyncState::Synced && status.health == Health::Healthy;
+        if is_steady {
             out.queue.relax(target.key, target.now);
         }
         let quiet = confirm_for(target, &status.key.application);
@@ -187,7 +191,7 @@ impl Assessor {
         if let Some(at) = verified::verify_revision(target, status) {
             out.queue.add_at(target.key, at);
         }
-        // What was due already and was not looked at now cannot be: it does not hasten anything.
+        // A deadline in the past could not be handled now, so it must not requeue the target.
         let deadline = self.dwell.next_deadline();
         if let Some(deadline) = deadline.filter(|deadline| *deadline > target.now) {
             out.queue.add_at(target.key, deadline);
@@ -203,7 +207,7 @@ impl Assessor {
         } = &status.sync;
         let confirm_for = confirm_for(target, &status.key.application);
         let mut troubles = status.troubles.iter();
-        let lasting = troubles.find(|(_, it)| target.now >= it.since.plus(confirm_for));
+        let lasting = troubles.find(|(_, trouble)| target.now >= trouble.since.plus(confirm_for));
         let page = match lasting.filter(|_| status.is_held()) {
             _ if *state == SyncState::Unknown => return,
             // A trouble outlasts its failure for a while.
@@ -214,7 +218,7 @@ impl Assessor {
             None => (reason == HOOK_FAILED).then(|| message.clone()),
         };
         let was_paged = std::mem::replace(&mut self.is_paged, page.is_some());
-        let level = match target.application().map(|it| it.mode) {
+        let level = match target.application().map(|application| application.mode) {
             Some(Mode::Observe) => Level::Warning,
             _ => Level::Page,
         };
@@ -226,24 +230,25 @@ impl Assessor {
 
 fn confirm_for(target: Target<'_>, application: &ApplicationName) -> Seconds {
     let application = target.sources.application(application);
-    application.map_or(Policy::default().confirm_for, |it| it.policy.confirm_for)
+    application.map_or(Policy::default().confirm_for, |application| {
+        application.policy.confirm_for
+    })
 }
 
-/// Why nobody can say how a target's workloads are, though the cluster and what Git says are seen. What Git says is
-/// applied all the same.
+/// Why the health of a target's workloads is unknown, although the cluster and Git are readable. The sync goes on.
 fn why_health_unknown(target: Target<'_>, state: SyncState) -> Option<String> {
     let rendered = target.rendered()?;
     let is_unseen = matches!(state, SyncState::Unknown | SyncState::Unreachable);
     if rendered.inputs.is_empty() || is_unseen {
         return None;
     }
-    let hidden = target.observed?.pod_cache_gap()?;
-    Some(format!("nothing is healed: {}", hidden.message))
+    let gap = target.observed?.pod_cache_gap()?;
+    Some(format!("nothing is healed: {}", gap.message))
 }
 
 /// The newest requested sync that a target in this state has answered.
 fn answered_sync(target: Target<'_>, sync: &SyncStatus, before: Fence) -> Fence {
-    // Written and still failing, or not seen: whoever asked has to wait.
+    // A sync that still fails, or whose result is unknown, has not answered the request.
     let settled = matches!(sync.state, SyncState::Synced | SyncState::Blocked);
     let request = target.state.syncs.get(&target.key.application);
     let answered = request.filter(|request| settled && request.asked);
@@ -261,16 +266,16 @@ impl Assessor {
     pub(crate) fn interrupt(&mut self) {
         self.forget_pods();
         self.noticed = notices::Noticed::default();
-        // What was reported holds, unless a person forgets the cluster.
+        // The reported troubles stay valid, unless a person forgets the cluster.
         self.troubles = None;
     }
 
-    /// The clock was set.
+    /// The clock jumped.
     pub(crate) fn reset(&mut self, now: Timestamp) {
         self.reported_at = self.reported_at.min(now);
     }
 
-    /// Pods cannot be seen: what was known of them is no evidence (I7).
+    /// Pods cannot be seen, so earlier observations are no evidence (I7).
     fn forget_pods(&mut self) {
         self.dwell.interrupt();
         self.workloads.interrupt();
@@ -285,46 +290,49 @@ impl Assessor {
         status.health_message = why;
     }
 
-    /// Warns once of memory that is full some time soon.
+    /// Warns once of each leak.
     fn warn_of_leaks(&mut self, status: &TargetStatus, out: &mut Outbox) {
         let Some(signals) = &status.signals else {
             return;
         };
-        let leaks = signals.iter().filter(|it| it.class == SignalClass::Leak);
+        let leaks = signals
+            .iter()
+            .filter(|signal| signal.class == SignalClass::Leak);
         for leak in leaks
             .clone()
-            .filter(|it| !self.leaks.contains(&it.workload))
+            .filter(|leak| !self.leaks.contains(&leak.workload))
         {
             let reported = format!("{}: {}", leak.workload, leak.evidence);
             out.log(Level::Warning, &status.key.to_string(), reported);
         }
-        self.leaks = leaks.map(|it| it.workload.clone()).collect();
+        self.leaks = leaks.map(|leak| leak.workload.clone()).collect();
     }
 }
 
-/// Whether two statuses differ in nothing that matters. Evidence changes with every restart of a pod: it is told once.
+/// Whether two statuses differ in nothing that matters. Evidence changes with every restart of a pod, so it is reported once.
 fn is_equivalent(before: &TargetStatus, now: &TargetStatus) -> bool {
     let bare = |status: &TargetStatus| {
         let mut bare = status.clone();
-        let weights = |clues: &mut Vec<Clue>| clues.iter_mut().for_each(|it| it.text.clear());
+        let clear_texts =
+            |clues: &mut Vec<Clue>| clues.iter_mut().for_each(|clue| clue.text.clear());
         for finding in &mut bare.findings {
-            weights(&mut finding.clues);
+            clear_texts(&mut finding.clues);
             finding.symptom.evidence.clear();
             finding.since = Timestamp(0);
             finding.trouble = None;
-            // The clues tell the same.
+            // The clues carry the same information.
             finding.outside.clear();
         }
-        // How long it has been healthy matters to the trio; how long unknown or on its way does not.
+        // Other members need to know only how long a target has been Healthy.
         if bare.health != Health::Healthy {
             bare.health_since = Timestamp(0);
         }
         bare.health_message.clear();
-        // A leak says something new once an hour, and people wait for it.
+        // A leak's evidence changes once an hour, and people wait for it.
         let signals = bare.signals.iter_mut().flatten().chain(&mut bare.notices);
-        for signal in signals.filter(|it| it.class != SignalClass::Leak) {
+        for signal in signals.filter(|signal| signal.class != SignalClass::Leak) {
             signal.evidence.clear();
-            weights(&mut signal.clues);
+            clear_texts(&mut signal.clues);
             if signal.class != SignalClass::SurgeOver {
                 signal.replicas = 0;
             }
@@ -335,17 +343,17 @@ fn is_equivalent(before: &TargetStatus, now: &TargetStatus) -> bool {
     let mut needs = signals(before).into_iter().zip(signals(now));
     bare(before) == bare(now)
         && needs.all(|(reported, now)| {
-            f64::from(now.replicas) <= f64::from(reported.replicas) * NEEDS_MORE
+            f64::from(now.replicas) <= f64::from(reported.replicas) * REPORT_GROWTH
         })
 }
 
 /// Records that a target has completed the release in Git.
 fn note_release(target: Target<'_>, status: &mut TargetStatus) {
     let rendered = target.rendered();
-    if let Some(release) = rendered.and_then(|it| it.release.as_ref())
+    if let Some(release) = rendered.and_then(|rendered| rendered.release.as_ref())
         && target.state.supports(Feature::Waves)
     {
-        status.releases.retain(|it| it != release);
+        status.releases.retain(|known| known != release);
         status.releases.push(release.clone());
         status
             .releases

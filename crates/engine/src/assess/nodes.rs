@@ -1,4 +1,4 @@
-//! The notices of the application that looks after a cluster's nodes, and the claims of other controllers on any target.
+//! The notices about a cluster's nodes, and the claims of other controllers on any target.
 
 use super::notices::known_since;
 use crate::{Feature, Target};
@@ -22,10 +22,10 @@ const MAX_CLAIMS: usize = 128;
 
 /// The notices about nodes and their capacity that hold now.
 pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
-    let observed = target.observed.filter(|it| {
-        it.keeper.as_ref() == Some(&target.key.application)
-            && it.sees_nodes()
-            && it.pod_cache_gap().is_none()
+    let observed = target.observed.filter(|observed| {
+        observed.keeper.as_ref() == Some(&target.key.application)
+            && observed.sees_nodes()
+            && observed.pod_cache_gap().is_none()
     });
     let (Some(observed), Some(rendered)) = (observed, target.rendered()) else {
         return Vec::new();
@@ -45,7 +45,7 @@ pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
     });
     for notice in &mut notices {
         let began = observed.census.roster.troubled_since(&notice.workload.name);
-        let known = began.and_then(|it| known_since(target, notice, it));
+        let known = began.and_then(|began| known_since(target, notice, began));
         notice.since = known.unwrap_or(notice.since);
     }
     let karpenter: Vec<&Object> = observed.foreign.of(NODE_POOL.0, NODE_POOL.1).collect();
@@ -54,7 +54,7 @@ pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
         autoscaler: &Autoscaler::of(last_known("Event"), last_known("ConfigMap")),
         karpenter: &karpenter,
         files: &rendered.objects,
-        reported: target.reported().map_or(&[], |it| &it.notices),
+        reported: target.reported().map_or(&[], |reported| &reported.notices),
     };
     // A playbook whose thresholds ask for waiting pods wants no page before that.
     let rules = rendered
@@ -62,42 +62,55 @@ pub(super) fn node_notices(target: Target<'_>) -> Vec<Signal> {
         .policy
         .playbook
         .rules_for(Issue::PendingPods);
-    let lowest = rules.map(|it| it.threshold).min().flatten();
-    let lowest = lowest.map(|it| it.min(Ratio::ONE));
+    let lowest = rules.map(|rule| rule.threshold).min().flatten();
+    let lowest = lowest.map(|threshold| threshold.min(Ratio::ONE));
     let shortages = shortages(target.now, &observed.census.roster, pools).into_iter();
-    notices.extend(shortages.filter(|it| it.severity >= lowest));
+    notices.extend(shortages.filter(|shortage| shortage.severity >= lowest));
     notices
 }
 
-/// How long a pressure waits for metrics that may name a noisy neighbour. They come later than the kubelet's word, and a drain
-/// would move the victims.
-pub(super) fn metrics_follow(target: Target<'_>, signal: &Signal) -> Seconds {
+/// How long node pressure waits for metrics that may name a noisy neighbour. They arrive after the kubelet's condition, and a
+/// drain would move the victims.
+pub(super) fn wait_for_metrics(target: Target<'_>, signal: &Signal) -> Seconds {
     let is_open = signal.class == SignalClass::NodePressure
         && !facts::CORDON_ONLY.is_in(signal)
-        && signal.clues.iter().all(|it| it.cause != Cause::Neighbour);
+        && signal
+            .clues
+            .iter()
+            .all(|clue| clue.cause != Cause::Neighbour);
     let observed = target.observed.filter(|_| is_open);
-    let is_measured = observed.is_some_and(|it| {
-        let mut workloads = it.census.roster.workloads_on(&signal.workload.name);
-        workloads.any(|it| memory_bytes(target, &it).is_some())
+    let is_measured = observed.is_some_and(|observed| {
+        let mut workloads = observed.census.roster.workloads_on(&signal.workload.name);
+        workloads.any(|workload| memory_bytes(target, &workload).is_some())
     });
-    match is_measured {
-        true => Seconds(2 * target.interval().0),
-        false => Seconds(0),
+    if is_measured {
+        Seconds(2 * target.interval().0)
+    } else {
+        Seconds(0)
     }
 }
 
 /// The memory of a workload's largest pod, if this member has fresh metrics of it.
 fn memory_bytes(target: Target<'_>, workload: &ObjectKey) -> Option<f64> {
     let reading = target.measured?.monitor.reading(workload)?;
-    let memory = reading.metrics.iter().find(|it| it.0 == Metric::Memory)?;
+    let memory = reading
+        .metrics
+        .iter()
+        .find(|metric| metric.0 == Metric::Memory)?;
     (target.now <= reading.at.plus(target.patience())).then_some(memory.1)
 }
 
-/// Puts into a status who else is at work on the objects that have a finding or a signal.
+/// Records which other controllers act on the objects that have a finding or a signal.
 pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
     let signals = status.signals.iter().flatten().chain(&status.notices);
-    let failing = status.findings.iter().map(|it| &it.symptom.workload);
-    let objects: BTreeSet<&ObjectKey> = signals.map(|it| &it.workload).chain(failing).collect();
+    let failing = status
+        .findings
+        .iter()
+        .map(|finding| &finding.symptom.workload);
+    let objects: BTreeSet<&ObjectKey> = signals
+        .map(|signal| &signal.workload)
+        .chain(failing)
+        .collect();
     let observed = target
         .observed
         .filter(|_| target.state.supports(Feature::Signals));
@@ -109,12 +122,12 @@ pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
         .sees_nodes()
         .then(|| observed.census.roster.outage(since))
         .flatten();
-    let mut all = Vec::from_iter(outage.map(|it| Claim {
+    let mut all = Vec::from_iter(outage.map(|outage| Claim {
         object: (*first).clone(),
         by: OUTAGE.to_owned(),
         bars: BTreeSet::new(),
         is_lasting: false,
-        evidence: it.summary,
+        evidence: outage.summary,
     }));
     for object in objects {
         if object.kind == "Node" {
@@ -130,7 +143,7 @@ pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
                 .foreign
                 .last_known(group, kind, Some(&object.namespace))
         });
-        all.extend(others.flat_map(|it| claims::of_workload(object, it)));
+        all.extend(others.flat_map(|other| claims::of_workload(object, other)));
         all.extend(
             observed
                 .scaled
@@ -139,13 +152,13 @@ pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
         );
     }
     // Those that bar every repair come first.
-    all.sort_by_key(|it| it.is_lasting);
+    all.sort_by_key(|claim| claim.is_lasting);
     all.truncate(MAX_CLAIMS);
     status.claims = all;
 }
 
 /// How long a notice about nodes has to hold before it counts; none if `confirmFor` decides.
-pub(super) fn dwell(signal: &Signal, policy: &Policy) -> Option<Seconds> {
+pub(super) fn confirmation_time(signal: &Signal, policy: &Policy) -> Option<Seconds> {
     match signal.class {
         SignalClass::NodeNotReady => {
             let longer = Seconds(policy.confirm_for.0.saturating_mul(5) / 2);

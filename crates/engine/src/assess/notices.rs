@@ -5,7 +5,7 @@
 
 use super::Assessor;
 use super::diagnosis::page_only;
-use super::nodes::{metrics_follow, node_notices};
+use super::nodes::{node_notices, wait_for_metrics};
 use crate::metrics::thrashing;
 use crate::operate::operation_over;
 use crate::security::security_notices;
@@ -34,7 +34,7 @@ impl Assessor {
             status.sync.reason.as_str(),
             "RevisionNotRead" | "NotReadYet"
         ) {
-            // The cluster stays in sight while a commit is read: no notice begins anew because of that.
+            // The cluster stays visible while a commit is read, so no notice starts again.
             return;
         }
         let known = std::mem::take(&mut self.noticed.0);
@@ -46,15 +46,19 @@ impl Assessor {
         for mut signal in detected(target, status) {
             let key = (signal.class, signal.workload.clone(), pods_wait(&signal));
             let mut reported = before.notices.iter();
-            let reported = reported.find(|it| (it.class, &it.workload) == (key.0, &key.1));
+            let reported =
+                reported.find(|notice| (notice.class, &notice.workload) == (key.0, &key.1));
             // Waiting pods are news after the warning that their pool is nearly full.
-            let warning = reported.filter(|it| pods_wait(&signal) && !pods_wait(it));
+            let warning = reported.filter(|reported| pods_wait(&signal) && !pods_wait(reported));
             let reported = reported.filter(|_| warning.is_none());
             // The warning keeps its beginning meanwhile, and is no news when the pods have room again.
             let calm = (key.0, key.1.clone(), false);
             let warned_at = known.get(&calm).filter(|_| pods_wait(&signal));
             self.noticed.0.extend(warned_at.map(|at| (calm, *at)));
-            let first = known.get(&key).copied().or(reported.map(|it| it.since));
+            let first = known
+                .get(&key)
+                .copied()
+                .or(reported.map(|reported| reported.since));
             // A certificate has its own dates: its expiry is news after the warning.
             let first = first.filter(|_| signal.class != SignalClass::CertificateExpiry);
             // So is each new security event.
@@ -62,18 +66,20 @@ impl Assessor {
             signal.since = first.unwrap_or(signal.since);
             self.noticed.0.insert(key, signal.since);
             let policy = &application.policy;
-            let held_for =
-                super::nodes::dwell(&signal, policy).unwrap_or(dwell(signal.class, policy));
-            let held_for = held_for.max(metrics_follow(target, &signal));
+            let held_for = super::nodes::confirmation_time(&signal, policy)
+                .unwrap_or(confirmation_time(signal.class, policy));
+            let held_for = held_for.max(wait_for_metrics(target, &signal));
             let counts_at = signal.since.plus(held_for);
-            let same = status.notices.iter().filter(|it| it.class == signal.class);
+            let same = status
+                .notices
+                .iter()
+                .filter(|notice| notice.class == signal.class);
             let has_room = same.count() < MAX_EACH;
-            let confirmed = match target.now < counts_at {
-                true => {
-                    out.queue.add_at(target.key, counts_at);
-                    warning.cloned()
-                }
-                false => Some(signal),
+            let confirmed = if target.now < counts_at {
+                out.queue.add_at(target.key, counts_at);
+                warning.cloned()
+            } else {
+                Some(signal)
             };
             status.notices.extend(confirmed.filter(|_| has_room));
         }
@@ -100,12 +106,13 @@ pub(super) fn known_since(
 ) -> Option<Timestamp> {
     let own = target.incidents();
     let reported = own
-        .filter_map(|it| it.signals.get(&target.key.cluster))
+        .filter_map(|incident| incident.signals.get(&target.key.cluster))
         .flatten();
-    let same = reported.filter(|it| {
-        (it.class, &it.workload, &it.node) == (notice.class, &notice.workload, &notice.node)
+    let same = reported.filter(|signal| {
+        (signal.class, &signal.workload, &signal.node)
+            == (notice.class, &notice.workload, &notice.node)
     });
-    same.map(|it| it.since)
+    same.map(|signal| signal.since)
         .filter(|since| began <= *since)
         .min()
 }
@@ -115,7 +122,7 @@ fn pods_wait(signal: &Signal) -> bool {
 }
 
 /// How long a notice has to hold before it counts.
-fn dwell(class: SignalClass, policy: &Policy) -> Seconds {
+fn confirmation_time(class: SignalClass, policy: &Policy) -> Seconds {
     match class {
         SignalClass::Security | SignalClass::CertificateExpiry | SignalClass::OperationOver => {
             Seconds(0)

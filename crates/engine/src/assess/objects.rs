@@ -1,4 +1,4 @@
-//! How each object of a target is, for who asks.
+//! The health of each object of a target.
 
 use crate::cache::Connection;
 use crate::{ObservedCluster, Target};
@@ -6,17 +6,17 @@ use regraft_diff::health::{Profile, Rules, WAITS_FOR_CONSUMER};
 use regraft_model::{Health, Object, ObjectKey, Timestamp};
 use std::collections::BTreeMap;
 
-/// Reason of an object that Git says and the cluster has not.
-const NOT_THERE: &str = "NotFound";
+/// The reason of an object that is in Git, but not in the cluster.
+const NOT_FOUND: &str = "NotFound";
 
-/// One object that Git says.
+/// The health of one object in Git.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectHealth {
-    /// Which.
+    /// The object.
     pub key: ObjectKey,
-    /// How it is.
+    /// Its health.
     pub health: Health,
-    /// Stable word for why.
+    /// The reason, as a stable word.
     pub reason: String,
     /// The same for people; may be empty.
     pub message: String,
@@ -26,7 +26,7 @@ impl ObjectHealth {
     /// In a sentence.
     pub(crate) fn describe(&self) -> String {
         match self.reason.as_str() {
-            NOT_THERE => format!("{} {}", self.key, self.message),
+            NOT_FOUND => format!("{} {}", self.key, self.message),
             reason => format!("{}: {reason}: {}", self.key, self.message),
         }
     }
@@ -45,14 +45,14 @@ pub(crate) fn objects(target: Target<'_>) -> Result<Vec<ObjectHealth>, String> {
     let rendered = target.rendered();
     let rendered = rendered.ok_or("its files are not read yet")?;
     let inventory = target.inventory();
-    let made = inventory.map(|inventory| &inventory.notes.ran);
+    let ran_once = inventory.map(|inventory| &inventory.notes.ran);
     let placed = observed.placed(&rendered.objects);
     let rules = target.sources.rules(&rendered.application.repository);
     let status = target.reported();
-    let failures = status.iter().flat_map(|it| &it.findings);
-    let failures = failures.filter(|it| !it.symptom.class.is_measured());
+    let failures = status.iter().flat_map(|status| &status.findings);
+    let failures = failures.filter(|finding| !finding.symptom.class.is_measured());
     let failures: BTreeMap<_, _> = failures
-        .map(|it| (&it.symptom.workload, it.symptom.class))
+        .map(|finding| (&finding.symptom.workload, finding.symptom.class))
         .collect();
     // A Deployment whose new pods crash calls itself Progressing.
     let blamed = |object: ObjectHealth| match failures.get(&object.key) {
@@ -64,26 +64,26 @@ pub(crate) fn objects(target: Target<'_>) -> Result<Vec<ObjectHealth>, String> {
         },
         _ => object,
     };
-    Ok(judged(target.now, &rules, &placed, observed, made)
+    Ok(judged(target.now, &rules, &placed, observed, ran_once)
         .map(blamed)
         .collect())
 }
 
-/// Every object that Git says, judged. What was `made` and is not there removed itself when it was done.
+/// The health of every object in Git. A missing object in `ran_once` deleted itself when it was done.
 pub(crate) fn judged<'a>(
     now: Timestamp,
     rules: &'a Rules,
     placed: &'a [Object],
     observed: &'a ObservedCluster,
-    made: Option<&'a BTreeMap<ObjectKey, String>>,
+    ran_once: Option<&'a BTreeMap<ObjectKey, String>>,
 ) -> impl Iterator<Item = ObjectHealth> + 'a {
     placed.iter().filter_map(move |desired| {
         let key = desired.key();
         let (health, reason, message) = match observed.live.get(&key) {
-            None if made.is_some_and(|made| made.contains_key(&key)) => return None,
+            None if ran_once.is_some_and(|ran_once| ran_once.contains_key(&key)) => return None,
             None => (
                 Health::Missing,
-                NOT_THERE.to_owned(),
+                NOT_FOUND.to_owned(),
                 "is not there".to_owned(),
             ),
             Some(live) => {

@@ -1,4 +1,4 @@
-//! New versions that answer slower, or with more errors, than the ones before: failures that only metrics show.
+//! Regressions: new versions with higher latency or more errors. Only metrics show these failures.
 
 use super::health::HealthContext;
 use super::trouble::{Observation, Workloads};
@@ -11,16 +11,16 @@ use regraft_model::{Evidence, FailureClass, ObjectKey, Policy, Seconds, Symptom,
 use regraft_signals::monitor::{Monitor, Worse};
 use std::collections::BTreeMap;
 
-/// How a workload answers since its newest version came, where that is worse than before.
+/// The regression of a workload's newest version.
 pub(super) struct Regression<'a> {
     worse: &'a Worse,
-    /// Whether that is still seen.
+    /// Whether its samples are fresh.
     is_fresh: bool,
     /// The metrics of everything around it.
     monitor: &'a Monitor,
 }
 
-/// The workloads of a target that answer worse since their newest versions came.
+/// The regressions of a target's workloads.
 pub(super) fn regressions<'a>(
     target: Target<'a>,
     rendered: &'a Rendered,
@@ -38,8 +38,7 @@ pub(super) fn regressions<'a>(
     keys.filter_map(regression).collect()
 }
 
-/// How long a new version has to run until metrics would have shown that it answers worse; no time where none are read, or
-/// no version is new.
+/// How long a new version must run until metrics would show a regression; zero without metrics, or without a new version.
 pub(super) fn measured_for(
     target: Target<'_>,
     status: &TargetStatus,
@@ -50,18 +49,16 @@ pub(super) fn measured_for(
         let verified = status.verified_inputs.get(&key.to_string());
         verified.is_some_and(|verified| *verified != rendered.inputs[key])
     };
-    match status.signals.is_some() && workloads(rendered).any(is_new) {
-        true => {
-            let interval = target.interval();
-            Seconds(policy.confirm_for.0 + SCRAPES * interval.0)
-        }
-        false => Seconds(0),
+    if status.signals.is_some() && workloads(rendered).any(is_new) {
+        let interval = target.interval();
+        Seconds(policy.confirm_for.0 + SCRAPES * interval.0)
+    } else {
+        Seconds(0)
     }
 }
 
 impl HealthContext<'_> {
-    /// Takes down how a workload answers since its newest version came, if that is worse than before. Returns its trouble, which
-    /// lasts while nobody can tell.
+    /// Records the finding for a workload's regression. Returns its trouble, which lasts while metrics are missing.
     pub(super) fn check_regression(
         &self,
         workloads: &Workloads,
@@ -69,23 +66,24 @@ impl HealthContext<'_> {
         seen: &Observation<'_>,
         trouble: Option<Trouble>,
     ) -> Option<Trouble> {
-        let Some(regression) = self.worse.get(seen.key) else {
+        let Some(regression) = self.regressions.get(seen.key) else {
             return trouble;
         };
         let worse = regression.worse;
         let trouble = trouble.unwrap_or_else(|| workloads.began_at(seen, worse.since));
-        // What is measured right after a change may still be what was before it.
-        let speaks = self.is_settled && regression.is_fresh && trouble.inputs == seen.wanted.inputs;
+        // Samples right after a change may still describe the old version.
+        let blames_inputs =
+            self.is_settled && regression.is_fresh && trouble.inputs == seen.wanted.inputs;
         let confirm_for = self.application.policy.confirm_for;
         let lasts = match worse.class {
-            // Rates still tell of the first slow seconds of a pod when those are long over.
+            // Rates still show the first slow seconds of a pod long after their end.
             FailureClass::HighLatency if !worse.is_start_known => {
                 Seconds(confirm_for.0 + SCRAPES * self.interval.0)
             }
-            // The share of requests that fail falls with each one that does not.
+            // The error rate falls with each successful request.
             _ => confirm_for.max(Seconds(2 * self.interval.0)),
         };
-        if speaks && worse.at >= worse.since.plus(lasts) {
+        if blames_inputs && worse.at >= worse.since.plus(lasts) {
             let held = Held {
                 symptom: symptom(seen.key, regression, self.interval),
                 since: worse.since,
@@ -106,7 +104,7 @@ fn symptom(workload: &ObjectKey, regression: &Regression<'_>, interval: Seconds)
         field: field.to_owned(),
         text,
     };
-    // What begins with a version is its fault, whatever else moved.
+    // A regression that starts with a version is that version's fault, whatever else changed.
     let is_late = worse.well_for > Seconds(SCRAPES * interval.0);
     let others = is_late.then(|| regression.monitor.cause(worse.since, &[workload].into()));
     let others = others.flatten();

@@ -1,10 +1,10 @@
-//! Since when a workload is not well, and on what it ran when that began.
+//! Tracks since when a workload is unhealthy, and which inputs it ran on when that began.
 //!
-//! Expected flow: [`Workloads::observe`] at every sight of a workload; it keeps the trouble that the status carries.
-//! Guarantees: whatever is applied while a trouble lasts did not cause it; a failure counts against inputs only when a pod
-//! or a container shows it that was started with them.
-//! Assumptions: a member that starts anew is told the troubles that were reported. Runs that it did not see begin are
-//! taken for old ones: that delays a finding, and never makes one.
+//! Expected flow: [`Workloads::observe`] for every observation of a workload. It keeps the trouble that the status carries.
+//! Guarantees: inputs that are applied during a trouble did not cause it. A failure counts against inputs only if a pod or a
+//! container that started with them shows it.
+//! Assumptions: a restarted member gets the reported troubles. It treats containers that it did not see start as old ones, which
+//! may delay a finding, but never causes one.
 
 use super::Assessor;
 use crate::Target;
@@ -15,26 +15,26 @@ use regraft_model::finding::AppliedInputs;
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp, Trouble};
 use std::collections::BTreeMap;
 
-/// What did not start anew within this time after a change never will by itself: kubelet's longest back-off, and a bit.
-const TRIED_AGAIN: Seconds = Seconds(330);
+/// The kubelet's longest back-off, with a margin. A container that has not restarted by then never will.
+const RESTART_WITHIN: Seconds = Seconds(330);
 /// A container that ends fails its readiness probe first. Its next start has failed within this time too, or never does.
-const CRASHES_AGAIN: Seconds = Seconds(60);
+const CRASH_WITHIN: Seconds = Seconds(60);
 
 /// The workloads of a target.
 #[derive(Debug, Default)]
 pub(crate) struct Workloads {
     /// Boxed: a node of the map has room for eleven, and most applications have one.
-    known: BTreeMap<ObjectKey, Box<Known>>,
+    known: BTreeMap<ObjectKey, Box<Tracked>>,
 }
 
 /// One workload since its inputs changed.
 #[derive(Debug)]
-struct Known {
+struct Tracked {
     /// Digest of the inputs that Git asks for.
     inputs: String,
-    /// What was applied before them.
+    /// The inputs before them.
     before: Option<Ran>,
-    /// What had been started when they came.
+    /// The containers that had started when they came.
     runs: Runs,
     /// When they came.
     changed_at: Timestamp,
@@ -48,7 +48,7 @@ struct Known {
 pub(super) struct Ran {
     /// Digest of the workload's inputs.
     pub(super) inputs: String,
-    /// What was applied then.
+    /// The revision that was applied then.
     pub(super) applied: Option<AppliedInputs>,
 }
 
@@ -57,36 +57,37 @@ pub(super) struct Observation<'a> {
     pub(super) now: Timestamp,
     pub(super) key: &'a ObjectKey,
     pub(super) view: &'a WorkloadView<'a>,
-    /// What Git asks for.
+    /// The inputs in Git.
     pub(super) wanted: Ran,
-    /// What was applied in full before `wanted`, or is.
+    /// The newest fully applied revision.
     pub(super) applied: Option<AppliedInputs>,
     /// Whether `wanted` has not been sent to the cluster yet.
     pub(super) is_unsent: bool,
-    /// Since when something of it fails, if anything does.
+    /// Since when it fails, if it does.
     pub(super) fails_since: Option<Timestamp>,
     /// Whether nothing fails but readiness.
     pub(super) is_only_unready: bool,
-    /// Whether it does its work.
-    pub(super) is_well: bool,
-    /// How long it has to be well before a trouble is over.
+    /// Whether it is healthy.
+    pub(super) is_healthy: bool,
+    /// How long it must be healthy before a trouble is over.
     pub(super) quiet: Seconds,
 }
 
 impl Workloads {
-    /// Takes a sight of a workload in; returns its trouble, if it is in any.
+    /// Records an observation of a workload, and returns its trouble.
     pub(super) fn observe(
         &mut self,
         seen: &Observation<'_>,
         trouble: Option<Trouble>,
     ) -> Option<Trouble> {
-        let known = self.follow(seen);
-        known.well_since = match seen.is_well {
-            true => known.well_since.or(Some(seen.now)),
-            false => None,
+        let known = self.track(seen);
+        known.well_since = if seen.is_healthy {
+            known.well_since.or(Some(seen.now))
+        } else {
+            None
         };
         match (trouble, seen.fails_since) {
-            (Some(trouble), _) if known.ends_of_new_inputs(seen, &trouble) => {
+            (Some(trouble), _) if known.fails_with_new_inputs(seen, &trouble) => {
                 known.began_unready = false;
                 Some(seen.wanted.clone().failing_since(trouble.since))
             }
@@ -95,7 +96,7 @@ impl Workloads {
                 let is_over = quiet.is_some_and(|over| over <= seen.now);
                 (!is_over).then_some(trouble)
             }
-            // A new pod can fail before a busy controller writes its status. Until then nothing tells its template.
+            // A new pod can fail before a busy controller writes its status. Until then its template is unknown.
             (None, Some(since))
                 if seen.now < since.plus(seen.quiet) && known.runs.await_controller(seen.view) =>
             {
@@ -110,35 +111,34 @@ impl Workloads {
         }
     }
 
-    /// Whether what fails in a workload speaks against the inputs that it runs on now.
-    pub(super) fn speaks_against_inputs(
-        &self,
-        seen: &Observation<'_>,
-        trouble: Option<&Trouble>,
-    ) -> bool {
+    /// Whether a workload's failure counts against its current inputs.
+    pub(super) fn blames_inputs(&self, seen: &Observation<'_>, trouble: Option<&Trouble>) -> bool {
         let Some(known) = self.known.get(seen.key) else {
             return false;
         };
         trouble.is_none_or(|trouble| trouble.inputs == known.inputs)
             || known.runs.show_failure_since(seen.view, seen.now)
-            || seen.now >= known.changed_at.plus(TRIED_AGAIN)
+            || seen.now >= known.changed_at.plus(RESTART_WITHIN)
     }
 
     /// The trouble that metrics show since a moment. They can arrive late, so it may be older than the inputs.
     pub(super) fn began_at(&self, seen: &Observation<'_>, since: Timestamp) -> Trouble {
-        let known = self.known.get(seen.key).filter(|it| since < it.changed_at);
-        let before = known.and_then(|it| it.before.as_ref());
+        let known = self
+            .known
+            .get(seen.key)
+            .filter(|known| since < known.changed_at);
+        let before = known.and_then(|known| known.before.as_ref());
         before.unwrap_or(&seen.wanted).clone().failing_since(since)
     }
 
-    /// What had been started when a workload's inputs came, and whether this member saw them come: else it may have been
-    /// started with them.
+    /// The containers that had started when a workload's inputs came, and whether this member saw that change. If not, they may
+    /// have started with the new inputs.
     pub(super) fn runs_before(&self, workload: &ObjectKey) -> Option<(&Runs, bool)> {
         let known = self.known.get(workload)?;
         Some((&known.runs, known.before.is_some()))
     }
 
-    /// When a trouble may be over though nothing is told.
+    /// When a trouble may end without an event.
     pub(super) fn next_deadline(&self, now: Timestamp, quiet: Seconds) -> Option<Timestamp> {
         let known = self.known.values();
         let over = known.filter_map(|known| Some(known.well_since?.plus(quiet)));
@@ -150,14 +150,14 @@ impl Workloads {
         self.known.retain(|key, _| is_wanted(key));
     }
 
-    /// The cluster went away: what was started meanwhile was not seen.
+    /// The connection was lost, so containers may have started unseen.
     pub(crate) fn interrupt(&mut self) {
         self.known.clear();
     }
 
-    fn follow(&mut self, seen: &Observation<'_>) -> &mut Known {
+    fn track(&mut self, seen: &Observation<'_>) -> &mut Tracked {
         let fresh = || {
-            Box::new(Known {
+            Box::new(Tracked {
                 inputs: seen.wanted.inputs.clone(),
                 before: None,
                 runs: Runs::of(seen.view),
@@ -192,16 +192,16 @@ impl Ran {
     }
 }
 
-impl Known {
+impl Tracked {
     /// Whether the lost readiness of old runs was only their end, and the runs with the new inputs fail. A mounted file does that.
-    fn ends_of_new_inputs(&self, seen: &Observation<'_>, trouble: &Trouble) -> bool {
+    fn fails_with_new_inputs(&self, seen: &Observation<'_>, trouble: &Trouble) -> bool {
         self.began_unready
             && trouble.inputs != self.inputs
-            && seen.now < trouble.since.plus(CRASHES_AGAIN)
+            && seen.now < trouble.since.plus(CRASH_WITHIN)
             && self.runs.show_failure_since(seen.view, seen.now)
     }
 
-    /// What a workload ran on that begins to fail now.
+    /// The inputs of a workload that begins to fail now.
     fn ran_when_it_failed(&self, seen: &Observation<'_>) -> Ran {
         match &self.before {
             Some(before) if !self.runs.show_failure_since(seen.view, seen.now) => before.clone(),

@@ -1,8 +1,8 @@
 //! Workloads that do not settle, and must not keep the others of their application from being verified and healed.
 //!
 //! Guarantees: a workload is unsettled only if the applied commit did not make it so, or if it has never been verified. It never
-//! counts as verified with inputs that it has not been healthy with. The last verified revision stays as long as it is the way
-//! back for a workload.
+//! counts as verified with inputs that it has not been healthy with. The last verified revision stays as long as a workload may
+//! need it for a rollback.
 
 use super::health::{change_of, is_service};
 use crate::Rendered;
@@ -84,7 +84,7 @@ impl UnhealthyWorkloads {
 }
 
 /// The unsettled workloads that a verification of the applied revision has to leave out. None if one of them may still need the
-/// last verified revision as its way back.
+/// last verified revision for a rollback.
 pub(super) fn left_unverified(
     now: Timestamp,
     rendered: &Rendered,
@@ -138,7 +138,7 @@ pub(crate) fn recovered_since(findings: &[Finding], status: &TargetStatus) -> Op
 /// Since when these workloads, and all that are not unsettled, are well.
 fn well_since_with(workloads: &BTreeSet<String>, status: &TargetStatus) -> Option<Timestamp> {
     let unsettled = &status.unsettled;
-    let is_beside = !workloads.is_empty() && workloads.is_disjoint(&unsettled.workloads);
-    let others = unsettled.others_well_since.filter(|_| is_beside);
+    let are_all_settled = !workloads.is_empty() && workloads.is_disjoint(&unsettled.workloads);
+    let others = unsettled.others_well_since.filter(|_| are_all_settled);
     status.is_well_since().or(others)
 }

@@ -1,4 +1,4 @@
-//! When the applied revision counts as verified, and so becomes the way back.
+//! Verifies the applied revision, which makes it the target of rollbacks.
 
 use super::regression::measured_for;
 use super::unsettled::left_unverified;
@@ -7,22 +7,22 @@ use regraft_model::Timestamp;
 use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStatus};
 use std::collections::BTreeMap;
 
-/// Takes the applied inputs as verified when they were well for the policy's window without a break.
-/// Returns when to requeue, while the window still runs.
+/// Marks the applied inputs as verified once they were healthy for the policy's window without a break. Returns when to requeue
+/// while the window still runs.
 pub(super) fn verify_revision(target: Target<'_>, status: &mut TargetStatus) -> Option<Timestamp> {
     let unsettled = &status.unsettled;
     let failing = status.findings.iter();
     let failing = failing.map(|finding| finding.symptom.workload.to_string());
-    // Metrics may say of a new version what Kubernetes does not see.
+    // Metrics may show a regression that Kubernetes does not see.
     let mut failing = failing.chain(status.troubles.keys().cloned());
-    let is_calm = status.sync.state == SyncState::Synced
+    let is_steady = status.sync.state == SyncState::Synced
         && failing.all(|workload| unsettled.workloads.contains(&workload));
     let well = status.is_well_since().or(unsettled.others_well_since);
-    let well = well.filter(|_| is_calm);
+    let well = well.filter(|_| is_steady);
     let (Some(well_since), Some(applied)) = (well, status.applied.clone()) else {
         return None;
     };
-    // The same files applied again, as after a revert, are verified again: what broke may not have been the files.
+    // Files that are applied again, as after a revert, are verified again: the failure may have had another cause.
     let has_newly_settled = !unsettled.unverified.is_subset(&unsettled.workloads);
     if status.verified.as_ref() == Some(&applied) && !has_newly_settled {
         return None;
@@ -56,7 +56,7 @@ pub(super) fn verify_revision(target: Target<'_>, status: &mut TargetStatus) -> 
     None
 }
 
-/// Remembers what workloads were verified with before other inputs are.
+/// Keeps the verified inputs of workloads before newer ones replace them.
 fn keep_earlier(
     status: &mut TargetStatus,
     inputs: &BTreeMap<String, String>,

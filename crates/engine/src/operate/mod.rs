@@ -12,13 +12,13 @@
 //! operation.
 //! Errors: the message of an operation says what it waits for, or why it failed.
 
-mod course;
+mod context;
 mod evict;
 mod node;
 mod object;
 mod over;
-mod scene;
 mod sending;
+mod stages;
 mod surge;
 
 pub(crate) use over::{is_only_tidying, operation_over};
@@ -27,16 +27,16 @@ pub(crate) use sending::OperationRunner;
 use crate::fleet::{InGit, TrackedBranch};
 use crate::preconditions::operable;
 use crate::{Feature, Outbox, Target};
+use context::TargetContext;
 use regraft_model::finding::TargetStatus;
 use regraft_model::operation::{Operation, Progress, Stage};
 use regraft_model::{Application, Seconds, Timestamp};
-use scene::Site;
 use sending::request_for;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Pause between two reconciles while an operation is under way. Pods of other applications wake no target.
 const REQUEUE_BUSY: Seconds = Seconds(1);
-/// The same while a cordon or an object stands.
+/// The same while a cordon or an object is in place.
 const REQUEUE_STANDING: Seconds = Seconds(5);
 /// How long a status shows an undone operation at least.
 const SHOWN_UNDONE: Seconds = Seconds(3600);
@@ -44,7 +44,7 @@ const SHOWN_UNDONE: Seconds = Seconds(3600);
 const MAX_UNDONE: usize = 32;
 
 impl OperationRunner {
-    /// Moves the operations of a target on, and puts them into its status.
+    /// Advances the operations of a target, and records them in its status.
     pub(crate) fn operate(
         &mut self,
         target: Target<'_>,
@@ -53,43 +53,46 @@ impl OperationRunner {
         out: &mut Outbox,
     ) {
         status.operations.clone_from(&before.operations);
-        let Some((application, tracked)) = operator(target) else {
+        let Some((application, tracked)) = application_at_head(target) else {
             return;
         };
         let operations = tracked.parsed.operations.values();
-        let wanted = operations.filter(|it| is_for(target, it));
+        let wanted = operations.filter(|operation| is_for(target, operation));
         let known = before.operations.keys();
-        let names: BTreeSet<&String> = wanted.map(|it| &it.name).chain(known).collect();
-        self.follow(before, out);
+        let names: BTreeSet<&String> = wanted
+            .map(|operation| &operation.name)
+            .chain(known)
+            .collect();
+        self.track_stages(before, out);
         if names.is_empty() {
             return;
         }
         let Some(observed) = operable(target) else {
-            // Nobody knows whether the reasons stay away.
+            // Without the cluster, regraft cannot tell whether the causes are still gone.
             let all = status.operations.values_mut();
-            return all.for_each(|it| it.calm_since = None);
+            return all.for_each(|progress| progress.calm_since = None);
         };
-        let site = Site {
+        let site = TargetContext {
             target,
             now: target.now,
             status,
             application,
             observed,
-            operating: self,
+            runner: self,
         };
         let mut operations = BTreeMap::new();
         let mut due = Vec::new();
         for name in names {
             let recorded = before.operations.get(name);
             let in_git = in_git(target, tracked, name);
-            let Some((progress, acts)) = course::next(&site, recorded, in_git) else {
+            let Some((progress, acts)) = stages::next(&site, recorded, in_git) else {
                 continue;
             };
-            if let Some(pause) = pause_of(&progress, in_git, !acts.is_empty()) {
+            if let Some(pause) = requeue_after(&progress, in_git, !acts.is_empty()) {
                 out.queue.add_at(target.key, target.now.plus(pause));
             }
             // Persist before sending: the state has to hold this very stage.
-            if recorded.is_some_and(|it| it.stage == progress.stage) {
+            if recorded.is_some_and(|recorded| recorded.stage == progress.stage) {
                 due.push((name.clone(), progress.stage, acts));
             }
             operations.insert(name.clone(), progress);
@@ -107,9 +110,15 @@ impl OperationRunner {
 }
 
 /// The application of a target, also one that has left Git, and its repository at the recorded head.
-fn operator(target: Target<'_>) -> Option<(&Application, &TrackedBranch)> {
+fn application_at_head(target: Target<'_>) -> Option<(&Application, &TrackedBranch)> {
     let name = &target.key.application;
-    let retiring = || target.state.retiring.get(name).map(|it| &it.application);
+    let retiring = || {
+        target
+            .state
+            .retiring
+            .get(name)
+            .map(|retiring| &retiring.application)
+    };
     let application = target.sources.application(name).or_else(retiring)?;
     let tracked = target.read_head(&application.repository)?;
     target
@@ -126,11 +135,14 @@ fn is_for(target: Target<'_>, operation: &Operation) -> bool {
 
 fn in_git<'t>(target: Target<'_>, tracked: &'t TrackedBranch, name: &str) -> InGit<'t> {
     match tracked.operation(name) {
-        InGit::Yes(it) if is_for(target, it) => InGit::Yes(it),
+        InGit::Yes(operation) if is_for(target, it) => InGit::Yes(operation),
         // A misspelt application is a mistake in the file, and no removal.
-        InGit::Yes(it)
+        InGit::Yes(operation)
             if !target.is_retiring()
-                && !tracked.parsed.applications.contains_key(&it.application) =>
+                && !tracked
+                    .parsed
+                    .applications
+                    .contains_key(&operation.application) =>
         {
             InGit::Unclear
         }
@@ -141,7 +153,7 @@ fn in_git<'t>(target: Target<'_>, tracked: &'t TrackedBranch, name: &str) -> InG
 }
 
 /// When an operation needs the next reconcile at the latest.
-fn pause_of(progress: &Progress, in_git: InGit<'_>, has_acts: bool) -> Option<Seconds> {
+fn requeue_after(progress: &Progress, in_git: InGit<'_>, has_acts: bool) -> Option<Seconds> {
     match (progress.stage, in_git) {
         _ if has_acts => Some(REQUEUE_BUSY),
         (Stage::Undone, _) | (_, InGit::Unclear) => None,
@@ -152,12 +164,21 @@ fn pause_of(progress: &Progress, in_git: InGit<'_>, has_acts: bool) -> Option<Se
 
 /// Drops undone operations that cannot begin again.
 fn forget_undone(now: Timestamp, operations: &mut BTreeMap<String, Progress>) {
-    let is_undone = |it: &Progress| it.stage == Stage::Undone;
-    operations.retain(|_, it| {
-        !is_undone(it) || now < it.operation.expires_at.max(it.since.plus(SHOWN_UNDONE))
+    let is_undone = |progress: &Progress| progress.stage == Stage::Undone;
+    operations.retain(|_, progress| {
+        !is_undone(progress)
+            || now
+                < progress
+                    .operation
+                    .expires_at
+                    .max(progress.since.plus(SHOWN_UNDONE))
     });
-    let undone = operations.iter().filter(|(_, it)| is_undone(it));
-    let mut undone: Vec<_> = undone.map(|(name, it)| (it.since, name.clone())).collect();
+    let undone = operations
+        .iter()
+        .filter(|(_, progress)| is_undone(progress));
+    let mut undone: Vec<_> = undone
+        .map(|(name, progress)| (progress.since, name.clone()))
+        .collect();
     undone.sort();
     for (_, name) in undone.iter().rev().skip(MAX_UNDONE) {
         operations.remove(name);

@@ -3,51 +3,51 @@
 //! Guarantees: an operation cordons its node once. The marks on the node remember that, so a person's `kubectl uncordon` holds
 //! even after the state was restored from a backup. One drain at a time evicts in a cluster.
 
+use super::context::{OperationContext, Work};
 use super::evict;
-use super::scene::{Scene, Work};
 use regraft_model::apply::Act;
 use regraft_model::operation::{CORDONED_AT, Incarnation, Progress, Stage, Task, cordoned_for};
 use regraft_model::{Seconds, TargetKey, Timestamp};
 
 /// How long the watch of pods may lag behind the watch of nodes. A pod may have reached the node just before its cordon.
-const SETTLES: Seconds = Seconds(2);
+const POD_WATCH_LAG: Seconds = Seconds(2);
 
-pub(super) fn work(scene: &Scene<'_>, node: &Incarnation) -> Work {
-    let (site, name) = (scene.site, &node.name);
+pub(super) fn work(context: &OperationContext<'_>, node: &Incarnation) -> Work {
+    let (site, name) = (context.site, &node.name);
     let Some(live) = site.live(node) else {
-        return Work::Failed(missing(scene, node));
+        return Work::Failed(missing(context, node));
     };
-    if !scene.has_marked(live) {
+    if !context.has_marked(live) {
         let (node, at) = (node.clone(), site.now);
-        return Work::Going(
+        return Work::InProgress(
             vec![Act::Cordon { node, at }],
             format!("regraft cordons node {name}"),
         );
     }
-    if is_lifted(scene, node) {
+    if is_lifted(context, node) {
         return Work::Lifted;
     }
-    if !evicts(scene.progress) {
+    if !evicts(context.progress) {
         return Work::Done(format!("node {name} is cordoned"));
     }
-    if let Some(message) = other_drain(scene) {
-        return Work::Going(Vec::new(), message);
+    if let Some(message) = other_drain(context) {
+        return Work::InProgress(Vec::new(), message);
     }
     let cordoned_at = live
         .annotation(CORDONED_AT)
         .and_then(Timestamp::parse_rfc3339);
-    let cordoned_at = cordoned_at.unwrap_or(scene.progress.since);
-    match evict::all(scene, node, cordoned_at) {
-        Work::Done(_) if site.now < cordoned_at.plus(SETTLES) => {
-            Work::Going(Vec::new(), format!("regraft drains node {name}"))
+    let cordoned_at = cordoned_at.unwrap_or(context.progress.since);
+    match evict::drain(context, node, cordoned_at) {
+        Work::Done(_) if site.now < cordoned_at.plus(POD_WATCH_LAG) => {
+            Work::InProgress(Vec::new(), format!("regraft drains node {name}"))
         }
         work => work,
     }
 }
 
 /// Why an operation finds no node.
-pub(super) fn missing(scene: &Scene<'_>, node: &Incarnation) -> String {
-    match scene.site.observed.live.get(&node.key()) {
+pub(super) fn missing(context: &OperationContext<'_>, node: &Incarnation) -> String {
+    match context.site.observed.live.get(&node.key()) {
         Some(other) => format!(
             "node {} has the UID {}, not {}; regraft leaves it alone",
             node.name,
@@ -59,20 +59,20 @@ pub(super) fn missing(scene: &Scene<'_>, node: &Incarnation) -> String {
 }
 
 /// Whether the operation has cordoned the node, and a person has lifted that cordon.
-pub(super) fn is_lifted(scene: &Scene<'_>, node: &Incarnation) -> bool {
-    let live = scene.site.live(node);
-    live.is_some_and(|it| scene.has_marked(it) && cordoned_for(it).next().is_none())
+pub(super) fn is_lifted(context: &OperationContext<'_>, node: &Incarnation) -> bool {
+    let live = context.site.live(node);
+    live.is_some_and(|live| context.has_marked(live) && cordoned_for(live).next().is_none())
 }
 
 /// Keeps regraft from taking the person's next cordon for its own.
-pub(super) fn concession(scene: &Scene<'_>, node: &Incarnation) -> Option<Act> {
-    let is_noted = scene.site.live(node)?.annotation(CORDONED_AT).is_none();
+pub(super) fn concession(context: &OperationContext<'_>, node: &Incarnation) -> Option<Act> {
+    let is_noted = context.site.live(node)?.annotation(CORDONED_AT).is_none();
     (!is_noted).then(|| Act::Concede(node.clone()))
 }
 
 /// The drain that goes first in this cluster, whichever application has it.
-pub(super) fn other_drain(scene: &Scene<'_>) -> Option<String> {
-    let (site, own) = (scene.site, scene.progress);
+pub(super) fn other_drain(context: &OperationContext<'_>) -> Option<String> {
+    let (site, own) = (context.site, context.progress);
     if !evicts(own) {
         return None;
     }
@@ -80,29 +80,29 @@ pub(super) fn other_drain(scene: &Scene<'_>) -> Option<String> {
         .target
         .sources
         .fleets()
-        .flat_map(|it| it.operations.values());
-    let recorded = operations.filter_map(|it| {
-        let target = TargetKey::new(&it.application, &site.status.key.cluster);
+        .flat_map(|fleet| fleet.operations.values());
+    let recorded = operations.filter_map(|operation| {
+        let target = TargetKey::new(&operation.application, &site.status.key.cluster);
         site.target
             .state
             .statuses
             .get(&target)?
             .operations
-            .get(&it.name)
+            .get(&operation.name)
     });
     // Two drains may begin in the same moment. Then both members agree on this order.
-    let place = |it: &Progress| {
+    let order = |drain: &Progress| {
         (
-            it.since,
-            it.operation.application.clone(),
-            it.operation.name.clone(),
+            drain.since,
+            drain.operation.application.clone(),
+            drain.operation.name.clone(),
         )
     };
     let first = recorded
         // The target of a drain may be suspended, and so never record its end.
-        .filter(|it| it.stage == Stage::Begun && evicts(it) && site.now < it.deadline())
-        .filter(|it| own.stage != Stage::Begun || place(it) < place(own))
-        .min_by_key(|it| place(it))?;
+        .filter(|drain| drain.stage == Stage::Begun && evicts(drain) && site.now < drain.deadline())
+        .filter(|drain| own.stage != Stage::Begun || order(drain) < order(own))
+        .min_by_key(|drain| order(drain))?;
     Some(format!(
         "it waits for operation {}: regraft drains one node at a time",
         first.operation.name

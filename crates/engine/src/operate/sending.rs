@@ -14,11 +14,11 @@ const MAX_ACTS: usize = 10;
 /// First pause before an act is sent again, doubled each time.
 const FIRST_PAUSE_MS: i64 = 1000;
 /// Longest pause: a budget that allows the next eviction is used within this time.
-const MOST_PAUSE_MS: i64 = 15_000;
-/// A request without an answer is forgotten after this; the runner gives it up sooner.
-const FORGOTTEN_MS: i64 = 90_000;
+const MAX_PAUSE_MS: i64 = 15_000;
+/// The timeout of a request. The effect runner gives up sooner.
+const REQUEST_TIMEOUT_MS: i64 = 90_000;
 
-/// What a member remembers of the operations of a target. All of it can be lost.
+/// A member's memory of a target's operations. All of it can be lost.
 #[derive(Debug, Default)]
 pub(crate) struct OperationRunner {
     sent: Option<Sent>,
@@ -39,13 +39,13 @@ struct Sent {
 #[derive(Debug)]
 struct Record {
     stage: Stage,
-    tries: BTreeMap<ActKey, Try>,
+    tries: BTreeMap<ActKey, Attempts>,
 }
 
 type ActKey = (&'static str, ObjectKey);
 
 #[derive(Debug, Default)]
-struct Try {
+struct Attempts {
     count: u32,
     again_at: Timestamp,
     failure: Option<ApplyFailure>,
@@ -64,7 +64,9 @@ impl OperationRunner {
     /// The connection or the clock has changed: earlier answers and pauses mean nothing.
     pub(crate) fn interrupt(&mut self) {
         self.sent = None;
-        self.records.values_mut().for_each(|it| it.tries.clear());
+        self.records
+            .values_mut()
+            .for_each(|record| record.tries.clear());
     }
 
     /// The last answer to an act in the current stage.
@@ -74,12 +76,12 @@ impl OperationRunner {
     }
 
     /// Follows the replicated stages, and logs each change.
-    pub(super) fn follow(&mut self, status: &TargetStatus, out: &mut Outbox) {
+    pub(super) fn track_stages(&mut self, status: &TargetStatus, out: &mut Outbox) {
         self.records
             .retain(|name, _| status.operations.contains_key(name));
         for (name, progress) in &status.operations {
             let stage = progress.stage;
-            let known = self.records.get(name).map(|it| it.stage);
+            let known = self.records.get(name).map(|record| record.stage);
             if known == Some(stage) {
                 continue;
             }
@@ -96,8 +98,8 @@ impl OperationRunner {
 
     fn is_due(&self, now: Timestamp, operation: &str, act: &Act) -> bool {
         let record = self.records.get(operation);
-        let tried = record.and_then(|it| it.tries.get(&key_of(act)));
-        tried.is_none_or(|it| it.again_at <= now)
+        let tried = record.and_then(|record| record.tries.get(&key_of(act)));
+        tried.is_none_or(|tried| tried.again_at <= now)
     }
 
     /// Sends the acts of the first operation that has some due.
@@ -109,7 +111,7 @@ impl OperationRunner {
         out: &mut Outbox,
     ) {
         let sent = self.sent.as_ref();
-        if sent.is_some_and(|it| target.now.millis_since(it.at) < FORGOTTEN_MS)
+        if sent.is_some_and(|sent| target.now.millis_since(sent.at) < REQUEST_TIMEOUT_MS)
             || !target.state.is_confirmed(target.now)
         {
             return;
@@ -134,22 +136,23 @@ impl OperationRunner {
     }
 
     pub(crate) fn acted(&mut self, now: Timestamp, outcome: &ActOutcome, out: &mut Outbox) {
-        let Some(sent) = self.sent.take_if(|it| it.number == outcome.number) else {
+        let Some(sent) = self.sent.take_if(|sent| sent.number == outcome.number) else {
             return;
         };
         out.queue.targets.insert(outcome.target.clone());
         let record = self.records.get_mut(&sent.operation);
-        let Some(record) = record.filter(|it| it.stage == sent.stage) else {
+        let Some(record) = record.filter(|record| record.stage == sent.stage) else {
             return;
         };
         for act in sent.acts {
             let mut failures = outcome.failures.iter();
-            let failure = failures.find(|it| it.key.as_ref().is_none_or(|key| *key == act.1));
+            let failure =
+                failures.find(|failure| failure.key.as_ref().is_none_or(|key| *key == act.1));
             let tried = record.tries.entry(act).or_default();
             // After a success too: the watch needs a moment to show it.
             tried.count = tried.count.saturating_add(1);
             tried.again_at =
-                Timestamp(now.0 + backoff_ms(tried.count, FIRST_PAUSE_MS, MOST_PAUSE_MS));
+                Timestamp(now.0 + backoff_ms(tried.count, FIRST_PAUSE_MS, MAX_PAUSE_MS));
             tried.failure = failure.cloned();
         }
     }

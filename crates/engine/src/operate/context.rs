@@ -12,37 +12,37 @@ use regraft_model::{Application, Incident, Object, Timestamp};
 use std::collections::BTreeSet;
 
 /// One target at one moment.
-pub(super) struct Site<'a> {
+pub(super) struct TargetContext<'a> {
     pub(super) target: Target<'a>,
     pub(super) now: Timestamp,
     /// The status that this reconcile has derived so far.
     pub(super) status: &'a TargetStatus,
     pub(super) application: &'a Application,
     pub(super) observed: &'a ObservedCluster,
-    pub(super) operating: &'a OperationRunner,
+    pub(super) runner: &'a OperationRunner,
 }
 
-/// One operation there.
-pub(super) struct Scene<'a> {
-    pub(super) site: &'a Site<'a>,
+/// One operation in that target.
+pub(super) struct OperationContext<'a> {
+    pub(super) site: &'a TargetContext<'a>,
     pub(super) progress: &'a Progress,
 }
 
 /// The state of the work of an operation that has begun.
 pub(super) enum Work {
     /// These acts come next; none while it waits for the cluster.
-    Going(Vec<Act>, String),
+    InProgress(Vec<Act>, String),
     Done(String),
     Failed(String),
     /// A person has uncordoned its node.
     Lifted,
 }
 
-impl<'a> Site<'a> {
+impl<'a> TargetContext<'a> {
     /// The node or pod, unless it is gone or has a successor of the same name.
-    pub(super) fn live(&self, meant: &Incarnation) -> Option<&'a Object> {
-        let live = self.observed.live.get(&meant.key());
-        live.filter(|it| it.uid() == meant.uid)
+    pub(super) fn live(&self, wanted: &Incarnation) -> Option<&'a Object> {
+        let live = self.observed.live.get(&wanted.key());
+        live.filter(|live| live.uid() == wanted.uid)
     }
 
     /// Why regraft cannot see all objects that an operation is about.
@@ -62,9 +62,9 @@ impl<'a> Site<'a> {
     /// The incident that pushed an operation and has ended since, with or without an answer to that push.
     pub(super) fn abandoned_by(&self, operation: &Operation) -> Option<&'a Incident> {
         let incident = self.target.state.incidents.get(&operation.incident()?)?;
-        let mut plan = incident.plan.iter();
+        let mut plans = incident.plan.iter();
         let is_pushed =
-            plan.any(|it| it.id.as_str() == operation.name && it.delivery == Delivery::Push);
+            plans.any(|plan| plan.id.as_str() == operation.name && plan.delivery == Delivery::Push);
         (!incident.is_open() && (is_pushed || self.origin(operation).is_some())).then_some(incident)
     }
 
@@ -72,12 +72,12 @@ impl<'a> Site<'a> {
     pub(super) fn origin(&self, operation: &Operation) -> Option<(&'a Incident, Repair<'a>)> {
         let incident = self.target.state.incidents.get(&operation.incident()?)?;
         let mut repairs = incident.repairs();
-        let repair = repairs.find(|it| it.plan.id.as_str() == operation.name)?;
+        let repair = repairs.find(|repair| repair.plan.id.as_str() == operation.name)?;
         Some((incident, repair))
     }
 }
 
-impl Scene<'_> {
+impl OperationContext<'_> {
     pub(super) fn operation(&self) -> &Operation {
         &self.progress.operation
     }
@@ -89,10 +89,7 @@ impl Scene<'_> {
 
     /// Why the last try of an act failed.
     pub(super) fn failure(&self, act: &Act) -> Option<&ApplyFailure> {
-        self.site
-            .operating
-            .result(&self.operation().name, act)?
-            .err()
+        self.site.runner.result(&self.operation().name, act)?.err()
     }
 }
 
@@ -103,5 +100,5 @@ pub(super) fn is_terminating(object: &Object) -> bool {
 /// Whether a node or a pod has a condition with the status `True`.
 pub(super) fn has_condition(object: &Object, kind: &str) -> bool {
     let mut conditions = object.list("/status/conditions").iter();
-    conditions.any(|it| it["type"] == kind && it["status"] == "True")
+    conditions.any(|condition| condition["type"] == kind && condition["status"] == "True")
 }

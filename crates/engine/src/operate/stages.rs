@@ -1,6 +1,6 @@
 //! The stages of an operation, whatever its task is.
 
-use super::scene::{Scene, Site, Work};
+use super::context::{OperationContext, TargetContext, Work};
 use super::{evict, node, object, over, surge};
 use crate::cache::KIND_UNSEEN;
 use crate::fleet::InGit;
@@ -21,9 +21,9 @@ const UNCLEAR: &str =
     "; it pauses until `regraft validate` accepts its file and the rest of `.regraft/`";
 const LIFTED: &str = "a person has uncordoned the node; regraft leaves it that way";
 
-/// The next record of an operation, and the acts that its stage asks for.
+/// The next progress of an operation, and the acts that its stage needs.
 pub(super) fn next(
-    site: &Site<'_>,
+    site: &TargetContext<'_>,
     recorded: Option<&Progress>,
     in_git: InGit<'_>,
 ) -> Option<(Progress, Vec<Act>)> {
@@ -31,19 +31,19 @@ pub(super) fn next(
         let InGit::Yes(operation) = in_git else {
             return None;
         };
-        return Some((meet(site, operation), Vec::new()));
+        return Some((first_progress(site, operation), Vec::new()));
     };
     let mut progress = recorded.clone();
     for note in [EDITED, UNCLEAR] {
         progress.message = progress.message.replace(note, "");
     }
-    let scene = &Scene {
+    let context = &OperationContext {
         site,
         progress: &progress,
     };
     let (mut next, acts) = match (recorded.stage, in_git) {
-        (Stage::Undone, InGit::Yes(operation)) => (come_back(scene, operation), Vec::new()),
-        (Stage::Undone, _) => return Some((progress.clone(), leftovers(scene))),
+        (Stage::Undone, InGit::Yes(operation)) => (restart(context, operation), Vec::new()),
+        (Stage::Undone, _) => return Some((progress.clone(), leftovers(context))),
         (_, InGit::Unclear) => (progress.clone(), Vec::new()),
         (Stage::Waiting, InGit::Yes(operation)) => {
             progress.operation = operation.clone();
@@ -51,11 +51,11 @@ pub(super) fn next(
         }
         (Stage::Waiting, InGit::No) => {
             let message = "it left Git before it began";
-            (enter(scene, Stage::Undone, message), Vec::new())
+            (enter(context, Stage::Undone, message), Vec::new())
         }
-        (Stage::Begun, InGit::Yes(_)) => work(scene),
-        (_, InGit::Yes(_)) => upkeep(scene),
-        (_, InGit::No) => undo(scene),
+        (Stage::Begun, InGit::Yes(_)) => work(context),
+        (_, InGit::Yes(_)) => maintain(context),
+        (_, InGit::No) => undo(context),
     };
     next.message = truncate(&one_line(&next.message), MAX_MESSAGE_BYTES);
     match in_git {
@@ -66,13 +66,13 @@ pub(super) fn next(
     Some((next, acts))
 }
 
-/// The first record of an operation. If the state lacks its incident, a backup was restored, and it may have run already.
-fn meet(site: &Site<'_>, operation: &Operation) -> Progress {
+/// The first progress of an operation. If the state lacks its incident, a backup was restored, and it may have run already.
+fn first_progress(site: &TargetContext<'_>, operation: &Operation) -> Progress {
     let incidents = &site.target.state.incidents;
     let is_forgotten = operation
         .incident()
-        .is_some_and(|it| !incidents.contains_key(&it));
-    let mut progress = fresh(site, operation);
+        .is_some_and(|id| !incidents.contains_key(&id));
+    let mut progress = new_progress(site, operation);
     progress.is_resumed = is_forgotten;
     if is_forgotten && !operation.task.stands() {
         progress.stage = Stage::Expired;
@@ -83,7 +83,7 @@ fn meet(site: &Site<'_>, operation: &Operation) -> Progress {
     begin(site, progress)
 }
 
-fn fresh(site: &Site<'_>, operation: &Operation) -> Progress {
+fn new_progress(site: &TargetContext<'_>, operation: &Operation) -> Progress {
     Progress {
         operation: operation.clone(),
         stage: Stage::Waiting,
@@ -94,117 +94,120 @@ fn fresh(site: &Site<'_>, operation: &Operation) -> Progress {
     }
 }
 
-/// The record with a stage and a message. `since` moves only with the stage.
-fn enter(scene: &Scene<'_>, stage: Stage, message: impl Into<String>) -> Progress {
-    let mut next = scene.progress.clone();
+/// The progress with a new stage and message. `since` changes only with the stage.
+fn enter(context: &OperationContext<'_>, stage: Stage, message: impl Into<String>) -> Progress {
+    let mut next = context.progress.clone();
     if next.stage != stage {
-        (next.stage, next.since, next.calm_since) = (stage, scene.site.now, None);
+        (next.stage, next.since, next.calm_since) = (stage, context.site.now, None);
     }
     next.message = message.into();
     next
 }
 
 /// A file with the name of an undone operation is in Git.
-fn come_back(scene: &Scene<'_>, operation: &Operation) -> Progress {
-    let is_same = operation == scene.operation();
+fn restart(context: &OperationContext<'_>, operation: &Operation) -> Progress {
+    let is_same = operation == context.operation();
     if is_same && !operation.task.stands() {
         let message = "its file is back in Git, but an operation runs only once";
-        return enter(scene, Stage::Expired, message);
+        return enter(context, Stage::Expired, message);
     }
-    let mut progress = fresh(scene.site, operation);
+    let mut progress = new_progress(context.site, operation);
     progress.is_resumed = is_same;
-    begin(scene.site, progress)
+    begin(context.site, progress)
 }
 
-fn begin(site: &Site<'_>, progress: Progress) -> Progress {
-    let scene = &Scene {
+fn begin(site: &TargetContext<'_>, progress: Progress) -> Progress {
+    let context = &OperationContext {
         site,
         progress: &progress,
     };
-    let operation = scene.operation();
+    let operation = context.operation();
     if site.now >= operation.expires_at {
         let mut message = format!("it did not begin before {}", operation.expires_at);
         if !progress.message.is_empty() {
             message = format!("{message}: {}", progress.message);
         }
-        return enter(scene, Stage::Expired, message);
+        return enter(context, Stage::Expired, message);
     }
     if let Some(incident) = site.abandoned_by(operation)
         && !progress.is_resumed
     {
         // Its evidence is old by now (I7).
         let message = format!("{} ended before the operation could begin", incident.id);
-        return enter(scene, Stage::Expired, message);
+        return enter(context, Stage::Expired, message);
     }
-    if let Some(hidden) = site.cache_gap(operation) {
-        let is_final = hidden.reason == KIND_UNSEEN && site.now >= progress.since.plus(UNSEEN_FOR);
-        let stage = match is_final {
-            true => Stage::Failed,
-            false => Stage::Waiting,
+    if let Some(gap) = site.cache_gap(operation) {
+        let is_final = gap.reason == KIND_UNSEEN && site.now >= progress.since.plus(UNSEEN_FOR);
+        let stage = if is_final {
+            Stage::Failed
+        } else {
+            Stage::Waiting
         };
-        return enter(scene, stage, hidden.message);
+        return enter(context, stage, gap.message);
     }
-    let obstacle = window(scene).or_else(|| stranger(scene));
-    match obstacle.or_else(|| node::other_drain(scene)) {
-        Some(message) => enter(scene, Stage::Waiting, message),
-        None => enter(scene, Stage::Begun, "it begins"),
+    let obstacle = window_hold(context).or_else(|| foreign_subject(context));
+    match obstacle.or_else(|| node::other_drain(context)) {
+        Some(message) => enter(context, Stage::Waiting, message),
+        None => enter(context, Stage::Begun, "it begins"),
     }
 }
 
 /// Sync windows hold a person's operation like any commit. They hold no repair.
-fn window(scene: &Scene<'_>) -> Option<String> {
-    let site = scene.site;
-    if scene.operation().incident().is_some() {
+fn window_hold(context: &OperationContext<'_>) -> Option<String> {
+    let site = context.site;
+    if context.operation().incident().is_some() {
         return None;
     }
     let windows = &site.application.order.windows;
     let until = closed(windows, &site.status.key.cluster, site.now)?.until;
-    let until = until.map(|it| format!(" until {it}")).unwrap_or_default();
+    let until = until
+        .map(|until| format!(" until {until}"))
+        .unwrap_or_default();
     Some(format!("a sync window holds it{until}"))
 }
 
 /// An application operates only on its own workloads.
-fn stranger(scene: &Scene<'_>) -> Option<String> {
-    let task = &scene.operation().task;
-    let TargetKey { application, .. } = &scene.site.status.key;
-    let inventory = scene.site.observed.inventory(application);
+fn foreign_subject(context: &OperationContext<'_>) -> Option<String> {
+    let task = &context.operation().task;
+    let TargetKey { application, .. } = &context.site.status.key;
+    let inventory = context.site.observed.inventory(application);
     let subject = task.subject();
-    let is_own = inventory.is_some_and(|it| it.entries.contains_key(&subject));
+    let is_own = inventory.is_some_and(|inventory| inventory.entries.contains_key(&subject));
     (task.node().is_none() && !is_own)
         .then(|| format!("{subject} is not among the objects of application {application}"))
 }
 
-fn work(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
-    let (site, operation) = (scene.site, scene.operation());
+fn work(context: &OperationContext<'_>) -> (Progress, Vec<Act>) {
+    let (site, operation) = (context.site, context.operation());
     let work = match (site.cache_gap(operation), &operation.task) {
-        (Some(hidden), _) => Work::Going(Vec::new(), hidden.message),
-        (_, Task::Cordon { node } | Task::Drain { node }) => node::work(scene, node),
-        (_, Task::Evict { node, pods }) => evict::named(scene, node, pods),
-        (_, Task::ReplacePod { workload, pod }) => surge::work(scene, workload, pod),
+        (Some(gap), _) => Work::InProgress(Vec::new(), gap.message),
+        (_, Task::Cordon { node } | Task::Drain { node }) => node::work(context, node),
+        (_, Task::Evict { node, pods }) => evict::named(context, node, pods),
+        (_, Task::ReplacePod { workload, pod }) => surge::work(context, workload, pod),
         (_, Task::BreakCircuit { object, .. } | Task::Isolate { object, .. }) => {
-            object::work(scene, object)
+            object::work(context, object)
         }
     };
     let (stage, message) = match work {
         Work::Done(message) => (Stage::Done, message),
         Work::Failed(message) => (Stage::Failed, message),
         Work::Lifted => (Stage::Lifted, LIFTED.to_owned()),
-        Work::Going(acts, message) => {
+        Work::InProgress(acts, message) => {
             let failed = acts
                 .iter()
-                .filter_map(|act| Some((act, scene.failure(act)?)));
+                .filter_map(|act| Some((act, context.failure(act)?)));
             let worst = failed.max_by_key(|(act, failure)| is_final(act, failure));
             let message = with_failure(message, worst.map(|(_, failure)| failure));
             match worst {
                 Some((act, failure)) if is_final(act, failure) => (Stage::Failed, message),
-                _ if site.now >= scene.progress.deadline() => {
+                _ if site.now >= context.progress.deadline() => {
                     (Stage::Expired, format!("its time ran out: {message}"))
                 }
-                _ => return (enter(scene, Stage::Begun, message), acts),
+                _ => return (enter(context, Stage::Begun, message), acts),
             }
         }
     };
-    (enter(scene, stage, message), Vec::new())
+    (enter(context, stage, message), Vec::new())
 }
 
 /// Whether a failure ends the operation. Operators of databases deny evictions by webhook until they have moved their primary.
@@ -230,27 +233,27 @@ fn with_failure(message: String, failure: Option<&ApplyFailure>) -> String {
 }
 
 /// An operation has ended, and its file is still in Git.
-fn upkeep(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
-    let (operation, stage) = (scene.operation(), scene.progress.stage);
-    let mut next = scene.progress.clone();
-    if scene.site.cache_gap(operation).is_some() {
+fn maintain(context: &OperationContext<'_>) -> (Progress, Vec<Act>) {
+    let (operation, stage) = (context.operation(), context.progress.stage);
+    let mut next = context.progress.clone();
+    if context.site.cache_gap(operation).is_some() {
         next.calm_since = None;
         return (next, Vec::new());
     }
     let mut acts = Vec::new();
     match &operation.task {
-        Task::Cordon { node } | Task::Drain { node } if node::is_lifted(scene, node) => {
-            next = enter(scene, Stage::Lifted, LIFTED);
-            acts.extend(node::concession(scene, node));
+        Task::Cordon { node } | Task::Drain { node } if node::is_lifted(context, node) => {
+            next = enter(context, Stage::Lifted, LIFTED);
+            acts.extend(node::concession(context, node));
         }
-        Task::ReplacePod { .. } => acts = leftovers(scene),
+        Task::ReplacePod { .. } => acts = leftovers(context),
         Task::BreakCircuit { object, .. } | Task::Isolate { object, .. }
             if stage == Stage::Done =>
         {
-            next.message = match object::work(scene, object) {
-                Work::Going(again, message) => {
+            next.message = match object::work(context, object) {
+                Work::InProgress(again, message) => {
                     acts = again;
-                    with_failure(message, acts.iter().find_map(|it| scene.failure(it)))
+                    with_failure(message, acts.iter().find_map(|act| context.failure(act)))
                 }
                 Work::Done(message) | Work::Failed(message) => message,
                 Work::Lifted => next.message,
@@ -258,43 +261,43 @@ fn upkeep(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
         }
         _ => {}
     }
-    let calm_since = next.calm_since.or(Some(scene.site.now));
-    next.calm_since = calm_since.filter(|_| over::is_calm(scene));
+    let calm_since = next.calm_since.or(Some(context.site.now));
+    next.calm_since = calm_since.filter(|_| over::is_calm(context));
     (next, acts)
 }
 
 /// An operation has left Git. The cluster has to confirm the undo: the watch may not show a write of a moment ago yet.
-fn undo(scene: &Scene<'_>) -> (Progress, Vec<Act>) {
-    let (site, stage) = (scene.site, scene.progress.stage);
-    let acts: Vec<Act> = undoing(scene).into_iter().collect();
+fn undo(context: &OperationContext<'_>) -> (Progress, Vec<Act>) {
+    let (site, stage) = (context.site, context.progress.stage);
+    let acts: Vec<Act> = undo_act(context).into_iter().collect();
     let may_be_refused = matches!(stage, Stage::Failed | Stage::Expired)
-        || site.cache_gap(scene.operation()).is_none();
-    let is_answered = |act: &Act| match site.operating.result(&scene.operation().name, act) {
+        || site.cache_gap(context.operation()).is_none();
+    let is_answered = |act: &Act| match site.runner.result(&context.operation().name, act) {
         Some(Ok(())) => true,
         // Without the permission it could not have written either.
         Some(Err(failure)) => failure.retry == Retry::Stalled && may_be_refused,
         None => false,
     };
-    if acts.iter().all(is_answered) && !is_in_effect(scene) {
+    if acts.iter().all(is_answered) && !is_in_effect(context) {
         let message = "it left Git, and has no effect any more";
-        return (enter(scene, Stage::Undone, message), Vec::new());
+        return (enter(context, Stage::Undone, message), Vec::new());
     }
-    let failure = acts.iter().find_map(|it| scene.failure(it));
+    let failure = acts.iter().find_map(|act| context.failure(act));
     let message = with_failure("it left Git; regraft undoes it".to_owned(), failure);
-    (enter(scene, stage, message), acts)
+    (enter(context, stage, message), acts)
 }
 
 /// The undo of an effect that should be gone already.
-fn leftovers(scene: &Scene<'_>) -> Vec<Act> {
-    let acts = undoing(scene).filter(|_| is_in_effect(scene));
+fn leftovers(context: &OperationContext<'_>) -> Vec<Act> {
+    let acts = undo_act(context).filter(|_| is_in_effect(context));
     acts.into_iter().collect()
 }
 
-fn undoing(scene: &Scene<'_>) -> Option<Act> {
-    match &scene.operation().task {
+fn undo_act(context: &OperationContext<'_>) -> Option<Act> {
+    match &context.operation().task {
         Task::Cordon { node } | Task::Drain { node } => Some(Act::Uncordon(node.clone())),
         Task::Evict { .. } => None,
-        Task::ReplacePod { workload, pod } => Some(surge::undoing(scene, workload, pod)),
+        Task::ReplacePod { workload, pod } => Some(surge::undo_act(context, workload, pod)),
         Task::BreakCircuit { object, .. } | Task::Isolate { object, .. } => {
             Some(Act::Delete(object.clone()))
         }
@@ -302,15 +305,16 @@ fn undoing(scene: &Scene<'_>) -> Option<Act> {
 }
 
 /// Whether the watch shows a mark of the operation.
-pub(super) fn is_in_effect(scene: &Scene<'_>) -> bool {
-    match &scene.operation().task {
-        Task::Cordon { node } | Task::Drain { node } => {
-            scene.site.live(node).is_some_and(|it| scene.has_marked(it))
-        }
+pub(super) fn is_in_effect(context: &OperationContext<'_>) -> bool {
+    match &context.operation().task {
+        Task::Cordon { node } | Task::Drain { node } => context
+            .site
+            .live(node)
+            .is_some_and(|live| context.has_marked(live)),
         Task::Evict { .. } => false,
-        Task::ReplacePod { pod, .. } => surge::released(scene, pod).is_some(),
+        Task::ReplacePod { pod, .. } => surge::released(context, pod).is_some(),
         Task::BreakCircuit { object, .. } | Task::Isolate { object, .. } => {
-            object::is_in_place(scene, object)
+            object::is_in_place(context, object)
         }
     }
 }
