@@ -7,7 +7,7 @@ use crate::failed;
 use kube::core::Status;
 use kube::core::response::StatusCause;
 use regraft_model::ObjectKey;
-use regraft_model::apply::{ApplyFailure, Retry};
+use regraft_model::apply::{ApplyFailure, NO_SUCH_KIND, Retry, WEBHOOK_DENIED};
 use regraft_model::confidential::CONFIDENTIAL_ANNOTATION;
 use regraft_model::object::FIELD_MANAGER;
 use regraft_model::text::redact;
@@ -39,9 +39,6 @@ const UNREADABLE_PHRASES: &[&str] = &[
 
 /// Most conflicting fields named in a message.
 const MAX_NAMED_FIELDS: usize = 20;
-
-/// Reason of an object whose kind the server does not have yet.
-pub(crate) const NO_SUCH_KIND: &str = "NoSuchKind";
 
 /// The failure that an error is. With a key it is about that object.
 pub(crate) fn failure(key: Option<ObjectKey>, error: &Error) -> ApplyFailure {
@@ -149,7 +146,7 @@ fn judge(status: &Status) -> (Retry, &'static str) {
     };
     match status.code {
         _ if says("denied the request") && says("admission webhook") => {
-            (Retry::Stalled, "WebhookDenied")
+            (Retry::Stalled, WEBHOOK_DENIED)
         }
         _ if says("failed calling webhook") => (Retry::Transient, "WebhookUnavailable"),
         _ if has_cause("NamespaceTerminating") || says("because it is being terminated") => {

@@ -3,9 +3,8 @@
 //! A dry run of both together refuses the Pod, for nothing is written yet. What a refusal names as missing, and the stage
 //! would create, is created first; then the refused ones are asked for again, as repeated `kubectl apply` does.
 
-use crate::classify::NO_SUCH_KIND;
 use regraft_model::ObjectKey;
-use regraft_model::apply::ApplyFailure;
+use regraft_model::apply::{ApplyFailure, NO_SUCH_KIND};
 
 /// Whether the server has no such kind. The object waits for it alone: who brings the kind may be in the same stage, such
 /// as an operator or a ConstraintTemplate.

@@ -3,18 +3,13 @@
 //! A deployer hands a [`SyncResult`] and a [`Rollout`] to the assessment, which puts them into the target's replicated status.
 //! Healing may run on another member, and reads them back from there as [`Deployed`].
 
-use crate::cache::KIND_UNSEEN;
 use crate::{MemberState, Rendered};
-use regraft_diff::prune::NEEDS_CONFIRMATION;
 use regraft_model::finding::{AppliedInputs, PendingDeletion, SyncState, SyncStatus, TargetStatus};
 use regraft_model::order::Occasion;
 use regraft_model::plan::{Adjustment, Footprint};
-use regraft_model::{Incident, ObjectKey, Phase, Plan, Revision, TreeId};
+use regraft_model::{Incident, ObjectKey, Phase, Plan, Revision, SyncReason, TreeId};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Reason of a target whose hook needs a person.
-pub(crate) const HOOK_FAILED: &str = "HookFailed";
 
 /// The result of one sync.
 pub(crate) struct SyncResult {
@@ -66,13 +61,13 @@ impl<'a> Deployed<'a> {
             // No decision rests on a suspended cluster.
             SyncState::Suspended => (DeployPhase::Suspended, false),
             // A read or a list ends by itself, but a missing permission does not.
-            SyncState::Unknown => (DeployPhase::Pending, sync.reason == KIND_UNSEEN),
+            SyncState::Unknown => (DeployPhase::Pending, sync.is(SyncReason::KindUnseen)),
             SyncState::Unreachable => (DeployPhase::Pending, true),
         };
         Self {
             inputs: status.applied.as_ref(),
             phase,
-            awaits_pruning: sync.reason == NEEDS_CONFIRMATION,
+            awaits_pruning: sync.is(SyncReason::DeleteNeedsConfirmation),
             is_lost,
         }
     }
@@ -83,7 +78,7 @@ impl<'a> Deployed<'a> {
 }
 
 impl SyncResult {
-    pub(crate) fn of(state: SyncState, reason: &str, message: impl Into<String>) -> Self {
+    pub(crate) fn of(state: SyncState, reason: impl ToString, message: impl Into<String>) -> Self {
         sync_status(state, reason, message).into()
     }
 }
@@ -101,12 +96,12 @@ impl From<SyncStatus> for SyncResult {
 
 pub(crate) fn sync_status(
     state: SyncState,
-    reason: &str,
+    reason: impl ToString,
     message: impl Into<String>,
 ) -> SyncStatus {
     SyncStatus {
         state,
-        reason: reason.to_owned(),
+        reason: reason.to_string(),
         message: message.into(),
     }
 }

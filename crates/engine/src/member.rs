@@ -8,7 +8,7 @@ use crate::security::Journals;
 use regraft_model::apply::KindVersion;
 use regraft_model::finding::TargetStatus;
 use regraft_model::operation::{Progress, Stage};
-use regraft_model::{ApplicationName, ClusterName, MemberId, TargetKey, Timestamp};
+use regraft_model::{ApplicationName, ClusterName, MemberId, SyncReason, TargetKey, Timestamp};
 use regraft_state::record::Assignment;
 use regraft_state::store::Write;
 use regraft_state::view::{UnreadableRecord, View};
@@ -241,5 +241,5 @@ impl MemberState {
 
 /// Whether a target declares an object of another application.
 fn contests(status: &TargetStatus) -> bool {
-    status.sync.reason == "OtherApplication"
+    status.sync.is(SyncReason::OtherApplication)
 }

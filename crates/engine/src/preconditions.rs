@@ -5,13 +5,10 @@ use crate::deployed::sync_status;
 use crate::fleet::TrackedBranch;
 use crate::{Intent, ObservedCluster, Outbox, Target};
 use regraft_model::finding::{SyncState, SyncStatus};
-use regraft_model::sources::FETCHING;
-use regraft_model::{Application, ClusterName, Revision};
+use regraft_model::sources::is_fetching;
+use regraft_model::{Application, ClusterName, Revision, SyncReason};
 use regraft_state::command::Command;
 use regraft_state::record::ClusterIdentity;
-
-/// Reason of a target whose cluster has another UID than the registered one.
-pub(crate) const CLUSTER_CHANGED: &str = "ClusterChanged";
 
 /// The status of a target that must not be synced now.
 pub(crate) fn check_preconditions(target: Target<'_>, out: &mut Outbox) -> Option<SyncStatus> {
@@ -190,7 +187,11 @@ fn check_cluster_identity(target: Target<'_>, out: &mut Outbox) -> Option<SyncSt
                  anew, `regraft forget-cluster {}`",
                 target.key.cluster, known.uid, target.key.cluster
             );
-            Some(sync_status(SyncState::Blocked, CLUSTER_CHANGED, message))
+            Some(sync_status(
+                SyncState::Blocked,
+                SyncReason::ClusterChanged,
+                message,
+            ))
         }
     }
 }
@@ -227,7 +228,7 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
     let tracked = target.sources.tracked.get(&application.repository);
     let (Some(head), Some(tracked)) = (head, tracked) else {
         return unknown(
-            "RevisionNotRead",
+            SyncReason::RevisionNotRead.as_str(),
             "no head of its branch is known".to_owned(),
         );
     };
@@ -237,7 +238,7 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
             .clone()
             .unwrap_or_else(|| "it is being read".to_owned());
         return unknown(
-            "RevisionNotRead",
+            SyncReason::RevisionNotRead.as_str(),
             format!("{}: {why}", head.revision.short()),
         );
     }
@@ -248,16 +249,22 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
     if let Some((revision, reason)) = target.sources.unreadable_files.get(&target.key.application) {
         let message = format!("{} at {}: {reason}", application.path, revision.short());
         // The reason is the text of the build's problems. A running download needs no person.
-        if reason.contains(&format!(": {FETCHING}: ")) {
-            return unknown("NotReadYet", message);
+        if is_fetching(reason) {
+            return unknown(SyncReason::NotReadYet.as_str(), message);
         }
         return Some(sync_status(SyncState::Blocked, "SourceUnreadable", message));
     }
     let (Some(rendered), Some(observed)) = (target.rendered(), target.observed) else {
-        return unknown("NotReadYet", "its files are being read".to_owned());
+        return unknown(
+            SyncReason::NotReadYet.as_str(),
+            "its files are being read".to_owned(),
+        );
     };
     if rendered.tree != *tree || *rendered.application != *application {
-        return unknown("NotReadYet", "its files are being read".to_owned());
+        return unknown(
+            SyncReason::NotReadYet.as_str(),
+            "its files are being read".to_owned(),
+        );
     }
     let mut kinds = rendered.kinds.clone();
     kinds.extend(target.inventory_kinds());

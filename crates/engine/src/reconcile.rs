@@ -5,8 +5,8 @@ use crate::deployed::SyncResult;
 use crate::operate::OperationRunner;
 use crate::sync::Syncer;
 use crate::{Effect, Engine, Outbox, Target};
-use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::{InvariantId, TargetKey, Timestamp};
+use regraft_model::finding::TargetStatus;
+use regraft_model::{InvariantId, SyncReason, TargetKey, Timestamp};
 
 /// The parts that keep state for one target. They meet only here.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ impl TargetParts {
             let pods = self.assess.left_behind(target);
             result = self.sync.replace_left_behind(target, pods, result, out);
         }
-        self.is_at_rest = result.sync.reason == SyncState::Synced.as_str();
+        self.is_at_rest = result.sync.is(SyncReason::Synced);
         Some(result)
     }
 

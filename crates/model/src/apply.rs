@@ -2,7 +2,9 @@
 
 mod act;
 
-pub use act::{Act, ActOutcome, ActRequest, DISRUPTION_BUDGET, NOT_OURS, Write};
+pub use act::{
+    Act, ActOutcome, ActRequest, DISRUPTION_BUDGET, NO_SUCH_KIND, NOT_OURS, WEBHOOK_DENIED, Write,
+};
 
 use crate::access::Access;
 use crate::config::{Application, Conflicts};

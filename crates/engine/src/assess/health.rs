@@ -6,7 +6,7 @@ use super::regression::{Regression, regressions};
 use super::trouble::{Observation, Ran};
 use crate::cache::clue_scene;
 use crate::deployed::Rollout;
-use crate::preconditions::{CLUSTER_CHANGED, is_seen};
+use crate::preconditions::is_seen;
 use crate::{Bug, Feature, ObservedCluster, Rendered, Target};
 use regraft_detect::clues::{Suspect, clues, decisive};
 use regraft_detect::{Confirmation, Held, selects_nothing};
@@ -14,8 +14,8 @@ use regraft_diff::health::{Profile, Rules};
 use regraft_model::diagnosis::Layer;
 use regraft_model::finding::{AppliedInputs, Change, SyncState, TargetStatus};
 use regraft_model::{
-    Application, FailureClass, Finding, Health, Object, ObjectKey, Seconds, Symptom, Timestamp,
-    TreeId, Trouble,
+    Application, FailureClass, Finding, Health, Object, ObjectKey, Seconds, Symptom, SyncReason,
+    Timestamp, TreeId, Trouble,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,7 +91,7 @@ impl Assessor {
         let suspended = status.sync.state == SyncState::Suspended;
         let visible = match status.sync.state {
             // Another cluster says nothing of this one.
-            SyncState::Blocked => status.sync.reason != CLUSTER_CHANGED,
+            SyncState::Blocked => !status.sync.is(SyncReason::ClusterChanged),
             SyncState::Synced | SyncState::OutOfSync => true,
             SyncState::Suspended => is_seen(target),
             SyncState::Unknown | SyncState::Unreachable => false,
@@ -132,7 +132,7 @@ impl Assessor {
         };
         let (mut health, mut message) = context.worst(self, status);
         let unhealthy = context.check_workloads(self, status);
-        if status.unfinished.is_some() && health < Health::Progressing {
+        if status.unfinished.is_some() && health.is_healthy_or_suspended() {
             (health, message) = (Health::Progressing, status.sync.message.clone());
         }
         if suspended {
@@ -142,7 +142,9 @@ impl Assessor {
         // A rollout with failing pods is Degraded, not Progressing. Findings from metrics do not change health.
         let mut failing = status.findings.iter();
         let failing = failing.find(|finding| !finding.symptom.class.is_measured());
-        if let (Some(finding), true) = (failing, health < Health::Degraded) {
+        if let Some(finding) = failing
+            && !matches!(health, Health::Degraded | Health::Unknown)
+        {
             let Symptom {
                 workload, class, ..
             } = &finding.symptom;
@@ -384,11 +386,8 @@ impl HealthContext<'_> {
             .rules
             .judge(workload, Profile::Regraft, self.now)
             .health;
-        if workload.workload_kind().runs_once() {
-            health < Health::Missing
-        } else {
-            matches!(health, Health::Healthy | Health::Suspended)
-        }
+        health.is_healthy_or_suspended()
+            || (health == Health::Progressing && workload.workload_kind().runs_once())
     }
 
     /// A text that members of before format 3 do not know.

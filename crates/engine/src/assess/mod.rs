@@ -16,7 +16,7 @@ pub(crate) use health::has_likely_cause;
 pub(crate) use objects::objects;
 pub(crate) use unsettled::{recovered_since, well_since_for};
 
-use crate::deployed::{HOOK_FAILED, Rollout, SyncResult};
+use crate::deployed::{Rollout, SyncResult};
 use crate::experiments::experiments;
 use crate::metrics::reportable_signals;
 use crate::{Feature, Intent, Level, Outbox, Target};
@@ -25,7 +25,7 @@ use regraft_detect::Dwell;
 use regraft_model::finding::{AppliedInputs, SyncState, SyncStatus, TargetStatus, Unsettled};
 use regraft_model::{
     ApplicationName, Clue, Fence, Health, InvariantId, Mode, ObjectKey, Policy, Seconds,
-    SignalClass, Timestamp, Trouble,
+    SignalClass, SyncReason, Timestamp, Trouble,
 };
 use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet};
@@ -200,11 +200,7 @@ impl Assessor {
 
     /// Pages once for a failure that opens no incident: of a hook, or of a workload while a commit is held.
     fn page(&mut self, target: Target<'_>, status: &TargetStatus, out: &mut Outbox) {
-        let SyncStatus {
-            state,
-            reason,
-            message,
-        } = &status.sync;
+        let SyncStatus { state, message, .. } = &status.sync;
         let confirm_for = confirm_for(target, &status.key.application);
         let mut troubles = status.troubles.iter();
         let lasting = troubles.find(|(_, trouble)| target.now >= trouble.since.plus(confirm_for));
@@ -215,7 +211,10 @@ impl Assessor {
             Some((workload, _)) => Some(format!(
                 "{workload} fails, and regraft does not repair it while a commit is held: {message}"
             )),
-            None => (reason == HOOK_FAILED).then(|| message.clone()),
+            None => status
+                .sync
+                .is(SyncReason::HookFailed)
+                .then(|| message.clone()),
         };
         let was_paged = std::mem::replace(&mut self.is_paged, page.is_some());
         let level = match target.application().map(|application| application.mode) {

@@ -11,7 +11,9 @@ use crate::operate::operation_over;
 use crate::security::security_notices;
 use crate::{Feature, Outbox, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::{ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp};
+use regraft_model::{
+    ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, SyncReason, Timestamp,
+};
 use std::collections::BTreeMap;
 
 /// Most notices of one class in a status, which is replicated.
@@ -30,10 +32,7 @@ impl Assessor {
         status: &mut TargetStatus,
         out: &mut Outbox,
     ) {
-        if matches!(
-            status.sync.reason.as_str(),
-            "RevisionNotRead" | "NotReadYet"
-        ) {
+        if status.sync.is(SyncReason::RevisionNotRead) || status.sync.is(SyncReason::NotReadYet) {
             // The cluster stays visible while a commit is read, so no notice starts again.
             return;
         }

@@ -2,9 +2,7 @@
 
 mod observed;
 
-pub(crate) use observed::{
-    Affected, Autoscaler, CacheGap, Connection, KIND_UNSEEN, ObservedCluster,
-};
+pub(crate) use observed::{Affected, Autoscaler, CacheGap, Connection, ObservedCluster};
 
 use crate::{Effect, MemberState, Outbox, Sources};
 use regraft_detect::WorkloadView;

@@ -112,13 +112,7 @@ impl OperationRunner {
 /// The application of a target, also one that has left Git, and its repository at the recorded head.
 fn application_at_head(target: Target<'_>) -> Option<(&Application, &TrackedBranch)> {
     let name = &target.key.application;
-    let retiring = || {
-        target
-            .state
-            .retiring
-            .get(name)
-            .map(|retiring| &retiring.application)
-    };
+    let retiring = || Some(&target.state.retiring.get(name)?.application);
     let application = target.sources.application(name).or_else(retiring)?;
     let tracked = target.read_head(&application.repository)?;
     target
@@ -135,7 +129,7 @@ fn is_for(target: Target<'_>, operation: &Operation) -> bool {
 
 fn in_git<'t>(target: Target<'_>, tracked: &'t TrackedBranch, name: &str) -> InGit<'t> {
     match tracked.operation(name) {
-        InGit::Yes(operation) if is_for(target, it) => InGit::Yes(operation),
+        InGit::Yes(operation) if is_for(target, operation) => InGit::Yes(operation),
         // A misspelt application is a mistake in the file, and no removal.
         InGit::Yes(operation)
             if !target.is_retiring()
@@ -166,12 +160,8 @@ fn requeue_after(progress: &Progress, in_git: InGit<'_>, has_acts: bool) -> Opti
 fn forget_undone(now: Timestamp, operations: &mut BTreeMap<String, Progress>) {
     let is_undone = |progress: &Progress| progress.stage == Stage::Undone;
     operations.retain(|_, progress| {
-        !is_undone(progress)
-            || now
-                < progress
-                    .operation
-                    .expires_at
-                    .max(progress.since.plus(SHOWN_UNDONE))
+        let shown_until = progress.since.plus(SHOWN_UNDONE);
+        !is_undone(progress) || now < progress.operation.expires_at.max(shown_until)
     });
     let undone = operations
         .iter()

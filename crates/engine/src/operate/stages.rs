@@ -2,12 +2,11 @@
 
 use super::context::{OperationContext, TargetContext, Work};
 use super::{evict, node, object, over, surge};
-use crate::cache::KIND_UNSEEN;
 use crate::fleet::InGit;
-use regraft_model::apply::{Act, ApplyFailure, NOT_OURS, Retry};
+use regraft_model::apply::{Act, ApplyFailure, NO_SUCH_KIND, NOT_OURS, Retry, WEBHOOK_DENIED};
 use regraft_model::operation::{Operation, Progress, Stage, Task};
 use regraft_model::text::{one_line, truncate};
-use regraft_model::{Seconds, TargetKey};
+use regraft_model::{Seconds, SyncReason, TargetKey};
 use regraft_render::closed;
 
 /// How long an operation waits for a kind that regraft may not list.
@@ -137,7 +136,8 @@ fn begin(site: &TargetContext<'_>, progress: Progress) -> Progress {
         return enter(context, Stage::Expired, message);
     }
     if let Some(gap) = site.cache_gap(operation) {
-        let is_final = gap.reason == KIND_UNSEEN && site.now >= progress.since.plus(UNSEEN_FOR);
+        let is_final = gap.reason == SyncReason::KindUnseen.as_str()
+            && site.now >= progress.since.plus(UNSEEN_FOR);
         let stage = if is_final {
             Stage::Failed
         } else {
@@ -213,8 +213,8 @@ fn work(context: &OperationContext<'_>) -> (Progress, Vec<Act>) {
 /// Whether a failure ends the operation. Operators of databases deny evictions by webhook until they have moved their primary.
 fn is_final(act: &Act, failure: &ApplyFailure) -> bool {
     match (act, failure.reason.as_str()) {
-        (Act::Evict(_), "WebhookDenied") => false,
-        (_, "NoSuchKind") => true,
+        (Act::Evict(_), WEBHOOK_DENIED) => false,
+        (_, NO_SUCH_KIND) => true,
         _ => failure.retry == Retry::Stalled,
     }
 }

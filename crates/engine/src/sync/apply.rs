@@ -11,11 +11,9 @@ use regraft_diff::KnownEqual;
 use regraft_model::apply::{ApplyFailure, ApplyOutcome, ApplyRequest, Retry, Written};
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::text::truncate;
-use regraft_model::{InvariantId, Location, Object, ObjectKey, Timestamp};
+use regraft_model::{InvariantId, Location, Object, ObjectKey, SyncReason, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Reason of a target that is being written to.
-pub(super) const APPLYING: &str = "Applying";
 /// Most failures or objects that one status names.
 const MAX_REPORTED: usize = 20;
 /// Most bytes of that list: statuses are replicated.
@@ -76,7 +74,11 @@ impl Syncer {
             sent.inputs == inputs && target.now.millis_since(sent.since) < APPLY_TIMEOUT_MS
         });
         if let Some(sent) = in_flight {
-            return sync_status(SyncState::OutOfSync, APPLYING, sent.writes.clone());
+            return sync_status(
+                SyncState::OutOfSync,
+                SyncReason::Applying,
+                sent.writes.clone(),
+            );
         }
         if !target.state.is_confirmed(target.now) {
             let message = "this member has no proof that its state is current: it does not write";
@@ -108,7 +110,7 @@ impl Syncer {
                 // The fight is over. The next apply notes the fields in their objects, and must not wait.
                 self.backoff_until = target.now;
                 out.queue.add_at(target.key, target.now);
-                return sync_status(SyncState::OutOfSync, APPLYING, work.differs);
+                return sync_status(SyncState::OutOfSync, SyncReason::Applying, work.differs);
             }
         }
         self.last_sync_request = requested;
@@ -168,7 +170,7 @@ impl Syncer {
         });
 
         out.push(Effect::Apply(Box::new(request)));
-        sync_status(SyncState::OutOfSync, APPLYING, differs)
+        sync_status(SyncState::OutOfSync, SyncReason::Applying, differs)
     }
 
     pub(crate) fn applied(

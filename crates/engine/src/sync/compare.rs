@@ -1,7 +1,7 @@
 //! Compares one target with Git, and decides what to write.
 
 use super::Syncer;
-use super::apply::{APPLYING, Work};
+use super::apply::Work;
 use super::conflicts::is_drift;
 use super::release::{record, release_not_ready};
 use super::waves::{between_waves, has_running_container};
@@ -16,9 +16,11 @@ use regraft_diff::{
 };
 use regraft_model::apply::{ApplyRequest, Inventory};
 use regraft_model::config::Drift;
-use regraft_model::finding::{CORRECTING_DRIFT, PendingDeletion, SyncState};
+use regraft_model::finding::{PendingDeletion, SyncState};
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION};
-use regraft_model::{InvariantId, Object, ObjectKey, Seconds, Severity, TargetKey, TreeId};
+use regraft_model::{
+    InvariantId, Object, ObjectKey, Seconds, Severity, SyncReason, TargetKey, TreeId,
+};
 use std::collections::BTreeSet;
 
 /// Characters of a tree's id that a confirmation of deletions carries.
@@ -61,7 +63,7 @@ impl Syncer {
         let Some((rendered, inventory, mut comparison, unfinished)) = self.compared(target) else {
             return SyncResult::of(
                 SyncState::Unknown,
-                "NotReadYet",
+                SyncReason::NotReadYet,
                 "its files are not read yet",
             );
         };
@@ -146,8 +148,8 @@ impl Syncer {
         }
         let before = out.effects.len();
         let mut status = self.apply(target, is_drift, work, out);
-        if is_drift && status.reason == APPLYING {
-            status.reason = CORRECTING_DRIFT.to_owned();
+        if is_drift && status.is(SyncReason::Applying) {
+            status.reason = SyncReason::CorrectingDrift.to_string();
         }
         let is_sent = |effect: &Effect| matches!(effect, Effect::Apply(_));
         if out.effects[before..].iter().any(is_sent) {

@@ -9,7 +9,7 @@ use crate::deployed::{SyncResult, rollback_of};
 use crate::{Outbox, Rendered, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Dependency, Hold, WindowKind};
-use regraft_model::{Application, Health, Incident, Object, Seconds, TargetKey, Timestamp};
+use regraft_model::{Application, Incident, Object, Seconds, TargetKey, Timestamp};
 use regraft_render::closed;
 
 /// Pause before a target checks the targets that it waits for again.
@@ -112,7 +112,7 @@ fn unready_dependency(target: Target<'_>, dependency: &Dependency) -> Option<(Ho
     let status = target.state.statuses.get(&TargetKey::new(name, cluster));
     let state = match status.zip(tree).filter(|(status, tree)| runs(status, tree)) {
         None => "is not synced".to_owned(),
-        Some((status, _)) if status.health > Health::Suspended => {
+        Some((status, _)) if !status.health.is_healthy_or_suspended() => {
             format!("is {}", status.health)
         }
         Some((status, _)) if !status.findings.is_empty() => "fails".to_owned(),

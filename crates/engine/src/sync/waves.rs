@@ -1,11 +1,11 @@
 //! The status of a target between its first wave and its last.
 
-use crate::deployed::{HOOK_FAILED, SyncResult, sync_status};
+use crate::deployed::{SyncResult, sync_status};
 use crate::{Feature, ObservedCluster, Target};
 use regraft_diff::waves::Unfinished;
-use regraft_model::Object;
 use regraft_model::finding::SyncState;
 use regraft_model::order::Occasion;
+use regraft_model::{Object, SyncReason};
 
 /// Reports that later waves wait. The earlier ones count as applied: regraft blames and heals their failures.
 pub(super) fn between_waves(
@@ -20,7 +20,11 @@ pub(super) fn between_waves(
     }
     if result.sync.state == SyncState::Synced {
         result.sync = if unfinished.is_stuck {
-            sync_status(SyncState::Blocked, HOOK_FAILED, &unfinished.message)
+            sync_status(
+                SyncState::Blocked,
+                SyncReason::HookFailed,
+                &unfinished.message,
+            )
         } else {
             sync_status(SyncState::OutOfSync, "WaitingForWave", &unfinished.message)
         };

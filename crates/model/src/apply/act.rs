@@ -21,6 +21,10 @@ use serde_json::{Value, json};
 pub const DISRUPTION_BUDGET: &str = "DisruptionBudget";
 /// Reason of an act that would take over another owner's cordon or object.
 pub const NOT_OURS: &str = "NotOurs";
+/// Reason of an object whose kind the server does not have yet.
+pub const NO_SUCH_KIND: &str = "NoSuchKind";
+/// Reason of a write that an admission webhook denies.
+pub const WEBHOOK_DENIED: &str = "WebhookDenied";
 
 /// Acts of one operation. They do not depend on each other.
 #[derive(Clone, Debug, Default, PartialEq)]

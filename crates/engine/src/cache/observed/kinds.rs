@@ -1,12 +1,9 @@
 //! The state of each kind's watch, and the kind's scope.
 
-use regraft_model::ObjectKey;
 use regraft_model::apply::{KindScope, KindVersion};
+use regraft_model::{ObjectKey, SyncReason};
 use regraft_render::KindScopes;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Reason of a target with a kind that cannot be watched.
-pub(crate) const KIND_UNSEEN: &str = "KindUnseen";
 
 /// The kinds of a cluster.
 #[derive(Debug, Default)]
@@ -34,7 +31,7 @@ pub(super) enum Presence {
 /// Why the cache is incomplete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CacheGap {
-    /// Stable word: `Listing`, [`KIND_UNSEEN`].
+    /// Stable word: `Listing`, [`SyncReason::KindUnseen`].
     pub(crate) reason: &'static str,
     /// For people.
     pub(crate) message: String,
@@ -91,7 +88,7 @@ impl Kinds {
             return None;
         };
         Some(CacheGap {
-            reason: KIND_UNSEEN,
+            reason: SyncReason::KindUnseen.as_str(),
             message: format!(
                 "{} ({}) cannot be seen: {reason}",
                 kind.kind, kind.api_version

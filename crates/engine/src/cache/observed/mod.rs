@@ -11,7 +11,7 @@ mod nodes;
 mod sightings;
 
 pub(crate) use autoscalers::Autoscaler;
-pub(crate) use kinds::{CacheGap, KIND_UNSEEN};
+pub(crate) use kinds::CacheGap;
 
 use events::Events;
 use kinds::{Kinds, Presence};

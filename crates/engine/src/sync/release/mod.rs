@@ -22,7 +22,7 @@ use regraft_model::order::Occasion;
 use regraft_model::release::{
     ChartContext, InspectRequest, Inspection, PredecessorQuery, Release, ReleaseValues,
 };
-use regraft_model::{Application, Seconds, SourceTree, TargetKey, Timestamp};
+use regraft_model::{Application, Seconds, SourceTree, SyncReason, TargetKey, Timestamp};
 use succession::{Cause, cause_of_change, last_release, successor};
 use takeover::{is_own_first_write, predecessor_query};
 
@@ -408,7 +408,7 @@ fn build_request(target: Target<'_>, number: u64, context: ChartContext) -> Opti
 pub(super) fn release_not_ready() -> SyncResult {
     SyncResult::of(
         SyncState::Unknown,
-        "NotReadYet",
+        SyncReason::NotReadYet.as_str(),
         "its release is being prepared",
     )
 }
