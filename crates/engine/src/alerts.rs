@@ -181,14 +181,9 @@ fn subject(view: &View, name: &ApplicationName) -> Subject {
 fn add_finding(workloads: &mut BTreeMap<ObjectKey, BTreeSet<String>>, finding: &Finding) {
     let pods = workloads.entry(finding.symptom.workload.clone());
     let pods = pods.or_default();
-    let seen = finding
-        .symptom
-        .evidence
-        .iter()
-        .map(|evidence| &evidence.object);
-    let seen = seen
-        .filter(|object| object.kind == "Pod")
-        .map(|pod| pod.name.clone());
+    let evidence = finding.symptom.evidence.iter();
+    let of_pods = evidence.filter(|evidence| evidence.object.kind == "Pod");
+    let seen = of_pods.map(|evidence| evidence.object.name.clone());
     let room = PODS_MAX.saturating_sub(pods.len());
     pods.extend(seen.take(room));
 }

@@ -4,9 +4,10 @@ use crate::cache::Connection;
 use crate::deployed::sync_status;
 use crate::fleet::TrackedBranch;
 use crate::{Intent, ObservedCluster, Outbox, Target};
+use regraft_model::SyncReason::{ClusterChanged, NotReadYet, RevisionNotRead};
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::sources::is_fetching;
-use regraft_model::{Application, ClusterName, Revision, SyncReason};
+use regraft_model::{Application, ClusterName, Revision};
 use regraft_state::command::Command;
 use regraft_state::record::ClusterIdentity;
 
@@ -187,11 +188,7 @@ fn check_cluster_identity(target: Target<'_>, out: &mut Outbox) -> Option<SyncSt
                  anew, `regraft forget-cluster {}`",
                 target.key.cluster, known.uid, target.key.cluster
             );
-            Some(sync_status(
-                SyncState::Blocked,
-                SyncReason::ClusterChanged,
-                message,
-            ))
+            Some(sync_status(SyncState::Blocked, ClusterChanged, message))
         }
     }
 }
@@ -228,7 +225,7 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
     let tracked = target.sources.tracked.get(&application.repository);
     let (Some(head), Some(tracked)) = (head, tracked) else {
         return unknown(
-            SyncReason::RevisionNotRead.as_str(),
+            RevisionNotRead.as_str(),
             "no head of its branch is known".to_owned(),
         );
     };
@@ -238,7 +235,7 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
             .clone()
             .unwrap_or_else(|| "it is being read".to_owned());
         return unknown(
-            SyncReason::RevisionNotRead.as_str(),
+            RevisionNotRead.as_str(),
             format!("{}: {why}", head.revision.short()),
         );
     }
@@ -250,21 +247,15 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
         let message = format!("{} at {}: {reason}", application.path, revision.short());
         // The reason is the text of the build's problems. A running download needs no person.
         if is_fetching(reason) {
-            return unknown(SyncReason::NotReadYet.as_str(), message);
+            return unknown(NotReadYet.as_str(), message);
         }
         return Some(sync_status(SyncState::Blocked, "SourceUnreadable", message));
     }
     let (Some(rendered), Some(observed)) = (target.rendered(), target.observed) else {
-        return unknown(
-            SyncReason::NotReadYet.as_str(),
-            "its files are being read".to_owned(),
-        );
+        return unknown(NotReadYet.as_str(), "its files are being read".to_owned());
     };
     if rendered.tree != *tree || *rendered.application != *application {
-        return unknown(
-            SyncReason::NotReadYet.as_str(),
-            "its files are being read".to_owned(),
-        );
+        return unknown(NotReadYet.as_str(), "its files are being read".to_owned());
     }
     let mut kinds = rendered.kinds.clone();
     kinds.extend(target.inventory_kinds());

@@ -43,10 +43,7 @@ impl Journals {
     }
 
     fn events(&self, cluster: &ClusterName, namespace: &str) -> &[SecurityEvent] {
-        let journal = self
-            .0
-            .get(cluster)
-            .and_then(|journals| journals.get(namespace));
+        let journal = self.0.get(cluster).and_then(|all| all.get(namespace));
         journal.map_or(&[], |journal| &journal.events)
     }
 }
@@ -149,11 +146,8 @@ fn answered_at(incident: &Incident, target: &TargetKey, workload: &ObjectKey) ->
 
 /// An incident with a plan is about the workload and the cluster of that plan.
 fn is_about(incident: &Incident, target: &TargetKey, workload: &ObjectKey) -> bool {
-    match incident
-        .plan
-        .as_ref()
-        .and_then(|plan| plan.action.operation())
-    {
+    let plan = incident.plan.as_ref();
+    match plan.and_then(|plan| plan.action.operation()) {
         Some(operation) => {
             operation.task.subject() == *workload && operation.clusters.contains(&target.cluster)
         }

@@ -71,10 +71,7 @@ pub(super) fn page_only(target: Target<'_>, status: &TargetStatus) -> Vec<Signal
 
 /// Whether a finding covers a workload. A notice that came first stays, so that the finding does not page again.
 fn is_covered(target: Target<'_>, status: &TargetStatus, workload: &ObjectKey) -> bool {
-    let mut reported = target
-        .reported()
-        .into_iter()
-        .flat_map(|reported| &reported.notices);
+    let mut reported = target.reported().into_iter().flat_map(|last| &last.notices);
     let came_first = reported
         .any(|notice| notice.class == SignalClass::Unavailable && notice.workload == *workload);
     let open = target.open_incidents();
@@ -149,11 +146,7 @@ impl NoticeContext<'_> {
         let owners = kinds.filter_map(|kind| live.get(&kind.key(namespace, name)));
         let sets = live.keys_like(REPLICA_SET.key(namespace, name));
         let sets = sets.take_while(|set| set.name.starts_with(name));
-        let sets = sets.filter(|set| {
-            set.name
-                .rsplit_once('-')
-                .is_some_and(|(owner, _)| owner == name)
-        });
+        let sets = sets.filter(|set| set.name.rsplit_once('-').unzip().0 == Some(name));
         let all = sets.filter_map(|key| live.get(key)).chain(owners);
         all.map(Object::desired_pods).max() == Some(0)
     }

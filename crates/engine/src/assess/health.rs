@@ -96,11 +96,8 @@ impl Assessor {
             SyncState::Suspended => is_seen(target),
             SyncState::Unknown | SyncState::Unreachable => false,
         };
-        let parts = (
-            target.rendered(),
-            target.observed.filter(|_| visible),
-            target.application(),
-        );
+        let observed = target.observed.filter(|_| visible);
+        let parts = (target.rendered(), observed, target.application());
         let (Some(rendered), Some(observed), Some(application)) = parts else {
             status.health = Health::Unknown;
             status.health_message.clone_from(&status.sync.message);
@@ -196,10 +193,7 @@ impl HealthContext<'_> {
             let trouble = troubles.remove(&key.to_string());
             let Some(workload) = self.observed.live.get(key) else {
                 assessor.dwell.forget(key);
-                if !self
-                    .ran_once
-                    .is_some_and(|ran_once| ran_once.contains_key(key))
-                {
+                if !self.ran_once.is_some_and(|ran| ran.contains_key(key)) {
                     unhealthy.insert(key.clone());
                 }
                 continue;
@@ -467,10 +461,7 @@ pub(crate) fn has_likely_cause(
 
 /// The first evidence of a failure.
 fn first_evidence(symptom: &Symptom) -> &str {
-    symptom
-        .evidence
-        .first()
-        .map_or("", |evidence| evidence.text.as_str())
+    symptom.evidence.first().map_or("", |first| &first.text)
 }
 
 pub(super) fn change_of(status: &TargetStatus, workload: &ObjectKey, inputs: &str) -> Change {

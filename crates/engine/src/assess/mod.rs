@@ -112,12 +112,7 @@ impl Assessor {
             self.unhealthy.interrupt();
         }
         status.answered_sync = answered_sync(target, &status.sync, before.answered_sync);
-        let token = |status: &TargetStatus| {
-            status
-                .pending_deletion
-                .as_ref()
-                .map(|pending| pending.token.clone())
-        };
+        let token = |status: &TargetStatus| Some(status.pending_deletion.as_ref()?.token.clone());
         if status.pending_deletion.is_some() && token(before) != token(&status) {
             out.prevented(InvariantId::I5);
         }
@@ -211,10 +206,8 @@ impl Assessor {
             Some((workload, _)) => Some(format!(
                 "{workload} fails, and regraft does not repair it while a commit is held: {message}"
             )),
-            None => status
-                .sync
-                .is(SyncReason::HookFailed)
-                .then(|| message.clone()),
+            None if status.sync.is(SyncReason::HookFailed) => Some(message.clone()),
+            None => None,
         };
         let was_paged = std::mem::replace(&mut self.is_paged, page.is_some());
         let level = match target.application().map(|application| application.mode) {

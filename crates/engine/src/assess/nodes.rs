@@ -93,24 +93,17 @@ pub(super) fn wait_for_metrics(target: Target<'_>, signal: &Signal) -> Seconds {
 /// The memory of a workload's largest pod, if this member has fresh metrics of it.
 fn memory_bytes(target: Target<'_>, workload: &ObjectKey) -> Option<f64> {
     let reading = target.measured?.monitor.reading(workload)?;
-    let memory = reading
-        .metrics
-        .iter()
-        .find(|metric| metric.0 == Metric::Memory)?;
+    let mut metrics = reading.metrics.iter();
+    let memory = metrics.find(|metric| metric.0 == Metric::Memory)?;
     (target.now <= reading.at.plus(target.patience())).then_some(memory.1)
 }
 
 /// Records which other controllers act on the objects that have a finding or a signal.
 pub(super) fn claim(target: Target<'_>, status: &mut TargetStatus) {
     let signals = status.signals.iter().flatten().chain(&status.notices);
-    let failing = status
-        .findings
-        .iter()
-        .map(|finding| &finding.symptom.workload);
-    let objects: BTreeSet<&ObjectKey> = signals
-        .map(|signal| &signal.workload)
-        .chain(failing)
-        .collect();
+    let findings = status.findings.iter();
+    let failing = findings.map(|finding| &finding.symptom.workload);
+    let objects = BTreeSet::from_iter(signals.map(|signal| &signal.workload).chain(failing));
     let observed = target
         .observed
         .filter(|_| target.state.supports(Feature::Signals));

@@ -54,10 +54,7 @@ impl Assessor {
             let calm = (key.0, key.1.clone(), false);
             let warned_at = known.get(&calm).filter(|_| pods_wait(&signal));
             self.noticed.0.extend(warned_at.map(|at| (calm, *at)));
-            let first = known
-                .get(&key)
-                .copied()
-                .or(reported.map(|reported| reported.since));
+            let first = known.get(&key).copied().or(reported.map(|last| last.since));
             // A certificate has its own dates: its expiry is news after the warning.
             let first = first.filter(|_| signal.class != SignalClass::CertificateExpiry);
             // So is each new security event.
@@ -69,10 +66,8 @@ impl Assessor {
                 .unwrap_or(confirmation_time(signal.class, policy));
             let held_for = held_for.max(wait_for_metrics(target, &signal));
             let counts_at = signal.since.plus(held_for);
-            let same = status
-                .notices
-                .iter()
-                .filter(|notice| notice.class == signal.class);
+            let notices = status.notices.iter();
+            let same = notices.filter(|notice| notice.class == signal.class);
             let has_room = same.count() < MAX_EACH;
             let confirmed = if target.now < counts_at {
                 out.queue.add_at(target.key, counts_at);

@@ -123,11 +123,9 @@ impl Workloads {
 
     /// The trouble that metrics show since a moment. They can arrive late, so it may be older than the inputs.
     pub(super) fn began_at(&self, seen: &Observation<'_>, since: Timestamp) -> Trouble {
-        let known = self
-            .known
-            .get(seen.key)
-            .filter(|known| since < known.changed_at);
-        let before = known.and_then(|known| known.before.as_ref());
+        let known = self.known.get(seen.key);
+        let before =
+            known.and_then(|known| known.before.as_ref().filter(|_| since < known.changed_at));
         before.unwrap_or(&seen.wanted).clone().failing_since(since)
     }
 

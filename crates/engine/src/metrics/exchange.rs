@@ -171,10 +171,7 @@ impl Metrics {
 
 impl Exchange {
     fn due(&self, cluster: &ClusterName, workload: &ObjectKey) -> Due {
-        let due = self
-            .due
-            .get(cluster)
-            .and_then(|workloads| workloads.get(workload));
+        let due = self.due.get(cluster).and_then(|due| due.get(workload));
         due.copied().unwrap_or_default()
     }
 

@@ -29,11 +29,8 @@ impl Metrics {
         let affected: BTreeSet<_> = findings.chain(signals).collect();
         let harmful = affected.into_iter().flat_map(|(cluster, workload)| {
             let measured = self.measured.get(cluster);
-            let own = measured.map(|measured| {
-                measured
-                    .monitor
-                    .own(workload, now, sources.patience(cluster))
-            });
+            let patience = sources.patience(cluster);
+            let own = measured.map(|measured| measured.monitor.own(workload, now, patience));
             let own = own.into_iter().flatten().filter(|reading| reading.hurts);
             own.map(|reading| describe(cluster, workload, &reading))
                 .collect::<Vec<_>>()

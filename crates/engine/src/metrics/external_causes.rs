@@ -45,11 +45,8 @@ fn callee(context: &WorkloadContext<'_>, slow: &Slowness) -> Option<Clue> {
     // Both may first show in the same reading, or the callee in the next one.
     let mut troubled =
         troubled(context).filter(|(since, _)| *since <= slow.since.plus(context.interval));
-    let (_, key) = troubled.find(|(_, key)| {
-        callees
-            .iter()
-            .any(|service| is_behind(context, service, key))
-    })?;
+    let is_callee = |key| callees.iter().any(|callee| is_behind(context, callee, key));
+    let (_, key) = troubled.find(|(_, key)| is_callee(key))?;
     let text = format!(
         "it calls {}, which got slow, busy or failing first",
         qualified_name(key)
@@ -60,11 +57,8 @@ fn callee(context: &WorkloadContext<'_>, slow: &Slowness) -> Option<Clue> {
 /// Trouble that began just before in a workload that is no known caller. Settings do not name every callee.
 fn coincidence(context: &WorkloadContext<'_>, slow: &Slowness) -> Vec<Clue> {
     let is_caller = |key: &ObjectKey| {
-        let callees = context
-            .observed
-            .live
-            .get(key)
-            .map(|workload| callees(context, workload));
+        let workload = context.observed.live.get(key);
+        let callees = workload.map(|workload| callees(context, workload));
         callees
             .iter()
             .flatten()
@@ -127,13 +121,13 @@ fn troubled<'a>(context: &WorkloadContext<'a>) -> impl Iterator<Item = &'a (Time
 
 /// The Services that a workload's settings name, as namespace and name.
 fn callees(context: &WorkloadContext<'_>, workload: &Object) -> BTreeSet<(String, String)> {
-    let view = context.observed.view_of(workload);
+    let (observed, now) = (context.observed, context.now);
     clue_scene(
-        context.observed,
-        &view,
+        observed,
+        &observed.view_of(workload),
         Suspect::Nobody,
-        context.now,
-        context.now,
+        now,
+        now,
     )
     .callees()
 }

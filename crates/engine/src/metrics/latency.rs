@@ -71,11 +71,8 @@ pub(super) fn signal(context: &WorkloadContext<'_>) -> Option<Signal> {
                 .max(slow.slow_from_s / f64::from(baseline.latency_s))
                 .into(),
         );
-        clues.extend(
-            load_clues(slow)
-                .into_iter()
-                .chain(process_clues(slow, &split)),
-        );
+        clues.extend(load_clues(slow));
+        clues.extend(process_clues(slow, &split));
         breaker::describe(context, slow, &mut signal);
     }
     let busier = (now.requests_each / baseline.requests_each).max(now.cpu_each / baseline.cpu_each);

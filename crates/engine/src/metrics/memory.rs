@@ -110,7 +110,7 @@ fn leak_signal(context: &WorkloadContext<'_>, full: &Fullness, growth: Rise) -> 
     let pace = format!("{:.2}% of its limit a minute", 6000.0 * growth.pace_per_s);
     let evidence = format!(
         "{}, and grows by {pace}: it is full in {:.0} minutes",
-        describe_level(full),
+        describe(full),
         (left_s / 60.0).ceil()
     );
     let mut signal = Signal {
@@ -226,12 +226,7 @@ fn confirmed_signal(context: &WorkloadContext<'_>, full: &Fullness) -> Option<Si
     let has_lasted = seen_at >= since.plus(context.policy().confirm_for.max(context.interval));
     has_lasted.then(|| Signal {
         severity: Some(full.share.max(threshold).into()),
-        ..Signal::new(
-            context.key,
-            SignalClass::HighMemory,
-            since,
-            describe_level(full),
-        )
+        ..Signal::new(context.key, SignalClass::HighMemory, since, describe(full))
     })
 }
 
@@ -254,7 +249,7 @@ fn affected_pods(context: &WorkloadContext<'_>, full: &Fullness) -> Vec<Incarnat
         .collect()
 }
 
-fn describe_level(full: &Fullness) -> String {
+fn describe(full: &Fullness) -> String {
     let usual = full
         .usual
         .map(|share| format!(" (usually up to {:.0}%)", 100.0 * share));

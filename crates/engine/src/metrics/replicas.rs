@@ -127,13 +127,8 @@ fn scaled_by(
     let is_fault = |incident: &Incident| {
         let class = incident.class.signal();
         // These may wait a day for a person, and leave the workloads' metrics as they are.
-        let leaves_metrics_alone = |class| {
-            matches!(
-                class,
-                SignalClass::MissingResources | SignalClass::VolumeFull
-            )
-        };
-        !class.is_some_and(|class| class.is_ahead() || leaves_metrics_alone(class))
+        let harmless = [SignalClass::MissingResources, SignalClass::VolumeFull];
+        !class.is_some_and(|class| class.is_ahead() || harmless.contains(&class))
     };
     let is_calm = !target.state.open_incidents(application).any(is_fault);
     let raised = raised(incidents, application, object, Bound::Most, replicas);
@@ -180,16 +175,13 @@ fn floor(
     };
     let is_done = is_scale_up_vetoed(target, git.application, key, &minimum, None)
         || scaled_ahead_today(target, git.application, key);
+    let replicas = minimum.replicas;
     Some(Floor {
         ahead,
         step,
-        replicas: minimum.replicas,
+        replicas,
         raised_from: minimum.raised.map(|raised| raised.from),
-        most: if is_done {
-            minimum.replicas
-        } else {
-            minimum.most
-        },
+        most: if is_done { replicas } else { minimum.most },
     })
 }
 

@@ -76,16 +76,10 @@ pub(crate) fn signals(target: Target<'_>) -> Option<Vec<Signal>> {
         };
         let at = if counts_for_ever { target.now } else { at };
         // A single sample confirms nothing, however old it is.
-        let lasted = |signal: &&Signal| {
-            at >= signal
-                .since
-                .plus(confirmation_time(policy, signal.class, interval))
-        };
-        if awaits_surge
-            && signals
-                .iter()
-                .any(|signal| is_surge(signal) && !lasted(signal))
-        {
+        let wait = |class| confirmation_time(policy, class, interval);
+        let lasted = |signal: &&Signal| at >= signal.since.plus(wait(signal.class));
+        let mut surges = signals.iter().filter(|signal| is_surge(signal));
+        if awaits_surge && !surges.all(lasted) {
             return without_metrics(target, scheduled);
         }
         let signals = signals.into_iter().filter(lasted);

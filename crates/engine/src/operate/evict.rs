@@ -119,11 +119,7 @@ impl EvictionPlan<'_> {
         if remaining == 0 {
             return Work::Done(format!("{done}{}", self.describe_skipped()));
         }
-        let mut busy: BTreeSet<_> = self
-            .terminating
-            .iter()
-            .map(|pod| pod.controller())
-            .collect();
+        let mut busy = BTreeSet::from_iter(self.terminating.iter().map(|pod| pod.controller()));
         let next = self
             .to_evict
             .iter()

@@ -59,10 +59,7 @@ impl OperationRunner {
         let operations = tracked.parsed.operations.values();
         let wanted = operations.filter(|operation| is_for(target, operation));
         let known = before.operations.keys();
-        let names: BTreeSet<&String> = wanted
-            .map(|operation| &operation.name)
-            .chain(known)
-            .collect();
+        let names = BTreeSet::from_iter(wanted.map(|operation| &operation.name).chain(known));
         self.track_stages(before, out);
         if names.is_empty() {
             return;
@@ -131,12 +128,8 @@ fn in_git<'t>(target: Target<'_>, tracked: &'t TrackedBranch, name: &str) -> InG
     match tracked.operation(name) {
         InGit::Yes(operation) if is_for(target, operation) => InGit::Yes(operation),
         // A misspelt application is a mistake in the file, and no removal.
-        InGit::Yes(operation)
-            if !target.is_retiring()
-                && !tracked
-                    .parsed
-                    .applications
-                    .contains_key(&operation.application) =>
+        InGit::Yes(Operation { application, .. })
+            if !target.is_retiring() && !tracked.parsed.applications.contains_key(application) =>
         {
             InGit::Unclear
         }
@@ -163,12 +156,9 @@ fn forget_undone(now: Timestamp, operations: &mut BTreeMap<String, Progress>) {
         let shown_until = progress.since.plus(SHOWN_UNDONE);
         !is_undone(progress) || now < progress.operation.expires_at.max(shown_until)
     });
-    let undone = operations
-        .iter()
-        .filter(|(_, progress)| is_undone(progress));
-    let mut undone: Vec<_> = undone
-        .map(|(name, progress)| (progress.since, name.clone()))
-        .collect();
+    let all = operations.iter();
+    let undone = all.filter(|(_, progress)| is_undone(progress));
+    let mut undone = Vec::from_iter(undone.map(|(name, progress)| (progress.since, name.clone())));
     undone.sort();
     for (_, name) in undone.iter().rev().skip(MAX_UNDONE) {
         operations.remove(name);
