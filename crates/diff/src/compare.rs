@@ -349,21 +349,18 @@ pub(crate) fn finish(
     let is_listed = after == inventory.entries && notes == inventory.notes;
     if !(staged.is_empty() && prune.is_empty() && orphan.is_empty() && is_listed) {
         comparison.request = Some(ApplyRequest {
-            number: 0,
             target: desired.target.clone(),
             revision: desired.revision.clone(),
             stages: stages(staged),
             prune,
             orphan,
-            replace: Vec::new(),
-            access: Default::default(),
-            seeded_chart: None,
             inventory: Inventory {
                 installation: desired.installation.to_owned(),
                 entries: after,
                 notes,
             },
             inventory_before: inventory.clone(),
+            ..ApplyRequest::default()
         });
     }
     comparison

@@ -67,14 +67,9 @@ pub fn rank(key: &ObjectKey) -> usize {
     } else {
         ""
     };
-    let place = |list: &[&str]| list.iter().position(|known| *known == kind);
-    place(EARLY)
-        .or_else(|| place(LATE).map(|place| EARLY.len() + place))
-        .or_else(|| {
-            LATE.iter()
-                .position(|known| known.is_empty())
-                .map(|place| EARLY.len() + place)
-        })
+    let position = |kind: &str| EARLY.iter().chain(LATE).position(|known| *known == kind);
+    position(kind)
+        .or_else(|| position(""))
         .unwrap_or(usize::MAX)
 }
 

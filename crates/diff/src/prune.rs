@@ -112,21 +112,17 @@ pub fn retire(
         return comparison;
     }
     comparison.request = Some(ApplyRequest {
-        number: 0,
         target: target.clone(),
         revision: retired.revision.clone(),
-        stages: Vec::new(),
         prune: plan.prune,
         orphan: plan.orphan,
-        replace: Vec::new(),
-        access: Default::default(),
-        seeded_chart: None,
         inventory: Inventory {
             installation: inventory.installation.clone(),
             entries: plan.staying,
             notes: inventory.notes.clone(),
         },
         inventory_before: inventory.clone(),
+        ..ApplyRequest::default()
     });
     comparison
 }
@@ -424,7 +420,7 @@ fn has_new_owner(live: &Object, (application, installation): (&str, &str)) -> bo
             .is_some_and(|owner| owner != application)
 }
 
-fn is_terminating(live: &Object) -> bool {
+pub(crate) fn is_terminating(live: &Object) -> bool {
     !live.text("/metadata/deletionTimestamp").is_empty()
 }
 

@@ -82,7 +82,7 @@ pub enum Event {
     Loaded {
         /// Repository.
         repository: RepositoryName,
-        /// Revision asked for.
+        /// The requested revision.
         revision: Revision,
         /// Its snapshot, or the error chain.
         outcome: Result<Snapshot, String>,
@@ -91,7 +91,7 @@ pub enum Event {
     SourceRead {
         /// Application.
         application: ApplicationName,
-        /// Revision asked for.
+        /// The requested revision.
         revision: Revision,
         /// Its files, or the error chain.
         outcome: Result<(TreeId, SourceTree), String>,
@@ -116,9 +116,9 @@ pub enum Event {
     HistoryRead {
         /// Incident.
         incident: IncidentId,
-        /// Exclusive start asked for.
+        /// The exclusive start.
         from: Revision,
-        /// Inclusive end asked for.
+        /// The inclusive end.
         to: Revision,
         /// The history.
         outcome: Result<History, HistoryError>,
@@ -210,7 +210,7 @@ pub enum Event {
     Committed {
         /// Incident.
         incident: IncidentId,
-        /// The key asked for (`Regraft-Plan`).
+        /// The requested key (`Regraft-Plan`).
         key: String,
         /// The result.
         outcome: CommitOutcome,

@@ -8,6 +8,7 @@ use super::annotations::{
     deletes_on_failure, deletes_on_success, due_waves, is_due, is_run, remove,
 };
 use super::{Need, Progress, Step, Wave, Waves};
+use crate::prune::is_terminating;
 use crate::stamp::mark;
 use regraft_model::object::DIGEST_ANNOTATION;
 use regraft_model::order::Occasion;
@@ -118,7 +119,9 @@ impl<'a> Waves<'a> {
             return None;
         }
         self.changes.keys.insert(key.clone());
-        self.changes.after.insert(key, live.api_version().to_owned());
+        self.changes
+            .after
+            .insert(key, live.api_version().to_owned());
         let need = need(Some(live), live, progress.release, progress);
         Some(Step::of_hook(Wave::FIRST, live, need, String::new()))
     }
@@ -178,7 +181,7 @@ pub(super) fn started(hook: &Object, note: &str, progress: &Progress<'_>) -> Obj
 }
 
 fn run(live: &Object, progress: &Progress<'_>) -> Run {
-    if !live.text("/metadata/deletionTimestamp").is_empty() {
+    if is_terminating(live) {
         return Run::Terminating;
     }
     let is_job = WorkloadKind::named(live.kind()).runs_once();

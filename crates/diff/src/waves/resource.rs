@@ -8,6 +8,7 @@
 use super::annotations::{deletes_on_success, due_waves, is_due, is_passing, serves};
 use super::{Need, Step, Wave, Waves};
 use crate::order::is_dangerous;
+use crate::prune::is_terminating;
 use regraft_model::Object;
 use regraft_model::confidential::GENERATED_ANNOTATION;
 use regraft_model::object::DIGEST_ANNOTATION;
@@ -94,8 +95,4 @@ fn is_protected(hook: &Object) -> bool {
     is_dangerous(&hook.key())
         || hook.is_kept()
         || (hook.annotation(GENERATED_ANNOTATION).is_some() && !deletes_on_success(hook))
-}
-
-fn is_terminating(live: &Object) -> bool {
-    !live.text("/metadata/deletionTimestamp").is_empty()
 }

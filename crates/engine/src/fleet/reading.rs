@@ -3,7 +3,7 @@
 use super::Sources;
 use super::renderings::Claimed;
 use super::source::{Rendered, TrackedBranch};
-use crate::{Bug, Effect, MemberState, Outbox, READ_RETRY_MS, TrackedRepository};
+use crate::{Bug, Effect, MemberState, Outbox, READ_RETRY_MS};
 use regraft_model::git::Snapshot;
 use regraft_model::{
     Application, ApplicationName, RepositoryName, Revision, SourceTree, TargetKey, Timestamp,
@@ -19,21 +19,18 @@ impl Sources {
     pub(crate) fn refresh(&mut self, state: &MemberState, now: Timestamp, out: &mut Outbox) {
         // Drops expired requests: applications come and go.
         out.in_flight.retain(|_, until| *until > now);
-        for TrackedRepository {
-            name: repository, ..
-        } in self.repositories.clone()
-        {
-            let head = state.heads.get(&repository);
+        for repository in self.repositories.iter().map(|tracked| &tracked.name) {
+            let head = state.heads.get(repository);
             let Some(head) = head.filter(|head| !head.restored) else {
                 continue;
             };
             let revision = head.revision.clone();
             let read = self
                 .tracked
-                .get(&repository)
+                .get(repository)
                 .and_then(TrackedBranch::revision);
             if read != Some(&revision) && out.may_request(now, format!("load/{repository}")) {
-                let recorded = state.configurations.get(&repository);
+                let recorded = state.configurations.get(repository);
                 let recorded =
                     recorded.map(|recorded| recorded.fleet.applications.values().cloned());
                 out.push(Effect::Load {

@@ -1,6 +1,6 @@
 //! `dependsOn`: the applications that go first.
 
-use super::entries;
+use super::MAX_ENTRIES;
 use crate::closest::did_you_mean;
 use crate::fields::{Fields, Reader, excerpt};
 use crate::spec;
@@ -14,7 +14,7 @@ const MAX_NAMED: usize = 8;
 
 /// Each entry is a name, or a map as in Flux.
 pub(super) fn read(reader: &mut Reader<'_>, spec: Fields<'_>) -> Vec<Dependency> {
-    let items = entries(reader, spec.get("dependsOn"), "spec.dependsOn").iter();
+    let items = reader.list(spec, "dependsOn", MAX_ENTRIES).iter();
     items.filter_map(|item| dependency(reader, item)).collect()
 }
 

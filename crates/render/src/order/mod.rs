@@ -11,7 +11,6 @@ pub use windows::{Closed, closed};
 
 use crate::closest::did_you_mean;
 use crate::fields::{Fields, Reader, excerpt};
-use crate::yaml::{Content, Node};
 use globset::Glob;
 use regraft_model::ClusterName;
 use regraft_model::order::Order;
@@ -27,24 +26,6 @@ pub(crate) fn order(reader: &mut Reader<'_>, spec: Fields<'_>, clusters: &[Clust
         partitions: rollout::read(reader, spec, clusters).unwrap_or_default(),
         windows: windows::read(reader, spec, clusters),
     }
-}
-
-/// The entries of the list at `path`.
-fn entries<'n>(reader: &mut Reader<'_>, node: Option<&'n Node>, path: &str) -> &'n [Node] {
-    let Some(node) = node else {
-        return &[];
-    };
-    match &node.content {
-        Content::List(items) if items.len() <= MAX_ENTRIES => return items,
-        Content::List(items) => reader.fail(
-            node.at,
-            "TooMany",
-            format!("`{path}` has {} entries", items.len()),
-            format!("write at most {MAX_ENTRIES}"),
-        ),
-        _ => reader.wrong_type(node, path, "a list"),
-    }
-    &[]
 }
 
 /// The clusters among `all` that the names and patterns in the field `clusters` select, in the order of these.

@@ -1,6 +1,6 @@
 //! `rollout`: the clusters of an application, in steps.
 
-use super::{entries, selected};
+use super::{MAX_ENTRIES, selected};
 use crate::fields::{Fields, Reader};
 use crate::spec;
 use crate::yaml::Content;
@@ -37,7 +37,7 @@ pub(super) fn read(
     }
     let pace = Pace::FASTEST.with(reader, rollout);
     let (mut partitions, mut left) = (Vec::new(), BTreeSet::from_iter(all));
-    for item in entries(reader, rollout.get("partitions"), "spec.rollout.partitions") {
+    for item in reader.list(rollout, "partitions", MAX_ENTRIES) {
         let known = spec::Partition::NAMES;
         let fields = reader.fields(item, "spec.rollout.partitions[]", known)?;
         let problems = reader.problems.len();

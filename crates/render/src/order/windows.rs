@@ -1,6 +1,6 @@
 //! `syncWindows`: the times at which commits may reach a cluster.
 
-use super::{entries, selected};
+use super::{MAX_ENTRIES, selected};
 use crate::cron::Cron;
 use crate::fields::{Fields, Reader};
 use crate::schedule::{cron_field, timezone, zone_named};
@@ -75,7 +75,7 @@ fn state(window: &Window, now: Timestamp) -> Option<(bool, Timestamp)> {
 }
 
 pub(super) fn read(reader: &mut Reader<'_>, spec: Fields<'_>, all: &[ClusterName]) -> Vec<Window> {
-    let items = entries(reader, spec.get("syncWindows"), "spec.syncWindows").iter();
+    let items = reader.list(spec, "syncWindows", MAX_ENTRIES).iter();
     let windows = items.filter_map(|item| {
         let fields = reader.fields(item, "spec.syncWindows[]", spec::SyncWindow::NAMES)?;
         window(reader, fields, all)
