@@ -1,7 +1,7 @@
 //! The one loop over events. It has a thread of its own: deciding is computation, and must delay nobody's network.
 
 use regraft_engine::alerts::Alertmanager;
-use regraft_engine::{Effect, Event, ObjectHealth, Report, Scope, ServiceMetrics, Wanted};
+use regraft_engine::{Effect, Event, ObjectHealth, Report, Scope, ServiceMetrics, SyncPreview};
 use regraft_model::Object;
 use regraft_model::config::Application;
 use regraft_model::drill::DrillGround;
@@ -97,7 +97,7 @@ impl Engine {
         application: Application,
         cluster: ClusterName,
         objects: Vec<Object>,
-    ) -> Option<Wanted> {
+    ) -> Option<SyncPreview> {
         let wanted = self.ask(move |engine| engine.wanted(&application, &cluster, &objects));
         wanted.await.ok()
     }

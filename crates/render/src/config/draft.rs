@@ -14,7 +14,7 @@ const MAX_NAME_CHARS: usize = 63;
 
 /// An object of the configuration whose kind is known and whose spec is not read yet.
 pub(super) struct Draft<'a> {
-    /// Whether nothing is wrong so far. Of what has problems the spec is read for more of them, and left out.
+    /// Whether it has no problem so far. The spec of an invalid object is read only to find more problems.
     is_good: bool,
     pub(super) file: &'a str,
     at: Position,
@@ -31,14 +31,14 @@ impl Draft<'_> {
         self.at.of(self.file)
     }
 
-    /// What `parse` makes of the spec, unless it had problems.
+    /// The parsed spec, unless it has problems.
     pub(super) fn read<T>(
         &self,
         problems: &mut Vec<Problem>,
         parse: impl FnOnce(&mut Reader<'_>, Fields<'_>) -> T,
     ) -> Option<T> {
         let mut reader = Reader::new(self.file);
-        // An object without a spec has every default, and misses what it has to say.
+        // Without a spec, the defaults apply and the required fields are missing.
         let empty = Node {
             at: self.at,
             content: Content::Map(Vec::new()),
@@ -96,7 +96,7 @@ pub(super) fn draft<'n>(
     })
 }
 
-/// The kind that a person meant: who refers to the object is not told that there is none.
+/// Corrects a misspelled kind, so that references to the object are not reported as unknown.
 fn meant(kind: &str) -> &str {
     closest(kind, KINDS.iter().map(|known| known.name)).unwrap_or(kind)
 }
@@ -115,12 +115,14 @@ fn name<'n>(reader: &mut Reader<'_>, fields: Fields<'n>) -> Option<(&'n str, Pos
     let (name, at) = reader.required(metadata, "name")?;
     // The name of an operation may be that of its plan: an application, the incident's number, a dot and the attempt.
     let is_operation = fields.get("kind").and_then(Node::text) == Some("Operation");
-    let is_number = |it: &str| it.parse::<u64>().is_ok();
+    let is_number = |text: &str| text.parse::<u64>().is_ok();
     let plan = name
         .rsplit_once('.')
-        .filter(|it| is_operation && is_number(it.1));
-    let plan = plan.and_then(|it| it.0.rsplit_once('-').filter(|it| is_number(it.1)));
-    check_name(reader, "metadata.name", plan.map_or(name, |it| it.0), at);
+        .filter(|(_, attempt)| is_operation && is_number(attempt));
+    let incident = plan.and_then(|(incident, _)| incident.rsplit_once('-'));
+    let incident = incident.filter(|(_, number)| is_number(number));
+    let label = incident.map_or(name, |(application, _)| application);
+    check_name(reader, "metadata.name", label, at);
     Some((name, at))
 }
 
@@ -150,7 +152,7 @@ impl<'a> Names<'a> {
         true
     }
 
-    /// Says why a reference leads nowhere.
+    /// Reports a reference to an unknown object.
     pub(super) fn unknown(&self, reader: &mut Reader<'_>, kind: &str, name: &str, at: Position) {
         if let Some(place) = self.taken.get(&(kind, name)) {
             reader.fail(
@@ -167,9 +169,10 @@ impl<'a> Names<'a> {
             .filter(|(other, _)| *other == kind)
             .map(|(_, name)| *name)
             .collect();
-        let listed = match known.is_empty() {
-            true => "there are none".to_owned(),
-            false => format!("known: {}", known.join(", ")),
+        let listed = if known.is_empty() {
+            "there are none".to_owned()
+        } else {
+            format!("known: {}", known.join(", "))
         };
         reader.fail(
             at,
