@@ -1,13 +1,13 @@
-//! Admission first: which dry runs a plan needs, and what their answers mean.
+//! The guard Admission: the dry runs that a plan needs, and the meaning of their results.
 //!
-//! Expected flow: the caller takes a decided plan, runs its [`admission_request`], adds the answer to [`Case::admissions`], and
-//! decides again. Guard Admission is silent until then, so a plan that another guard holds back costs no request.
-//! Guarantees: the guard passes only if every cluster accepted every dry run. Any refusal, and any silence that lasts, stops
-//! any plan. If regraft has no way to try a write, the plan goes on without the guard, and [`unchecked`] says so.
+//! Expected flow: the caller takes a decided plan, runs its [`admission_request`], adds the result to [`Case::admissions`], and
+//! decides again. The guard is silent until then, so a plan that another guard holds back costs no request.
+//! Guarantees: the guard passes only if every cluster accepted every dry run. Any refusal or timeout stops any plan. If regraft
+//! cannot dry-run a write, the plan continues without the guard, and [`unchecked`] says so.
 
 use crate::case::Case;
 use crate::edit::diff_hash;
-use crate::guards::{is_seen, result, signals_of};
+use crate::guards::{is_seen, result, signals_of, status};
 use crate::revert::touched_objects;
 use regraft_model::admission::{AdmissionRequest, Ground, Objection, Rehearsal};
 use regraft_model::apply::Act;
@@ -25,18 +25,18 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Most objects of one application in a dry run. Workloads come first, with the namespaces and kinds that others need.
 const MAX_OBJECTS: usize = 200;
 /// Shortest wait for a cluster or webhook that does not answer: its pod may be restarting.
-const LEAST_PATIENCE: Seconds = Seconds(30);
+const MIN_TIMEOUT: Seconds = Seconds(30);
 
-/// The answers on one tip, by the [`diff_hash`] of the edits.
+/// The results on one tip, by the [`diff_hash`] of the edits.
 pub type Admissions = BTreeMap<String, Admission>;
 
-/// What the clusters said about one plan.
+/// The results of one plan's dry runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Admission {
-    /// When they first said it.
+    /// When the first result arrived.
     pub since: Timestamp,
-    /// How many were asked.
+    /// How many clusters got a dry run.
     pub clusters: usize,
     /// The dry runs that did not succeed.
     pub objections: Vec<Objection>,
@@ -52,11 +52,13 @@ pub fn admission_request(case: &Case<'_>, plan: &Plan) -> Option<AdmissionReques
             operation: operation.name.clone(),
             acts: acts(case, operation),
         }],
-        // Its undo has to be tried whatever a policy says.
+        // The undo of an operation has to be tried, whatever an admission policy says.
         Action::TakeBack(back) if back.values.is_empty() => Vec::new(),
         _ => of_manifests(case, plan).unwrap_or_default(),
     };
-    rehearsals.retain(|it| !it.clusters.is_empty() && it.objects.len() + it.acts.len() > 0);
+    rehearsals.retain(|dry_run| {
+        !dry_run.clusters.is_empty() && dry_run.objects.len() + dry_run.acts.len() > 0
+    });
     (!rehearsals.is_empty()).then(|| AdmissionRequest {
         parent: plan.parent.clone(),
         diff_hash: plan.diff_hash.clone(),
@@ -64,7 +66,7 @@ pub fn admission_request(case: &Case<'_>, plan: &Plan) -> Option<AdmissionReques
     })
 }
 
-/// The guard; silent until the clusters have been asked, and if a write is [`unchecked`].
+/// The guard; silent until the dry runs have a result, and if a write is [`unchecked`].
 pub(crate) fn guard(case: &Case<'_>, edits: &[Edit]) -> Option<GuardResult> {
     let admission = case.admissions.get(&diff_hash(edits))?;
     let refusal = admission
@@ -75,15 +77,16 @@ pub(crate) fn guard(case: &Case<'_>, edits: &[Edit]) -> Option<GuardResult> {
             Answer::Refused,
             format!("the dry run is refused in {refusal}"),
         )
-    } else if let Some(silence) = admission.first(Ground::Unanswered) {
-        let patience = case.application.policy.rollout_wait.max(LEAST_PATIENCE);
-        let until = admission.since.plus(patience);
+    } else if let Some(unanswered) = admission.first(Ground::Unanswered) {
+        let timeout = case.application.policy.rollout_wait.max(MIN_TIMEOUT);
+        let until = admission.since.plus(timeout);
         let answer = if case.now < until {
             Answer::Wait(until)
         } else {
             Answer::Refused
         };
-        (answer, format!("the dry run gets no answer in {silence}"))
+        let message = format!("the dry run gets no answer in {unanswered}");
+        (answer, message)
     } else if admission.objections.is_empty() {
         let clusters = counted(admission.clusters, "cluster");
         (
@@ -132,15 +135,16 @@ fn of_manifests(case: &Case<'_>, plan: &Plan) -> Option<Vec<Rehearsal>> {
     let changed = changes.into_values().filter_map(|(_, after)| after);
     let mut own = rehearsal(case, application, changed.collect());
     if let Action::Rollback(_) = plan.action {
-        own.clusters.retain(|it| !runs_base(case, it));
+        own.clusters.retain(|cluster| !runs_base(case, cluster));
     }
     let readers = case.readers(&plan.edits);
     let others = readers.iter().filter_map(|reader| {
         let application = case.fleet.applications.get(&reader.name)?;
         let mut theirs = rehearsal(case, application, reader.changed.clone());
-        // Guard SharedFiles has asked a person about the clusters that regraft cannot see.
-        let status = |it: &ClusterName| case.statuses.get(&TargetKey::new(&reader.name, it));
-        theirs.clusters.retain(|it| is_seen(status(it)));
+        // Guard SharedFiles already requires an approval for unreachable clusters.
+        let status =
+            |cluster: &ClusterName| case.statuses.get(&TargetKey::new(&reader.name, cluster));
+        theirs.clusters.retain(|cluster| is_seen(status(cluster)));
         Some(theirs)
     });
     Some([own].into_iter().chain(others).collect())
@@ -163,10 +167,9 @@ fn rehearsal(case: &Case<'_>, application: &Application, mut objects: Vec<Object
 
 /// Whether a cluster never got the suspects, so that their rollback writes nothing there.
 fn runs_base(case: &Case<'_>, cluster: &ClusterName) -> bool {
-    let key = TargetKey::new(&case.application.name, cluster);
-    let applied = case.statuses.get(&key).and_then(|it| it.applied.as_ref());
+    let applied = status(case, cluster).and_then(|status| status.applied.as_ref());
     !case.incident.targets.contains_key(cluster)
-        && applied.is_some_and(|it| it.tree == case.history.base.id)
+        && applied.is_some_and(|applied| applied.tree == case.history.base.id)
 }
 
 fn acts(case: &Case<'_>, operation: &Operation) -> Vec<Act> {
@@ -178,7 +181,7 @@ fn acts(case: &Case<'_>, operation: &Operation) -> Vec<Act> {
         Task::Cordon { node } => vec![cordon(node)],
         Task::Drain { node } => {
             let pods = signal_of(case, operation).into_iter();
-            let pods = pods.flat_map(|it| &it.pods).take(Task::MAX_PODS);
+            let pods = pods.flat_map(|signal| &signal.pods).take(Task::MAX_PODS);
             let evictions = pods.cloned().map(Act::Evict);
             [cordon(node)].into_iter().chain(evictions).collect()
         }
@@ -190,12 +193,12 @@ fn acts(case: &Case<'_>, operation: &Operation) -> Vec<Act> {
     }
 }
 
-/// The signal that an operation on a node answers.
+/// The signal that an operation on a node treats.
 pub(crate) fn signal_of<'a>(case: &'a Case<'_>, operation: &Operation) -> Option<&'a Signal> {
     let node = operation.task.subject().name;
-    let mut told = signals_of(case, case.incident.class.signal()?);
-    let found = told.find(|(cluster, signal)| {
-        let is_there = signal.node.as_ref().is_some_and(|it| it.name == node);
+    let mut signals = signals_of(case, case.incident.class.signal()?);
+    let found = signals.find(|(cluster, signal)| {
+        let is_there = signal.node.as_ref().is_some_and(|named| named.name == node);
         is_there && operation.clusters.contains(cluster)
     });
     found.map(|(_, signal)| signal)

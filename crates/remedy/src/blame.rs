@@ -1,11 +1,12 @@
-//! Which failing workloads a commit can be to blame for.
+//! Finds the failing workloads that a commit may have broken.
 
-use crate::actions::restart::first_full;
+use crate::actions::restart::most_urgent_leak;
 use crate::case::{Basis, Case, Stop};
-use crate::diagnosis::{current, excuse};
+use crate::diagnosis::{current, external_cause};
+use crate::guards::status;
 use crate::storm::failing_since;
 use regraft_model::finding::Change;
-use regraft_model::{ClusterName, Finding, ObjectKey, Seconds, TargetKey, Trouble};
+use regraft_model::{ClusterName, Finding, ObjectKey, Seconds, Trouble};
 use std::collections::BTreeSet;
 
 /// The failing workloads whose inputs commits changed, or why no commit is to blame.
@@ -17,13 +18,13 @@ pub(crate) fn failing_workloads(case: &Case<'_>) -> Result<BTreeSet<ObjectKey>, 
     Ok(blamed)
 }
 
-/// The workloads that a rollback has to give back what they ran on.
+/// The workloads whose inputs a rollback has to restore.
 pub(crate) fn repaired(case: &Case<'_>) -> BTreeSet<ObjectKey> {
     match case.incident.class.signal() {
         None => blamed(case)
             .map(|(_, finding)| finding.symptom.workload.clone())
             .collect(),
-        Some(_) => first_full(case)
+        Some(_) => most_urgent_leak(case)
             .map(|signal| signal.workload.clone())
             .into_iter()
             .collect(),
@@ -40,11 +41,12 @@ pub(crate) fn blamed<'a>(
     };
     let case = case.clone();
     findings(&case).filter(move |(cluster, finding)| {
-        finding.change == wanted && excuse(&case, current(&case, cluster, finding)).is_none()
+        finding.change == wanted
+            && external_cause(&case, current(&case, cluster, finding)).is_none()
     })
 }
 
-/// How the troubles of workloads began that commits may have caused.
+/// The troubles of the workloads that commits may have broken.
 pub(crate) fn troubles<'a>(case: &Case<'a>) -> Vec<(&'a ObjectKey, &'a Trouble)> {
     blamed(case)
         .filter_map(|(_, finding)| Some((&finding.symptom.workload, finding.trouble.as_ref()?)))
@@ -62,7 +64,7 @@ pub(crate) fn findings<'a>(
         .flat_map(|(cluster, findings)| findings.iter().map(move |finding| (cluster, finding)))
 }
 
-/// Whether a failure began together with those that a commit changed: then they may have one cause.
+/// Whether a failure began together with the blamed ones, so that they may share a cause.
 pub(crate) fn began_together(case: &Case<'_>, finding: &Finding, window: Seconds) -> bool {
     let window_ms = window.as_millis();
     let apart_ms = |other| failing_since(finding).0.abs_diff(failing_since(other).0);
@@ -73,9 +75,7 @@ fn no_commit_to_blame(case: &Case<'_>) -> Stop {
     let unknown = findings(case).find(|(_, finding)| finding.change == Change::Unknown);
     if let Some((cluster, finding)) = unknown {
         let workload = &finding.symptom.workload;
-        let status = case
-            .statuses
-            .get(&TargetKey::new(&case.application.name, cluster));
+        let status = status(case, cluster);
         if status.is_some_and(|status| status.unsettled.unverified.contains(&workload.to_string()))
         {
             let message = format!(

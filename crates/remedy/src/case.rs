@@ -1,7 +1,7 @@
-//! What a decision is made from, and what it can be.
+//! The inputs and the result of a decision.
 
 use crate::admission::Admissions;
-use crate::line::{changed_paths, same_file};
+use crate::history::{changed_paths, same_file};
 use crate::message::{ACTION_TRAILER, INSTALLATION_TRAILER};
 use crate::storm::{Storm, storm_ended_at};
 use crate::trial::Trials;
@@ -28,14 +28,14 @@ pub struct Case<'a> {
     pub application: &'a Application,
     /// The configuration of the application's repository.
     pub fleet: &'a Fleet,
-    /// What happened below the application's path from the last revision that was verified in every target of the
-    /// incident to the current head.
+    /// The commits below the application's path, from the last revision that was verified in every target of the incident to the
+    /// head.
     pub history: &'a History,
-    /// What `history` begins with.
+    /// The kind of revision at which `history` starts.
     pub basis: Basis,
-    /// Whether every member tells troubles, and knows edits that put a file together from parts of others.
+    /// Whether every member reports troubles, and supports edits that assemble a file from parts.
     pub knows_troubles: bool,
-    /// Where every target of the whole fleet stands.
+    /// The status of every target in the fleet.
     pub statuses: &'a BTreeMap<TargetKey, TargetStatus>,
     /// All incidents that are known, also ended ones.
     pub incidents: &'a [&'a Incident],
@@ -49,9 +49,9 @@ pub struct Case<'a> {
     pub frozen: Option<&'a str>,
     /// The storm, when there is one.
     pub storm: Option<&'a Storm>,
-    /// The answers to [`Decision::Try`] on this tip; absent if no tool builds an application of the repository.
+    /// The results of [`Decision::Try`] on this tip; absent if no tool builds an application of the repository.
     pub trials: Option<&'a Trials>,
-    /// What the clusters said about the dry runs of plans on this tip.
+    /// The results of the dry runs of plans on this tip.
     pub admissions: &'a Admissions,
 }
 
@@ -76,24 +76,23 @@ impl Case<'_> {
         began.max(released).plus(policy.rollout_wait)
     }
 
-    /// The history that a decision is made from: what metrics say is answered by us, and that is looked for.
-    pub(crate) fn after_adjustments(&self) -> Cow<'_, History> {
+    /// The history for a decision. A signal keeps all of it, because the decision looks for regraft's own adjustments.
+    pub(crate) fn decision_history(&self) -> Cow<'_, History> {
         match self.incident.class.signal() {
             None => self.without_adjustments(),
             Some(_) => Cow::Borrowed(self.history),
         }
     }
 
-    /// The history from behind the values that we changed before anybody committed anything else than to take them back:
-    /// they are no suspects, and a rollback leaves them as they are.
+    /// The history without its leading adjustments by regraft and their reverts. They are no suspects, and a rollback keeps them.
     pub(crate) fn without_adjustments(&self) -> Cow<'_, History> {
         let commits = &self.history.commits;
-        let ours = (0..commits.len())
+        let leading = (0..commits.len())
             .take_while(|&index| self.is_adjustment(&commits[index]) || self.takes_back(index));
-        let Some(last) = ours.last() else {
+        let Some(last) = leading.last() else {
             return Cow::Borrowed(self.history);
         };
-        // A value that somebody took back since is not to come back with a rollback.
+        // A rollback must not restore a value that somebody has reverted since.
         if (last + 1..commits.len()).any(|index| self.takes_back(index)) {
             return Cow::Borrowed(self.history);
         }
@@ -106,29 +105,28 @@ impl Case<'_> {
         })
     }
 
-    /// Whether we committed it to change a value.
+    /// Whether this installation committed it to change a value.
     fn is_adjustment(&self, commit: &Commit) -> bool {
         let action = commit.trailer(ACTION_TRAILER);
         commit.trailer(INSTALLATION_TRAILER) == Some(self.installation)
             && action.is_some_and(|action| action != "rollback")
     }
 
-    /// Whether a commit takes back a value that we changed: it says so as `git revert` does, or a file that we changed is as
-    /// it was before.
+    /// Whether a commit reverts an adjustment: it has the message of `git revert`, or restores one of the adjusted files.
     fn takes_back(&self, index: usize) -> bool {
         let (before, commit) = self.history.commits[..=index].split_at(index);
         let [commit] = commit else {
             return false;
         };
         let mut trees: Vec<&SourceTree> = vec![&self.history.base];
-        trees.extend(before.iter().map(|it| &it.tree));
-        let ours = before.iter().enumerate();
-        let mut ours = ours.filter(|(_, it)| self.is_adjustment(it));
-        ours.any(|(at, our)| {
+        trees.extend(before.iter().map(|earlier| &earlier.tree));
+        let adjustments = before.iter().enumerate();
+        let mut adjustments = adjustments.filter(|(_, earlier)| self.is_adjustment(earlier));
+        adjustments.any(|(at, adjustment)| {
             let says_so = commit
                 .message
-                .contains(&format!("This reverts commit {}", our.revision));
-            let mut changed = changed_paths(trees[at], &our.tree).into_iter();
+                .contains(&format!("This reverts commit {}", adjustment.revision));
+            let mut changed = changed_paths(trees[at], &adjustment.tree).into_iter();
             says_so
                 || changed.any(|path| {
                     !same_file(trees[index], &commit.tree, path)
@@ -138,34 +136,34 @@ impl Case<'_> {
     }
 }
 
-/// What a history begins with.
+/// The kind of revision at which a history starts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Basis {
     /// The last revision that was verified.
     #[default]
     Verified,
-    /// What the failing workloads were verified with before: what they run on was verified as well, and fails now. The
-    /// commits in between are likely causes, no more.
+    /// The verified revision before the current one, which was verified too but fails now. The commits in between are only likely
+    /// causes.
     Earlier,
 }
 
-/// What to do about an incident now.
+/// The next step for an incident.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
-    /// Carry out the plan, as far as its delivery says.
+    /// Carry out the plan, according to its delivery.
     Act(Box<Plan>),
-    /// Build the tip with these edits, add the result to [`Case::trials`], and ask again.
+    /// Build the tip with these edits, add the result to [`Case::trials`], and decide again.
     Try(Vec<Edit>),
-    /// Ask again at this moment, or when the world changed.
+    /// Decide again at a given time, or when the state changes.
     Wait {
-        /// The moment.
+        /// The time.
         until: Timestamp,
-        /// What it waits for.
+        /// The reason for the wait.
         message: String,
-        /// The guards that were asked.
+        /// The results of the guards.
         guards: Vec<GuardResult>,
     },
-    /// Our commit is on the branch already, though nobody recorded it (I11).
+    /// The repair's commit is already on the branch, but nobody recorded it (I11).
     AlreadyCommitted {
         /// The commit.
         revision: Revision,
@@ -181,16 +179,16 @@ pub enum Decision {
     Escalate {
         /// Stable word.
         reason: String,
-        /// For people: what is known, and the next action.
+        /// For people: the known facts, and the next action.
         message: String,
-        /// The guards that were asked.
+        /// The results of the guards.
         guards: Vec<GuardResult>,
-        /// What was thought of, and why not.
+        /// The rejected alternatives, with their reasons.
         rejected: Vec<Rejected>,
     },
 }
 
-/// A stop on the way to a plan, before guards are added to it.
+/// Why no plan can be drafted. It becomes a [`Decision`] once the guards' results are added.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Stop {
     Try(Vec<Edit>),
@@ -205,7 +203,7 @@ pub(crate) enum Stop {
 }
 
 impl Stop {
-    /// Somebody else's commit at the head has answered the incident.
+    /// Somebody else's commit at the head has made the repair unnecessary.
     pub(crate) fn superseded(case: &Case<'_>, message: &str) -> Self {
         Stop::Superseded {
             by: case.history.to.clone(),

@@ -1,10 +1,10 @@
-//! Every promise of a plan, derived again from the case and not from how the plan was made.
+//! Checks every invariant of a plan against the case, independently of the planner.
 
 use crate::blame::repaired;
 use crate::case::Case;
 use crate::edit::{diff_hash, restored};
 use crate::guards;
-use crate::line::{self, OPTIONS, changed_paths, path_of, same_file};
+use crate::history::{self, OPTIONS, changed_paths, objects_of, path_of, same_file};
 use crate::message::{MAX_SUBJECT_CHARS, trailers};
 use crate::partial::text_after;
 use crate::revert::touched_objects;
@@ -15,7 +15,7 @@ use regraft_render::{Rendered, manifests};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A broken promise of a plan.
+/// An invariant that a plan violates.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Violation {
     /// Its incident, id, application, repository or branch are not those of the case.
@@ -45,10 +45,10 @@ pub enum Violation {
     /// It edits a file that no suspect changed.
     #[error("it edits {0}, which no suspect changed")]
     NotBySuspect(String),
-    /// What it replaces is not what the tip holds.
+    /// The content that it replaces is not the tip's.
     #[error("what it replaces in {0} is not what the tip holds")]
     StaleBefore(String),
-    /// What it puts is not what the last verified revision holds.
+    /// The content that it writes is not the last verified revision's.
     #[error("what it puts in {0} is not what the last verified revision holds")]
     NotRestored(String),
     /// An edit that changes nothing.
@@ -68,7 +68,7 @@ pub enum Violation {
     /// The restored files cannot be rendered.
     #[error("the files it restores cannot be rendered")]
     RestoredTreeBroken,
-    /// A failing workload would not run on what it ran on at the last verified revision.
+    /// A failing workload would not get its inputs of the last verified revision.
     #[error("{0} would not run on what it ran on at the last verified revision")]
     InputsDiffer(ObjectKey),
     /// The hash is not that of the edits.
@@ -80,10 +80,10 @@ pub enum Violation {
     /// The subject is empty or too long.
     #[error("its subject is empty or too long")]
     BadSubject,
-    /// A guard was not asked, or asked twice.
+    /// A guard did not run, or ran twice.
     #[error("guard {0} was not asked exactly once")]
     GuardNotAskedOnce(Guard),
-    /// A guard said no, or wait.
+    /// A guard refused, or waits.
     #[error("guard {0} does not let it go on")]
     AgainstGuard(Guard),
     /// It goes further than mode, guards and approval allow.
@@ -94,23 +94,23 @@ pub enum Violation {
     NotBuilt,
 }
 
-/// All promises a plan breaks, none for a good one.
+/// All violations of a plan; none for a valid one.
 pub fn check(plan: &Plan, case: &Case<'_>) -> Vec<Violation> {
-    let history = case.after_adjustments();
+    let history = case.decision_history();
     let case = &Case {
         history: &history,
         ..case.clone()
     };
     let mut found = Vec::new();
-    identity(plan, case, &mut found);
-    edits(plan, case, &mut found);
-    coverage(plan, case, &mut found);
-    effect(plan, case, &mut found);
-    paper(plan, case, &mut found);
+    check_identity(plan, case, &mut found);
+    check_edits(plan, case, &mut found);
+    check_coverage(plan, case, &mut found);
+    check_inputs(plan, case, &mut found);
+    check_metadata(plan, case, &mut found);
     found
 }
 
-fn identity(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
+fn check_identity(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     let same_case = plan.incident == case.incident.id
         && plan.id == case.plan_id()
         && plan.application == case.application.name
@@ -149,7 +149,7 @@ fn identity(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     );
 }
 
-fn edits(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
+fn check_edits(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     if plan.edits.is_empty() {
         found.push(Violation::NoEdits);
     }
@@ -204,8 +204,8 @@ fn is_from_history(edit: &regraft_model::Edit, case: &Case<'_>) -> bool {
     made.is_some() && made == edit.after && edit.parts.iter().all(is_held)
 }
 
-/// What a plain manifest that only suspects changed would lose: each object must be the tip's or the verified one.
-fn lost_beside(edit: &regraft_model::Edit, case: &Case<'_>) -> Option<Violation> {
+/// Checks a plain manifest that only suspects changed: each object must be the tip's or the verified one.
+fn check_documents(edit: &regraft_model::Edit, case: &Case<'_>) -> Option<Violation> {
     let (tip, base) = (&case.history.tip, &case.history.base);
     let after = restored(tip, base, std::slice::from_ref(edit));
     let not_restored = Some(Violation::NotRestored(edit.path.clone()));
@@ -214,7 +214,9 @@ fn lost_beside(edit: &regraft_model::Edit, case: &Case<'_>) -> Option<Violation>
     }
     let objects = |tree| -> BTreeMap<ObjectKey, regraft_model::Object> {
         let rendered = manifests(case.application, tree).objects.into_iter();
-        rendered.map(|one| (one.object.key(), one.object)).collect()
+        rendered
+            .map(|manifest| (manifest.object.key(), manifest.object))
+            .collect()
     };
     let (after, tip, base) = (objects(&after), objects(tip), objects(base));
     let is_kept =
@@ -223,13 +225,13 @@ fn lost_beside(edit: &regraft_model::Edit, case: &Case<'_>) -> Option<Violation>
     (!all_there).then_some(not_restored).flatten()
 }
 
-/// Whether the edits are exactly what the suspects changed, and lose nothing else.
-fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
+/// Checks that the edits cover exactly the suspects' changes, and lose no others.
+fn check_coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     let (base, tip) = (&case.history.base, &case.history.tip);
     let edited: BTreeSet<&str> = plan.edits.iter().map(|edit| path_of(tip, edit)).collect();
-    let is_apart = |path: &str| {
-        let mut apart = plan.edits.iter().filter(|edit| !edit.parts.is_empty());
-        apart.any(|edit| path_of(tip, edit) == path)
+    let is_spliced = |path: &str| {
+        let mut spliced = plan.edits.iter().filter(|edit| !edit.parts.is_empty());
+        spliced.any(|edit| path_of(tip, edit) == path)
     };
     let mut by_suspects: BTreeSet<&str> = BTreeSet::new();
     let mut foreign: Vec<(&Revision, &str)> = Vec::new();
@@ -239,7 +241,7 @@ fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
         if plan.undoes().suspects.contains(&commit.revision) {
             by_suspects.extend(changed);
         } else {
-            // What another commit did is lost unless it was gone before the first suspect, or was itself a restore.
+            // Another commit's change is lost, unless it was undone before the first suspect or was itself a restore.
             let before_suspects = by_suspects.is_empty();
             foreign.retain(|(_, path)| !before_suspects || !changed.contains(path));
             foreign.extend(
@@ -261,16 +263,16 @@ fn coverage(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
             found.push(Violation::LeftUnrestored((*path).to_owned()));
         }
     }
-    if foreign.iter().any(|(_, path)| is_apart(path)) {
+    if foreign.iter().any(|(_, path)| is_spliced(path)) {
         found.extend(lost_values(plan, case));
     } else if !case.is_built() && !foreign.iter().any(|(_, path)| by_suspects.contains(path)) {
-        let apart = plan.edits.iter().filter(|edit| !edit.parts.is_empty());
-        found.extend(apart.filter_map(|edit| lost_beside(edit, case)));
+        let spliced = plan.edits.iter().filter(|edit| !edit.parts.is_empty());
+        found.extend(spliced.filter_map(|edit| check_documents(edit, case)));
     }
     found.extend(
         foreign
             .into_iter()
-            .filter(|(_, path)| edited.contains(path) && !is_apart(path))
+            .filter(|(_, path)| edited.contains(path) && !is_spliced(path))
             .map(|(by, path)| Violation::LosesChange {
                 path: path.to_owned(),
                 by: by.clone(),
@@ -284,7 +286,7 @@ type Values = BTreeMap<(ObjectKey, String), Value>;
 /// The commits that are no suspects, and whose value a partial revert would replace with the one before it. This compares
 /// built objects, so it does not rely on the merge of texts.
 fn lost_values(plan: &Plan, case: &Case<'_>) -> BTreeSet<Violation> {
-    let render = |tree: &regraft_model::SourceTree| line::render(case.application, tree).ok();
+    let render = |tree: &regraft_model::SourceTree| history::render(case.application, tree).ok();
     let after = case.after(&plan.edits).ok().and_then(|tree| render(&tree));
     let (Some(base), Some(tip), Some(after)) =
         (render(&case.history.base), render(&case.history.tip), after)
@@ -295,7 +297,7 @@ fn lost_values(plan: &Plan, case: &Case<'_>) -> BTreeSet<Violation> {
     changed.retain(|_, (_, after)| after.is_some());
     let values = |rendered: &Rendered| {
         let mut values = Values::new();
-        for object in rendered.objects.iter().map(|one| &one.object) {
+        for object in objects_of(rendered) {
             if changed.contains_key(&object.key()) {
                 flatten(&mut values, &object.key(), "", &object.0);
             }
@@ -359,18 +361,18 @@ fn flatten(values: &mut Values, object: &ObjectKey, path: &str, value: &Value) {
     }
 }
 
-fn effect(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
+fn check_inputs(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     let failing = repaired(case);
     let Ok(tree) = case.after(&plan.edits) else {
         return found.push(Violation::NotBuilt);
     };
-    match line::render(case.application, &tree) {
+    match history::render(case.application, &tree) {
         Err(_) => found.push(Violation::RestoredTreeBroken),
         Ok(rendered) => {
             let good = manifests(case.application, &case.history.base);
-            let good = line::inputs(&good, &failing);
+            let good = history::inputs(&good, &failing);
             found.extend(
-                line::inputs(&rendered, &failing)
+                history::inputs(&rendered, &failing)
                     .into_iter()
                     .filter(|(key, digest)| good.get(key) != Some(digest))
                     .map(|(key, _)| Violation::InputsDiffer(key)),
@@ -379,7 +381,7 @@ fn effect(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     }
 }
 
-fn paper(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
+fn check_metadata(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
     if plan.diff_hash != diff_hash(&plan.edits) {
         found.push(Violation::WrongDiffHash);
     }
@@ -392,24 +394,24 @@ fn paper(plan: &Plan, case: &Case<'_>, found: &mut Vec<Violation>) {
         found.push(Violation::BadSubject);
     }
     for &guard in Guard::ALL {
-        let answers: Vec<_> = plan
+        let results: Vec<_> = plan
             .guards
             .iter()
-            .filter(|one| one.guard == guard)
+            .filter(|result| result.guard == guard)
             .collect();
-        // The guards since format 3 speak only about the plans that concern them.
+        // The guards added in format 3 report only on the plans that concern them.
         let may_be_silent = matches!(
             guard,
             Guard::Playbook | Guard::Boundaries | Guard::HandsOff | Guard::Nodes | Guard::Admission
         );
-        // Among older members they speak in the name of guard Mode.
+        // With older members, they report as guard Mode.
         let may_repeat = guard == Guard::Mode && !case.knows_troubles;
-        if (answers.len() > 1 && !may_repeat) || (answers.is_empty() && !may_be_silent) {
+        if (results.len() > 1 && !may_repeat) || (results.is_empty() && !may_be_silent) {
             found.push(Violation::GuardNotAskedOnce(guard));
         }
-        if !answers
+        if !results
             .iter()
-            .all(|one| matches!(one.answer, Answer::Passed | Answer::Propose))
+            .all(|result| matches!(result.answer, Answer::Passed | Answer::Propose))
         {
             found.push(Violation::AgainstGuard(guard));
         }

@@ -1,4 +1,4 @@
-//! The way from a case to a decision.
+//! Turns a case into a decision.
 
 use crate::actions::rollback;
 use crate::case::{Case, Decision};
@@ -8,7 +8,7 @@ use regraft_model::Commit;
 
 /// Decides what to do about an incident now. The same case gives the same decision.
 pub fn decide(case: &Case<'_>) -> Decision {
-    let history = case.after_adjustments();
+    let history = case.decision_history();
     let case = &Case {
         history: &history,
         ..case.clone()
@@ -28,7 +28,7 @@ pub fn decide(case: &Case<'_>) -> Decision {
     }
 }
 
-/// Our commit, by its trailers (I11).
+/// Finds the repair's commit by its trailers (I11).
 fn already_committed<'a>(case: &Case<'a>) -> Option<&'a Commit> {
     let id = case.plan_id();
     case.history.commits.iter().find(|commit| {

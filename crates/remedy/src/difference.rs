@@ -34,7 +34,7 @@ pub(crate) fn write(text: &mut String, case: &Case<'_>, plan: &Plan) {
         return;
     };
     let [before, after] =
-        [&case.history.tip, &trial.files].map(|it| manifests(case.application, it));
+        [&case.history.tip, &trial.files].map(|files| manifests(case.application, files));
     let mut lines = Vec::new();
     for (key, sides) in without_hooks(case.application, touched_objects(&before, &after)) {
         match sides {
@@ -77,7 +77,7 @@ fn compare(lines: &mut Vec<String>, path: &mut Vec<Step>, old: &Value, new: &Val
     let known = lines.len();
     for step in &steps {
         let [old, new] = [&before, &after].map(|all| {
-            let found = all.iter().find(|(it, _)| it == *step);
+            let found = all.iter().find(|(other, _)| other == *step);
             found.map_or(&Value::Null, |(_, value)| *value)
         });
         path.push((*step).clone());
@@ -93,7 +93,7 @@ fn compare(lines: &mut Vec<String>, path: &mut Vec<Step>, old: &Value, new: &Val
             let others: BTreeSet<&str> = other.lines().collect();
             let differing = own
                 .lines()
-                .filter(|it| !own.contains('\n') || !others.contains(it));
+                .filter(|line| !own.contains('\n') || !others.contains(line));
             lines.extend(differing.map(|line| format!("  {sign} {}", one_line(line))));
         }
     } else if lines.len() == known {
@@ -106,10 +106,13 @@ fn children(value: &Value) -> Vec<(Step, &Value)> {
     match value {
         Value::Object(fields) => fields
             .iter()
-            .map(|(name, it)| (Step::Field(name.clone()), it))
+            .map(|(name, value)| (Step::Field(name.clone()), value))
             .collect(),
         Value::Array(items) => {
-            let names: BTreeSet<_> = items.iter().filter_map(|it| it["name"].as_str()).collect();
+            let names: BTreeSet<_> = items
+                .iter()
+                .filter_map(|item| item["name"].as_str())
+                .collect();
             let step = |at, item: &Value| match item["name"].as_str() {
                 Some(name) if names.len() == items.len() => {
                     Step::Element(vec![("name".to_owned(), name.to_owned())])
@@ -119,14 +122,14 @@ fn children(value: &Value) -> Vec<(Step, &Value)> {
             items
                 .iter()
                 .enumerate()
-                .map(|(at, it)| (step(at, it), it))
+                .map(|(at, item)| (step(at, item), item))
                 .collect()
         }
         _ => Vec::new(),
     }
 }
 
-/// A value as text, redacted. People also put passwords into env variables and ConfigMaps: the name tells.
+/// A value as redacted text. People also put passwords into env variables and ConfigMaps, so the name decides.
 fn shown(path: &[Step], value: &Value) -> String {
     let name = match path {
         [.., Step::Element(keys), Step::Field(field)] if field == "value" => {
@@ -140,7 +143,7 @@ fn shown(path: &[Step], value: &Value) -> String {
         Value::Null => String::new(),
         _ if redact(&probe) != probe => "[redacted]".to_owned(),
         // A tag that is a commit's id looks like a key.
-        Value::String(text) if name.is_some_and(|it| it == "image") => text.clone(),
+        Value::String(text) if name.is_some_and(|name| name == "image") => text.clone(),
         Value::String(text) if !text.is_empty() => redact(text),
         other => other.to_string(),
     }

@@ -1,4 +1,4 @@
-//! Edits: their identity, and what they make of a tree.
+//! Hashes edits, and applies them to a tree.
 
 use crate::partial::text_after;
 use crate::splice::{assemble, blob_id};
@@ -15,12 +15,12 @@ pub fn fingerprint(edits: &[Edit]) -> String {
     hash("regraft repair 1", edits, |_| "")
 }
 
-/// The identity of a plan, which a veto names: of a rollback that of its edits, of a change of one value that of the value
-/// in Git, and of its direction.
+/// The identity of a plan, which a veto names. A rollback is identified by its edits; a change of one value by the value in Git
+/// and the direction.
 pub fn identity(plan: &Plan) -> String {
     match &plan.action {
         Action::Rollback(_) => fingerprint(&plan.edits),
-        // It comes back every day: a veto is about that day.
+        // This scale-up recurs daily, and a veto covers only that day.
         Action::Scale(scale) if scale.is_ahead() => {
             let incident = &plan.incident;
             HEXLOWER.encode(&Sha256::digest(format!("regraft scale ahead 1 {incident}")))
@@ -33,10 +33,7 @@ pub(crate) fn adjustment_identity(application: &ApplicationName, action: &Action
     let text = match action {
         Action::Rollback(_) => "regraft rollback".to_owned(),
         Action::Scale(scale) => {
-            let direction = match scale.to < scale.from {
-                true => "down",
-                false => "up",
-            };
+            let direction = if scale.to < scale.from { "down" } else { "up" };
             let (object, from) = (scale.object(), scale.from);
             format!("regraft scale 1 {application} {object} {direction} from {from}")
         }
@@ -52,7 +49,7 @@ pub(crate) fn adjustment_identity(application: &ApplicationName, action: &Action
             let from = setting
                 .values
                 .iter()
-                .map(|it| format!("{} {}", it.field, it.from));
+                .map(|change| format!("{} {}", change.field, change.from));
             let (remedy, subject) = (setting.remedy, &setting.subject);
             let from = from.collect::<Vec<_>>().join(", ");
             format!("regraft set 1 {application} {remedy} {subject} from {from}")
@@ -60,7 +57,7 @@ pub(crate) fn adjustment_identity(application: &ApplicationName, action: &Action
         Action::Operate(operation) => {
             let (remedy, subject) = (operation.task.remedy(), operation.task.subject());
             // A node of the same name is another machine.
-            let uid = operation.task.node().map_or("", |it| &it.uid);
+            let uid = operation.task.node().map_or("", |node| &node.uid);
             format!("regraft operate 1 {application} {remedy} {subject} {uid}")
         }
         Action::TakeBack(back) => match back.values.first() {
@@ -83,8 +80,8 @@ pub(crate) fn kept_identity(
     HEXLOWER.encode(&Sha256::digest(text))
 }
 
-/// SHA-256 in hex of all that the edits change, file modes included. An approval names it; it is the same on another
-/// head as long as the files are.
+/// SHA-256 in hex of the edits, file modes included. An approval names it. It stays the same on another head as long as the files
+/// do.
 pub fn diff_hash(edits: &[Edit]) -> String {
     hash("regraft diff 1", edits, |edit| match edit.mode {
         FileMode::Regular => "100644",
@@ -93,8 +90,8 @@ pub fn diff_hash(edits: &[Edit]) -> String {
     })
 }
 
-/// The tip with the edits made. What they put comes from `base`, or is put together from parts of both and new text; an
-/// edit of which something is not there changes nothing. It builds nothing: a [`crate::Trial`] does that.
+/// The tip with the edits applied. Their content comes from `base`, or from parts of both trees and new text. An edit with
+/// missing content changes nothing. This builds nothing: a [`crate::Trial`] does that.
 pub fn restored(tip: &SourceTree, base: &SourceTree, edits: &[Edit]) -> SourceTree {
     let mut tree = tip.clone();
     tree.built = None;
@@ -134,7 +131,7 @@ pub(crate) fn restored_from(history: &History, edits: &[Edit]) -> SourceTree {
     tree
 }
 
-/// A file that is put together from parts.
+/// A file assembled from parts.
 fn spliced(tip: &SourceTree, base: &SourceTree, edit: &Edit, blob: &BlobId) -> Option<SourceFile> {
     let sides = [tip, base].map(|tree| tree.files.get(&edit.path));
     let sides: Vec<&SourceFile> = sides.into_iter().flatten().collect();
@@ -146,8 +143,7 @@ fn spliced(tip: &SourceTree, base: &SourceTree, edit: &Edit, blob: &BlobId) -> O
     })
 }
 
-/// Whether somebody put back at `tip` what a plan of ours replaced, while our commit is in its history: a veto (I9).
-/// `tip` holds the files that the application reads.
+/// Whether `tip` has a file again that a committed plan replaced: a veto (I9). `tip` holds the files that the application reads.
 pub fn undone(plan: &Plan, tip: &SourceTree) -> bool {
     plan.edits.iter().any(|edit| {
         edit.before != edit.after
@@ -155,9 +151,8 @@ pub fn undone(plan: &Plan, tip: &SourceTree) -> bool {
     })
 }
 
-/// Whether somebody gave back to the workloads that a plan of ours repaired what they failed with, whatever else
-/// changed in their files, while our commit is in the history: a veto as well (I9). `inputs` are the digests of the
-/// application's workloads by their keys.
+/// Whether the workloads that a committed plan repaired have their failing inputs again, whatever else changed in their files:
+/// also a veto (I9). `inputs` are the digests of the application's workloads by their keys.
 pub fn inputs_are_back<'a>(
     plan: &Plan,
     inputs: impl IntoIterator<Item = (&'a ObjectKey, &'a String)>,
@@ -178,7 +173,7 @@ fn hash(domain: &str, edits: &[Edit], mode: impl Fn(&Edit) -> &'static str) -> S
     sorted.sort();
     let mut hasher = Sha256::new();
     let mut feed = |text: &str| {
-        // With its length, so that no two lists of parts read the same.
+        // The length prefix keeps different lists from hashing the same.
         hasher.update((text.len() as u64).to_be_bytes());
         hasher.update(text.as_bytes());
     };

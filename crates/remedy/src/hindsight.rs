@@ -1,13 +1,13 @@
-//! Whether people did what a plan would have done.
+//! Whether a person made the change that a plan proposed.
 
-use crate::line;
+use crate::history;
 use regraft_model::git::History;
 use regraft_model::plan::{Action, Adjustment, Rollback};
 use regraft_model::{Application, Fleet, Plan, quantity};
 use regraft_render::manifests;
 use serde_json::Value;
 
-/// What a person did in place of a plan that was never committed; none if Git shows nothing like it. `history` ends at the head.
+/// Describes a person's commit that replaced an uncommitted plan; none if Git has none. `history` ends at the head.
 #[must_use]
 pub fn done_by_hand(
     plan: &Plan,
@@ -17,15 +17,15 @@ pub fn done_by_hand(
 ) -> Option<String> {
     let is_done = match &plan.action {
         Action::Rollback(rollback) => return reverted(rollback, application, history),
-        Action::Operate(planned) => fleet.operations.values().any(|it| {
-            (it.task.remedy(), it.task.subject()) == (planned.task.remedy(), planned.task.subject())
+        Action::Operate(planned) => fleet.operations.values().any(|operation| {
+            (operation.task.remedy(), operation.task.subject())
+                == (planned.task.remedy(), planned.task.subject())
         }),
         action => {
             let (rendered, changes) = (manifests(application, &history.tip), action.adjustments());
             let is_followed = |change: &Adjustment| {
-                let mut objects = rendered.objects.iter().map(|it| &it.object);
-                let found = objects.find(|it| it.key() == change.object);
-                found.is_some_and(|it| follows(change, &change.value_in(it)))
+                let found = history::find_object(&rendered, &change.object);
+                found.is_some_and(|object| follows(change, &change.value_in(object)))
             };
             changes.iter().any(is_followed)
         }
@@ -35,17 +35,18 @@ pub fn done_by_hand(
 
 fn reverted(rollback: &Rollback, application: &Application, history: &History) -> Option<String> {
     for suspect in &rollback.suspects {
-        let line = format!("This reverts commit {suspect}");
-        if let Some(commit) = history.commits.iter().find(|it| it.message.contains(&line)) {
+        let marker = format!("This reverts commit {suspect}");
+        let mut commits = history.commits.iter();
+        if let Some(commit) = commits.find(|commit| commit.message.contains(&marker)) {
             let (by, suspect) = (commit.revision.short(), suspect.short());
             return Some(format!("a person reverted the suspect {suspect} with {by}"));
         }
     }
     let restored = &rollback.restored_inputs;
     let rendered = manifests(application, &history.tip);
-    let keys = rendered.objects.iter().map(|it| it.object.key());
-    let keys = keys.filter(|it| restored.contains_key(&it.to_string()));
-    let is_restored = line::digests(&line::inputs(&rendered, &keys.collect())) == *restored;
+    let keys = history::objects_of(&rendered).map(|object| object.key());
+    let keys = keys.filter(|key| restored.contains_key(&key.to_string()));
+    let is_restored = history::digests(&history::inputs(&rendered, &keys.collect())) == *restored;
     (is_restored && !restored.is_empty()).then(|| {
         let restores = rollback.restores.short();
         format!("a person gave the failing workloads their inputs of {restores} back")

@@ -2,7 +2,7 @@
 
 use crate::case::Case;
 use crate::guards::{clusters, status};
-use crate::line::Line;
+use crate::history::{InputHistory, objects_of};
 use crate::message::{in_words, quote, wrap};
 use crate::revert::{Changes, Revert};
 use regraft_diff::waves::{is_hook_annotation, is_passing};
@@ -24,7 +24,7 @@ const LATE_EVENTS: [&str; 3] = ["Sync", "PostSync", "post-upgrade"];
 /// The events of a first sync.
 const INSTALL_EVENTS: [&str; 3] = ["crd-install", "pre-install", "post-install"];
 
-/// What a cluster's status shows of a hook.
+/// Whether a hook ran, according to a cluster's status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum HookRun {
     Ran,
@@ -32,7 +32,7 @@ pub(crate) enum HookRun {
     MayHaveRun,
 }
 
-/// What a release started.
+/// A hook or Job that a release started.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Task {
     /// Hooks whose names the history does not show.
@@ -62,32 +62,39 @@ pub(crate) fn without_hooks(application: &Application, mut changes: Changes) -> 
 }
 
 /// The hooks of the suspects' releases, in the clusters that have applied one.
-pub(crate) fn runs(case: &Case<'_>, line: &Line<'_>, failing: &BTreeSet<ObjectKey>) -> HookRuns {
+pub(crate) fn runs(
+    case: &Case<'_>,
+    states: &InputHistory<'_>,
+    failing: &BTreeSet<ObjectKey>,
+) -> HookRuns {
     let application = case.application;
-    let first = line.suspects().first().copied().unwrap_or(line.after.len());
+    let first = states.suspects().first().copied();
+    let first = first.unwrap_or(states.after.len());
     let mut runs = HookRuns::new();
-    for point in &line.after[first..] {
+    for state in &states.after[first..] {
         let statuses: Vec<_> = clusters(case)
             .filter_map(|cluster| status(case, cluster))
             .filter(|status| {
                 status
                     .applied
                     .as_ref()
-                    .is_some_and(|applied| applied.tree == point.files.id)
+                    .is_some_and(|applied| applied.tree == state.files.id)
             })
             .collect();
         if statuses.is_empty() {
             continue;
         }
-        let rendered = manifests(application, point.files);
-        let objects = rendered.objects.iter().map(|one| &one.object);
+        let rendered = manifests(application, state.files);
+        let objects = objects_of(&rendered);
         let hooks: Vec<&Object> = objects.filter(|object| is_run_once(object)).collect();
         let is_for_upgrades =
             |hook: &&Object| has_event(hook, &EARLY_EVENTS) || has_event(hook, &LATE_EVENTS);
-        if point.files.reads.release && !hooks.iter().any(is_for_upgrades) {
+        if state.files.reads.release && !hooks.iter().any(is_for_upgrades) {
             // The history holds installs. A hook that only an upgrade has shows in the status, and has no name here.
             let ordered = statuses.iter();
-            for status in ordered.filter(|it| it.unfinished.is_some() || !it.releases.is_empty()) {
+            for status in
+                ordered.filter(|status| status.unfinished.is_some() || !status.releases.is_empty())
+            {
                 let unnamed = runs.entry((HookRun::MayHaveRun, Task::UpgradeHooks));
                 unnamed.or_default().insert(status.key.cluster.to_string());
             }
@@ -145,12 +152,12 @@ pub(crate) fn job_runs(
 }
 
 /// Adds the paragraph to a commit message.
-pub(crate) fn write(text: &mut String, draft: &Revert<'_>) {
-    if draft.hook_runs.is_empty() {
+pub(crate) fn write(text: &mut String, revert: &Revert<'_>) {
+    if revert.hook_runs.is_empty() {
         return;
     }
     text.push_str(HEADING);
-    for ((run, task), clusters) in draft.hook_runs.iter().take(MAX_NAMED) {
+    for ((run, task), clusters) in revert.hook_runs.iter().take(MAX_NAMED) {
         let verb = match run {
             HookRun::Ran => "ran",
             HookRun::Failed => "ran and failed",
@@ -167,10 +174,10 @@ pub(crate) fn write(text: &mut String, draft: &Revert<'_>) {
         };
         wrap(text, INDENT, &quote(&sentence));
     }
-    let mut tasks = draft.hook_runs.keys();
+    let mut tasks = revert.hook_runs.keys();
     let has_job = tasks.any(|(_, task)| matches!(task, Task::Job(_)));
     let noun = if has_job { JOB.kind } else { "hook" };
-    let more = draft.hook_runs.len().saturating_sub(MAX_NAMED);
+    let more = revert.hook_runs.len().saturating_sub(MAX_NAMED);
     if more > 0 {
         wrap(
             text,

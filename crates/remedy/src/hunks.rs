@@ -161,7 +161,7 @@ pub(crate) fn hunks(old: &[u8], new: &[u8]) -> Vec<Hunk> {
     let mut found: Vec<Hunk> = Vec::new();
     for block in line_hunks(old, new) {
         let line_counts =
-            [&old[block.old.clone()], &new[block.new.clone()]].map(|it| lines(it).len());
+            [&old[block.old.clone()], &new[block.new.clone()]].map(|text| lines(text).len());
         if line_counts != [1, 1] {
             found.push(block);
             continue;

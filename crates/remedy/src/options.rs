@@ -84,7 +84,9 @@ pub(crate) fn restore(tip: &Definition, base: &Definition) -> Option<Edit> {
 
 /// The bytes of an Application's file that hold its build options.
 pub(crate) fn ranges(definition: &Definition) -> Vec<Range<usize>> {
-    let fields = Spec::of(definition).into_iter().flat_map(|it| it.fields);
+    let fields = Spec::of(definition)
+        .into_iter()
+        .flat_map(|spec| spec.fields);
     fields
         .filter(|(name, _)| is_option(name))
         .map(|(_, range)| range)
@@ -121,7 +123,7 @@ impl Spec {
     fn field(&self, name: &str) -> Option<&Range<usize>> {
         self.fields
             .iter()
-            .find(|(it, _)| it == name)
+            .find(|(field, _)| field == name)
             .map(|(_, range)| range)
     }
 }
@@ -134,9 +136,9 @@ pub(crate) fn end_in_block(bytes: &[u8], entry: &Entry) -> usize {
     for line in bytes[start..].split_inclusive(|byte| *byte == b'\n') {
         let text = line.trim_ascii();
         let indent = line.len() - line.trim_ascii_start().len();
-        let goes_on =
+        let continues =
             indent == own && matches!(text, [b'-'] | [b'-', b' ', ..] | [b']' | b'}', ..]);
-        if offset == start || (!text.is_empty() && (indent > own || goes_on)) {
+        if offset == start || (!text.is_empty() && (indent > own || continues)) {
             let line = line.strip_suffix(b"\n").unwrap_or(line);
             end = offset + line.strip_suffix(b"\r").unwrap_or(line).len();
         } else if !text.is_empty() && !text.starts_with(b"#") {
@@ -158,8 +160,9 @@ pub(crate) fn column(bytes: &[u8], at: usize) -> usize {
 
 /// The line break of a file.
 pub(crate) fn line_break(bytes: &[u8]) -> &'static str {
-    match bytes.windows(2).any(|pair| pair == b"\r\n") {
-        true => "\r\n",
-        false => "\n",
+    if bytes.windows(2).any(|pair| pair == b"\r\n") {
+        "\r\n"
+    } else {
+        "\n"
     }
 }

@@ -5,9 +5,9 @@
 
 use crate::case::{Case, Stop};
 use crate::edit::diff_hash;
+use crate::history::{self, InputHistory, OPTIONS, objects_of, same_file};
 use crate::hooks::is_run_once;
 use crate::hunks::{Hunk, Text, hunks};
-use crate::line::{self, Line, OPTIONS, same_file};
 use crate::options;
 use crate::splice::blob_id;
 use crate::trial::affected;
@@ -27,7 +27,7 @@ const MAX_PARTS: usize = 512;
 /// The edit that reverts the suspects' hunks in a file that other commits changed too; none if the file has to stay as it is.
 pub(crate) fn revert_hunks(
     history: &History,
-    line: &Line<'_>,
+    states: &InputHistory<'_>,
     suspects: &[usize],
     path: &str,
 ) -> Option<Edit> {
@@ -41,7 +41,10 @@ pub(crate) fn revert_hunks(
         None => Some(None),
     };
     let mut current = text_in(&history.tip)?;
-    for (before, after) in changes_by_suspects(line, suspects, path).into_iter().rev() {
+    for (before, after) in changes_by_suspects(states, suspects, path)
+        .into_iter()
+        .rev()
+    {
         let good = match path {
             OPTIONS => {
                 let edit =
@@ -83,8 +86,7 @@ pub(crate) fn spare_other_workloads(
     let unmarked = without_version_marks(tip);
     let released = |after: &Rendered| affected(&unmarked, &without_version_marks(after));
     let changed = released(reverted);
-    let objects = tip.objects.iter().map(|one| &one.object);
-    let others: BTreeSet<ObjectKey> = objects
+    let others: BTreeSet<ObjectKey> = objects_of(tip)
         .filter(|object| !is_run_once(object))
         .filter(|object| object.pod_template().get("spec").is_some())
         .map(|object| object.key())
@@ -112,28 +114,28 @@ pub(crate) fn spare_other_workloads(
         return Ok(None);
     };
     let hooks = tip.objects.iter().chain(&rendered.objects);
-    let hooks = hooks.filter(|one| is_run_once(&one.object));
-    let hooks: BTreeSet<ObjectKey> = hooks.map(|one| one.object.key()).collect();
+    let hooks = hooks.filter(|manifest| is_run_once(&manifest.object));
+    let hooks: BTreeSet<ObjectKey> = hooks.map(|manifest| manifest.object.key()).collect();
     let is_own =
         |key: &ObjectKey| failing.contains(key) || is_read_by_pods(key) || hooks.contains(key);
     let is_complete = released(&rendered).iter().all(is_own)
-        && line::inputs(&rendered, failing) == line::inputs(reverted, failing);
+        && history::inputs(&rendered, failing) == history::inputs(reverted, failing);
     Ok(is_complete.then_some((narrowed, rendered)))
 }
 
 /// Whether a commit is a suspect only because its chart version shows on the failing workloads.
-pub(crate) fn has_bystander(
+pub(crate) fn has_version_only_suspect(
     case: &Case<'_>,
-    line: &Line<'_>,
+    states: &InputHistory<'_>,
     failing: &BTreeSet<ObjectKey>,
 ) -> bool {
     let inputs = |files: &SourceTree| {
-        let rendered = line::render(case.application, files).ok()?;
-        Some(line::inputs(&without_version_marks(&rendered), failing))
+        let rendered = history::render(case.application, files).ok()?;
+        Some(history::inputs(&without_version_marks(&rendered), failing))
     };
-    line.suspects().into_iter().any(|index| {
-        let before = inputs(line.before(index).files);
-        before.is_some() && before == inputs(line.after[index].files)
+    states.suspects().into_iter().any(|index| {
+        let before = inputs(states.before(index).files);
+        before.is_some() && before == inputs(states.after[index].files)
     })
 }
 
@@ -200,7 +202,7 @@ fn without_hunks_of(
 fn build(case: &Case<'_>, edits: &[Edit]) -> Result<Option<Rendered>, Stop> {
     let files = case.after(edits)?;
     let reconfigures = case.trial(edits).is_ok_and(|trial| trial.reconfigures);
-    Ok(line::render(case.application, &files)
+    Ok(history::render(case.application, &files)
         .ok()
         .filter(|_| !reconfigures))
 }
@@ -217,18 +219,18 @@ fn edit_to(edit: &Edit, text: Text) -> Option<Edit> {
 
 /// The states before and after each run of suspects that changed a file, oldest first.
 fn changes_by_suspects<'a>(
-    line: &Line<'a>,
+    states: &InputHistory<'a>,
     suspects: &[usize],
     path: &str,
 ) -> Vec<(&'a SourceTree, &'a SourceTree)> {
-    let changes: Vec<usize> = (0..line.after.len())
-        .filter(|&index| !same_file(line.before(index).files, line.after[index].files, path))
+    let changes: Vec<usize> = (0..states.after.len())
+        .filter(|&index| !same_file(states.before(index).files, states.after[index].files, path))
         .collect();
     changes
         .chunk_by(|one, next| suspects.contains(one) == suspects.contains(next))
         .filter_map(|run| Some((*run.first()?, *run.last()?)))
         .filter(|(first, _)| suspects.contains(first))
-        .map(|(first, last)| (line.before(first).files, line.after[last].files))
+        .map(|(first, last)| (states.before(first).files, states.after[last].files))
         .collect()
 }
 

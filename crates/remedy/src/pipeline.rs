@@ -1,4 +1,4 @@
-//! The one way from a draft to a decision, for every action.
+//! Turns a draft into a decision, in the same way for every action.
 //!
 //! ```text
 //! Draft ── caps, edits ──> Change ── guards ──> Plan with its message ── check ──> Decision
@@ -10,7 +10,7 @@ use crate::actions::{Draft, repair, rollback};
 use crate::case::{Case, Decision, Stop};
 use crate::check::{Violation, check};
 use crate::edit::diff_hash;
-use crate::line::{Line, digests};
+use crate::history::{InputHistory, digests};
 use crate::revert::Revert;
 use crate::set::{set_all, set_built};
 use crate::{guards, ladder, message, operation};
@@ -24,11 +24,15 @@ pub(crate) struct Change<'a> {
     /// Why a person has to review it.
     pub(crate) risk: Option<String>,
     /// The history that a rollback reverts; none for every other action.
-    pub(crate) revert: Option<(&'a Line<'a>, &'a Revert<'a>)>,
+    pub(crate) revert: Option<(&'a InputHistory<'a>, &'a Revert<'a>)>,
 }
 
 impl<'a> Change<'a> {
-    pub(crate) fn of_revert(case: &Case<'_>, line: &'a Line<'a>, revert: &'a Revert<'a>) -> Self {
+    pub(crate) fn of_revert(
+        case: &Case<'_>,
+        states: &'a InputHistory<'a>,
+        revert: &'a Revert<'a>,
+    ) -> Self {
         let suspects = revert.suspects.iter();
         let rollback = Rollback {
             also_restores: guards::also_restored(case, &revert.edits),
@@ -41,7 +45,7 @@ impl<'a> Change<'a> {
             action: Action::Rollback(rollback),
             edits: revert.edits.clone(),
             risk: None,
-            revert: Some((line, revert)),
+            revert: Some((states, revert)),
         }
     }
 
@@ -85,9 +89,9 @@ pub(crate) fn run_draft(
     decision
 }
 
-/// Decides about a change. `results` holds the answers of the guards that come before a draft.
+/// Decides about a change. `results` comes from the guards that run before a draft.
 pub(crate) fn run(case: &Case<'_>, change: Change<'_>, results: Vec<GuardResult>) -> Decision {
-    let results = ask_guards(case, &change, results);
+    let results = run_guards(case, &change, results);
     if !guards::all_pass(&results) {
         return held_back(results);
     }
@@ -100,14 +104,14 @@ pub(crate) fn run(case: &Case<'_>, change: Change<'_>, results: Vec<GuardResult>
     }
 }
 
-pub(crate) fn ask_guards(
+pub(crate) fn run_guards(
     case: &Case<'_>,
     change: &Change<'_>,
     mut results: Vec<GuardResult>,
 ) -> Vec<GuardResult> {
     results.extend(guards::of_change(case, change));
     if delivery(case, &results, &diff_hash(&change.edits)) != Delivery::Push {
-        guards::count_no_proposal(&mut results);
+        guards::exempt_proposal(&mut results);
     }
     results
 }
@@ -193,7 +197,7 @@ pub(crate) fn stopped(stop: Stop, guards: Vec<GuardResult>) -> Decision {
     }
 }
 
-/// What to do when a guard said wait or no: no wins, except in a storm.
+/// The decision when a guard waits or refuses. A refusal wins, except in a storm.
 pub(crate) fn held_back(mut guards: Vec<GuardResult>) -> Decision {
     let is_storm = |result: &GuardResult| result.guard == Guard::Storm;
     let is_passed = |result: &GuardResult| result.answer == Answer::Passed;
@@ -204,7 +208,8 @@ pub(crate) fn held_back(mut guards: Vec<GuardResult>) -> Decision {
         // A storm distorts the evidence. The other guards object again after it, if they still have a reason.
         guards.retain(|result| is_storm(result) || is_passed(result));
     }
-    if let Some(refusal) = guards.iter().find(|one| one.answer == Answer::Refused) {
+    let is_refused = |result: &&GuardResult| result.answer == Answer::Refused;
+    if let Some(refusal) = guards.iter().find(is_refused) {
         return Decision::Escalate {
             reason: refusal.guard.to_string(),
             message: refusal.message.clone(),
@@ -217,14 +222,14 @@ pub(crate) fn held_back(mut guards: Vec<GuardResult>) -> Decision {
     }
     let waits: Vec<(Timestamp, &str)> = guards
         .iter()
-        .filter_map(|one| match one.answer {
-            Answer::Wait(until) => Some((until, one.message.as_str())),
+        .filter_map(|result| match result.answer {
+            Answer::Wait(until) => Some((until, result.message.as_str())),
             _ => None,
         })
         .collect();
     let messages: Vec<_> = waits.iter().map(|(_, message)| *message).collect();
     Decision::Wait {
-        // Asking too early costs nothing; what another guard waits for may be over by then.
+        // Retrying early is free, and another guard's wait may be over by then.
         until: waits
             .iter()
             .map(|(until, _)| *until)
@@ -255,7 +260,7 @@ fn set_values(case: &Case<'_>, action: &Action) -> Result<Vec<Edit>, Stop> {
     Ok(edits)
 }
 
-/// The plan that left the value to which a change goes back.
+/// The plan that raised a field from the value that this change restores.
 fn first_raise<'a>(case: &Case<'a>, change: &Adjustment) -> Option<&'a Plan> {
     if let Some(attempt) = ladder::owed(case.incident) {
         return Some(&attempt.plan);
@@ -268,5 +273,5 @@ fn first_raise<'a>(case: &Case<'a>, change: &Adjustment) -> Option<&'a Plan> {
         &change.field,
         change.from.clone(),
     );
-    Some(raises.iter().find(|it| it.before == change.to)?.plan)
+    Some(raises.iter().find(|raise| raise.before == change.to)?.plan)
 }

@@ -69,12 +69,12 @@ pub enum Decided {
         reason: String,
         /// For people.
         message: String,
-        /// The guards that were asked.
+        /// The results of the guards.
         guards: Vec<GuardResult>,
         /// The rejected alternatives.
         rejected: Vec<Rejected>,
     },
-    /// Anything else, in words. Only a replay comes to this.
+    /// Anything else, as text. Only a replay returns this.
     Other(String),
 }
 
@@ -100,7 +100,7 @@ impl Record {
         let smaller = [Scope::Counted, Scope::Troubled].into_iter();
         let found = smaller
             .map(|scope| Self::with(case, decided.clone(), scope))
-            .find(|it| Decided::from(it.decide(case.history, case.trials)) == decided);
+            .find(|record| Decided::from(record.decide(case.history, case.trials)) == decided);
         Some(found.unwrap_or_else(|| Self::with(case, decided, Scope::All)))
     }
 
@@ -120,7 +120,7 @@ impl Record {
                 decision => return Ok(decision.into()),
             };
             let others = self.fleet.applications.values();
-            let others = others.filter(|it| it.name != self.application.name);
+            let others = others.filter(|other| other.name != self.application.name);
             let request = TrialRequest {
                 application: self.application.clone(),
                 others: others.cloned().collect(),
@@ -137,18 +137,22 @@ impl Record {
     fn with(case: &Case<'_>, decided: Decided, scope: Scope) -> Self {
         let concerned = concerned(case);
         let is_whole = |name: &ApplicationName| scope == Scope::All || concerned.contains(name);
-        let is_recent = |it: &Incident| it.ended_at.is_none_or(|at| case.now < at.plus(DAY));
-        let statuses = case.statuses.values().filter(|it| {
-            is_whole(&it.key.application) || (scope == Scope::Troubled && !is_calm(it))
+        let is_recent =
+            |incident: &Incident| incident.ended_at.is_none_or(|at| case.now < at.plus(DAY));
+        let statuses = case.statuses.values().filter(|status| {
+            is_whole(&status.key.application) || (scope == Scope::Troubled && !is_healthy(status))
         });
-        let incidents = case.incidents.iter().copied().filter(|it| {
-            is_whole(&it.application)
-                || is_counted(case, it)
-                || (scope == Scope::Troubled && is_recent(it))
+        let incidents = case.incidents.iter().copied().filter(|incident| {
+            is_whole(&incident.application)
+                || is_counted(case, incident)
+                || (scope == Scope::Troubled && is_recent(incident))
         });
         let incidents: Vec<Incident> = incidents.cloned().collect();
         // The limits look up the clusters of an incident's application.
-        let named: BTreeSet<_> = incidents.iter().map(|it| &it.application).collect();
+        let named: BTreeSet<_> = incidents
+            .iter()
+            .map(|incident| &incident.application)
+            .collect();
         let fleet = part_of(case.fleet, |name| is_whole(name) || named.contains(name));
         Self {
             decided,
@@ -174,7 +178,10 @@ impl Record {
     }
 
     fn decide(&self, history: &History, trials: Option<&Trials>) -> Decision {
-        let statuses = self.statuses.iter().map(|it| (it.key.clone(), it.clone()));
+        let statuses = self
+            .statuses
+            .iter()
+            .map(|status| (status.key.clone(), status.clone()));
         decide(&Case {
             now: self.now,
             installation: &self.installation,
@@ -226,7 +233,7 @@ impl From<Decision> for Decided {
 fn concerned<'a>(case: &Case<'a>) -> BTreeSet<&'a ApplicationName> {
     let trials = case.trials.into_iter().flat_map(Trials::values);
     let readers = trials.flat_map(|trial| {
-        let sure = trial.readers.iter().map(|it| &it.name);
+        let sure = trial.readers.iter().map(|reader| &reader.name);
         sure.chain(&trial.possible_readers)
     });
     readers.chain([&case.application.name]).collect()
@@ -235,23 +242,26 @@ fn concerned<'a>(case: &Case<'a>) -> BTreeSet<&'a ApplicationName> {
 /// Whether an incident may count for a limit on the repairs of other applications.
 fn is_counted(case: &Case<'_>, incident: &Incident) -> bool {
     let mut boundaries = case.fleet.boundaries.values();
-    let counts_for = match boundaries.any(|it| it.max_actions_per_day.is_some()) {
-        true => DAY,
-        false => HOUR,
+    let counts_for = if boundaries.any(|boundary| boundary.max_actions_per_day.is_some()) {
+        DAY
+    } else {
+        HOUR
     };
     matches!(
         incident.phase,
         Phase::Planned | Phase::Locked | Phase::Committed
     ) || incident
         .repairs()
-        .any(|it| case.now < it.at.plus(counts_for))
+        .any(|repair| case.now < repair.at.plus(counts_for))
 }
 
 /// A fleet with some of its applications. The others are never copied: there may be thousands.
 fn part_of(fleet: &Fleet, is_kept: impl Fn(&ApplicationName) -> bool) -> Fleet {
     let kept = fleet.applications.iter().filter(|(name, _)| is_kept(name));
     Fleet {
-        applications: kept.map(|(name, it)| (name.clone(), it.clone())).collect(),
+        applications: kept
+            .map(|(name, application)| (name.clone(), application.clone()))
+            .collect(),
         clusters: fleet.clusters.clone(),
         health_checks: fleet.health_checks.clone(),
         boundaries: fleet.boundaries.clone(),
@@ -260,7 +270,7 @@ fn part_of(fleet: &Fleet, is_kept: impl Fn(&ApplicationName) -> bool) -> Fleet {
     }
 }
 
-fn is_calm(status: &TargetStatus) -> bool {
+fn is_healthy(status: &TargetStatus) -> bool {
     status.findings.is_empty()
         && status.notices.is_empty()
         && status.operations.is_empty()

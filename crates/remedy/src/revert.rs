@@ -1,4 +1,4 @@
-//! From the history to the exact edits: which commits are suspects, and what reverts them.
+//! Finds the suspect commits in a history, and the exact edits that revert them.
 //!
 //! Guarantees: the edits touch only files that suspects changed among the application's inputs. A file that nobody else changed
 //! goes back to the last verified revision, except for the releases of other workloads in it. In any other file, only the
@@ -6,10 +6,12 @@
 
 use crate::case::{Basis, Case, Stop};
 use crate::edit::restored;
+use crate::history::{self, InputHistory, Inputs, OPTIONS, changed_paths, path_of, same_file};
 use crate::hooks::{self, HookRuns, without_hooks};
-use crate::line::{self, Inputs, Line, OPTIONS, changed_paths, path_of, same_file};
 use crate::options;
-use crate::partial::{has_bystander, is_read_by_pods, revert_hunks, spare_other_workloads};
+use crate::partial::{
+    has_version_only_suspect, is_read_by_pods, revert_hunks, spare_other_workloads,
+};
 use crate::splice::{Sides, edit_of};
 use regraft_model::plan::{Touch, Touched};
 use regraft_model::text::{one_line, truncate};
@@ -20,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Objects that differ: as they are at the tip, and as they would be.
 pub(crate) type Changes = BTreeMap<ObjectKey, (Option<Object>, Option<Object>)>;
 
-/// A repair before its guards were asked.
+/// A rollback, before its guards have run.
 #[derive(Clone, Debug)]
 pub(crate) struct Revert<'a> {
     /// The workloads it repairs.
@@ -33,7 +35,7 @@ pub(crate) struct Revert<'a> {
     pub(crate) is_partial: bool,
     /// The hooks and Jobs that the suspects started.
     pub(crate) hook_runs: HookRuns,
-    /// What happens to objects.
+    /// The objects that the edits create, change or delete.
     pub(crate) touched: Vec<Touched>,
     /// Objects as they are at the tip and as they would be, for the touched ones.
     pub(crate) objects: Changes,
@@ -56,7 +58,7 @@ struct Restoration {
 /// Drafts the repair, or says why there is none.
 pub(crate) fn draft<'a>(
     case: &Case<'a>,
-    line: &Line<'a>,
+    states: &InputHistory<'a>,
     failing: BTreeSet<ObjectKey>,
 ) -> Result<Revert<'a>, Stop> {
     let tip = render_or_stop(case, &case.history.tip, "TipBroken", "the tip")?;
@@ -66,9 +68,9 @@ pub(crate) fn draft<'a>(
         "BaseBroken",
         "the last verified revision",
     )?;
-    let suspects = line.suspects();
-    superseded(case, line)?;
-    built_otherwise(case, line)?;
+    let suspects = states.suspects();
+    check_superseded(case, states)?;
+    check_base_build(case, states)?;
     if suspects.is_empty() {
         return Err(Stop::escalate(
             "NoCommitToBlame",
@@ -80,72 +82,77 @@ pub(crate) fn draft<'a>(
         ));
     }
     // A failed hook holds back the rest of its release. Restored alone, it would let the rest go out.
-    let release = |rendered: &Rendered| line::release(case.application, rendered);
+    let release = |rendered: &Rendered| history::release(case.application, rendered);
     let is_ordered = release(&tip).or_else(|| release(&base)).is_some();
     let documents = if is_ordered {
         Vec::new()
     } else {
-        apart(case, line, (&tip, &base), &failing, &suspect_paths(line))
+        let paths = suspect_paths(states);
+        restore_documents(case, states, (&tip, &base), &failing, &paths)
     };
-    let mut revert = revert(case, line, &failing, &documents)?;
-    // Plain manifests are divided by documents. A leak is reverted with its whole commit, or not at all.
-    let is_divisible = case.is_built() || revert.is_partial;
+    let mut restoration = revert_suspects(case, states, &failing, &documents)?;
+    // Plain manifests are split by documents instead. A leak is reverted with its whole commit, or not at all.
+    let is_divisible = case.is_built() || restoration.is_partial;
     if is_divisible
         && case.knows_troubles
         && case.incident.class.signal().is_none()
-        && (!is_ordered || has_bystander(case, line, &failing))
+        && (!is_ordered || has_version_only_suspect(case, states, &failing))
     {
-        let spared = spare_other_workloads(case, &failing, &revert.edits, (&tip, &revert.after))?;
+        let Restoration { edits, after, .. } = &restoration;
+        let spared = spare_other_workloads(case, &failing, edits, (&tip, after))?;
         if let Some((edits, after)) = spared {
-            revert = Restoration {
+            restoration = Restoration {
                 edits,
                 after,
                 is_partial: true,
             };
         }
     }
-    let mixes_releases = match (release(&revert.after), release(&base)) {
+    let mixes_releases = match (release(&restoration.after), release(&base)) {
         // The suspect brought the first hook, and later commits may rely on it.
-        (None, None) => is_ordered && !touched_objects(&base, &revert.after).is_empty(),
+        (None, None) => is_ordered && !touched_objects(&base, &restoration.after).is_empty(),
         (after, base) => after != base,
     };
-    let objects = without_hooks(case.application, touched_objects(&tip, &revert.after));
+    let objects = without_hooks(case.application, touched_objects(&tip, &restoration.after));
     let mut hook_runs = hooks::job_runs(case, &objects, &failing);
     if is_ordered || case.history.tip.reads.release {
-        hook_runs.extend(hooks::runs(case, line, &failing));
+        hook_runs.extend(hooks::runs(case, states, &failing));
     }
+    let kept = (0..states.after.len()).filter(|index| !suspects.contains(index));
     Ok(Revert {
         hook_runs,
         failing,
-        suspects: commits(line, |index| suspects.contains(&index)),
-        kept: commits(line, |index| !suspects.contains(&index)),
-        edits: revert.edits,
-        is_partial: revert.is_partial,
+        suspects: states.suspect_commits(),
+        kept: kept
+            .filter_map(|index| states.after[index].commit)
+            .collect(),
+        edits: restoration.edits,
+        is_partial: restoration.is_partial,
         touched: objects.iter().map(touch).collect(),
         objects,
         mixes_releases,
-        suspect_inputs: line.tip().inputs.clone(),
-        restored_inputs: line.base.inputs.clone(),
+        suspect_inputs: states.tip().inputs.clone(),
+        restored_inputs: states.base.inputs.clone(),
     })
 }
 
 /// Reverts the suspects in each file that they changed. `documents` are the edits that restore single documents.
-fn revert(
+fn revert_suspects(
     case: &Case<'_>,
-    line: &Line<'_>,
+    states: &InputHistory<'_>,
     failing: &BTreeSet<ObjectKey>,
     documents: &[Edit],
 ) -> Result<Restoration, Stop> {
-    let suspects = line.suspects();
+    let suspects = states.suspects();
     let in_documents = |path: &str| documents.iter().find(|edit| edit.path == path).cloned();
     let (mut by_hunks, mut by_documents) = (Vec::new(), Vec::new());
     let (mut conflict, mut is_partial) = (None, false);
-    for path in suspect_paths(line) {
+    for path in suspect_paths(states) {
         let document = in_documents(path);
-        let Some(other) = other_change(line, &suspects, path) else {
+        let Some(other) = other_change(states, &suspects, path) else {
             let edit = match document {
                 Some(edit) => Some(edit),
-                None => whole_file(case, line, path)?,
+                None => whole_file(case, states, path)?,
             };
             by_hunks.extend(edit.clone());
             by_documents.extend(edit);
@@ -155,7 +162,7 @@ fn revert(
         if !case.knows_troubles {
             return Err(stop.clone());
         }
-        let hunks = revert_hunks(case.history, line, &suspects, path);
+        let hunks = revert_hunks(case.history, states, &suspects, path);
         let is_same = |edit: &Edit| {
             hunks
                 .as_ref()
@@ -171,7 +178,7 @@ fn revert(
     let mut failure = None;
     for mut edits in [by_hunks].into_iter().chain(fallback) {
         edits.sort_by(|one, other| one.path.cmp(&other.path));
-        match prove(case, line, failing, &edits) {
+        match prove(case, states, failing, &edits) {
             Ok(after) => {
                 return Ok(Restoration {
                     edits,
@@ -185,19 +192,19 @@ fn revert(
     }
     Err(conflict
         .or(failure)
-        .unwrap_or_else(|| nothing_to_restore(case, line, &suspects)))
+        .unwrap_or_else(|| nothing_to_restore(case, states, &suspects)))
 }
 
 /// The objects after edits, if the failing workloads have their verified inputs among them.
 fn prove(
     case: &Case<'_>,
-    line: &Line<'_>,
+    states: &InputHistory<'_>,
     failing: &BTreeSet<ObjectKey>,
     edits: &[Edit],
 ) -> Result<Rendered, Stop> {
-    let suspects = line.suspects();
+    let suspects = states.suspects();
     if edits.is_empty() {
-        return Err(nothing_to_restore(case, line, &suspects));
+        return Err(nothing_to_restore(case, states, &suspects));
     }
     let files = case.after(edits)?;
     if edits
@@ -205,13 +212,13 @@ fn prove(
         .any(|edit| path_of(&case.history.tip, edit) == OPTIONS)
     {
         let is_restored = same_file(&files, &case.history.base, OPTIONS)
-            || other_change(line, &suspects, OPTIONS).is_some();
+            || other_change(states, &suspects, OPTIONS).is_some();
         if case.trial(edits)?.reconfigures || !is_restored {
-            return Err(not_spliced(case, line));
+            return Err(cannot_restore_options(case, states));
         }
     }
     let after = render_or_stop(case, &files, "RestoreBroken", "the restored tree")?;
-    if line::inputs(&after, failing) != line.base.inputs {
+    if history::inputs(&after, failing) != states.base.inputs {
         return Err(Stop::escalate(
             "RestoreInsufficient",
             format!(
@@ -223,10 +230,10 @@ fn prove(
     Ok(after)
 }
 
-fn suspect_paths<'a>(line: &Line<'a>) -> BTreeSet<&'a str> {
-    let suspects = line.suspects().into_iter();
+fn suspect_paths<'a>(states: &InputHistory<'a>) -> BTreeSet<&'a str> {
+    let suspects = states.suspects().into_iter();
     suspects
-        .flat_map(|index| changed_paths(line.before(index).files, line.after[index].files))
+        .flat_map(|index| changed_paths(states.before(index).files, states.after[index].files))
         .collect()
 }
 
@@ -236,27 +243,26 @@ fn restored_options(case: &Case<'_>) -> Option<Edit> {
     options::restore(tip.as_ref()?, base.as_ref()?).filter(|_| case.knows_troubles)
 }
 
-fn not_spliced(case: &Case<'_>, line: &Line<'_>) -> Stop {
-    let suspects = line.suspects();
+fn cannot_restore_options(case: &Case<'_>, states: &InputHistory<'_>) -> Stop {
     let message = format!(
         "{}: regraft cannot restore the build options and leave the rest of the file as it is: revert {} yourself",
         case.application.location,
-        named(&commits(line, |index| suspects.contains(&index)))
+        short_revisions(&states.suspect_commits())
     );
     Stop::escalate("CannotEdit", message)
 }
 
 /// Why the suspects leave nothing to edit in the application's folder.
-fn nothing_to_restore(case: &Case<'_>, line: &Line<'_>, suspects: &[usize]) -> Stop {
+fn nothing_to_restore(case: &Case<'_>, states: &InputHistory<'_>, suspects: &[usize]) -> Stop {
     let linked = |&index: &usize| {
-        let (before, after) = (line.before(index).files, line.after[index].files);
+        let (before, after) = (states.before(index).files, states.after[index].files);
         let (before, after) = (&before.beyond.files, &after.beyond.files);
         let mut paths = before.keys().chain(after.keys());
         paths.find(|path| before.get(*path) != after.get(*path))
     };
     let Some(path) = suspects.iter().find_map(linked) else {
         if case.is_built() {
-            let suspects = named(&commits(line, |index| suspects.contains(&index)));
+            let suspects = short_revisions(&states.suspect_commits());
             let message = format!(
                 "the build changed through a link or a submodule, which regraft does not edit: revert {suspects} yourself"
             );
@@ -268,19 +274,22 @@ fn nothing_to_restore(case: &Case<'_>, line: &Line<'_>, suspects: &[usize]) -> S
              workloads run on",
         );
     };
-    let suspects = commits(line, |index| suspects.contains(&index));
+    let suspects = states.suspect_commits();
     Stop::escalate(
         "OutsideItsFolder",
         format!(
             "{path} is outside {}, and regraft does not edit what others may use: revert {} yourself",
             case.application.path,
-            named(&suspects)
+            short_revisions(&suspects)
         ),
     )
 }
 
-fn named(commits: &[&Commit]) -> String {
-    let names: Vec<_> = commits.iter().map(|it| it.revision.short()).collect();
+pub(crate) fn short_revisions(commits: &[&Commit]) -> String {
+    let names: Vec<_> = commits
+        .iter()
+        .map(|commit| commit.revision.short())
+        .collect();
     names.join(", ")
 }
 
@@ -288,31 +297,36 @@ fn render_or_stop(
     case: &Case<'_>,
     files: &SourceTree,
     reason: &'static str,
-    what: &str,
+    subject: &str,
 ) -> Result<Rendered, Stop> {
-    line::render(case.application, files)
-        .map_err(|problem| Stop::escalate(reason, format!("{what} cannot be rendered: {problem}")))
+    history::render(case.application, files).map_err(|problem| {
+        Stop::escalate(reason, format!("{subject} cannot be rendered: {problem}"))
+    })
 }
 
 /// A history is built with today's path and namespace. If the last verified revision now gives other objects than were
 /// verified, no restored file brings those back.
-fn built_otherwise(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
+fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), Stop> {
     if case.history.tip.built.is_none() || case.basis != Basis::Verified {
         return Ok(());
     }
     let targets = case.incident.targets.keys();
     let name = &case.application.name;
     let verified = targets.filter_map(|cluster| case.statuses.get(&TargetKey::new(name, cluster)));
-    let verified = verified.filter(|it| {
-        it.verified
+    let verified = verified.filter(|status| {
+        status
+            .verified
             .as_ref()
-            .is_some_and(|it| it.revision == case.history.from)
+            .is_some_and(|verified| verified.revision == case.history.from)
     });
     let verified: Vec<_> = verified.map(|status| &status.verified_inputs).collect();
-    for (workload, digest) in &line.base.inputs {
+    for (workload, digest) in &states.base.inputs {
         let key = workload.to_string();
-        let mut known = verified.iter().filter_map(|it| it.get(&key)).peekable();
-        if known.peek().is_some() && !known.any(|it| Some(it) == digest.as_ref()) {
+        let mut known = verified
+            .iter()
+            .filter_map(|inputs| inputs.get(&key))
+            .peekable();
+        if known.peek().is_some() && !known.any(|known| Some(known) == digest.as_ref()) {
             return Err(Stop::escalate(
                 "BuiltOtherwise",
                 format!(
@@ -326,23 +340,23 @@ fn built_otherwise(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
 }
 
 /// Whether a commit after the failure was seen changed the failing workloads: it may be the fix.
-fn superseded(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
-    let Some(last) = line.last_change() else {
+fn check_superseded(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), Stop> {
+    let Some(last) = states.last_change() else {
         return Ok(());
     };
     let by = |message: String| Stop::Superseded {
         by: last.revision.clone(),
         message,
     };
-    if line.tip().inputs == line.base.inputs {
+    if states.tip().inputs == states.base.inputs {
         return Err(by(format!(
             "the tip already gives the workloads what they ran on at {}",
             case.history.from.short()
         )));
     }
-    // Files that are none of its own any more, as after a change of its path, are not what the tip holds either.
-    let seen = line.at(&case.incident.suspect_tree);
-    if seen.is_none_or(|seen| seen.inputs != line.tip().inputs) {
+    // The failing tree is missing from the history after a change of the application's path. The tip differs from it then too.
+    let seen = states.at(&case.incident.suspect_tree);
+    if seen.is_none_or(|seen| seen.inputs != states.tip().inputs) {
         return Err(by(format!(
             "the failing workloads were changed after the failure was seen at {}",
             case.incident.seen_at.short()
@@ -352,20 +366,24 @@ fn superseded(case: &Case<'_>, line: &Line<'_>) -> Result<(), Stop> {
 }
 
 /// The newest commit that is no suspect, and whose change would be lost if the whole file went back.
-fn other_change<'a>(line: &Line<'a>, suspects: &[usize], path: &str) -> Option<&'a Commit> {
+fn other_change<'a>(
+    states: &InputHistory<'a>,
+    suspects: &[usize],
+    path: &str,
+) -> Option<&'a Commit> {
     let first = suspects.first().copied().unwrap_or(0);
-    let lost = (0..line.after.len()).rev().find(|&index| {
-        let (before, after) = (line.before(index).files, line.after[index].files);
+    let lost = (0..states.after.len()).rev().find(|&index| {
+        let (before, after) = (states.before(index).files, states.after[index].files);
         let changed = !suspects.contains(&index) && !same_file(before, after, path);
-        // Before the first suspect only what was left of the changes counts.
+        // Before the first suspect, only changes that survived until it count.
         let left = if index < first {
-            line.before(first).files
+            states.before(first).files
         } else {
             after
         };
-        changed && !same_file(left, line.base.files, path)
+        changed && !same_file(left, states.base.files, path)
     });
-    line.after[lost?].commit
+    states.after[lost?].commit
 }
 
 fn conflict_with(commit: &Commit, path: &str) -> Stop {
@@ -378,7 +396,11 @@ fn conflict_with(commit: &Commit, path: &str) -> Stop {
 }
 
 /// The edit that restores a file, or the build options; none if the tip has the verified ones.
-fn whole_file(case: &Case<'_>, line: &Line<'_>, path: &str) -> Result<Option<Edit>, Stop> {
+fn whole_file(
+    case: &Case<'_>,
+    states: &InputHistory<'_>,
+    path: &str,
+) -> Result<Option<Edit>, Stop> {
     let (base, tip) = (&case.history.base, &case.history.tip);
     if same_file(base, tip, path) {
         return Ok(None);
@@ -386,7 +408,7 @@ fn whole_file(case: &Case<'_>, line: &Line<'_>, path: &str) -> Result<Option<Edi
     if path == OPTIONS {
         return restored_options(case)
             .map(Some)
-            .ok_or_else(|| not_spliced(case, line));
+            .ok_or_else(|| cannot_restore_options(case, states));
     }
     let (before, after) = (tip.files.get(path), base.files.get(path));
     Ok(Some(Edit {
@@ -398,10 +420,10 @@ fn whole_file(case: &Case<'_>, line: &Line<'_>, path: &str) -> Result<Option<Edi
     }))
 }
 
-/// Edits of files in which others have to stay as they are beside what fails.
-fn apart(
+/// The edits that restore single documents, in files whose other documents have to stay.
+fn restore_documents(
     case: &Case<'_>,
-    line: &Line<'_>,
+    states: &InputHistory<'_>,
     (tip, base): (&Rendered, &Rendered),
     failing: &BTreeSet<ObjectKey>,
     paths: &BTreeSet<&str>,
@@ -422,7 +444,7 @@ fn apart(
             .chain(&own)
             .cloned()
             .collect();
-        // The fewest documents that give the failing workloads back what they ran on.
+        // The fewest documents that restore the failing workloads' inputs.
         [own, with_read]
             .into_iter()
             .find_map(|back: BTreeSet<ObjectKey>| {
@@ -436,34 +458,26 @@ fn apart(
                     &case.history.base,
                     std::slice::from_ref(&edit),
                 );
-                let rendered = line::render(case.application, &restored).ok()?;
+                let rendered = history::render(case.application, &restored).ok()?;
                 let is_enough =
-                    line::inputs(&rendered, failing) == line.base.inputs || paths.len() > 1;
+                    history::inputs(&rendered, failing) == states.base.inputs || paths.len() > 1;
                 is_enough.then_some(edit)
             })
     };
-    match case.knows_troubles && !case.is_built() {
-        true => paths.iter().filter_map(edit).collect(),
-        false => Vec::new(),
+    if case.knows_troubles && !case.is_built() {
+        paths.iter().filter_map(edit).collect()
+    } else {
+        Vec::new()
     }
-}
-
-fn commits<'a>(line: &Line<'a>, wanted: impl Fn(usize) -> bool) -> Vec<&'a Commit> {
-    line.after
-        .iter()
-        .enumerate()
-        .filter(|(index, _)| wanted(*index))
-        .filter_map(|(_, point)| point.commit)
-        .collect()
 }
 
 pub(crate) fn touched_objects(tip: &Rendered, after: &Rendered) -> Changes {
     let mut objects: BTreeMap<_, (Option<Object>, Option<Object>)> = BTreeMap::new();
-    for one in &tip.objects {
-        objects.entry(one.object.key()).or_default().0 = Some(one.object.clone());
+    for manifest in &tip.objects {
+        objects.entry(manifest.object.key()).or_default().0 = Some(manifest.object.clone());
     }
-    for one in &after.objects {
-        objects.entry(one.object.key()).or_default().1 = Some(one.object.clone());
+    for manifest in &after.objects {
+        objects.entry(manifest.object.key()).or_default().1 = Some(manifest.object.clone());
     }
     objects.retain(|_, (before, after)| before != after);
     objects

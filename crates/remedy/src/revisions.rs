@@ -3,7 +3,7 @@
 //! Guarantees: each revision is built with the options that its Application had then. All trees of a history list the same
 //! paths, so a file is absent from one only if Git does not have it there.
 
-use crate::line::is_broken;
+use crate::history::is_broken;
 use crate::set::resolved;
 use crate::trial::{Reader, Trial, TrialRequest};
 use regraft_model::git::{History, HistoryError};
@@ -26,7 +26,7 @@ const MAX_FILE_BYTES: usize = 1024 * 1024;
 /// Most paths followed from an application that does not build. Beyond them, it may read any file.
 const MAX_FOLLOWED_PATHS: usize = 256;
 
-/// What an application reads at one revision.
+/// The inputs of an application at one revision.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reads {
     /// The id of its inputs.
@@ -64,7 +64,7 @@ struct Configured {
     definition: Option<Arc<Definition>>,
 }
 
-/// The history of a built application. `line` has all commits after `from`, oldest first; at most `limit` of them may concern it.
+/// The history of a built application. `log` has all commits after `from`, oldest first; at most `limit` of them may concern it.
 ///
 /// # Errors
 /// See [`HistoryError`].
@@ -72,11 +72,11 @@ pub fn built_history(
     revisions: &impl Revisions,
     application: &Application,
     from: &Revision,
-    line: Vec<Commit>,
+    log: Vec<Commit>,
     limit: usize,
 ) -> Result<History, HistoryError> {
     let unreadable = HistoryError::Unreadable;
-    let to = line.last().map_or(from, |it| &it.revision).clone();
+    let to = log.last().map_or(from, |commit| &commit.revision).clone();
     let newest = Configured::of(application)
         .at(revisions, &to)
         .map_err(unreadable)?;
@@ -86,7 +86,7 @@ pub fn built_history(
         .map_err(unreadable)?;
     let mut configured = Arc::clone(&oldest);
     let mut steps = Vec::new();
-    for commit in line {
+    for commit in log {
         let next = configured
             .at(revisions, &commit.revision)
             .map_err(unreadable)?;
@@ -97,7 +97,10 @@ pub fn built_history(
         steps.push((commit, reads.id));
     }
     // The Application's file is never restored whole, even if a chart at the root reads it.
-    for definition in [&oldest, &newest].into_iter().flat_map(|it| &it.definition) {
+    for definition in [&oldest, &newest]
+        .into_iter()
+        .flat_map(|configured| &configured.definition)
+    {
         paths.remove(&definition.location.file);
     }
     let mut trees = Trees {
@@ -120,7 +123,7 @@ pub fn built_history(
         last = now;
         configured = configured.at(revisions, at).map_err(unreadable)?;
         let tree = trees.read(revisions, at, &configured).map_err(unreadable)?;
-        let objects = tree.built.as_ref().map_or(0, |it| it.objects.len());
+        let objects = tree.built.as_ref().map_or(0, |built| built.objects.len());
         let left = room.checked_sub(objects).filter(|_| commits.len() < limit);
         room = left.ok_or(HistoryError::TooLong {
             limit: commits.len(),
@@ -223,7 +226,9 @@ fn leads_to(
     file: &str,
 ) -> Result<bool, String> {
     let values = application.build.helm.values_files.iter();
-    let mut open: Vec<String> = values.map(|it| resolved(&application.path, it)).collect();
+    let mut open: Vec<String> = values
+        .map(|values_file| resolved(&application.path, values_file))
+        .collect();
     open.push(application.path.clone());
     let mut seen = BTreeSet::new();
     while let Some(path) = open.pop() {
@@ -250,17 +255,17 @@ fn leads_to(
 /// A configuration without line numbers and without one application's build options, and the number of its errors.
 fn rest_of(application: &Application, files: &SourceTree) -> (Fleet, usize) {
     let (mut fleet, problems) = configuration(&application.repository, files);
-    for one in fleet.applications.values_mut() {
-        one.location = Location::default();
-        if one.name == application.name {
-            one.build = Default::default();
+    for other in fleet.applications.values_mut() {
+        other.location = Location::default();
+        if other.name == application.name {
+            other.build = Default::default();
         }
     }
     (
         fleet,
         problems
             .iter()
-            .filter(|it| it.severity == Severity::Error)
+            .filter(|problem| problem.severity == Severity::Error)
             .count(),
     )
 }
@@ -274,7 +279,7 @@ impl Configured {
         })
     }
 
-    /// The same at another revision. If that has no valid Application, these options hold, as they do for members.
+    /// The application at another revision. Without a valid Application there, these options stay, as they do for members.
     fn at(
         self: &Arc<Self>,
         revisions: &impl Revisions,

@@ -1,12 +1,12 @@
-//! Puts single documents of a file back where others in the same file have to stay.
+//! Restores single documents of a file, and keeps the others.
 //!
 //! ```text
 //! tip:  web 2 --- api 2      base: web 1 --- api 1      web fails: web 1 --- api 2
 //! ```
 //!
-//! Guarantees: every byte comes from a file that Git holds, and what no failing workload runs on stays as it is at the
-//! tip. Where documents cannot be told apart, as in a `List` or where one of them came or went, the answer is none, and
-//! the whole file goes back.
+//! Guarantees: every byte comes from a file in Git, and documents that no failing workload uses stay as they are at the tip. If
+//! documents cannot be matched, as in a `List` or after one was added or removed, the result is none, and the whole file is
+//! restored.
 
 use data_encoding::HEXLOWER;
 use regraft_model::plan::{self, Part};
@@ -16,7 +16,7 @@ use sha1::{Digest, Sha1};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// A file of two states, and what each is made of.
+/// A file at the tip and at the base, each with its rendered objects.
 pub(crate) struct Sides<'a> {
     pub(crate) path: &'a str,
     pub(crate) tip: (&'a SourceFile, &'a Rendered),
@@ -36,8 +36,8 @@ impl Sides<'_> {
     pub(crate) fn changed(&self) -> BTreeSet<ObjectKey> {
         let objects = |rendered: &Rendered| -> BTreeMap<ObjectKey, regraft_model::Object> {
             let own = rendered.objects.iter();
-            own.filter(|one| one.location.file == self.path)
-                .map(|one| (one.object.key(), one.object.clone()))
+            own.filter(|manifest| manifest.location.file == self.path)
+                .map(|manifest| (manifest.object.key(), manifest.object.clone()))
                 .collect()
         };
         let (tip, base) = (objects(self.tip.1), objects(self.base.1));
@@ -46,7 +46,7 @@ impl Sides<'_> {
         all.into_iter().filter(differs).cloned().collect()
     }
 
-    /// The parts of the tip's file with these objects as they are in the base; none where that cannot be done.
+    /// The parts of the tip's file with these objects restored from the base; none if that is impossible.
     pub(crate) fn with_restored(&self, back: &BTreeSet<ObjectKey>) -> Option<Vec<Part>> {
         let tip = documents(self.path, self.tip)?;
         let base = documents(self.path, self.base)?;
@@ -76,7 +76,7 @@ impl Sides<'_> {
     }
 }
 
-/// The bytes that parts of these files and new text make; none when one of the files is not there.
+/// Assembles parts of these files and new text; none if a file is missing.
 pub(crate) fn assemble(parts: &[Part], files: &[&SourceFile]) -> Option<Vec<u8>> {
     let held = |blob: &BlobId| {
         let file = files.iter().find(|file| file.blob == *blob);
@@ -85,7 +85,7 @@ pub(crate) fn assemble(parts: &[Part], files: &[&SourceFile]) -> Option<Vec<u8>>
     plan::assemble(parts, held).ok()
 }
 
-/// The edit that puts the first of these files together anew; none if the parts make no file.
+/// The edit that rebuilds the first of these files from parts; none if they cannot be assembled.
 pub(crate) fn edit_of(path: &str, files: &[&SourceFile], parts: Vec<Part>) -> Option<Edit> {
     let file = files.first()?;
     Some(Edit {
@@ -105,7 +105,7 @@ pub fn blob_id(bytes: &[u8]) -> BlobId {
     BlobId(HEXLOWER.encode(&hasher.finalize()))
 }
 
-/// Adds bytes of a file to what another one is put together from.
+/// Appends a byte range of a file to the parts.
 pub(crate) fn push(parts: &mut Vec<Part>, file: &SourceFile, range: Range<usize>) {
     if !range.is_empty() {
         parts.push(Part::Held {
@@ -149,14 +149,16 @@ fn documents(path: &str, (file, rendered): (&SourceFile, &Rendered)) -> Option<V
             document.bytes.end = offset;
         }
     }
-    for one in rendered
+    for manifest in rendered
         .objects
         .iter()
-        .filter(|one| one.location.file == path)
+        .filter(|manifest| manifest.location.file == path)
     {
-        let line = usize::try_from(one.location.line).ok()?.checked_sub(1)?;
+        let line = usize::try_from(manifest.location.line)
+            .ok()?
+            .checked_sub(1)?;
         let (_, document) = documents.iter_mut().rfind(|(first, _)| *first <= line)?;
-        document.objects.push(one.object.key());
+        document.objects.push(manifest.object.key());
     }
     Some(
         documents

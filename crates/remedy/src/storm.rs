@@ -4,7 +4,7 @@
 //! Guarantees: `stormWorkloads` and `stormPercent` are the only thresholds. A workload counts once, however many clusters
 //! and applications run it. A failure is as old as its trouble, whichever class it has now.
 
-use crate::diagnosis::{Graph, excuse_in, outside};
+use crate::diagnosis::{Graph, external_cause_in, outside};
 use regraft_model::finding::{Change, FailureClass, TargetStatus, Template};
 use regraft_model::{
     ApplicationName, Cause, ClusterName, Finding, Health, Incident, ObjectKey, Policy, StepReason,
@@ -55,7 +55,7 @@ pub fn storm_beside(
     storm(statuses, policy, now)
 }
 
-/// Whether a recent failure is out of sight, or not confirmed again yet, as after a restart. Nobody knows then that a storm is over.
+/// Whether a recent failure is unobserved or not confirmed again yet, as after a restart. The storm may then still last.
 #[must_use]
 pub fn storm_may_last(
     statuses: &BTreeMap<TargetKey, TargetStatus>,
@@ -102,7 +102,7 @@ pub(crate) fn storm_without(
         .filter(|&(_, finding)| {
             let is_release = finding.change == Change::Changed
                 && finding.symptom.template == Template::Newest
-                && excuse_in(&graph, finding).is_none();
+                && external_cause_in(&graph, finding).is_none();
             !is_release && !graph.is_victim(finding)
         });
     let failures = without_single_causes(failures.collect());
@@ -134,7 +134,7 @@ pub(crate) fn storm_without(
     })
 }
 
-/// Whether the first rollout of a workload has run out of time. It has been stuck for minutes, and nothing began just now.
+/// Whether the first rollout of a workload has timed out. It has been stuck for minutes, so the failure is not new.
 fn never_ran(finding: &Finding) -> bool {
     finding.change == Change::Unknown
         && finding.symptom.class == FailureClass::ProgressDeadlineExceeded
@@ -194,6 +194,6 @@ fn named(workloads: &BTreeSet<&ObjectKey>) -> String {
     }
 }
 
-fn count(number: usize) -> u32 {
+pub(crate) fn count(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }

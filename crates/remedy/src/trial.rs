@@ -1,10 +1,10 @@
-//! Trials: real builds of the tip with edits laid over it. A decision asks for one, and is made again with the answer.
+//! Trials: real builds of the tip with edits applied. A decision requests one, and is made again with the result.
 
 use crate::case::{Case, Stop};
 use crate::edit::{diff_hash, restored_from};
 use crate::guards::{dangers, is_below};
+use crate::history::{self, Inputs, objects_of};
 use crate::hooks::without_hooks;
-use crate::line;
 use crate::revert::touched_objects;
 use regraft_model::{
     Application, ApplicationName, Edit, Object, ObjectKey, Revision, SourceTree, TreeId,
@@ -23,7 +23,7 @@ pub struct TrialRequest {
     pub application: Application,
     /// The other applications of its repository.
     pub others: Vec<Application>,
-    /// The revision under the edits.
+    /// The revision that the edits apply to.
     pub parent: Revision,
     /// The edits.
     pub edits: Vec<Edit>,
@@ -56,9 +56,9 @@ pub(crate) struct Reader {
     pub(crate) inputs: BTreeMap<String, String>,
     /// The first change of its objects that needs a person.
     pub(crate) danger: Option<String>,
-    /// Its objects that change or come, as they would be.
+    /// Its changed and created objects, after the edits.
     pub(crate) changed: Vec<Object>,
-    /// Its objects that change, come or go, and its workloads whose inputs change.
+    /// Its changed, created and deleted objects, and its workloads whose inputs change.
     pub(crate) affected: BTreeSet<ObjectKey>,
 }
 
@@ -68,24 +68,25 @@ impl Reader {
             manifests(application, before),
             manifests(application, after),
         );
-        let judged = new.objects.iter().map(|one| &one.object);
-        let judged: BTreeSet<_> = judged
-            .filter(|it| it.kind() == "Service" || it.rolls_out_pods())
-            .map(|it| it.key())
+        let judged: BTreeSet<_> = objects_of(&new)
+            .filter(|object| object.kind() == "Service" || object.rolls_out_pods())
+            .map(|object| object.key())
             .collect();
-        let (was, mut inputs) = (line::inputs(&old, &judged), line::inputs(&new, &judged));
-        inputs.retain(|key, digest| was.get(key) != Some(digest));
+        let inputs = changed_inputs(&old, &new, &judged);
         let touched = without_hooks(application, touched_objects(&old, &new));
         Self {
             name: application.name.clone(),
             tree: before.id.clone(),
-            ordered: line::release(application, &old)
-                .or_else(|| line::release(application, &new))
+            ordered: history::release(application, &old)
+                .or_else(|| history::release(application, &new))
                 .map(|_| after.id.clone()),
-            breaks: line::error(&new).filter(|_| line::error(&old).is_none()),
-            inputs: line::digests(&inputs),
+            breaks: history::error(&new).filter(|_| history::error(&old).is_none()),
+            inputs: history::digests(&inputs),
             danger: dangers(&touched).into_iter().next(),
-            changed: touched.into_values().filter_map(|it| it.1).collect(),
+            changed: touched
+                .into_values()
+                .filter_map(|(_, after)| after)
+                .collect(),
             affected: affected(&old, &new),
         }
     }
@@ -93,13 +94,17 @@ impl Reader {
 
 /// The objects that differ, and the workloads that read one of them.
 pub(crate) fn affected(old: &Rendered, new: &Rendered) -> BTreeSet<ObjectKey> {
-    let objects = new.objects.iter().map(|one| &one.object);
-    let workloads = objects.filter(|it| it.rolls_out_pods());
+    let workloads = objects_of(new).filter(|object| object.rolls_out_pods());
     let workloads = workloads.map(Object::key).collect();
-    let (was, mut inputs) = (line::inputs(old, &workloads), line::inputs(new, &workloads));
-    inputs.retain(|key, digest| was.get(key) != Some(digest));
+    let inputs = changed_inputs(old, new, &workloads);
     let touched = touched_objects(old, new).into_keys();
     touched.chain(inputs.into_keys()).collect()
+}
+
+fn changed_inputs(old: &Rendered, new: &Rendered, keys: &BTreeSet<ObjectKey>) -> Inputs {
+    let (before, mut inputs) = (history::inputs(old, keys), history::inputs(new, keys));
+    inputs.retain(|key, digest| before.get(key) != Some(digest));
+    inputs
 }
 
 impl<'a> Case<'a> {
@@ -110,7 +115,7 @@ impl<'a> Case<'a> {
 
     /// The trial of edits, or the request for it.
     pub(crate) fn trial(&self, edits: &[Edit]) -> Result<&'a Trial, Stop> {
-        let known = self.trials.and_then(|it| it.get(&diff_hash(edits)));
+        let known = self.trials.and_then(|trials| trials.get(&diff_hash(edits)));
         known.ok_or_else(|| Stop::Try(edits.to_vec()))
     }
 
@@ -122,7 +127,7 @@ impl<'a> Case<'a> {
         }
         let others = self.fleet.applications.values().filter(|other| {
             other.name != self.application.name
-                && edits.iter().any(|it| is_below(&it.path, &other.path))
+                && edits.iter().any(|edit| is_below(&edit.path, &other.path))
         });
         let read = |other| {
             Some(Reader::of(
@@ -136,9 +141,10 @@ impl<'a> Case<'a> {
 
     /// The application after edits. Plain manifests need a trial too where a build of another application may read them.
     pub(crate) fn after(&self, edits: &[Edit]) -> Result<Cow<'a, SourceTree>, Stop> {
-        match self.is_built() || self.trials.is_some() {
-            true => Ok(Cow::Borrowed(&self.trial(edits)?.files)),
-            false => Ok(Cow::Owned(restored_from(self.history, edits))),
+        if self.is_built() || self.trials.is_some() {
+            Ok(Cow::Borrowed(&self.trial(edits)?.files))
+        } else {
+            Ok(Cow::Owned(restored_from(self.history, edits)))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What a chart's version writes into each of its objects. A new version changes these marks on every workload, and releases none.
+//! The labels and annotations that follow a chart's version. A new version changes them on every workload, without releasing any.
 
 use regraft_render::Rendered;
 use serde_json::Value;
@@ -18,9 +18,9 @@ const METADATA: [&str; 4] = [
 /// The objects without these marks.
 pub(crate) fn without_version_marks(rendered: &Rendered) -> Rendered {
     let mut rendered = rendered.clone();
-    for one in &mut rendered.objects {
+    for manifest in &mut rendered.objects {
         for pointer in METADATA {
-            if let Some(metadata) = one.object.0.pointer_mut(pointer) {
+            if let Some(metadata) = manifest.object.0.pointer_mut(pointer) {
                 remove(metadata, "labels", |key| LABELS.contains(&key));
                 remove(metadata, "annotations", |key| key.starts_with(CHECKSUM));
             }

@@ -1,17 +1,17 @@
 //! Proposes more nodes: more replicas in a MachineDeployment, or higher limits in a NodePool.
 
-use super::fields::{GIBIBYTE, VALUES_STAY, set};
+use super::fields::{GIBIBYTE, VALUES_STAY, path, set};
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
+use crate::history::objects_of;
 use crate::nodes::cannot;
-use regraft_model::field::Step;
 use regraft_model::node::{MAX_SIZE, NODE_POOL, max_size, pool_in};
 use regraft_model::plan::Adjustment;
-use regraft_model::{FieldPath, Incident, Object, Remedy, Signal, facts, quantity};
+use regraft_model::{Incident, Object, Remedy, Signal, facts, quantity};
 use regraft_render::manifests;
 use serde_json::Value;
 
-/// How many times its limit a NodePool gets. A pool at its limit then uses 80 % of the new one.
+/// The factor by which a NodePool's limit grows. A pool at its limit then uses 80 % of the new one.
 const LIMIT_STEP: f64 = 1.25;
 
 pub(super) struct AddNodeCapacity;
@@ -35,15 +35,15 @@ impl Repair for AddNodeCapacity {
             return Err(cannot(signal, &why));
         }
         let rendered = manifests(case.application, &case.history.tip);
-        let objects = rendered.objects.iter().map(|it| &it.object);
-        let pool = pool_in(objects, &signal.workload).ok_or_else(|| {
+        let pool = pool_in(objects_of(&rendered), &signal.workload).ok_or_else(|| {
         let name = &case.application.name;
         let why = format!("application {name} has no MachineDeployment or NodePool for these nodes: add nodes by hand");
         cannot(signal, &why)
     })?;
-        let values = match pool.kind() == NODE_POOL.1 {
-            true => limits(pool, signal)?,
-            false => vec![machines(pool, signal)?],
+        let values = if pool.kind() == NODE_POOL.1 {
+            limits(pool, signal)?
+        } else {
+            vec![machines(pool, signal)?]
         };
         let action = set(Remedy::AddNodeCapacity, signal, values);
         Ok(Draft::new(action).with_risk(Some("more nodes cost money".to_owned())))
@@ -57,8 +57,8 @@ impl Repair for AddNodeCapacity {
 fn machines(pool: &Object, signal: &Signal) -> Result<Adjustment, Stop> {
     let nodes = facts::NODES.of(signal).unwrap_or(0);
     let more = facts::MORE_NODES.of(signal).unwrap_or(1);
-    if let Some(most) = max_size(pool) {
-        let to = most.saturating_add(more).to_string();
+    if let Some(max) = max_size(pool) {
+        let to = max.saturating_add(more).to_string();
         return Ok(change_of_pool(
             pool,
             &["metadata", "annotations", MAX_SIZE],
@@ -67,7 +67,7 @@ fn machines(pool: &Object, signal: &Signal) -> Result<Adjustment, Stop> {
     }
     let replicas = pool
         .number("/spec/replicas")
-        .and_then(|it| usize::try_from(it).ok());
+        .and_then(|count| usize::try_from(count).ok());
     let key = pool.key();
     match replicas {
         None => Err(cannot(
@@ -101,23 +101,23 @@ fn limits(pool: &Object, signal: &Signal) -> Result<Vec<Adjustment>, Stop> {
     };
     let names = facts::LIMITS.of(signal).unwrap_or_default();
     let values: Vec<Adjustment> = names.iter().filter_map(|name| raise(name)).collect();
-    match values.is_empty() {
-        true => Err(cannot(
+    if values.is_empty() {
+        Err(cannot(
             signal,
             &format!(
                 "Git sets no such limit for {}: raise it where it is set",
                 pool.key()
             ),
-        )),
-        false => Ok(values),
+        ))
+    } else {
+        Ok(values)
     }
 }
 
 fn change_of_pool(pool: &Object, names: &[&str], to: Value) -> Adjustment {
-    let steps = names.iter().map(|it| Step::Field((*it).to_owned()));
     let mut change = Adjustment {
         object: pool.key(),
-        field: FieldPath::new(steps.collect()),
+        field: path(names),
         from: Value::Null,
         to,
     };

@@ -5,7 +5,6 @@
 
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
-use crate::operation;
 use regraft_model::Revision;
 use regraft_model::operation::Task;
 use regraft_model::{Incident, Object, facts};
@@ -25,7 +24,7 @@ impl Repair for EnableCircuitBreaker {
     }
 
     fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
-        let Trigger { cluster, signal } = trigger;
+        let signal = trigger.signal;
         let (Some(service), Some(at_once)) = (
             facts::SERVICE.of(signal),
             facts::REQUESTS_AT_ONCE.of(signal),
@@ -54,11 +53,7 @@ impl Repair for EnableCircuitBreaker {
             workload: signal.workload.clone(),
             object: Object(rule),
         };
-        Ok(Draft::new(operation::new(
-            case,
-            vec![cluster.clone()],
-            task,
-        )))
+        Ok(trigger.operation(case, task))
     }
 
     fn advice(&self, incident: &Incident) -> String {

@@ -23,10 +23,11 @@ impl Repair for IncreaseCpuLimit {
         let signal = trigger.signal;
         let found = in_git(case, signal, &signal.workload)?;
         let containers = found.pod_list("containers").iter();
-        let limited = containers.filter(|it| !it["resources"]["limits"]["cpu"].is_null());
-        let names = limited.filter_map(|it| it["name"].as_str());
+        let limited =
+            containers.filter(|container| !container["resources"]["limits"]["cpu"].is_null());
+        let names = limited.filter_map(|container| container["name"].as_str());
         let names: Vec<&str> = names
-            .filter(|it| signal.container.is_empty() || *it == signal.container)
+            .filter(|name| signal.container.is_empty() || *name == signal.container)
             .collect();
         let unknown = || {
             let message = format!(
@@ -40,7 +41,7 @@ impl Repair for IncreaseCpuLimit {
         };
         let field = resource(&found, container, "limits.cpu");
         let from = field.value_in(&found.0).cloned().unwrap_or_default();
-        let now = quantity::of(&from).ok_or_else(unknown)?;
+        let current = quantity::of(&from).ok_or_else(unknown)?;
         let (incidents, policy) = (case.incidents.iter().copied(), &case.application.policy);
         let earlier = raises(
             incidents,
@@ -49,12 +50,13 @@ impl Repair for IncreaseCpuLimit {
             &field,
             from,
         );
-        let asked = earlier
+        let original = earlier
             .last()
-            .and_then(|it| quantity::of(&it.before))
-            .unwrap_or(now);
-        let millicores = (1000.0 * (now * STEP).min(asked * f64::from(policy.scaling.cpu))).round();
-        if millicores <= (1000.0 * now).round() {
+            .and_then(|raise| quantity::of(&raise.before))
+            .unwrap_or(current);
+        let millicores =
+            (1000.0 * (current * STEP).min(original * f64::from(policy.scaling.cpu))).round();
+        if millicores <= (1000.0 * current).round() {
             let message = format!(
                 "{}; scaleCpuLimit of policy {} allows no more than {} times the limit that a person asked for: raise the CPU limit of {}",
                 signal.evidence, policy.name, policy.scaling.cpu, signal.workload

@@ -1,6 +1,7 @@
 //! Reads and changes fields of objects in Git, for the actions that set values.
 
 use crate::case::{Case, Stop};
+use crate::history::find_object;
 use regraft_model::field::Step;
 use regraft_model::plan::{Action, Adjustment, Setting};
 use regraft_model::{FieldPath, Object, ObjectKey, Remedy, Signal};
@@ -14,21 +15,16 @@ pub(super) const STEP: f64 = 1.5;
 /// The advice after a repair that only sets values.
 pub(super) const VALUES_STAY: &str = "nothing. The new values stay until a person changes them.";
 
-/// An object as Git has it now.
+/// An object as it is at the tip.
 pub(super) fn in_git(case: &Case<'_>, signal: &Signal, key: &ObjectKey) -> Result<Object, Stop> {
-    let mut objects = manifests(case.application, &case.history.tip)
-        .objects
-        .into_iter();
-    objects
-        .find(|it| it.object.key() == *key)
-        .map(|it| it.object)
-        .ok_or_else(|| {
-            let message = format!(
-                "{}; {key} is not in the application's files: change it where it is made",
-                signal.evidence
-            );
-            Stop::escalate("NotInFiles", message)
-        })
+    let rendered = manifests(case.application, &case.history.tip);
+    find_object(&rendered, key).cloned().ok_or_else(|| {
+        let message = format!(
+            "{}; {key} is not in the application's files: change it where it is made",
+            signal.evidence
+        );
+        Stop::escalate("NotInFiles", message)
+    })
 }
 
 pub(super) fn set(remedy: Remedy, signal: &Signal, values: Vec<Adjustment>) -> Action {
@@ -48,7 +44,7 @@ pub(super) fn change(object: &Object, field: FieldPath, to: Value) -> Adjustment
     }
 }
 
-/// A place below the `resources` of a container, such as `limits.cpu`.
+/// The path of a field below a container's `resources`, such as `limits.cpu`.
 pub(super) fn resource(workload: &Object, container: &str, below: &str) -> FieldPath {
     let containers = workload
         .workload_kind()
@@ -62,7 +58,7 @@ pub(super) fn resource(workload: &Object, container: &str, below: &str) -> Field
         ["resources"]
             .into_iter()
             .chain(below.split('.'))
-            .map(|it| Step::Field(it.to_owned())),
+            .map(|name| Step::Field(name.to_owned())),
     );
     FieldPath::new(steps)
 }
@@ -71,7 +67,7 @@ pub(super) fn path(names: &[&str]) -> FieldPath {
     FieldPath::new(
         names
             .iter()
-            .map(|it| Step::Field((*it).to_owned()))
+            .map(|name| Step::Field((*name).to_owned()))
             .collect(),
     )
 }

@@ -24,8 +24,8 @@ impl Repair for GrowVolume {
         let field = path(&["spec", "resources", "requests", "storage"]);
         let stop =
             |reason, next: &str| Stop::escalate(reason, format!("{}; {next}", signal.evidence));
-        let asked = field.value_in(&found.0).and_then(quantity::of);
-        let asked = asked.ok_or_else(|| {
+        let requested = field.value_in(&found.0).and_then(quantity::of);
+        let requested = requested.ok_or_else(|| {
             stop(
                 "NotInFiles",
                 "Git has no size for the claim: enlarge it by hand",
@@ -34,7 +34,7 @@ impl Repair for GrowVolume {
         let capacity = facts::CAPACITY
             .of(signal)
             .and_then(|size| quantity::parse(&size));
-        if capacity.is_some_and(|it| it < asked) {
+        if capacity.is_some_and(|capacity| capacity < requested) {
             return Err(stop(
                 "NotApplicable",
                 "Git already asks for more, and the volume has not grown: look at the claim's events",
@@ -42,7 +42,7 @@ impl Repair for GrowVolume {
         }
         let size = format!(
             "{:.0}Gi",
-            (STEP * capacity.unwrap_or(asked) / GIBIBYTE).ceil()
+            (STEP * capacity.unwrap_or(requested) / GIBIBYTE).ceil()
         );
         let risk = "a volume costs money, and never shrinks again".to_owned();
         let action = set(

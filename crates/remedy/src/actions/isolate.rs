@@ -82,7 +82,7 @@ fn deny_all(workload: &ObjectKey, selector: &Value) -> Object {
 
 fn needs_a_person(case: &Case<'_>, signal: &Signal) -> Option<String> {
     let policy = &case.application.policy;
-    let unasked = (!policy.duties.contains(&Duty::Quarantine)).then(|| {
+    let lacks_duty = (!policy.duties.contains(&Duty::Quarantine)).then(|| {
         let name = &policy.name;
         format!(
             "isolation takes the workload offline, and policy {name} lacks the duty `quarantine`"
@@ -92,7 +92,7 @@ fn needs_a_person(case: &Case<'_>, signal: &Signal) -> Option<String> {
         .pods
         .is_empty()
         .then(|| "the reported pod is gone".to_owned());
-    let reasons = [unasked, facts::ISOLATION_GAP.of(signal), gone];
+    let reasons = [lacks_duty, facts::ISOLATION_GAP.of(signal), gone];
     let reasons: Vec<String> = reasons.into_iter().flatten().collect();
     (!reasons.is_empty()).then(|| reasons.join("; "))
 }
@@ -102,10 +102,11 @@ pub(crate) fn caveats(case: &Case<'_>, operation: &Operation) -> Option<String> 
     let Task::Isolate { workload, .. } = &operation.task else {
         return None;
     };
-    let mut told = signals_of(case, SignalClass::Security);
-    let told =
-        told.find(|(cluster, it)| it.workload == *workload && operation.clusters.contains(cluster));
-    let others = match told.and_then(|(_, signal)| facts::ISOLATION_GAP.of(signal)) {
+    let mut signals = signals_of(case, SignalClass::Security);
+    let found = signals.find(|(cluster, signal)| {
+        signal.workload == *workload && operation.clusters.contains(cluster)
+    });
+    let others = match found.and_then(|(_, signal)| facts::ISOLATION_GAP.of(signal)) {
         Some(gap) => format!("The isolation is incomplete: {gap}."),
         None => "No other NetworkPolicy allows traffic of these pods now.".to_owned(),
     };
@@ -115,11 +116,11 @@ pub(crate) fn caveats(case: &Case<'_>, operation: &Operation) -> Option<String> 
     ))
 }
 
-/// The answer of guard Suspended if an isolation may explain an incident.
+/// The result of guard Suspended if an isolation may explain an incident.
 ///
 /// An isolated workload and its known callers get no repair: none can help, and new pods would destroy the traces. Other
 /// workloads of the namespace or the application may be callers too, so a person decides about them.
-pub(crate) fn holds_back(case: &Case<'_>) -> Option<GuardResult> {
+pub(crate) fn suspends_repair(case: &Case<'_>) -> Option<GuardResult> {
     let is_of_workloads = matches!(
         case.incident.class.issue()?,
         Issue::CrashLoop
@@ -141,15 +142,16 @@ pub(crate) fn holds_back(case: &Case<'_>) -> Option<GuardResult> {
             continue;
         };
         let callee = format!("{}/{}", isolated.namespace, isolated.name);
-        let calls =
-            |it: &Clue| it.cause == Cause::Dependency && it.subject == callee && !it.against;
+        let calls = |clue: &Clue| {
+            clue.cause == Cause::Dependency && clue.subject == callee && !clue.against
+        };
         for (cluster, workload, clues) in
-            troubled(case).filter(|it| operation.clusters.contains(it.0))
+            troubled(case).filter(|(cluster, ..)| operation.clusters.contains(cluster))
         {
-            let told = format!("{isolated} is isolated in {cluster}");
+            let isolation = format!("{isolated} is isolated in {cluster}");
             if workload == isolated || clues.iter().any(calls) {
                 let message = format!(
-                    "{told}, so regraft leaves {workload} alone; delete {} to lift the isolation",
+                    "{isolation}, so regraft leaves {workload} alone; delete {} to lift the isolation",
                     Operation::path(&operation.name)
                 );
                 return Some(result(Guard::Suspended, Answer::Refused, message));
@@ -157,11 +159,11 @@ pub(crate) fn holds_back(case: &Case<'_>) -> Option<GuardResult> {
             if workload.namespace == isolated.namespace
                 || operation.application == case.application.name
             {
-                doubt = Some(format!("{told}, and {workload} may depend on it"));
+                doubt = Some(format!("{isolation}, and {workload} may depend on it"));
             }
         }
     }
-    doubt.map(|it| result(Guard::Suspended, Answer::Propose, it))
+    doubt.map(|message| result(Guard::Suspended, Answer::Propose, message))
 }
 
 /// The workloads of an incident, with their clusters and clues.
@@ -169,8 +171,8 @@ fn troubled<'a>(
     case: &'a Case<'_>,
 ) -> impl Iterator<Item = (&'a ClusterName, &'a ObjectKey, &'a [Clue])> {
     let failing = crate::blame::findings(case)
-        .map(|(cluster, it)| (cluster, &it.symptom.workload, &*it.clues));
+        .map(|(cluster, finding)| (cluster, &finding.symptom.workload, &*finding.clues));
     let class = case.incident.class.signal().into_iter();
     let signals = class.flat_map(|class| signals_of(case, class));
-    failing.chain(signals.map(|(cluster, it)| (cluster, &it.workload, &*it.clues)))
+    failing.chain(signals.map(|(cluster, signal)| (cluster, &signal.workload, &*signal.clues)))
 }

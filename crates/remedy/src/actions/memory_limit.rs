@@ -3,6 +3,7 @@
 use super::raised::raises;
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
+use crate::history::find_object;
 use regraft_model::plan::Action;
 use regraft_model::plan::MemoryLimit;
 use regraft_model::{Incident, Object, ObjectKey, Remedy, Signal, SignalClass};
@@ -12,9 +13,9 @@ use regraft_render::{Rendered, manifests};
 pub(super) const CHECK_MEMORY: &str = "a person: look at what holds so much memory.";
 
 const MEBIBYTE: f64 = 1024.0 * 1024.0;
-/// How many times the limit before.
+/// The factor by which the limit grows.
 const STEP: f64 = 1.5;
-/// What a unit of Kubernetes multiplies a number by.
+/// The multiplier of each Kubernetes unit.
 const UNITS: [(&str, f64); 10] = [
     ("Ki", 1024.0),
     ("Mi", MEBIBYTE),
@@ -60,9 +61,8 @@ impl Repair for IncreaseMemoryLimit {
 }
 
 fn next_limit(case: &Case<'_>, signal: &Signal, rendered: &Rendered) -> Result<MemoryLimit, Stop> {
-    let mut objects = rendered.objects.iter().map(|one| &one.object);
-    let found = objects.find(|one| one.key() == signal.workload);
-    let from = found.and_then(|found| limit_of(found, &signal.container));
+    let from = find_object(rendered, &signal.workload)
+        .and_then(|found| limit_of(found, &signal.container));
     let unknown = || {
         let message = format!(
             "{}; Git has no memory limit for it that can be raised: set `resources.limits.memory` where it is made",
@@ -71,14 +71,14 @@ fn next_limit(case: &Case<'_>, signal: &Signal, rendered: &Rendered) -> Result<M
         Stop::escalate("NotInFiles", message)
     };
     let from = from.ok_or_else(unknown)?;
-    let now = bytes(&from).ok_or_else(unknown)?;
-    let asked = asked_for(case, &signal.workload, &signal.container, &from);
-    let asked = asked.unwrap_or_else(|| from.clone());
-    let times = case.application.policy.scaling.memory;
-    let most = f64::from(times) * bytes(&asked).unwrap_or(now);
-    let wanted = (now * STEP).min(most);
-    if wanted <= now {
-        return Err(at_limit(case, signal, &from, &asked));
+    let current = bytes(&from).ok_or_else(unknown)?;
+    let original = original_limit(case, &signal.workload, &signal.container, &from);
+    let original = original.unwrap_or_else(|| from.clone());
+    let factor = case.application.policy.scaling.memory;
+    let max = f64::from(factor) * bytes(&original).unwrap_or(current);
+    let wanted = (current * STEP).min(max);
+    if wanted <= current {
+        return Err(at_limit(case, signal, &from, &original));
     }
     Ok(MemoryLimit {
         workload: signal.workload.clone(),
@@ -90,7 +90,7 @@ fn next_limit(case: &Case<'_>, signal: &Signal, rendered: &Rendered) -> Result<M
 
 fn limit_of(workload: &Object, container: &str) -> Option<String> {
     let mut containers = workload.pod_list("containers").iter();
-    let found = containers.find(|it| it["name"] == container)?;
+    let found = containers.find(|entry| entry["name"] == container)?;
     match &found["resources"]["limits"]["memory"] {
         serde_json::Value::String(text) => Some(text.clone()),
         serde_json::Value::Number(number) => Some(number.to_string()),
@@ -98,8 +98,13 @@ fn limit_of(workload: &Object, container: &str) -> Option<String> {
     }
 }
 
-/// The limit that a person asked for, where regraft has raised it since.
-fn asked_for(case: &Case<'_>, workload: &ObjectKey, container: &str, now: &str) -> Option<String> {
+/// The limit that a person set, if regraft has raised it since.
+fn original_limit(
+    case: &Case<'_>,
+    workload: &ObjectKey,
+    container: &str,
+    current: &str,
+) -> Option<String> {
     let limit = Action::MemoryLimit(MemoryLimit {
         workload: workload.clone(),
         container: container.to_owned(),
@@ -107,29 +112,29 @@ fn asked_for(case: &Case<'_>, workload: &ObjectKey, container: &str, now: &str) 
     });
     let (incidents, name) = (case.incidents.iter().copied(), &case.application.name);
     let field = limit.adjustment()?.field;
-    let earlier = raises(incidents, name, workload, &field, now.into());
+    let earlier = raises(incidents, name, workload, &field, current.into());
     earlier.last()?.before.as_str().map(str::to_owned)
 }
 
-fn at_limit(case: &Case<'_>, signal: &Signal, from: &str, asked: &str) -> Stop {
+fn at_limit(case: &Case<'_>, signal: &Signal, from: &str, original: &str) -> Stop {
     let policy = &case.application.policy;
     Stop::escalate(
         "AtLimit",
         format!(
-            "{}; its limit is {from}, and scaleMemoryLimit of policy {} allows no more than {} times the {asked} that a person \
+            "{}; its limit is {from}, and scaleMemoryLimit of policy {} allows no more than {} times the {original} that a person \
              asked for: raise the limit of {}, or look at what needs so much",
             signal.evidence, policy.name, policy.scaling.memory, signal.workload
         ),
     )
 }
 
-/// A quantity of Kubernetes in bytes.
+/// A Kubernetes quantity in bytes.
 fn bytes(quantity: &str) -> Option<f64> {
     let end = quantity.find(|c: char| c.is_ascii_alphabetic() && !matches!(c, 'e' | 'E'));
     let (number, unit) = quantity.split_at(end.unwrap_or(quantity.len()));
-    let (_, times) = UNITS.iter().find(|(name, _)| *name == unit)?;
+    let (_, factor) = UNITS.iter().find(|(name, _)| *name == unit)?;
     let number: f64 = number.parse().ok()?;
-    (number.is_finite() && number > 0.0).then_some(number * times)
+    (number.is_finite() && number > 0.0).then_some(number * factor)
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The actions that a playbook can name: one trait, and one file for each.
 //!
-//! An action only drafts. [`crate::pipeline`] makes the edits, asks the guards and writes the plan, in the same way for all of them.
+//! An action only drafts. For all of them, [`crate::pipeline`] makes the edits, runs the guards and writes the plan.
 //! The engine commits and verifies a plan, and notices its veto, by its [`Footprint`](regraft_model::plan::Footprint) alone.
 
 mod add_nodes;
@@ -26,19 +26,21 @@ mod stabilize_autoscaler;
 pub use restart::is_due;
 
 use crate::case::{Case, Decision, Stop};
+use crate::operation;
 use crate::pipeline::Change;
+use regraft_model::operation::Task;
 use regraft_model::plan::{Action, Rejected};
 use regraft_model::{ClusterName, GuardResult, Incident, Policy, Remedy, Signal, Timestamp};
 
 /// One action.
 pub(crate) trait Repair {
-    /// Its words, and its answers to the questions of safety.
+    /// Its wording and its safety properties.
     fn spec(&self) -> Spec;
 
-    /// The change that answers a signal, or why there is none.
+    /// The change that treats a signal, or why there is none.
     fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop>;
 
-    /// What people do after it has worked, to follow "Next:".
+    /// The advice for people after it has worked, to follow "Next:".
     fn advice(&self, incident: &Incident) -> String;
 
     /// A decision to take in place of its own change. The error names the alternative that it rejected, if it weighed one.
@@ -79,13 +81,13 @@ pub fn spec(remedy: Remedy) -> Spec {
     repair(remedy).spec()
 }
 
-/// What people do after an action has worked for an incident, to follow "Next:".
+/// The advice for people after an action has worked, to follow "Next:".
 #[must_use]
 pub fn advice(remedy: Remedy, incident: &Incident) -> String {
     repair(remedy).advice(incident)
 }
 
-/// What the rest of regraft knows of an action. No field has a default: a new action has to answer each question.
+/// The wording and safety properties of an action. No field has a default: a new action has to answer each question.
 #[derive(Clone, Copy, Debug)]
 pub struct Spec {
     /// How a story names it.
@@ -94,13 +96,13 @@ pub struct Spec {
     pub take_back: Option<Verb>,
     /// Whether `onApprovalTimeout: Proceed` may commit it without a person.
     pub timeout_may_approve: bool,
-    /// What follows if its signal outlasts `verifyFor`.
+    /// The next step if its signal outlasts `verifyFor`.
     pub if_signal_lasts: IfSignalLasts,
     /// Set if the action silences its detector for a while. Until this time, a missing signal proves nothing.
     pub provable_from: Option<fn(&Incident, &Policy) -> Timestamp>,
 }
 
-/// What follows a repair whose signal goes on. An action that [only contains](Remedy::only_contains) the harm stays in any case.
+/// The next step after a repair whose signal lasts. An action that [only contains](Remedy::only_contains) the harm always stays.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum IfSignalLasts {
     /// The next rule follows if the signal [has to end](regraft_model::SignalClass::has_to_end). Otherwise the repair stays, unverified.
@@ -125,7 +127,7 @@ pub struct Verb {
 impl Verb {
     /// The take-back of changed values.
     pub const TAKE_BACK: Self = Self::new("take back", "took back", " the repair of");
-    /// The return of replicas that regraft gave.
+    /// The removal of replicas that regraft added.
     pub const SCALE_DOWN: Self = Self::new("scale down", "scaled down", "");
     const REMOVE_OPERATION: Self = Self::new("remove", "removed", " a finished operation of");
 
@@ -146,7 +148,12 @@ pub(crate) struct Trigger<'a> {
 }
 
 impl Trigger<'_> {
-    /// The refusal of an action that cannot answer this signal.
+    /// The draft of an operation in the cluster that reports the signal.
+    pub(crate) fn operation(self, case: &Case<'_>, task: Task) -> Draft {
+        Draft::new(operation::new(case, vec![self.cluster.clone()], task))
+    }
+
+    /// The refusal of an action that cannot treat this signal.
     fn not_for(self, remedy: Remedy) -> Stop {
         let message = format!("{}; {remedy} cannot answer that", self.signal.evidence);
         Stop::escalate("NotApplicable", message)

@@ -5,6 +5,7 @@ use super::memory_limit::CHECK_MEMORY;
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Decision, Stop};
 use crate::guards::signals_of;
+use crate::history::find_object;
 use crate::pipeline::Change;
 use regraft_model::Seconds;
 use regraft_model::object::RESTART_ANNOTATION;
@@ -15,8 +16,8 @@ use regraft_model::{GuardResult, Incident, Object, Signal, SignalClass, Timestam
 use regraft_render::manifests;
 use serde_json::Value;
 
-/// How long before its memory is full a workload gets new pods: long enough for a person to say no, and near enough that many
-/// leaks never come to it, because somebody deploys.
+/// How long before its memory is full a workload restarts. That leaves time for a veto, and a deployment often clears the leak
+/// earlier.
 const RESTART_BEFORE: Seconds = Seconds(6 * 3600);
 
 pub(super) struct RestartDeployment;
@@ -38,17 +39,16 @@ impl Repair for RestartDeployment {
             &signal.workload,
             manifests(case.application, &case.history.tip),
         );
-        let mut objects = rendered.objects.iter().map(|one| &one.object);
-        let found = objects.find(|one| one.key() == *workload);
-        let found = found.ok_or_else(|| {
+        let found = find_object(&rendered, workload).ok_or_else(|| {
             Stop::escalate("NotInFiles", format!("{workload} is not in Git any more"))
         })?;
-        let asked = found.pod_template()["metadata"]["annotations"][RESTART_ANNOTATION].as_str();
+        let annotation =
+            found.pod_template()["metadata"]["annotations"][RESTART_ANNOTATION].as_str();
         let restart = Restart {
             workload: workload.clone(),
             images: images(found),
-            before: asked.map(str::to_owned),
-            // The same for as long as the incident lasts: whoever approves it approves one change.
+            before: annotation.map(str::to_owned),
+            // Constant for the whole incident, so that an approval covers one change.
             at: case.incident.opened_at.to_rfc3339(),
         };
         Ok(Draft::new(Action::Restart(restart)).with_risk(interrupts(found)))
@@ -72,7 +72,7 @@ impl Repair for RestartDeployment {
     }
 }
 
-/// Whether a limit that is reached some day is near enough to do something; true of what has none.
+/// Whether a signal's limit is near enough to act on. A signal without a limit is always due.
 #[must_use]
 pub fn is_due(now: Timestamp, signal: &Signal) -> bool {
     signal
@@ -81,13 +81,13 @@ pub fn is_due(now: Timestamp, signal: &Signal) -> bool {
 }
 
 /// The leak of the workload whose memory is full first, if that is soon.
-pub(crate) fn first_full<'a>(case: &'a Case<'_>) -> Option<&'a Signal> {
-    let told = signals_of(case, SignalClass::Leak).map(|(_, signal)| signal);
-    let due = told.filter(|signal| is_due(case.now, signal));
+pub(crate) fn most_urgent_leak<'a>(case: &'a Case<'_>) -> Option<&'a Signal> {
+    let leaks = signals_of(case, SignalClass::Leak).map(|(_, signal)| signal);
+    let due = leaks.filter(|signal| is_due(case.now, signal));
     due.min_by_key(|signal| signal.limit_at)
 }
 
-/// Why nobody else does the work of a pod that is replaced, or its data may need a person.
+/// Why a restart needs a person: it interrupts the service, or the pods keep data.
 pub(super) fn interrupts(workload: &Object) -> Option<String> {
     let why = if workload.claims_volumes() {
         "its pods keep data in volumes"
@@ -108,10 +108,10 @@ fn ends_first(workload: &Object) -> bool {
     workload.workload_kind().pods != Pods::OnePerNode && (may_lose_pod || !workload.can_surge())
 }
 
-/// What its containers run.
+/// The images of its containers.
 fn images(workload: &Object) -> String {
     let containers = workload.pod_list("containers").iter();
-    let images = containers.filter_map(|it| it.get("image").and_then(Value::as_str));
+    let images = containers.filter_map(|container| container.get("image").and_then(Value::as_str));
     images.collect::<Vec<_>>().join(", ")
 }
 
@@ -120,8 +120,8 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// Whether a person is asked about a workload of this kind, with so many pods that are replaced like this.
-    fn asks(kind: &str, replicas: u32, rolling: &Value) -> bool {
+    /// Whether a restart needs approval, for a workload with this kind, replica count and rolling update.
+    fn needs_approval(kind: &str, replicas: u32, rolling: &Value) -> bool {
         let workload = json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "web", "namespace": "shop"},
             "spec": {"replicas": replicas, "strategy": {"rollingUpdate": rolling}}});
         interrupts(&Object(workload)).is_some()
@@ -138,10 +138,14 @@ mod tests {
             (json!({"maxUnavailable": 1}), true),
             (json!({"maxUnavailable": "100%"}), true),
         ] {
-            assert_eq!(asks("Deployment", 1, &rolling), expected, "{rolling}");
-            assert!(!asks("Deployment", 2, &rolling), "{rolling}");
+            assert_eq!(
+                needs_approval("Deployment", 1, &rolling),
+                expected,
+                "{rolling}"
+            );
+            assert!(!needs_approval("Deployment", 2, &rolling), "{rolling}");
         }
-        assert!(asks("StatefulSet", 1, &json!(null)));
-        assert!(!asks("DaemonSet", 1, &json!(null)));
+        assert!(needs_approval("StatefulSet", 1, &json!(null)));
+        assert!(!needs_approval("DaemonSet", 1, &json!(null)));
     }
 }

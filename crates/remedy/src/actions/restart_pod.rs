@@ -4,7 +4,6 @@ use super::fields::in_git;
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb, restart};
 use crate::case::{Case, Stop};
 use crate::guards::signals_of;
-use crate::operation;
 use regraft_model::Incident;
 use regraft_model::operation::Task;
 
@@ -22,12 +21,12 @@ impl Repair for RestartPod {
     }
 
     fn draft(&self, case: &Case<'_>, trigger: Trigger<'_>) -> Result<Draft, Stop> {
-        let Trigger { cluster, signal } = trigger;
+        let signal = trigger.signal;
         let found = in_git(case, signal, &signal.workload)?;
         let can_surge = found.can_surge() && !found.claims_volumes();
         let signals = signals_of(case, signal.class);
         let clusters = signals
-            .filter(|(_, it)| it.workload == signal.workload)
+            .filter(|(_, other)| other.workload == signal.workload)
             .count();
         match signal.pods.as_slice() {
             [pod] if can_surge && clusters == 1 && signal.class.has_to_end() => {
@@ -35,11 +34,7 @@ impl Repair for RestartPod {
                     workload: signal.workload.clone(),
                     pod: pod.clone(),
                 };
-                Ok(Draft::new(operation::new(
-                    case,
-                    vec![cluster.clone()],
-                    task,
-                )))
+                Ok(trigger.operation(case, task))
             }
             _ => restart::RestartDeployment.draft(case, trigger),
         }

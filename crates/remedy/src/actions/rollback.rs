@@ -5,9 +5,9 @@ use crate::blame::failing_workloads;
 use crate::case::{Case, Decision, Stop};
 use crate::diagnosis;
 use crate::guards;
-use crate::line::Line;
+use crate::history::InputHistory;
 use crate::pipeline::{self, Change, held_back, stopped};
-use crate::revert::{self, Revert};
+use crate::revert::{self, Revert, short_revisions};
 use regraft_model::plan::Rejected;
 use regraft_model::{GuardResult, Incident, Remedy};
 
@@ -44,47 +44,39 @@ pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision
         Ok(failing) => failing,
         Err(stop) => {
             let Some(wait) = guards::memory_first(case) else {
-                return diagnosis::once(case, stopped(stop, results));
+                return diagnosis::page_once(case, stopped(stop, results));
             };
             results.push(wait);
             return held_back(results);
         }
     };
-    let line = Line::of(case, &failing);
-    let revert = revert::draft(case, &line, failing);
+    let states = InputHistory::of(case, &failing);
+    let revert = revert::draft(case, &states, failing);
     // A person's own fix needs no more evidence, and the guards need the trial build first.
     if let Err(stop @ (Stop::Superseded { .. } | Stop::Try(_))) = revert {
         return stopped(stop, results);
     }
-    results.extend(guards::before_plan(case, &line));
+    results.extend(guards::before_plan(case, &states));
     if !guards::all_pass(&results) {
         return held_back(results);
     }
     match revert {
-        Ok(revert) => pipeline::run(case, Change::of_revert(case, &line, &revert), results),
+        Ok(revert) => pipeline::run(case, Change::of_revert(case, &states, &revert), results),
         Err(stop) => stopped(stop, results),
     }
 }
 
 /// The repairs that regraft did not choose in place of a revert.
-pub(crate) fn alternatives(case: &Case<'_>, draft: &Revert<'_>) -> Vec<Rejected> {
+pub(crate) fn alternatives(case: &Case<'_>, revert: &Revert<'_>) -> Vec<Rejected> {
     let mut rejected = vec![restart_rejected()];
     rejected.push(Rejected {
-        alternative: format!(
-            "revert {} as a whole",
-            draft
-                .suspects
-                .iter()
-                .map(|commit| commit.revision.short())
-                .collect::<Vec<_>>()
-                .join(", ")
-        ),
+        alternative: format!("revert {} as a whole", short_revisions(&revert.suspects)),
         message: format!(
             "it could touch files outside {} that have nothing to do with the failure",
             path_in_words(&case.application.path)
         ),
     });
-    if !draft.kept.is_empty() {
+    if !revert.kept.is_empty() {
         rejected.push(Rejected {
             alternative: format!(
                 "restore all of {} to {}",
@@ -93,7 +85,7 @@ pub(crate) fn alternatives(case: &Case<'_>, draft: &Revert<'_>) -> Vec<Rejected>
             ),
             message: format!(
                 "it would lose {} later commits that are no suspects",
-                draft.kept.len()
+                revert.kept.len()
             ),
         });
     }

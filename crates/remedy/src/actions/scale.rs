@@ -1,13 +1,14 @@
 //! Changes the replicas of a workload, or a bound of its autoscaler.
 //!
 //! Guarantees: load gives a workload at most the policy's multiple of what a person asked for, and its end restores that number.
-//! Assumptions: clusters that share the files share the value, so the one that needs most decides.
+//! Assumptions: clusters that share the files share the value, so the cluster with the highest need decides.
 
 use super::fields::in_git;
 use super::raised::raised;
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::case::{Case, Stop};
 use crate::guards::{clusters, signals_of};
+use crate::history::{find_object, objects_of};
 use crate::ladder::is_planned;
 use regraft_diff::scale_targets;
 use regraft_model::Application;
@@ -90,7 +91,7 @@ fn raise_minimum(case: &Case<'_>, signal: &Signal, autoscaler: &ObjectKey) -> Re
         case.application,
         &found,
         Bound::Least,
-        raise.map_or(from, |it| it.from),
+        raise.map_or(from, |raise| raise.from),
     );
     let pods = facts::PODS.of(signal).unwrap_or(from).max(from);
     let to = signal.replicas.min(ceiling);
@@ -112,13 +113,14 @@ fn raise_minimum(case: &Case<'_>, signal: &Signal, autoscaler: &ObjectKey) -> Re
     Ok(Draft::new(Action::Scale(scale)))
 }
 
-/// A workload that always had one pod may not work with several: that is for a person to say, once.
+/// A workload that has always had one pod may not work with several. A person has to approve that once.
 fn risk(case: &Case<'_>, scale: &Scale) -> Option<String> {
-    // An autoscaler that may run several is told so, and so is a schedule.
-    let is_told = scale.bound == Bound::Least || scale.purpose == Purpose::Schedule;
+    // An autoscaler or a schedule shows that a person allows several pods.
+    let is_allowed = scale.bound == Bound::Least || scale.purpose == Purpose::Schedule;
     let has_run = |incident: &&Incident| {
         let done = incident.plan.as_ref().and_then(|plan| plan.action.scale());
-        let is_it = done.is_some_and(|done| done.object() == scale.object() && done.to > done.from);
+        let is_scale_up =
+            done.is_some_and(|done| done.object() == scale.object() && done.to > done.from);
         // The pods were healthy side by side, whether or not they were enough.
         let was_healthy = |outcome: &Outcome| {
             matches!(
@@ -126,10 +128,10 @@ fn risk(case: &Case<'_>, scale: &Scale) -> Option<String> {
                 OutcomeKind::Verified | OutcomeKind::Unverified
             )
         };
-        is_it && incident.outcome.as_ref().is_some_and(was_healthy)
+        is_scale_up && incident.outcome.as_ref().is_some_and(was_healthy)
     };
     let is_first = || !case.incidents.iter().any(has_run);
-    (scale.from <= 1 && scale.to > scale.from && !is_told && is_first()).then(|| {
+    (scale.from <= 1 && scale.to > scale.from && !is_allowed && is_first()).then(|| {
         format!(
             "{} has run as one pod only: nobody showed yet that several can share its work",
             scale.workload
@@ -143,8 +145,8 @@ fn next_scale(
     signal: &Signal,
     rendered: &Rendered,
 ) -> Result<Scale, Stop> {
-    let objects = || rendered.objects.iter().map(|one| &one.object);
-    if signal.autoscaler.is_none() && scale_targets(objects()).contains(&signal.workload) {
+    if signal.autoscaler.is_none() && scale_targets(objects_of(rendered)).contains(&signal.workload)
+    {
         return Err(Stop::superseded(
             case,
             "an autoscaler decides about its replicas",
@@ -155,20 +157,19 @@ fn next_scale(
         Some(_) if class.is_ahead() => Bound::Least,
         _ => Bound::Most,
     };
-    let found = objects().find(|one| one.key() == *object);
-    let found = found.ok_or_else(|| not_in_files(signal, bound))?;
+    let found = find_object(rendered, object).ok_or_else(|| not_in_files(signal, bound))?;
     let from = bound.of(found);
     let incidents = case.incidents.iter().copied();
     let raise = raised(incidents, &case.application.name, object, bound, from);
-    let asked = raise.as_ref().map_or(from, |raise| raise.from);
+    let original = raise.as_ref().map_or(from, |raise| raise.from);
     let is_over = class.is_over();
-    let (wanted, most) = match is_over {
+    let (wanted, most) = if is_over {
         // Another schedule may still ask for some.
-        true => {
-            let left = asked.max(signal.replicas);
-            (left, left)
-        }
-        false => (signal.replicas, most(case.application, found, bound, asked)),
+        let left = original.max(signal.replicas);
+        (left, left)
+    } else {
+        let ceiling = most(case.application, found, bound, original);
+        (signal.replicas, ceiling)
     };
     let scale = Scale {
         workload: signal.workload.clone(),
@@ -187,61 +188,63 @@ fn next_scale(
         let why = format!("Git already asks for {}", scale.in_words(from));
         return Err(Stop::superseded(case, &why));
     }
-    let least = match (&signal.autoscaler, bound) {
+    let min_replicas = match (&signal.autoscaler, bound) {
         (Some(_), Bound::Most) => Bound::Least.of(found),
         _ => 0,
     };
-    if scale.to < least {
+    if scale.to < min_replicas {
         let why = format!(
             "Git asks for at least {}",
-            counted(least as usize, "replica")
+            counted(min_replicas as usize, "replica")
         );
         return Err(Stop::superseded(case, &why));
     }
     if scale.to <= from && !is_over {
-        return Err(match class.is_ahead() {
-            // Nothing is wrong yet: nobody is woken for it.
-            true => Stop::superseded(case, "the policy allows no more pods"),
-            false => at_limit(case, &scale, signal),
+        return Err(if class.is_ahead() {
+            // Nothing is wrong yet, so nobody is paged.
+            Stop::superseded(case, "the policy allows no more pods")
+        } else {
+            at_limit(case, &scale, signal)
         });
     }
     Ok(scale)
 }
 
-/// The most replicas that a policy lets regraft ask for in an object, where a person asked for so many.
+/// The most replicas that the policy allows in an object, given the count that a person set.
 #[must_use]
-pub fn most(application: &Application, object: &Object, bound: Bound, asked: u32) -> u32 {
-    let times = application.policy.scaling.limit;
+pub fn most(application: &Application, object: &Object, bound: Bound, original: u32) -> u32 {
+    let factor = application.policy.scaling.limit;
     match bound {
-        Bound::Most => asked.saturating_mul(times),
-        // One that may run none has pods once there is load.
+        Bound::Most => original.saturating_mul(factor),
+        // A minimum of zero counts as one, because load starts a pod.
         Bound::Least => {
-            let most = asked.max(1).saturating_mul(times);
+            let most = original.max(1).saturating_mul(factor);
             most.min(Bound::Most.of(object))
         }
     }
 }
 
-/// The signals of the workloads, by how much they need it: more pods in any cluster, fewer in all of them.
+/// The strongest signal of each workload, the neediest first. One cluster can ask for more pods; fewer need all clusters.
 fn strongest<'a>(case: &'a Case<'_>, class: SignalClass) -> Vec<&'a Signal> {
-    let mut told: BTreeMap<&ObjectKey, (usize, &Signal)> = BTreeMap::new();
+    let mut by_workload: BTreeMap<&ObjectKey, (usize, &Signal)> = BTreeMap::new();
     let all = SignalClass::ALL.iter();
-    for (_, signal) in all.flat_map(|it| signals_of(case, *it)) {
+    for (_, signal) in all.flat_map(|class| signals_of(case, *class)) {
         if !signal.says(class) {
             continue;
         }
-        let (agree, strongest) = told.entry(&signal.workload).or_insert((0, signal));
+        let (agree, strongest) = by_workload.entry(&signal.workload).or_insert((0, signal));
         *agree += 1;
         if signal.replicas > strongest.replicas {
             *strongest = signal;
         }
     }
     let all = clusters(case).count();
-    let agreed = told
+    let agreed = by_workload
         .into_values()
         .filter(|(agree, _)| !class.is_over() || *agree == all);
     let mut agreed: Vec<_> = agreed.map(|(_, signal)| signal).collect();
-    agreed.sort_by_key(|it| (!is_planned(case, &it.workload), Reverse(it.replicas)));
+    let is_unplanned = |signal: &Signal| !is_planned(case, &signal.workload);
+    agreed.sort_by_key(|signal| (is_unplanned(signal), Reverse(signal.replicas)));
     agreed
 }
 

@@ -30,7 +30,7 @@ impl Repair for SetResources {
                 value.as_str().into(),
             )
         });
-        let changes: Vec<Adjustment> = changes.filter(|it| it.from.is_null()).collect();
+        let changes: Vec<Adjustment> = changes.filter(|change| change.from.is_null()).collect();
         if changes.is_empty() {
             return Err(Stop::superseded(
                 case,

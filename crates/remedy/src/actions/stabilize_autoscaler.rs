@@ -52,17 +52,17 @@ impl Repair for StabilizeAutoscaler {
             ]
             .concat(),
         );
-        let now = field
+        let current = field
             .value_in(&found.0)
             .and_then(Value::as_u64)
             .unwrap_or(WINDOW_DEFAULT_S);
-        if now >= WINDOW_MAX_S {
+        if current >= WINDOW_MAX_S {
             return Err(stop(
                 "AtLimit",
                 "its stabilisation window is as long as Kubernetes allows: look at the metric that it follows",
             ));
         }
-        let seconds = (2 * now).clamp(WINDOW_MIN_S, WINDOW_MAX_S);
+        let seconds = (2 * current).clamp(WINDOW_MIN_S, WINDOW_MAX_S);
         let action = set(
             Remedy::StabilizeAutoscaler,
             signal,

@@ -8,7 +8,7 @@ use regraft_model::finding::{Change, Template};
 use regraft_model::{Cause, Clue, ClusterName, Finding, Ratio};
 use std::cell::LazyCell;
 
-/// A finding of the incident as its cluster reports it now. The incident keeps the findings of its opening.
+/// A finding of the incident as its cluster reports it now. The incident keeps the findings that opened it.
 pub(crate) fn current<'a>(
     case: &Case<'a>,
     cluster: &ClusterName,
@@ -16,21 +16,21 @@ pub(crate) fn current<'a>(
 ) -> &'a Finding {
     let reported = status(case, cluster)
         .into_iter()
-        .flat_map(|it| &it.findings);
-    let mut same = reported.filter(|it| it.symptom.workload == finding.symptom.workload);
+        .flat_map(|status| &status.findings);
+    let mut same = reported.filter(|other| other.symptom.workload == finding.symptom.workload);
     let same_class = same
         .clone()
-        .find(|it| it.symptom.class == finding.symptom.class);
+        .find(|other| other.symptom.class == finding.symptom.class);
     same_class.or_else(|| same.next()).unwrap_or(finding)
 }
 
-/// Why no commit is to blame for a failure, whatever it changed.
-pub(crate) fn excuse(case: &Case<'_>, finding: &Finding) -> Option<String> {
-    excuse_in(&LazyCell::new(|| Graph::of(case.statuses)), finding)
+/// The external cause that rules out every commit for a failure.
+pub(crate) fn external_cause(case: &Case<'_>, finding: &Finding) -> Option<String> {
+    external_cause_in(&LazyCell::new(|| Graph::of(case.statuses)), finding)
 }
 
-/// The same for any failure of the fleet. Few of them need the graph.
-pub(crate) fn excuse_in<'a>(
+/// The same for any failure of the fleet. The graph is lazy, because few failures need it.
+pub(crate) fn external_cause_in<'a>(
     graph: &LazyCell<Graph<'a>, impl FnOnce() -> Graph<'a>>,
     finding: &'a Finding,
 ) -> Option<String> {
@@ -39,19 +39,19 @@ pub(crate) fn excuse_in<'a>(
         let clue = finding
             .clues
             .iter()
-            .find(|it| it.cause == Cause::Dependency && !it.against)?;
-        let witness = graph
-            .witness(clue)
-            .filter(|it| **it != finding.symptom.workload)?;
+            .find(|clue| clue.cause == Cause::Dependency && !clue.against)?;
+        let unchanged = graph
+            .unchanged_dependent(clue)
+            .filter(|unchanged| **unchanged != finding.symptom.workload)?;
         return Some(format!(
-            "{} fails for {witness} too, which no commit changed",
+            "{} fails for {unchanged} too, which no commit changed",
             clue.subject
         ));
     }
-    let may_be_circle =
-        finding.change == Change::Changed && outside(finding).is_some_and(|it| is_callee(it.cause));
-    let is_circle = may_be_circle && graph.is_in_circle(finding);
-    (!is_circle).then(|| finding.outside.clone())
+    let may_be_cycle = finding.change == Change::Changed
+        && outside(finding).is_some_and(|clue| is_callee(clue.cause));
+    let is_cycle = may_be_cycle && graph.is_in_cycle(finding);
+    (!is_cycle).then(|| finding.outside.clone())
 }
 
 /// The clues of a finding, with those that only the whole fleet shows.
@@ -82,7 +82,7 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
                 format!("{workload} runs on its verified inputs"),
             ));
         }
-        (Change::Unknown, _) => clues.retain(|it| it.cause != Cause::Change),
+        (Change::Unknown, _) => clues.retain(|clue| clue.cause != Cause::Change),
     }
     if finding.symptom.template == Template::AlsoOlder {
         clues.push(Clue::against(
@@ -94,10 +94,10 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
     if change == Change::Changed {
         clues.extend(healthy_elsewhere(case));
     }
-    match excuse(case, finding) {
+    match external_cause(case, finding) {
         Some(why) if finding.outside.is_empty() => {
-            let subject = clues.iter().find(|it| it.cause == Cause::Dependency);
-            let subject = subject.map(|it| it.subject.clone()).unwrap_or_default();
+            let subject = clues.iter().find(|clue| clue.cause == Cause::Dependency);
+            let subject = subject.map(|clue| clue.subject.clone()).unwrap_or_default();
             clues.push(Clue::of(Cause::Dependency, &subject, 85, why.clone()));
             clues.push(Clue::against(Cause::Change, 90, why));
         }
@@ -105,7 +105,9 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
         None if finding.outside.is_empty() => {}
         None => {
             let text = format!("the services that {workload} calls fail because of it in turn");
-            clues.extend([Cause::Dependency, Cause::Dns].map(|it| Clue::against(it, 60, &text)));
+            clues.extend(
+                [Cause::Dependency, Cause::Dns].map(|cause| Clue::against(cause, 60, &text)),
+            );
         }
     }
     clues
@@ -114,18 +116,18 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
 /// A cluster in which the same files work. With `partialFailure: Revert`, people have decided that this does not count.
 fn healthy_elsewhere(case: &Case<'_>) -> Option<Clue> {
     let (incident, policy) = (case.incident, &case.application.policy);
-    let mut others = clusters(case).filter(|it| !incident.targets.contains_key(*it));
+    let mut others = clusters(case).filter(|cluster| !incident.targets.contains_key(*cluster));
     let healthy = others.find(|cluster| {
-        let well = status(case, cluster)
-            .filter(|it| it.troubles.is_empty())
+        let healthy_since = status(case, cluster)
+            .filter(|status| status.troubles.is_empty())
             .and_then(|status| {
                 let applied = status
                     .applied
                     .as_ref()
-                    .filter(|it| it.tree == incident.suspect_tree)?;
+                    .filter(|applied| applied.tree == incident.suspect_tree)?;
                 Some(status.is_well_since()?.max(applied.at))
             });
-        well.is_some_and(|since| case.now >= since.plus(policy.confirm_for))
+        healthy_since.is_some_and(|since| case.now >= since.plus(policy.confirm_for))
     })?;
     let clue = Clue::against(
         Cause::Change,

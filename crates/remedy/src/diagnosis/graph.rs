@@ -1,6 +1,6 @@
-//! Who fails because of whom: findings, and the callees that their clues name.
+//! The dependency graph of failures: findings, and the callees that their clues name.
 //!
-//! Guarantees: workloads that name each other do not excuse each other. One commit may have broken all of them.
+//! Guarantees: workloads in a cycle do not count as each other's cause. One commit may have broken all of them.
 
 use regraft_model::diagnosis::Layer;
 use regraft_model::finding::{Change, TargetStatus};
@@ -28,8 +28,9 @@ impl<'a> Graph<'a> {
 
     /// The target whose commit broke a service that a finding's workload calls, directly or through others.
     fn culprit(&self, finding: &'a Finding) -> Option<&'a TargetStatus> {
-        let mut callees = self.behind(finding).into_iter();
-        let found = callees.find(|(_, it)| it.change == Change::Changed && it.outside.is_empty());
+        let mut callees = self.failing_callees(finding).into_iter();
+        let found = callees
+            .find(|(_, callee)| callee.change == Change::Changed && callee.outside.is_empty());
         found.map(|(status, _)| status)
     }
 
@@ -39,36 +40,36 @@ impl<'a> Graph<'a> {
     }
 
     /// Whether a workload's callees fail because of it in turn.
-    pub(super) fn is_in_circle(&self, finding: &'a Finding) -> bool {
-        let mut callees = self.behind(finding).into_iter();
-        callees.any(|(_, it)| it.symptom.workload == finding.symptom.workload)
+    pub(super) fn is_in_cycle(&self, finding: &'a Finding) -> bool {
+        let mut callees = self.failing_callees(finding).into_iter();
+        callees.any(|(_, callee)| callee.symptom.workload == finding.symptom.workload)
     }
 
-    /// A workload without a commit that fails of the same dependency.
-    pub(super) fn witness(&self, clue: &Clue) -> Option<&'a ObjectKey> {
+    /// An unchanged workload that fails on the same dependency.
+    pub(super) fn unchanged_dependent(&self, clue: &Clue) -> Option<&'a ObjectKey> {
         let all = self.0.values().flatten().map(|(_, finding)| *finding);
-        let mut unchanged = all.filter(|it| it.change == Change::Unchanged);
-        let is_same = |it: &Clue| (it.cause, &it.subject) == (clue.cause, &clue.subject);
-        let found = unchanged.find(|it| outside(it).is_some_and(is_same));
-        found.map(|it| &it.symptom.workload)
+        let mut unchanged = all.filter(|finding| finding.change == Change::Unchanged);
+        let is_same = |other: &Clue| (other.cause, &other.subject) == (clue.cause, &clue.subject);
+        let found = unchanged.find(|finding| outside(finding).is_some_and(is_same));
+        found.map(|finding| &finding.symptom.workload)
     }
 
-    fn behind(&self, finding: &'a Finding) -> Vec<(&'a TargetStatus, &'a Finding)> {
+    fn failing_callees(&self, finding: &'a Finding) -> Vec<(&'a TargetStatus, &'a Finding)> {
         let (mut found, mut known) = (Vec::new(), BTreeSet::new());
         let mut callers = vec![finding];
         for _ in 0..MAX_HOPS {
-            let excused = callers
+            let dependent = callers
                 .iter()
-                .filter(|it| outside(it).is_some_and(|it| is_callee(it.cause)));
-            let names = excused
-                .flat_map(|it| callees(&it.clues))
-                .filter(|it| known.insert(*it));
+                .filter(|caller| outside(caller).is_some_and(|clue| is_callee(clue.cause)));
+            let names = dependent
+                .flat_map(|caller| callees(&caller.clues))
+                .filter(|name| known.insert(*name));
             let next: Vec<_> = names
-                .filter_map(|it| self.0.get(it))
+                .filter_map(|name| self.0.get(name))
                 .flatten()
                 .copied()
                 .collect();
-            callers = next.iter().map(|(_, it)| *it).collect();
+            callers = next.iter().map(|(_, callee)| *callee).collect();
             found.extend(next);
         }
         found
@@ -78,7 +79,7 @@ impl<'a> Graph<'a> {
 /// The clue behind `outside`: the heaviest one about a node or a dependency.
 pub(crate) fn outside(finding: &Finding) -> Option<&Clue> {
     let mut clues = finding.clues.iter().filter(|_| !finding.outside.is_empty());
-    clues.find(|it| !it.against && is_outside(it.cause))
+    clues.find(|clue| !clue.against && is_outside(clue.cause))
 }
 
 pub(super) fn is_outside(cause: Cause) -> bool {
@@ -91,8 +92,10 @@ pub(super) fn is_callee(cause: Cause) -> bool {
 }
 
 fn callees(clues: &[Clue]) -> impl Iterator<Item = &str> {
-    let named = clues.iter().filter(|it| !it.against && is_callee(it.cause));
-    named.map(|it| it.subject.as_str())
+    let named = clues
+        .iter()
+        .filter(|clue| !clue.against && is_callee(clue.cause));
+    named.map(|clue| clue.subject.as_str())
 }
 
 /// A workload as clues name it.

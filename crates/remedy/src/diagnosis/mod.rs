@@ -11,10 +11,10 @@ mod change;
 mod graph;
 mod page;
 
-pub(crate) use change::{current, excuse, excuse_in};
+pub(crate) use change::{current, external_cause, external_cause_in};
 pub(crate) use graph::{Graph, outside};
 pub use page::ALREADY_PAGED;
-pub(crate) use page::{once, without_commit};
+pub(crate) use page::{page_once, without_commit};
 
 use crate::blame::findings;
 use crate::case::Case;
@@ -33,18 +33,20 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         let signals = signals_of(case, class);
         return ranked(
             signals
-                .flat_map(|(_, it)| hypotheses(&clues_of(it)))
+                .flat_map(|(_, signal)| hypotheses(&clues_of(signal)))
                 .collect(),
         );
     }
-    let all = findings(case).map(|(cluster, it)| (current(case, cluster, it), it.change));
+    let all =
+        findings(case).map(|(cluster, finding)| (current(case, cluster, finding), finding.change));
     let graph = Graph::of(case.statuses);
-    let (victims, others): (Vec<_>, Vec<_>) = all.partition(|(it, _)| graph.is_victim(it));
-    // Beside a callee that a commit broke, its callers tell nothing new.
-    let telling = if others.is_empty() { victims } else { others }.into_iter();
+    let (victims, others): (Vec<_>, Vec<_>) =
+        all.partition(|(finding, _)| graph.is_victim(finding));
+    // If a commit broke a callee, its callers add no evidence.
+    let relevant = if others.is_empty() { victims } else { others }.into_iter();
     ranked(
-        telling
-            .flat_map(|(it, change)| hypotheses(&change::clues(case, it, change)))
+        relevant
+            .flat_map(|(finding, change)| hypotheses(&change::clues(case, finding, change)))
             .collect(),
     )
 }
@@ -56,7 +58,8 @@ pub(crate) fn of_signal(signal: &Signal) -> Diagnosis {
 
 /// The likeliest cause with its first evidence, for people.
 pub(crate) fn in_words(diagnosis: &Diagnosis) -> String {
-    match diagnosis.likeliest().and_then(|it| it.evidence_for.first()) {
+    let likeliest = diagnosis.likeliest();
+    match likeliest.and_then(|cause| cause.evidence_for.first()) {
         Some(evidence) => format!("{}: {evidence}", named(diagnosis)),
         None => named(diagnosis),
     }
@@ -89,36 +92,42 @@ fn clues_of(signal: &Signal) -> Vec<Clue> {
 fn hypotheses(clues: &[Clue]) -> Vec<Hypothesis> {
     let named = clues
         .iter()
-        .filter(|it| !it.against || it.cause == Cause::Change);
-    let named: BTreeSet<(Cause, &str)> = named.map(|it| (it.cause, &*it.subject)).collect();
-    named.into_iter().map(|it| hypothesis(it, clues)).collect()
+        .filter(|clue| !clue.against || clue.cause == Cause::Change);
+    let named: BTreeSet<(Cause, &str)> = named.map(|clue| (clue.cause, &*clue.subject)).collect();
+    named
+        .into_iter()
+        .map(|key| hypothesis(key, clues))
+        .collect()
 }
 
 fn ranked(mut hypotheses: Vec<Hypothesis>) -> Diagnosis {
-    hypotheses.sort_by_key(|it| Reverse(it.confidence));
+    hypotheses.sort_by_key(|hypothesis| Reverse(hypothesis.confidence));
     let mut known = BTreeSet::new();
-    hypotheses.retain(|it| known.insert((it.cause, it.subject.clone())));
+    hypotheses.retain(|hypothesis| known.insert((hypothesis.cause, hypothesis.subject.clone())));
     hypotheses.truncate(Diagnosis::MAX_HYPOTHESES);
-    let likeliest = hypotheses.first().filter(|it| it.confidence >= LIKELY);
+    let likeliest = hypotheses
+        .first()
+        .filter(|hypothesis| hypothesis.confidence >= LIKELY);
     Diagnosis {
-        cause: likeliest.map_or(Cause::Unknown, |it| it.cause),
+        cause: likeliest.map_or(Cause::Unknown, |hypothesis| hypothesis.cause),
         hypotheses,
     }
 }
 
 fn hypothesis((cause, subject): (Cause, &str), clues: &[Clue]) -> Hypothesis {
     let side = |against: bool| {
-        let is_about = |it: &&Clue| it.subject == subject || (against && it.subject.is_empty());
+        let is_about =
+            |clue: &&Clue| clue.subject == subject || (against && clue.subject.is_empty());
         let own = clues.iter().filter(is_about);
         let mut own: Vec<&Clue> = own
-            .filter(|it| it.cause == cause && it.against == against)
+            .filter(|clue| clue.cause == cause && clue.against == against)
             .collect();
-        own.sort_by_key(|it| Reverse(it.weight));
+        own.sort_by_key(|clue| Reverse(clue.weight));
         // Equal weights come from the same kind of observation.
-        own.dedup_by_key(|it| it.weight);
+        own.dedup_by_key(|clue| clue.weight);
         own.truncate(Clue::MAX_EACH);
-        let doubt = own.iter().map(|it| it.weight.rest());
-        let texts: Vec<String> = own.iter().map(|it| it.text.clone()).collect();
+        let doubt = own.iter().map(|clue| clue.weight.rest());
+        let texts: Vec<String> = own.iter().map(|clue| clue.text.clone()).collect();
         (doubt.fold(Ratio::ONE, Ratio::times), texts)
     };
     let ((doubt, evidence_for), (left, evidence_against)) = (side(false), side(true));

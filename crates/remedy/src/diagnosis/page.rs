@@ -1,9 +1,9 @@
-//! What happens when the cause lies outside Git: wait, leave the page to another incident, or page with the next action.
+//! Handles a cause outside Git: waits, leaves the page to another incident, or pages with the next action.
 //!
 //! Guarantees: one fault pages once. An incident stays silent only while another one is open for the same fault, or after
 //! another one has paged for it. Of incidents that wait for each other, the oldest pages.
 
-use super::change::{current, excuse};
+use super::change::{current, external_cause};
 use super::graph::{MAX_HOPS, is_callee, is_outside, name};
 use super::{diagnose, in_words, named};
 use crate::blame::findings;
@@ -18,33 +18,35 @@ use regraft_model::{
     Cause, Guard, GuardResult, Incident, Mode, ObjectKey, Seconds, SignalClass, TargetKey,
 };
 
-/// The reason of an escalation that wakes nobody, because another incident has paged for the same fault.
+/// The reason of an escalation that pages nobody, because another incident has paged for the same fault.
 pub const ALREADY_PAGED: &str = "AlreadyPaged";
 
 /// The decision for a failure that no commit is to blame for; none if a commit may be.
-pub(crate) fn without_commit(case: &Case<'_>, asked: &[GuardResult]) -> Option<Decision> {
-    let excuses = findings(case).map(|(cluster, it)| excuse(case, current(case, cluster, it)));
-    let excuse = excuses.collect::<Option<Vec<_>>>()?.into_iter().next()?;
+pub(crate) fn without_commit(case: &Case<'_>, results: &[GuardResult]) -> Option<Decision> {
+    let causes = findings(case)
+        .map(|(cluster, finding)| external_cause(case, current(case, cluster, finding)));
+    let external = causes.collect::<Option<Vec<_>>>()?.into_iter().next()?;
     let diagnosis = diagnose(case);
-    let reason = format!("{excuse}: no commit is to blame for that");
-    let mut guards = asked.to_vec();
+    let reason = format!("{external}: no commit is to blame for that");
+    let mut guards = results.to_vec();
     let mut clusters = case.incident.targets.keys();
-    let fails_now =
-        clusters.any(|it| guards::status(case, it).is_some_and(|it| !it.findings.is_empty()));
-    if !fails_now || diagnosis.likeliest().is_none_or(may_pass) {
-        guards.push(guards::for_clusters(case, reason));
-        return Some(once(case, held_back(guards)));
+    let fails_now = clusters.any(|cluster| {
+        guards::status(case, cluster).is_some_and(|status| !status.findings.is_empty())
+    });
+    if !fails_now || diagnosis.likeliest().is_none_or(may_recover) {
+        guards.push(guards::wait_for_clusters(case, reason));
+        return Some(page_once(case, held_back(guards)));
     }
     guards.push(guards::result(Guard::Evidence, Answer::Refused, reason));
     let mut decision = held_back(guards);
     if let Decision::Escalate { reason, .. } = &mut decision {
         "NoCommitToBlame".clone_into(reason);
     }
-    Some(once(case, decision))
+    Some(page_once(case, decision))
 }
 
 /// Whether waiting can help: nodes and registries come back, autoscalers add nodes, and callers restart.
-fn may_pass(cause: &Hypothesis) -> bool {
+fn may_recover(cause: &Hypothesis) -> bool {
     // The only evidence against a decisive cause is that it has ended.
     let is_back = !cause.evidence_against.is_empty();
     is_back
@@ -54,8 +56,8 @@ fn may_pass(cause: &Hypothesis) -> bool {
         )
 }
 
-/// Completes an escalation with the cause and the next action, unless another incident speaks for the same fault.
-pub(crate) fn once(case: &Case<'_>, decision: Decision) -> Decision {
+/// Completes an escalation with the cause and the next action, unless another incident covers the same fault.
+pub(crate) fn page_once(case: &Case<'_>, decision: Decision) -> Decision {
     let Decision::Escalate {
         reason,
         message,
@@ -66,8 +68,10 @@ pub(crate) fn once(case: &Case<'_>, decision: Decision) -> Decision {
         return decision;
     };
     let diagnosis = diagnose(case);
-    let cause = diagnosis.likeliest().filter(|it| it.cause != Cause::Change);
-    let (reason, message) = match (speaker(case, cause), cause) {
+    let cause = diagnosis
+        .likeliest()
+        .filter(|likeliest| likeliest.cause != Cause::Change);
+    let (reason, message) = match (covering_incident(case, cause), cause) {
         (Some(other), _) if other.is_open() => {
             let message = format!(
                 "incident {} deals with the same fault; {}",
@@ -92,13 +96,14 @@ pub(crate) fn once(case: &Case<'_>, decision: Decision) -> Decision {
             return wait(case, message, guards);
         }
         (None, Some(cause)) => {
-            let is_told = cause.evidence_for.iter().any(|it| message.contains(it));
-            let told = match (message.contains(&named(&diagnosis)), is_told) {
+            let mut evidence = cause.evidence_for.iter();
+            let has_evidence = evidence.any(|text| message.contains(text));
+            let explained = match (message.contains(&named(&diagnosis)), has_evidence) {
                 (true, _) => message,
                 (false, true) => format!("{message}; {}", named(&diagnosis)),
                 (false, false) => format!("{message}; {}", in_words(&diagnosis)),
             };
-            (reason, format!("{told}; {}", next_action(cause)))
+            (reason, format!("{explained}; {}", next_action(cause)))
         }
         (None, None) => (reason, message),
     };
@@ -112,7 +117,7 @@ pub(crate) fn once(case: &Case<'_>, decision: Decision) -> Decision {
 
 fn wait(case: &Case<'_>, message: String, mut guards: Vec<GuardResult>) -> Decision {
     let until = case.incident.deadline;
-    guards.retain(|it| it.answer == Answer::Passed && it.guard != Guard::Evidence);
+    guards.retain(|result| result.answer == Answer::Passed && result.guard != Guard::Evidence);
     guards.push(guards::result(
         Guard::Evidence,
         Answer::Wait(until),
@@ -126,36 +131,36 @@ fn wait(case: &Case<'_>, message: String, mut guards: Vec<GuardResult>) -> Decis
 }
 
 /// Another incident that is open for the same fault, or has paged for it.
-fn speaker<'a>(case: &Case<'a>, cause: Option<&Hypothesis>) -> Option<&'a Incident> {
+fn covering_incident<'a>(case: &Case<'a>, cause: Option<&Hypothesis>) -> Option<&'a Incident> {
     let own = case.incident;
     let others = case
         .incidents
         .iter()
         .copied()
-        .filter(|it| it.id != own.id && is_heard(case, it));
+        .filter(|other| other.id != own.id && can_cover(case, other));
     let others: Vec<&Incident> = others
-        .filter(|it| it.is_open() || has_paged(case, it))
+        .filter(|other| other.is_open() || has_paged(case, other))
         .collect();
     // The page for a caller in the same application has named this workload already.
-    let caller = others.iter().copied().find(|it| {
-        it.application == own.application
-            && !it.is_open()
-            && likeliest(it).is_some_and(|it| is_about(own, it))
+    let caller = others.iter().copied().find(|other| {
+        other.application == own.application
+            && !other.is_open()
+            && likeliest(other).is_some_and(|named| is_about(own, named))
     });
-    let Some(cause) = cause.filter(|it| is_outside(it.cause)) else {
+    let Some(cause) = cause.filter(|cause| is_outside(cause.cause)) else {
         return caller;
     };
     let same = others.iter().copied().filter(|other| {
         let is_same = likeliest(other)
-            .is_some_and(|it| (it.cause, &it.subject) == (cause.cause, &cause.subject));
+            .is_some_and(|named| (named.cause, &named.subject) == (cause.cause, &cause.subject));
         // Callers wait for the callee, so the callee must not wait for them.
         is_same && (!other.is_open() || (is_older(other, own) && !is_about(own, cause)))
     });
-    let same = same.min_by_key(|it| (it.is_open(), it.opened_at));
+    let same = same.min_by_key(|other| (other.is_open(), other.opened_at));
     caller.or_else(|| callee(own, &others, cause)).or(same)
 }
 
-/// The incident of the callee, or of the callee's callee. In a circle of calls, the oldest incident has none.
+/// The incident of the callee, or of the callee's callee. In a cycle of calls, the oldest incident has none.
 fn callee<'a>(own: &Incident, others: &[&'a Incident], cause: &Hypothesis) -> Option<&'a Incident> {
     let mut chain: Vec<&Incident> = Vec::new();
     let mut cause = Some(cause);
@@ -163,9 +168,9 @@ fn callee<'a>(own: &Incident, others: &[&'a Incident], cause: &Hypothesis) -> Op
         if is_about(own, named) {
             return chain
                 .into_iter()
-                .find(|it| !it.is_open() || is_older(it, own));
+                .find(|other| !other.is_open() || is_older(other, own));
         }
-        let Some(next) = others.iter().copied().find(|it| is_about(it, named)) else {
+        let Some(next) = others.iter().copied().find(|other| is_about(other, named)) else {
             break;
         };
         chain.push(next);
@@ -179,7 +184,7 @@ fn is_about(incident: &Incident, cause: &Hypothesis) -> bool {
     let is_outage = incident
         .class
         .signal()
-        .is_none_or(|it| it == SignalClass::Unavailable);
+        .is_none_or(|class| class == SignalClass::Unavailable);
     is_outage
         && is_callee(cause.cause)
         && subjects(incident).any(|(_, key)| name(key) == cause.subject)
@@ -189,37 +194,43 @@ fn is_older(one: &Incident, other: &Incident) -> bool {
     (one.opened_at, &one.id) < (other.opened_at, &other.id)
 }
 
-/// Whether an incident covers all of this one's clusters, and wakes people if this one would.
-fn is_heard(case: &Case<'_>, other: &Incident) -> bool {
+/// Whether an incident covers all of this one's clusters, and pages if this one would.
+fn can_cover(case: &Case<'_>, other: &Incident) -> bool {
     let mode = case
         .fleet
         .applications
         .get(&other.application)
-        .map(|it| it.mode);
+        .map(|application| application.mode);
     let pages =
-        case.application.mode == Mode::Observe || mode.is_some_and(|it| it != Mode::Observe);
+        case.application.mode == Mode::Observe || mode.is_some_and(|mode| mode != Mode::Observe);
     pages
         && case
             .incident
             .targets
             .keys()
-            .all(|it| other.targets.contains_key(it))
+            .all(|cluster| other.targets.contains_key(cluster))
 }
 
-/// Whether an incident has escalated, and its trouble has gone on since.
+/// Whether an incident has escalated, and its trouble has lasted since.
 fn has_paged(case: &Case<'_>, other: &Incident) -> bool {
     let is_escalated = other
         .outcome
         .as_ref()
-        .is_some_and(|it| it.kind == OutcomeKind::Escalated);
+        .is_some_and(|outcome| outcome.kind == OutcomeKind::Escalated);
     let at = other.ended_at.unwrap_or_default();
     is_escalated
         && subjects(other).any(|(target, key)| {
             case.statuses.get(&target).is_some_and(|status| {
-                let trouble = status.troubles.get(&key.to_string()).map(|it| it.since);
-                let notices = status.notices.iter().filter(|it| it.workload == *key);
+                let trouble = status
+                    .troubles
+                    .get(&key.to_string())
+                    .map(|trouble| trouble.since);
+                let notices = status
+                    .notices
+                    .iter()
+                    .filter(|notice| notice.workload == *key);
                 notices
-                    .map(|it| it.since)
+                    .map(|notice| notice.since)
                     .chain(trouble)
                     .any(|since| since <= at)
             })
@@ -233,20 +244,25 @@ fn awaits_callee(case: &Case<'_>, cause: &Hypothesis) -> bool {
         .opened_at
         .plus(Seconds(2 * case.application.policy.confirm_for.0));
     let suffix = format!(" {}", cause.subject);
-    let mut near = case
+    let mut neighbours = case
         .statuses
         .values()
-        .filter(|it| own.targets.contains_key(&it.key.cluster));
-    let may_follow = |status: &TargetStatus| match status.key.application == own.application {
-        // The callers alone keep their own application from being well.
-        true => status.applied != status.verified,
-        false => status.is_well_since().is_none(),
+        .filter(|status| own.targets.contains_key(&status.key.cluster));
+    let may_follow = |status: &TargetStatus| {
+        if status.key.application == own.application {
+            // The failing callers already make their own application unhealthy.
+            status.applied != status.verified
+        } else {
+            status.is_well_since().is_none()
+        }
     };
     is_callee(cause.cause)
         && case.now < until
         && !is_about(own, cause)
-        && near
-            .any(|it| may_follow(it) && it.verified_inputs.keys().any(|key| key.ends_with(&suffix)))
+        && neighbours.any(|status| {
+            let mut workloads = status.verified_inputs.keys();
+            may_follow(status) && workloads.any(|key| key.ends_with(&suffix))
+        })
 }
 
 fn likeliest(incident: &Incident) -> Option<&Hypothesis> {
@@ -256,17 +272,19 @@ fn likeliest(incident: &Incident) -> Option<&Hypothesis> {
 /// The workloads and other objects of an incident, with their targets.
 fn subjects(incident: &Incident) -> impl Iterator<Item = (TargetKey, &ObjectKey)> {
     let failing = incident.targets.iter();
-    let failing = failing
-        .flat_map(|(cluster, all)| all.iter().map(move |it| (cluster, &it.symptom.workload)));
+    let failing = failing.flat_map(|(cluster, all)| {
+        all.iter()
+            .map(move |finding| (cluster, &finding.symptom.workload))
+    });
     let noticed = incident.signals.iter();
-    let noticed =
-        noticed.flat_map(|(cluster, all)| all.iter().map(move |it| (cluster, &it.workload)));
+    let noticed = noticed
+        .flat_map(|(cluster, all)| all.iter().map(move |signal| (cluster, &signal.workload)));
     failing
         .chain(noticed)
         .map(|(cluster, key)| (TargetKey::new(&incident.application, cluster), key))
 }
 
-/// What a person should do first.
+/// The first step for a person.
 fn next_action(cause: &Hypothesis) -> String {
     let subject = &cause.subject;
     match cause.cause {

@@ -1,4 +1,4 @@
-//! Does the repair touch what it must not touch by itself?
+//! The guard DangerousObjects: some changes always need a person.
 
 use super::metadata::differ_only_in_description;
 use super::{passed, propose};
@@ -10,7 +10,7 @@ use regraft_model::plan::{Action, Answer};
 use regraft_model::workload::Pods;
 use regraft_model::{Guard, GuardResult, Object, ObjectKey};
 
-/// Most objects and files named in the answer.
+/// Most objects and files that the result names.
 const MAX_NAMED: usize = 5;
 /// Length of the hash that kustomize appends to a generated name, in characters.
 const HASH_CHARS: usize = 10;
@@ -43,17 +43,20 @@ fn changed_fields(action: &Action) -> String {
     }
 }
 
-/// Deleting objects, changing what holds data, access or other objects, and changing regraft's own configuration are
-/// for a person to decide.
-fn of_revert(case: &Case<'_>, draft: &Revert<'_>) -> GuardResult {
-    let mut dangers = dangers(&draft.objects);
-    if draft.mixes_releases {
+/// A person has to approve deletions, changes to objects that hold data, access or other objects, and changes to regraft's own
+/// configuration.
+fn of_revert(case: &Case<'_>, revert: &Revert<'_>) -> GuardResult {
+    let mut dangers = dangers(&revert.objects);
+    if revert.mixes_releases {
         dangers.insert(0, MIXES_RELEASES.to_owned());
     }
     // Build options and lock files belong to a release, though they are in the configuration's folder.
-    let is_release = case.is_built() && case.trial(&draft.edits).is_ok_and(|it| !it.reconfigures);
+    let is_release = case.is_built()
+        && case
+            .trial(&revert.edits)
+            .is_ok_and(|trial| !trial.reconfigures);
     dangers.extend(
-        draft
+        revert
             .edits
             .iter()
             .filter(|edit| !is_release && is_configuration(&edit.path))
@@ -64,7 +67,7 @@ fn of_revert(case: &Case<'_>, draft: &Revert<'_>) -> GuardResult {
             Guard::DangerousObjects,
             format!(
                 "objects that change: {}; none is deleted or of a kind that needs a person",
-                draft.touched.len()
+                revert.touched.len()
             ),
         );
     }
@@ -93,13 +96,13 @@ fn danger(changes: &Changes, key: &ObjectKey) -> Option<String> {
         (Some(before), Some(after)) if differ_only_in_description(before, after) => return None,
         _ => "changes",
     };
-    let is_delicate = match (key.group.as_str(), key.kind.as_str()) {
+    let is_sensitive = match (key.group.as_str(), key.kind.as_str()) {
         ("", "Secret" | "Namespace" | "PersistentVolumeClaim" | "PersistentVolume") => true,
         ("apiextensions.k8s.io", "CustomResourceDefinition") => true,
         ("rbac.authorization.k8s.io", _) => true,
         _ => key.workload_kind().pods == Pods::Ordinal && volume_templates_differ(changes, key),
     };
-    is_delicate.then(|| format!("{verb} {key}"))
+    is_sensitive.then(|| format!("{verb} {key}"))
 }
 
 /// Whether a ConfigMap only gets another hash in its name: that is how kustomize changes a generated one.

@@ -1,10 +1,10 @@
-//! Is the evidence fresh and complete (I7)?
+//! The guard Evidence: is the evidence fresh and complete (I7)?
 
-use super::{passed, propose, refused, wait};
+use super::{passed, propose, refused, wait, wait_or_refuse};
 use crate::blame::{began_together, blamed, troubles};
 use crate::case::{Basis, Case};
 use crate::diagnosis::{Graph, current};
-use crate::line::Line;
+use crate::history::InputHistory;
 use crate::storm::storm_ended_at;
 use regraft_model::finding::{Change, SyncState, TargetStatus, Template};
 use regraft_model::text::{one_line, truncate};
@@ -18,10 +18,10 @@ const TOGETHER: Seconds = Seconds(10);
 /// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
 const RESTARTS_WITHIN: Seconds = Seconds(330);
 
-/// Waits for clusters that cannot be seen and for a failure that is not there just now, then refuses: unknown is not
-/// healthy and not sick, and what was is not what is. A person decides if the evidence speaks for another cause too. If that
-/// evidence is a workload that nobody changed, a commit that is only a likely cause gets no proposal.
-pub(super) fn evidence(case: &Case<'_>, line: &Line<'_>) -> GuardResult {
+/// Waits while a cluster is unreachable or the failure is absent, and then refuses: unknown or stale evidence proves nothing.
+/// Requires approval if the evidence also supports another cause. If an unchanged workload fails too, a commit that is only a
+/// likely cause is refused.
+pub(super) fn evidence(case: &Case<'_>, states: &InputHistory<'_>) -> GuardResult {
     if let Some(until) = victims_recover_by(case).filter(|until| case.now < *until) {
         let reason = "the failure to outlast the storm, whose victims are still recovering";
         return wait(Guard::Evidence, case.now, until, reason);
@@ -41,23 +41,23 @@ pub(super) fn evidence(case: &Case<'_>, line: &Line<'_>) -> GuardResult {
         let reason = "nothing of it fails just now: what failed before is no evidence any more";
         return wait_for(case, case.incident.targets.keys(), reason.to_owned());
     }
-    if let Some(companion) = companion(case).filter(|_| !older_pods_work(case)) {
+    if let Some(coinciding_failure) = coinciding_failure(case).filter(|_| !older_pods_work(case)) {
         if case.basis == Basis::Earlier && !case.incident.is_approved() {
-            return refused(Guard::Evidence, companion);
+            return refused(Guard::Evidence, coinciding_failure);
         }
-        return propose(Guard::Evidence, companion);
+        return propose(Guard::Evidence, coinciding_failure);
     }
-    if let Some((until, reason)) = possible_companion(case) {
+    if let Some((until, reason)) = unconfirmed_coinciding_failure(case) {
         return wait(Guard::Evidence, case.now, until, reason);
     }
-    if let Some(reason) = only_likely(case, line) {
+    if let Some(reason) = only_likely(case, states) {
         return propose(Guard::Evidence, reason);
     }
     let evidence = blamed(case).flat_map(|(cluster, finding)| {
         let all = finding.symptom.evidence.iter();
-        all.map(move |it| (cluster, it))
+        all.map(move |evidence| (cluster, evidence))
     });
-    let mut elsewhere = evidence.filter(|(_, it)| it.field == Evidence::ELSEWHERE);
+    let mut elsewhere = evidence.filter(|(_, evidence)| evidence.field == Evidence::ELSEWHERE);
     if let Some((cluster, evidence)) = elsewhere.next() {
         let reason = format!(
             "it began some time after the rollout in {cluster}, and {}",
@@ -86,11 +86,11 @@ pub(super) fn evidence(case: &Case<'_>, line: &Line<'_>) -> GuardResult {
 }
 
 /// Waits for trouble in the incident's clusters to pass, as long as for a rollout, and then refuses.
-pub(crate) fn for_clusters(case: &Case<'_>, reason: String) -> GuardResult {
+pub(crate) fn wait_for_clusters(case: &Case<'_>, reason: String) -> GuardResult {
     wait_for(case, case.incident.targets.keys(), reason)
 }
 
-/// Until when a failure may only be what is left of the storm that held its incident. An approval does not wait for that.
+/// Until when a failure may be an aftereffect of the storm that held its incident. An approval skips this wait.
 fn victims_recover_by(case: &Case<'_>) -> Option<Timestamp> {
     let ended_at = storm_ended_at(case.incident).filter(|_| !case.incident.is_approved())?;
     let policy = &case.application.policy;
@@ -101,8 +101,8 @@ fn victims_recover_by(case: &Case<'_>) -> Option<Timestamp> {
     }))
 }
 
-/// Whether the older pods of every blamed workload are ready beside its failing ones. Then the release is the difference,
-/// whatever else fails.
+/// Whether the older pods of every blamed workload are ready beside its failing ones. Then the release is the cause, whatever
+/// else fails.
 fn older_pods_work(case: &Case<'_>) -> bool {
     blamed(case).all(|(cluster, finding)| {
         let mut clues = current(case, cluster, finding).clues.iter();
@@ -110,15 +110,15 @@ fn older_pods_work(case: &Case<'_>) -> bool {
     })
 }
 
-/// Why the commits are likely causes only, which a person has to weigh.
-fn only_likely(case: &Case<'_>, line: &Line<'_>) -> Option<String> {
+/// Why the commits are only likely causes, which a person has to judge.
+fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
     if case.basis == Basis::Earlier {
         return Some(format!(
             "what fails was verified with these inputs: the newest changes since {} are a likely cause, no proven one",
             case.history.from.short()
         ));
     }
-    let later = line.since_trouble(&troubles(case));
+    let later = states.since_trouble(&troubles(case));
     let commit = later.last()?;
     Some(format!(
         "{} ({}) changed what fails after it had begun to fail, and may be somebody's fix",
@@ -127,7 +127,7 @@ fn only_likely(case: &Case<'_>, line: &Line<'_>) -> Option<String> {
     ))
 }
 
-/// Whether the failure is there now, in any cluster it was seen in. Something newer may run by now, or it recovers.
+/// Whether the failure persists in any cluster that reported it. A newer version may run by now, or it may have recovered.
 fn still_fails(case: &Case<'_>) -> bool {
     let mut seen_in = case.incident.targets.iter();
     seen_in.any(|(cluster, findings)| {
@@ -138,35 +138,32 @@ fn still_fails(case: &Case<'_>) -> bool {
             let workload = finding.symptom.workload.to_string();
             status.troubles.contains_key(&workload)
         };
-        // Another workload of the application may be what is degraded.
-        let is_it = !case.knows_troubles || findings.iter().any(in_trouble);
-        is_it && (!status.findings.is_empty() || status.health == Health::Degraded)
+        // The degraded workload may be another one of the application.
+        let is_same_failure = !case.knows_troubles || findings.iter().any(in_trouble);
+        is_same_failure && (!status.findings.is_empty() || status.health == Health::Degraded)
     })
 }
 
-/// Waits for clusters to tell more, as long as the most patient of them allows.
+/// Waits for clusters to report, until the latest of their deadlines.
 fn wait_for<'a>(
     case: &Case<'_>,
     clusters: impl Iterator<Item = &'a ClusterName>,
     reason: String,
 ) -> GuardResult {
     let deadline = clusters
-        .map(|cluster| patience(case, cluster))
+        .map(|cluster| unseen_deadline(case, cluster))
         .fold(case.rollout_deadline(), Timestamp::max);
-    match case.now < deadline {
-        true => wait(Guard::Evidence, case.now, deadline, reason),
-        false => refused(Guard::Evidence, reason),
-    }
+    wait_or_refuse(case, deadline, reason)
 }
 
-/// How long a cluster that cannot be seen is waited for: as long as a rollout, counted from when it was last seen.
-/// However old the incident is, a cluster that files are read for again or that is connected anew is back in a moment.
-fn patience(case: &Case<'_>, cluster: &ClusterName) -> Timestamp {
+/// When the wait for an unreachable cluster ends: `rolloutWait` after it was last seen. Even in an old incident, a cluster that
+/// reconnects or rereads its files is back in a moment.
+fn unseen_deadline(case: &Case<'_>, cluster: &ClusterName) -> Timestamp {
     match status(case, cluster) {
         Some(status) => status
             .health_since
             .plus(case.application.policy.rollout_wait),
-        // Just configured, or just given to a member: it is reported soon.
+        // It was just configured or assigned, and reports soon.
         None => case.incident.deadline,
     }
 }
@@ -176,7 +173,7 @@ pub(crate) fn clusters<'a>(case: &Case<'a>) -> impl Iterator<Item = &'a ClusterN
     case.fleet.active_clusters(case.application)
 }
 
-/// Where the application stands in a cluster.
+/// The application's status in a cluster.
 pub(crate) fn status<'a>(case: &Case<'a>, cluster: &ClusterName) -> Option<&'a TargetStatus> {
     case.statuses
         .get(&TargetKey::new(&case.application.name, cluster))
@@ -192,21 +189,21 @@ pub(crate) fn is_seen(status: Option<&TargetStatus>) -> bool {
     })
 }
 
-/// A failure of another application that began at the same time and is not confirmed yet, with the moment by which it will be.
-/// A commit that is only a likely cause waits for it: the first victim of a storm must get no proposal.
-fn possible_companion(case: &Case<'_>) -> Option<(Timestamp, String)> {
-    let began = blamed(case).map(|(_, it)| it.since).min();
+/// An unconfirmed failure of another application that began at the same time, and when it will be confirmed. A commit that is
+/// only a likely cause waits for it: the first victim of a storm must get no proposal.
+fn unconfirmed_coinciding_failure(case: &Case<'_>) -> Option<(Timestamp, String)> {
+    let began = blamed(case).map(|(_, finding)| finding.since).min();
     let began = began.filter(|_| case.basis == Basis::Earlier)?;
     let until = began
         .plus(case.application.policy.confirm_for)
         .plus(TOGETHER);
-    let others = case.statuses.values().filter(|it| {
-        it.key.application != case.application.name
-            && it.findings.is_empty()
-            && case.incident.targets.contains_key(&it.key.cluster)
+    let others = case.statuses.values().filter(|status| {
+        status.key.application != case.application.name
+            && status.findings.is_empty()
+            && case.incident.targets.contains_key(&status.key.cluster)
     });
-    let mut troubles = others.flat_map(|it| &it.troubles);
-    let (workload, _) = troubles.find(|(_, it)| it.since.plus(TOGETHER) >= began)?;
+    let mut troubles = others.flat_map(|status| &status.troubles);
+    let (workload, _) = troubles.find(|(_, trouble)| trouble.since.plus(TOGETHER) >= began)?;
     (case.now < until).then(|| {
         (
             until,
@@ -215,9 +212,9 @@ fn possible_companion(case: &Case<'_>) -> Option<(Timestamp, String)> {
     })
 }
 
-/// A workload in one of the incident's clusters that nobody changed, that began to fail at the same time, and that still
-/// fails. One of another application has to fail in the same way. The callers of a service that a commit broke do not count.
-fn companion(case: &Case<'_>) -> Option<String> {
+/// An unchanged workload in one of the incident's clusters that began to fail at the same time, and still fails. If it belongs to
+/// another application, it has to fail in the same way. The callers of a service that a commit broke do not count.
+fn coinciding_failure(case: &Case<'_>) -> Option<String> {
     let graph = Graph::of(case.statuses);
     case.statuses
         .values()

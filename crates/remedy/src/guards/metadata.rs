@@ -1,4 +1,4 @@
-//! Which labels and annotations only describe an object, and which may grant or select something.
+//! Separates descriptive labels and annotations from those that may grant or select something.
 
 use regraft_model::Object;
 use regraft_model::confidential::{CONFIDENTIAL_ANNOTATION, GENERATED_ANNOTATION};

@@ -1,56 +1,59 @@
-//! Is what metrics say fresh, and does it still hold?
+//! The guard Evidence for signals: are the metrics fresh, and does the signal still fire?
 
 use super::evidence::{clusters, is_seen, status};
-use super::{passed, refused, wait};
+use super::{passed, wait, wait_or_refuse};
 use crate::blame::findings;
 use crate::case::Case;
 use regraft_model::finding::AppliedInputs;
 use regraft_model::{ClusterName, Guard, GuardResult, Signal, SignalClass};
 
-/// The signals of a class that hold now, with their clusters.
+const FRESH: &str = "the clusters are seen, and their metrics are new";
+
+/// The firing signals of a class, with their clusters.
 pub(crate) fn signals_of<'a>(
     case: &'a Case<'_>,
     class: SignalClass,
 ) -> impl Iterator<Item = (&'a ClusterName, &'a Signal)> {
-    let told = clusters(case).filter_map(move |cluster| {
+    let by_cluster = clusters(case).filter_map(move |cluster| {
         let signals = status(case, cluster)?.signals_of(class)?;
         Some(signals.map(move |signal| (cluster, signal)))
     });
-    told.flatten()
+    by_cluster.flatten()
 }
 
-/// A cluster in which something newer runs than what was verified: a revert may be the answer, and must stay possible.
+/// A cluster that runs an unverified release. Its revert may be the repair, and must stay possible.
 fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName> {
     if !class.is_measured() && class != SignalClass::AutoscalerThrash {
-        // No release explains it, and its answer leaves the workloads' manifests alone.
+        // No release explains this signal, and its repair leaves the workloads' manifests alone.
         return None;
     }
-    // Pods of ours that do not fit into the cluster are never verified: taking them back is what helps.
+    // A scale-up that does not fit into the cluster is never verified, so it must not block its own removal.
     let is_raise = |applied: &AppliedInputs| {
         let mut incidents = case.incidents.iter();
         class.is_over()
-            && incidents.any(|it| {
-                it.committed.as_ref() == Some(&applied.revision)
-                    && it
+            && incidents.any(|incident| {
+                incident.committed.as_ref() == Some(&applied.revision)
+                    && incident
                         .plan
                         .as_ref()
                         .is_some_and(|plan| plan.action.scale().is_some())
             })
     };
     clusters(case).find(|cluster| {
-        let applied = status(case, cluster).and_then(|it| Some((it, it.applied.as_ref()?)));
+        let applied =
+            status(case, cluster).and_then(|status| Some((status, status.applied.as_ref()?)));
         let Some((status, applied)) = applied else {
             return true;
         };
         let is_verified = status
             .verified
             .as_ref()
-            .is_some_and(|it| it.tree == applied.tree);
+            .is_some_and(|verified| verified.tree == applied.tree);
         applied.tree != case.history.tip.id || !(is_verified || is_raise(applied))
     })
 }
 
-/// What to wait for where no commit made a workload fail, and more memory may help it: that has an incident of its own.
+/// Waits if no commit explains a failure and more memory may fix it. The memory limit has its own incident.
 pub(crate) fn memory_first(case: &Case<'_>) -> Option<GuardResult> {
     let failing = findings(case).map(|(_, finding)| &finding.symptom.workload);
     let failing: Vec<_> = failing.collect();
@@ -65,38 +68,33 @@ pub(crate) fn memory_first(case: &Case<'_>) -> Option<GuardResult> {
 pub(crate) fn restart_of_unverified(case: &Case<'_>) -> Option<GuardResult> {
     let cluster = unverified(case, SignalClass::Leak)?;
     let reason = format!("the newest release is not verified in {cluster} yet");
-    Some(match case.now < case.rollout_deadline() {
-        true => wait(Guard::Evidence, case.now, case.rollout_deadline(), reason),
-        false => refused(Guard::Evidence, reason),
-    })
+    Some(wait_or_refuse(case, case.rollout_deadline(), reason))
 }
 
-/// Waits for clusters that cannot be seen, and refuses when they stay away.
-pub(crate) fn sight(case: &Case<'_>) -> GuardResult {
-    let Some(cluster) = clusters(case).find(|it| !is_seen(status(case, it))) else {
+/// Waits for unreachable clusters, and refuses at the deadline.
+pub(crate) fn clusters_reachable(case: &Case<'_>) -> GuardResult {
+    let Some(cluster) = clusters(case).find(|cluster| !is_seen(status(case, cluster))) else {
         return passed(Guard::Evidence, "the clusters are seen");
     };
-    let (reason, deadline) = (
-        format!("regraft cannot see {cluster}"),
+    wait_or_refuse(
+        case,
         case.rollout_deadline(),
-    );
-    match case.now < deadline {
-        true => wait(Guard::Evidence, case.now, deadline, reason),
-        false => refused(Guard::Evidence, reason),
-    }
+        format!("regraft cannot see {cluster}"),
+    )
 }
 
-/// Waits for clusters and metrics that cannot be seen, and refuses when they stay away: nobody scales by what was.
+/// Waits for unreachable clusters and missing metrics, and refuses at the deadline: regraft never acts on stale metrics.
 pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
     let hidden = |cluster: &&ClusterName| {
         let status = status(case, cluster);
-        // Where a surge does not show, no metrics are needed.
+        // A cluster without the signal needs no metrics.
         let needs_metrics =
             class == SignalClass::SurgeOver || case.incident.signals.contains_key(*cluster);
-        let is_silent = status.is_none_or(|it| it.signals_of(class).is_none());
-        match class.is_measured() {
-            true => !is_seen(status) || (needs_metrics && is_silent),
-            false => needs_metrics && !is_seen(status),
+        let is_silent = status.is_none_or(|status| status.signals_of(class).is_none());
+        if class.is_measured() {
+            !is_seen(status) || (needs_metrics && is_silent)
+        } else {
+            needs_metrics && !is_seen(status)
         }
     };
     let hidden: Vec<&str> = clusters(case)
@@ -105,19 +103,15 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
         .collect();
     let reason = match hidden.as_slice() {
         [] if class == SignalClass::Leak && crate::actions::leak::has_suspect(case) => {
-            return passed(
-                Guard::Evidence,
-                "the clusters are seen, and their metrics are new",
-            );
+            return passed(Guard::Evidence, FRESH);
         }
         [] if signals_of(case, class).next().is_some() => match unverified(case, class) {
-            None => {
-                let message = "the clusters are seen, and their metrics are new";
-                return passed(Guard::Evidence, message);
+            None => return passed(Guard::Evidence, FRESH),
+            Some(cluster) if status(case, cluster).is_some_and(|status| status.is_held()) => {
+                format!(
+                    "a rollout, a dependency or a window holds a commit back from {cluster}, and a repair would bring it there"
+                )
             }
-            Some(cluster) if status(case, cluster).is_some_and(|it| it.is_held()) => format!(
-                "a rollout, a dependency or a window holds a commit back from {cluster}, and a repair would bring it there"
-            ),
             Some(cluster) => format!(
                 "what was rolled out last in {cluster} is not verified yet, and may be what costs so much"
             ),
@@ -125,13 +119,11 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
         [] => "its metrics do not show it any more".to_owned(),
         names => format!("how {} does, or its load, is not known", names.join(", ")),
     };
-    let deadline = match class.is_ahead() {
+    let deadline = if class.is_ahead() {
         // Nothing is wrong yet, so there is time.
-        true => case.incident.deadline,
-        false => case.rollout_deadline(),
+        case.incident.deadline
+    } else {
+        case.rollout_deadline()
     };
-    match case.now < deadline {
-        true => wait(Guard::Evidence, case.now, deadline, reason),
-        false => refused(Guard::Evidence, reason),
-    }
+    wait_or_refuse(case, deadline, reason)
 }

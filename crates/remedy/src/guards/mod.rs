@@ -1,4 +1,4 @@
-//! What is asked before acting. Each guard is a pure function of the case and the draft; each answers with its figures.
+//! The checks before a repair. Each guard is a pure function of the case and the change, and reports its figures.
 
 mod approval;
 mod boundaries;
@@ -9,45 +9,41 @@ mod metadata;
 mod metrics;
 mod partial;
 mod playbook;
+mod preconditions;
 mod rates;
 mod shared;
-mod standing;
 mod veto;
 
 pub(crate) use approval::{is_approved, needs_person};
 pub(crate) use boundaries::within_caps;
 pub(crate) use dangerous::dangers;
-pub(crate) use evidence::{clusters, for_clusters, is_seen, status};
-pub(crate) use metrics::{memory_first, metrics, sight, signals_of};
+pub(crate) use evidence::{clusters, is_seen, status, wait_for_clusters};
+pub(crate) use metrics::{clusters_reachable, memory_first, metrics, signals_of};
 pub(crate) use shared::{also_restored, is_below};
 pub use veto::{is_unwanted, unwanted_since};
 
 use crate::case::Case;
-use crate::line::Line;
+use crate::history::InputHistory;
 use crate::pipeline::Change;
 use regraft_model::plan::{Answer, Choice};
 use regraft_model::{Guard, GuardResult, Seconds, SignalClass, Timestamp};
 
-/// How soon to ask again where no better moment is known.
-const ASK_AGAIN: Seconds = Seconds(10);
+/// How soon a guard is retried if it names no later time.
+const RETRY_AFTER: Seconds = Seconds(10);
 
-/// Asked before anything else: did a person, or the history, take healing away?
+/// The first guards: is healing suspended or frozen?
 pub(crate) fn before_blame(case: &Case<'_>) -> Vec<GuardResult> {
-    let suspended = standing::suspended(case);
-    let isolated =
-        crate::actions::isolate::holds_back(case).filter(|_| suspended.answer == Answer::Passed);
-    vec![isolated.unwrap_or(suspended), standing::frozen(case)]
+    let suspended = preconditions::suspended(case);
+    let isolated = crate::actions::isolate::suspends_repair(case)
+        .filter(|_| suspended.answer == Answer::Passed);
+    vec![isolated.unwrap_or(suspended), preconditions::frozen(case)]
 }
 
-/// Asked once a commit may be to blame.
-pub(crate) fn before_plan(case: &Case<'_>, line: &Line<'_>) -> Vec<GuardResult> {
-    let suspects = line.suspects().into_iter();
-    let suspects: Vec<_> = suspects
-        .filter_map(|index| line.after[index].commit)
-        .collect();
+/// The guards that run once a commit may be to blame.
+pub(crate) fn before_plan(case: &Case<'_>, states: &InputHistory<'_>) -> Vec<GuardResult> {
     vec![
-        evidence::evidence(case, line),
-        standing::storm(case, &suspects),
+        evidence::evidence(case, states),
+        preconditions::storm(case, &states.suspect_commits()),
     ]
 }
 
@@ -57,13 +53,13 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
     let signal = case.incident.class.signal();
     let mut results = Vec::new();
     let [partial, veto, ineffective] = match change.revert {
-        Some((line, revert)) => [
+        Some((states, revert)) => [
             match signal {
                 Some(_) => passed(Guard::PartialFailure, "memory leaks in every cluster"),
-                None => partial::partial_failure(case, line, revert),
+                None => partial::partial_failure(case, states, revert),
             },
-            veto::of_revert(case, line, revert),
-            standing::ineffective(case),
+            veto::of_revert(case, states, revert),
+            preconditions::ineffective(case),
         ],
         None => {
             if signal == Some(SignalClass::Leak) {
@@ -77,11 +73,11 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
         }
     };
     results.extend([
-        standing::mode(case),
+        preconditions::mode(case),
         partial,
         dangerous::of_change(case, change),
         shared::shared_files(case, edits),
-        standing::other_installation(case),
+        preconditions::other_installation(case),
         veto,
         ineffective,
         rates::concurrent_repairs(case),
@@ -89,27 +85,27 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
         rates::same_action(case, action),
         rates::cooldown(case, action),
     ]);
-    results.extend(hands_off::ask(case, action));
+    results.extend(hands_off::check(case, action));
     let newer = [
         boundaries::boundaries(case, action, edits),
         crate::admission::guard(case, edits),
-        // For a signal, the ladder has asked the playbook already.
+        // For a signal, the ladder has checked the playbook already.
         signal.is_none().then(|| playbook::allows_rollback(case)),
     ];
     let newer = newer.into_iter().flatten();
-    results.extend(newer.filter_map(|result| for_all_members(case, result)));
+    results.extend(newer.filter_map(|result| for_older_members(case, result)));
     results
 }
 
-/// Waits for what other clusters tell of a version.
+/// Waits for other clusters to report on a version.
 pub(crate) fn wait_for_others(case: &Case<'_>, reason: String) -> GuardResult {
     let until = case.rollout_deadline();
     wait(Guard::PartialFailure, case.now, until, reason)
 }
 
-/// The answer of a guard that members of before format 3 do not know. While there are some, it speaks only if it objects, and
-/// then in the name of guard Mode.
-fn for_all_members(case: &Case<'_>, result: GuardResult) -> Option<GuardResult> {
+/// Adapts the result of a guard that members before format 3 do not know. While such members exist, it reports only objections,
+/// as guard Mode.
+fn for_older_members(case: &Case<'_>, result: GuardResult) -> Option<GuardResult> {
     match (case.knows_troubles, result.answer) {
         (true, _) => Some(result),
         (false, Answer::Passed) => None,
@@ -137,13 +133,13 @@ pub(crate) fn chosen(case: &Case<'_>, choice: &Choice) -> GuardResult {
     passed(Guard::Playbook, message)
 }
 
-/// Whether too much is wrong at once.
+/// The guard Storm, without suspect commits.
 pub(crate) fn storm(case: &Case<'_>) -> GuardResult {
-    standing::storm(case, &[])
+    preconditions::storm(case, &[])
 }
 
-/// Repairs elsewhere hold up a push. They hold up no proposal: it changes nothing.
-pub(crate) fn count_no_proposal(results: &mut [GuardResult]) {
+/// Exempts a proposal from the concurrency and rate limits, because it changes nothing.
+pub(crate) fn exempt_proposal(results: &mut [GuardResult]) {
     for result in results {
         let counts = matches!(result.guard, Guard::ConcurrentRepairs | Guard::ActionRate);
         if counts && matches!(result.answer, Answer::Wait(_)) {
@@ -153,7 +149,7 @@ pub(crate) fn count_no_proposal(results: &mut [GuardResult]) {
     }
 }
 
-/// Whether every answer lets the repair go on, if only to a person.
+/// Whether every guard allows the repair, at least as a proposal.
 pub(crate) fn all_pass(results: &[GuardResult]) -> bool {
     results
         .iter()
@@ -172,14 +168,23 @@ fn refused(guard: Guard, message: impl Into<String>) -> GuardResult {
     result(guard, Answer::Refused, message)
 }
 
-/// Waits until a moment, which always is later than now.
+/// A wait, which always ends in the future.
 fn wait(guard: Guard, now: Timestamp, until: Timestamp, message: impl Into<String>) -> GuardResult {
     let until = if until > now {
         until
     } else {
-        now.plus(ASK_AGAIN)
+        now.plus(RETRY_AFTER)
     };
     result(guard, Answer::Wait(until), message)
+}
+
+/// The guard Evidence waits until a deadline, and then refuses.
+fn wait_or_refuse(case: &Case<'_>, deadline: Timestamp, reason: String) -> GuardResult {
+    if case.now < deadline {
+        wait(Guard::Evidence, case.now, deadline, reason)
+    } else {
+        refused(Guard::Evidence, reason)
+    }
 }
 
 pub(crate) fn result(guard: Guard, answer: Answer, message: impl Into<String>) -> GuardResult {

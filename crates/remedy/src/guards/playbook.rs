@@ -15,20 +15,20 @@ pub(crate) fn allows_rollback(case: &Case<'_>) -> GuardResult {
     let mut doubt = None;
     for rule in playbook.rules_for(issue) {
         let (confidence, needed) = (diagnosis.confidence_in(rule.action), rule.confidence);
-        let told = format!(
+        let message = format!(
             "the confidence that a commit is the cause is {confidence}, and {issue} of playbook {name} needs {needed}"
         );
         match (rule.action, confidence >= needed) {
             (Remedy::RollbackDeployment, true) => {
-                return result(Guard::Playbook, Answer::Passed, told);
+                return result(Guard::Playbook, Answer::Passed, message);
             }
-            (Remedy::RollbackDeployment, false) => doubt = Some(told),
+            (Remedy::RollbackDeployment, false) => doubt = Some(message),
             (_, true) => break,
             (_, false) => {}
         }
     }
     match doubt {
-        Some(told) => result(Guard::Playbook, Answer::Propose, told),
+        Some(message) => result(Guard::Playbook, Answer::Propose, message),
         None => result(
             Guard::Playbook,
             Answer::Refused,

@@ -1,7 +1,8 @@
-//! How much was done already: budgets, rates, quiet times (I8).
+//! The guards on budgets, rate limits and cooldowns (I8).
 
-use super::{ASK_AGAIN, passed, refused, wait};
+use super::{RETRY_AFTER, passed, refused, wait};
 use crate::case::Case;
+use crate::storm::count;
 use regraft_model::StepReason::{LockGranted, Planned, Replanned};
 use regraft_model::incident::{Outcome, OutcomeKind};
 use regraft_model::plan::{Action, Purpose};
@@ -17,41 +18,41 @@ const TAKES_BACK: &str = "it only takes back an earlier repair";
 /// Budget of repairs under way in the whole fleet.
 pub(super) fn concurrent_repairs(case: &Case<'_>) -> GuardResult {
     let limit = case.application.policy.max_concurrent_repairs;
-    let under_way: Vec<&Incident> = case
+    let in_progress: Vec<&Incident> = case
         .incidents
         .iter()
         .copied()
         .filter(|other| other.id != case.incident.id)
         .filter(|other| match other.phase {
             Phase::Planned | Phase::Locked => true,
-            // Pods that start for load or memory hold up nobody.
+            // Pods that start for load or memory block no other repair.
             Phase::Committed => !is_adjusted(other),
             Phase::Open | Phase::Proposed | Phase::Ended => false,
         })
         .collect();
-    if count(under_way.len()) < limit {
+    if count(in_progress.len()) < limit {
         return passed(
             Guard::ConcurrentRepairs,
-            format!("{} of at most {limit} repairs under way", under_way.len()),
+            format!("{} of at most {limit} repairs under way", in_progress.len()),
         );
     }
-    let names: Vec<_> = under_way.iter().map(|other| other.id.as_str()).collect();
-    // They end by their deadlines at the latest; most end before, and then the world changed.
-    let until = under_way.iter().map(|other| other.deadline).min();
+    let names: Vec<_> = in_progress.iter().map(|other| other.id.as_str()).collect();
+    // They end by their deadlines at the latest. An earlier end triggers a new decision.
+    let until = in_progress.iter().map(|other| other.deadline).min();
     wait(
         Guard::ConcurrentRepairs,
         case.now,
-        until.unwrap_or(case.now.plus(ASK_AGAIN)),
+        until.unwrap_or(case.now.plus(RETRY_AFTER)),
         format!(
             "{} of at most {limit} repairs under way (maxConcurrentRepairs of policy {}): {}",
-            under_way.len(),
+            in_progress.len(),
             case.application.policy.name,
             names.join(", ")
         ),
     )
 }
 
-/// Actions of this kind in the last hour, in the cluster that saw the most of them: load holds up no rollback.
+/// Limits actions of this kind in the last hour in each cluster. Kinds count separately, so that scaling blocks no rollback.
 pub(super) fn action_rate(case: &Case<'_>, action: &Action) -> GuardResult {
     if let Some(why) = uncounted(action) {
         return passed(Guard::ActionRate, why);
@@ -63,14 +64,14 @@ pub(super) fn action_rate(case: &Case<'_>, action: &Action) -> GuardResult {
             .incidents
             .iter()
             .filter(|incident| shares_budget(case, incident) && touches(case, incident, cluster))
-            .flat_map(|incident| deeds(incident).chain(pending(case, incident)))
-            .filter(|deed| deed.is_like(action))
-            .map(|deed| deed.at)
+            .flat_map(|incident| counted_repairs(incident).chain(pending(case, incident)))
+            .filter(|repair| repair.is_like(action))
+            .map(|repair| repair.at)
             .filter(|at| case.now.millis_since(*at) < HOUR.as_millis())
             .collect();
         times.sort_unstable();
         if count(times.len()) >= limit {
-            // When so many have left the hour that one more fits.
+            // Wait until enough of them have left the window for one more to fit.
             let leaves = times.len().saturating_sub(limit.max(1) as usize);
             let until = times.get(leaves).copied().unwrap_or(case.now).plus(HOUR);
             return wait(
@@ -92,18 +93,17 @@ pub(super) fn action_rate(case: &Case<'_>, action: &Action) -> GuardResult {
     )
 }
 
-/// The same action on the same application, done without a person. What people approved says nothing of regraft going
-/// round in circles.
+/// Limits how often the same action runs on an application in a day. Approved repairs do not count: they are no sign of a loop.
 pub(super) fn same_action(case: &Case<'_>, action: &Action) -> GuardResult {
     let limit = case.application.policy.max_same_action_per_day;
     if let Some(why) = uncounted(action) {
         return passed(Guard::SameAction, why);
     }
     let done = of_application(case, &case.application.name)
-        .flat_map(deeds)
-        .filter(|deed| !deed.is_approved && deed.is_like(action))
-        .filter(|deed| !deed.is_of_another_subject(action))
-        .filter(|deed| case.now.millis_since(deed.at) < DAY.as_millis())
+        .flat_map(counted_repairs)
+        .filter(|repair| !repair.is_approved && repair.is_like(action))
+        .filter(|repair| !repair.is_of_another_subject(action))
+        .filter(|repair| case.now.millis_since(repair.at) < DAY.as_millis())
         .count();
     let named = match action {
         Action::Rollback(_) => "rollbacks of it",
@@ -118,22 +118,23 @@ pub(super) fn same_action(case: &Case<'_>, action: &Action) -> GuardResult {
         Action::Set(_) | Action::Operate(_) | Action::TakeBack(_) => "such repairs of it",
     };
     let reason = format!("{done} of at most {limit} {named} without a person in 24h");
-    match count(done) < limit {
-        true => passed(Guard::SameAction, reason),
-        false => refused(
+    if count(done) < limit {
+        passed(Guard::SameAction, reason)
+    } else {
+        refused(
             Guard::SameAction,
             format!(
                 "{reason}: commit a fix, or raise maxSameActionPerDay of policy {}",
                 case.application.policy.name
             ),
-        ),
+        )
     }
 }
 
-/// A rollback waits only for the effect of another one, and a workload for that on itself. Pods that came ahead of the load hold
-/// up nothing: nothing was wrong.
+/// A rollback waits only after another rollback, and a workload only after its own repair. Scaling ahead of load starts no
+/// cooldown, because nothing was wrong.
 pub(super) fn cooldown(case: &Case<'_>, action: &Action) -> GuardResult {
-    let quiet = case.application.policy.cooldown;
+    let cooldown = case.application.policy.cooldown;
     if let Action::TakeBack(_) = action {
         return passed(Guard::Cooldown, TAKES_BACK);
     }
@@ -142,9 +143,9 @@ pub(super) fn cooldown(case: &Case<'_>, action: &Action) -> GuardResult {
         .filter(|other| !other.class.signal().is_some_and(SignalClass::is_ahead))
         .filter(|other| other.committed.is_some() || !other.attempts.is_empty())
         .filter(|other| action.subject().is_some() || !is_adjusted(other))
-        .filter(|other| !deeds(other).any(|deed| deed.is_of_another_subject(action)))
+        .filter(|other| !counted_repairs(other).any(|repair| repair.is_of_another_subject(action)))
         .filter_map(|other| other.ended_at)
-        .map(|ended_at| ended_at.plus(quiet))
+        .map(|ended_at| ended_at.plus(cooldown))
         .max();
     let of = match action.subject() {
         Some(_) => "workload",
@@ -156,13 +157,13 @@ pub(super) fn cooldown(case: &Case<'_>, action: &Action) -> GuardResult {
             case.now,
             until,
             format!(
-                "a repair of this application ended less than {quiet} ago (cooldown of policy {})",
+                "a repair of this application ended less than {cooldown} ago (cooldown of policy {})",
                 case.application.policy.name
             ),
         ),
         None => passed(
             Guard::Cooldown,
-            format!("no repair of this {of} ended within {quiet}"),
+            format!("no repair of this {of} ended within {cooldown}"),
         ),
     }
 }
@@ -172,7 +173,7 @@ fn is_adjusted(incident: &Incident) -> bool {
     let mut plans = incident
         .attempts
         .iter()
-        .map(|it| &it.plan)
+        .map(|attempt| &attempt.plan)
         .chain(&incident.plan);
     plans.any(|plan| plan.action.subject().is_some())
 }
@@ -180,7 +181,7 @@ fn is_adjusted(incident: &Incident) -> bool {
 /// Why no rate limits an action.
 fn uncounted(action: &Action) -> Option<&'static str> {
     match action {
-        Action::Scale(it) if it.purpose == Purpose::Schedule => {
+        Action::Scale(scale) if scale.purpose == Purpose::Schedule => {
             Some("a person's schedule asks for it")
         }
         Action::TakeBack(_) => Some(TAKES_BACK),
@@ -189,14 +190,14 @@ fn uncounted(action: &Action) -> Option<&'static str> {
 }
 
 /// A commit that counts towards the rates.
-struct Deed<'a> {
+struct CountedRepair<'a> {
     /// Absent if regraft found the commit without its plan.
     action: Option<&'a Action>,
     at: Timestamp,
     is_approved: bool,
 }
 
-impl Deed<'_> {
+impl CountedRepair<'_> {
     fn is_like(&self, action: &Action) -> bool {
         self.action
             .is_none_or(|done| done.as_str() == action.as_str())
@@ -209,14 +210,14 @@ impl Deed<'_> {
     }
 }
 
-fn deeds(incident: &Incident) -> impl Iterator<Item = Deed<'_>> {
+fn counted_repairs(incident: &Incident) -> impl Iterator<Item = CountedRepair<'_>> {
     let earlier = incident.repairs().take(incident.attempts.len());
-    let earlier = earlier.map(|it| Deed {
-        action: Some(&it.plan.action),
-        at: it.at,
-        is_approved: it.is_approved,
+    let earlier = earlier.map(|repair| CountedRepair {
+        action: Some(&repair.plan.action),
+        at: repair.at,
+        is_approved: repair.is_approved,
     });
-    earlier.chain(acted_at(incident).map(|at| Deed {
+    earlier.chain(acted_at(incident).map(|at| CountedRepair {
         action: incident.plan.as_ref().map(|plan| &plan.action),
         at,
         is_approved: incident.is_approved(),
@@ -225,7 +226,7 @@ fn deeds(incident: &Incident) -> impl Iterator<Item = Deed<'_>> {
 
 /// The repair of another incident that is about to land, or may have landed: its executor died with the lock, and the next one
 /// has not read the branch yet.
-fn pending<'a>(case: &Case<'_>, incident: &'a Incident) -> Option<Deed<'a>> {
+fn pending<'a>(case: &Case<'_>, incident: &'a Incident) -> Option<CountedRepair<'a>> {
     let is_pending = match incident.phase {
         Phase::Planned | Phase::Locked => true,
         Phase::Open => {
@@ -234,7 +235,7 @@ fn pending<'a>(case: &Case<'_>, incident: &'a Incident) -> Option<Deed<'a>> {
         }
         Phase::Proposed | Phase::Committed | Phase::Ended => false,
     };
-    (is_pending && incident.id != case.incident.id).then(|| Deed {
+    (is_pending && incident.id != case.incident.id).then(|| CountedRepair {
         action: incident.plan.as_ref().map(|plan| &plan.action),
         at: case.now,
         is_approved: incident.is_approved(),
@@ -257,8 +258,8 @@ fn shares_budget(case: &Case<'_>, incident: &Incident) -> bool {
     incident.is_drill() == case.incident.is_drill()
 }
 
-/// When an incident's repair was committed. A person may end it while the push is on its way: nobody looks any more
-/// whether it landed, so it counts.
+/// When an incident's repair was committed. A veto may end the incident during the push. Nobody then checks whether it landed, so
+/// it counts.
 fn acted_at(incident: &Incident) -> Option<Timestamp> {
     let is_vetoed = |outcome: &Outcome| outcome.kind == OutcomeKind::Vetoed;
     let may_have_landed = || incident.step_in_force(LockGranted, Replanned).is_some();
@@ -268,7 +269,7 @@ fn acted_at(incident: &Incident) -> Option<Timestamp> {
     incident.committed_at.or(vetoed_at)
 }
 
-/// Whether an incident's repair reaches a cluster: its application runs there, as far as this repository tells.
+/// Whether an incident's repair reaches a cluster: this repository runs its application there.
 fn touches(case: &Case<'_>, incident: &Incident, cluster: &ClusterName) -> bool {
     incident.targets.contains_key(cluster)
         || case
@@ -276,8 +277,4 @@ fn touches(case: &Case<'_>, incident: &Incident, cluster: &ClusterName) -> bool 
             .applications
             .get(&incident.application)
             .is_some_and(|application| application.clusters.contains(cluster))
-}
-
-fn count(number: usize) -> u32 {
-    u32::try_from(number).unwrap_or(u32::MAX)
 }

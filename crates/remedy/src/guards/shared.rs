@@ -1,4 +1,4 @@
-//! Does another application read the same files?
+//! The guard SharedFiles: does another application read the same files?
 
 use super::dangerous::MIXES_RELEASES;
 use super::evidence::is_seen;
@@ -11,24 +11,24 @@ use regraft_model::plan::Answer;
 use regraft_model::{ApplicationName, Edit, Guard, GuardResult, Incident, Mode, Phase, TargetKey};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most applications named in the answer.
+/// Most applications that the result names.
 const MAX_NAMED: usize = 5;
 const NO_READERS: &str = "no other application reads the files it changes";
 
-/// How another reader of the files stands. The first of these decides.
+/// The state of another application that reads the files. The first variant that occurs decides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Standing {
+enum ReaderState {
     /// It works with the files as they are, in at least one cluster.
-    Well,
+    Healthy,
     /// Its mode, a pause or an ended incident leaves it to people.
     LeftToPeople,
     /// It fails, and the edits do not bring back its verified inputs.
     FailsOtherwise,
-    /// It still rolls the files out, or cannot be seen.
+    /// It still rolls out the files, or is unreachable.
     Unknown,
     /// It fails wherever it runs the files, and the edits repair it.
     Repaired,
-    /// A staged rollout, a dependency or a window keeps the files from it: it still runs what the edits restore.
+    /// A staged rollout, a dependency or a window holds the files back, so it still runs the version that the edits restore.
     Spared,
 }
 
@@ -48,25 +48,28 @@ pub(super) fn shared_files(case: &Case<'_>, edits: &[Edit]) -> GuardResult {
     )
 }
 
-/// The answer for the applications whose builds read an edited file.
+/// The result for the applications whose builds read an edited file.
 fn known_readers(case: &Case<'_>, readers: &[Reader], edits: &[Edit]) -> GuardResult {
     let guard = Guard::SharedFiles;
     if let Some((name, problem)) = readers
         .iter()
-        .find_map(|it| Some((&it.name, it.breaks.as_ref()?)))
+        .find_map(|reader| Some((&reader.name, reader.breaks.as_ref()?)))
     {
         return refused(
             guard,
             format!("the repair would break the files of {name}, so make it by hand: {problem}"),
         );
     }
-    let standings: Vec<_> = readers.iter().map(|it| (standing(case, it), it)).collect();
-    let Some(decisive) = standings.iter().map(|(it, _)| *it).min() else {
+    let reader_states: Vec<_> = readers
+        .iter()
+        .map(|reader| (reader_state(case, reader), reader))
+        .collect();
+    let Some(decisive) = reader_states.iter().map(|(state, _)| *state).min() else {
         return passed(guard, NO_READERS);
     };
     let read_by = "the files it changes are also read by";
     if case.incident.class.signal().is_some() {
-        let names = named(readers.iter().map(|it| &it.name));
+        let names = named(readers.iter().map(|reader| &reader.name));
         return propose(guard, format!("{read_by} {names}"));
     }
     if let Some(first) = goes_first(case, readers, edits) {
@@ -77,42 +80,45 @@ fn known_readers(case: &Case<'_>, readers: &[Reader], edits: &[Edit]) -> GuardRe
         return wait(guard, case.now, first.deadline, message);
     }
     let names = named(
-        standings
+        reader_states
             .iter()
-            .filter(|(it, _)| *it == decisive)
-            .map(|(_, it)| &it.name),
+            .filter(|(state, _)| *state == decisive)
+            .map(|(_, reader)| &reader.name),
     );
-    let told = |how: &str| format!("{read_by} {names}: {how}");
+    let describe = |how: &str| format!("{read_by} {names}: {how}");
     match decisive {
-        Standing::Well => propose(guard, told("healthy with them")),
-        Standing::LeftToPeople => propose(
+        ReaderState::Healthy => propose(guard, describe("healthy with them")),
+        ReaderState::LeftToPeople => propose(
             guard,
-            told("not in mode auto, suspended, or left to a person"),
+            describe("not in mode auto, suspended, or left to a person"),
         ),
-        Standing::FailsOtherwise => propose(
+        ReaderState::FailsOtherwise => propose(
             guard,
-            told("failing, and this does not restore what was verified"),
+            describe("failing, and this does not restore what was verified"),
         ),
-        Standing::Unknown
+        ReaderState::Unknown
             if case.now < case.rollout_deadline() && !is_approved(case, &diff_hash(edits)) =>
         {
             wait(
                 guard,
                 case.now,
                 case.rollout_deadline(),
-                told("not known yet to work or to fail with them"),
+                describe("not known yet to work or to fail with them"),
             )
         }
-        Standing::Unknown => propose(guard, told("not known to work or to fail with them")),
-        Standing::Repaired | Standing::Spared => match readers
+        ReaderState::Unknown => propose(guard, describe("not known to work or to fail with them")),
+        ReaderState::Repaired | ReaderState::Spared => match readers
             .iter()
-            .find_map(|it| Some((&it.name, danger(case, it)?)))
+            .find_map(|reader| Some((&reader.name, danger(case, reader)?)))
         {
             Some((name, danger)) => propose(guard, format!("it {danger} of {name}")),
-            None if decisive == Standing::Spared => {
-                passed(guard, told("held back from the bad commit"))
+            None if decisive == ReaderState::Spared => {
+                passed(guard, describe("held back from the bad commit"))
             }
-            None => passed(guard, told("failing too, and repaired by the same commit")),
+            None => passed(
+                guard,
+                describe("failing too, and repaired by the same commit"),
+            ),
         },
     }
 }
@@ -124,10 +130,12 @@ pub(crate) fn also_restored(
 ) -> BTreeMap<ApplicationName, BTreeMap<String, String>> {
     // Older members would drop them from the plan.
     let trial = case.trial(edits).ok().filter(|_| case.knows_troubles);
-    let readers = trial.into_iter().flat_map(|it| &it.readers);
+    let readers = trial.into_iter().flat_map(|trial| &trial.readers);
     let restored = readers.filter_map(|reader| {
         let statuses = statuses(case, reader).into_iter().flatten();
-        let inputs: BTreeMap<_, _> = statuses.flat_map(|it| restored_in(it, reader)).collect();
+        let inputs: BTreeMap<_, _> = statuses
+            .flat_map(|status| restored_in(status, reader))
+            .collect();
         (!inputs.is_empty()).then(|| (reader.name.clone(), inputs))
     });
     restored.collect()
@@ -137,7 +145,7 @@ fn restored_in(status: &TargetStatus, reader: &Reader) -> Vec<(String, String)> 
     let blamed = status
         .findings
         .iter()
-        .filter(|it| it.change == Change::Changed && it.outside.is_empty());
+        .filter(|finding| finding.change == Change::Changed && finding.outside.is_empty());
     let restored = blamed.filter_map(|finding| {
         let workload = finding.symptom.workload.to_string();
         let digest = reader.inputs.get(&workload)?;
@@ -151,64 +159,65 @@ fn statuses<'a>(case: &Case<'a>, reader: &Reader) -> Vec<Option<&'a TargetStatus
     let application = case.fleet.applications.get(&reader.name);
     let clusters = application
         .into_iter()
-        .flat_map(|it| case.fleet.active_clusters(it));
+        .flat_map(|application| case.fleet.active_clusters(application));
     clusters
-        .map(|it| case.statuses.get(&TargetKey::new(&reader.name, it)))
+        .map(|cluster| case.statuses.get(&TargetKey::new(&reader.name, cluster)))
         .collect()
 }
 
-fn standing(case: &Case<'_>, reader: &Reader) -> Standing {
+fn reader_state(case: &Case<'_>, reader: &Reader) -> ReaderState {
     let Some(application) = case.fleet.applications.get(&reader.name) else {
-        return Standing::Unknown;
+        return ReaderState::Unknown;
     };
     let judge = |status: Option<&TargetStatus>| {
         if status?.sync.state == SyncState::Suspended {
-            return Some(Standing::LeftToPeople);
+            return Some(ReaderState::LeftToPeople);
         }
         let status = status.filter(|_| is_seen(status))?;
         if is_spared(status, reader) {
-            return Some(Standing::Spared);
+            return Some(ReaderState::Spared);
         }
         let applied = status
             .applied
             .as_ref()
-            .filter(|it| it.tree == reader.tree)?;
+            .filter(|applied| applied.tree == reader.tree)?;
         if status.findings.is_empty() {
             let since = status
                 .is_well_since()
                 .filter(|_| status.troubles.is_empty())?
                 .max(applied.at);
             return (case.now >= since.plus(application.policy.confirm_for))
-                .then_some(Standing::Well);
+                .then_some(ReaderState::Healthy);
         }
-        Some(match restored_in(status, reader).is_empty() {
-            true => Standing::FailsOtherwise,
-            false => Standing::Repaired,
+        Some(if restored_in(status, reader).is_empty() {
+            ReaderState::FailsOtherwise
+        } else {
+            ReaderState::Repaired
         })
     };
-    let is_left = application.mode != Mode::Auto
+    let is_left_to_people = application.mode != Mode::Auto
         || application.suspend
         || case
             .closed
             .contains(&(reader.name.clone(), reader.tree.clone()));
     let judged = statuses(case, reader)
         .into_iter()
-        .map(|it| judge(it).unwrap_or(Standing::Unknown));
+        .map(|status| judge(status).unwrap_or(ReaderState::Unknown));
     judged
-        .chain(is_left.then_some(Standing::LeftToPeople))
+        .chain(is_left_to_people.then_some(ReaderState::LeftToPeople))
         .min()
-        .unwrap_or(Standing::LeftToPeople)
+        .unwrap_or(ReaderState::LeftToPeople)
 }
 
 /// Why the edits need a person for a reader that they would otherwise repair.
 fn danger<'r>(case: &Case<'_>, reader: &'r Reader) -> Option<&'r str> {
     let mut verified = statuses(case, reader)
         .into_iter()
-        .filter_map(|it| it?.verified.as_ref());
+        .filter_map(|status| status?.verified.as_ref());
     let is_mix = reader
         .ordered
         .as_ref()
-        .is_some_and(|tree| !verified.any(|it| it.tree == *tree));
+        .is_some_and(|tree| !verified.any(|inputs| inputs.tree == *tree));
     reader
         .danger
         .as_deref()
@@ -217,7 +226,7 @@ fn danger<'r>(case: &Case<'_>, reader: &'r Reader) -> Option<&'r str> {
 
 fn is_spared(status: &TargetStatus, reader: &Reader) -> bool {
     let [applied, verified] =
-        [&status.applied, &status.verified].map(|it| it.as_ref().map(|it| &it.tree));
+        [&status.applied, &status.verified].map(|inputs| Some(&inputs.as_ref()?.tree));
     let mut restored = reader.inputs.iter();
     status.is_held()
         && applied == verified
@@ -225,34 +234,36 @@ fn is_spared(status: &TargetStatus, reader: &Reader) -> bool {
         && restored.all(|(workload, digest)| status.verified_inputs.get(workload) == Some(digest))
 }
 
-/// The incident of another reader that repairs the same files. All executors put incidents into one order, so no two wait
-/// for each other: those whose plan is under way, then the oldest.
+/// The incident of another reader that repairs the same files first. All executors use one order, so no two wait for each other:
+/// incidents with a plan in progress, then the oldest.
 fn goes_first<'a>(case: &Case<'a>, readers: &[Reader], edits: &[Edit]) -> Option<&'a Incident> {
     if is_approved(case, &diff_hash(edits)) {
         return None;
     }
-    let place = |it: &'a Incident| (it.phase == Phase::Open, it.opened_at, &it.id);
+    let order = |other: &'a Incident| (other.phase == Phase::Open, other.opened_at, &other.id);
     let restored = also_restored(case, edits);
     let is_same = |other: &Edit| {
         edits
             .iter()
-            .any(|it| (&it.path, &it.before) == (&other.path, &other.before))
+            .any(|edit| (&edit.path, &edit.before) == (&other.path, &other.before))
     };
     let repairs = |other: &&'a Incident| {
         let application = case.fleet.applications.get(&other.application);
         other.is_open()
             && other.class.signal().is_none()
-            && place(other) < place(case.incident)
-            && readers.iter().any(|it| it.name == other.application)
-            && application.is_some_and(|it| it.mode != Mode::Observe)
+            && order(other) < order(case.incident)
+            && readers
+                .iter()
+                .any(|reader| reader.name == other.application)
+            && application.is_some_and(|application| application.mode != Mode::Observe)
             && match &other.plan {
                 Some(plan) => plan.edits.iter().any(is_same),
                 // It may wait as long for a rollout, and then needs a moment to plan.
                 None => {
-                    let patience = case
+                    let deadline = case
                         .rollout_deadline()
                         .plus(case.application.policy.rollout_wait);
-                    restored.contains_key(&other.application) && case.now < patience
+                    restored.contains_key(&other.application) && case.now < deadline
                 }
             }
     };
@@ -260,11 +271,11 @@ fn goes_first<'a>(case: &Case<'a>, readers: &[Reader], edits: &[Edit]) -> Option
         .iter()
         .copied()
         .filter(repairs)
-        .min_by_key(|it| place(it))
+        .min_by_key(|incident| order(incident))
 }
 
 fn named<'r>(readers: impl Iterator<Item = &'r ApplicationName>) -> String {
-    let names: Vec<_> = readers.map(|it| it.as_str()).collect();
+    let names: Vec<_> = readers.map(|name| name.as_str()).collect();
     match names.len().saturating_sub(MAX_NAMED) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names[..MAX_NAMED].join(", ")),

@@ -6,9 +6,9 @@
 use super::{passed, refused, signals_of};
 use crate::case::Case;
 use crate::edit::{adjustment_identity, fingerprint, identity, kept_identity};
+use crate::history::{InputHistory, digests, inputs};
 use crate::ladder::left_standing;
-use crate::line::{Line, digests, inputs};
-use crate::message::{ACTION_TRAILER, PLAN_TRAILER, while_same};
+use crate::message::{ACTION_TRAILER, PLAN_TRAILER, veto_duration};
 use crate::revert::Revert;
 use regraft_model::plan::{Action, Adjustment, Purpose, Scale};
 use regraft_model::{
@@ -18,17 +18,21 @@ use regraft_model::{
 use regraft_render::manifests;
 use std::collections::BTreeSet;
 
-/// A person who takes pods back that regraft gave ahead of the load is left alone for so long: the next morning is another day.
-const UNWANTED_FOR: Seconds = Seconds(20 * 3600);
+/// How long regraft respects a person's revert of a scale-up ahead of load. It ends before the next day's peak.
+const VETO_LASTS: Seconds = Seconds(20 * 3600);
 
-pub(super) fn of_revert(case: &Case<'_>, line: &Line<'_>, draft: &Revert<'_>) -> GuardResult {
-    if case.vetoes.contains(&fingerprint(&draft.edits)) {
+pub(super) fn of_revert(
+    case: &Case<'_>,
+    states: &InputHistory<'_>,
+    revert: &Revert<'_>,
+) -> GuardResult {
+    if case.vetoes.contains(&fingerprint(&revert.edits)) {
         return refused(
             Guard::Veto,
             "a person undid or forbade exactly this repair before",
         );
     }
-    if let Some((incident, path)) = undoes_what_was_vetoed(case, line, draft) {
+    if let Some((incident, path)) = includes_vetoed_edit(case, states, revert) {
         return refused(
             Guard::Veto,
             format!(
@@ -37,7 +41,7 @@ pub(super) fn of_revert(case: &Case<'_>, line: &Line<'_>, draft: &Revert<'_>) ->
             ),
         );
     }
-    if let Some(incident) = inputs_put_back(case, draft) {
+    if let Some(incident) = earlier_repair_of_inputs(case, revert) {
         return refused(
             Guard::Veto,
             format!(
@@ -46,7 +50,7 @@ pub(super) fn of_revert(case: &Case<'_>, line: &Line<'_>, draft: &Revert<'_>) ->
             ),
         );
     }
-    if let Some(incident) = takes_vetoed_inputs_back(case, draft) {
+    if let Some(incident) = takes_vetoed_inputs_back(case, revert) {
         return refused(
             Guard::Veto,
             format!(
@@ -54,19 +58,19 @@ pub(super) fn of_revert(case: &Case<'_>, line: &Line<'_>, draft: &Revert<'_>) ->
             ),
         );
     }
-    match undone_since(case, draft).or_else(|| rolled_back_before(line, draft)) {
-        Some((ours, path)) => refused(
+    match undone_since(case, revert).or_else(|| rolled_back_before(states, revert)) {
+        Some((own_commit, path)) => refused(
             Guard::Veto,
             format!(
                 "{} by regraft changed {path} in exactly this way before, and somebody put it back",
-                ours.revision.short()
+                own_commit.revision.short()
             ),
         ),
         None => passed(Guard::Veto, "nobody undid this repair before"),
     }
 }
 
-/// The same for a change of one value: it is forbidden for as long as Git has the same one.
+/// The guard for a change of one value. A veto holds as long as Git has the same value.
 pub(super) fn of_adjustment(case: &Case<'_>, action: &Action) -> GuardResult {
     let is_vetoed = match action.scale().filter(|scale| scale.is_ahead()) {
         Some(scale) => is_left_to_people(case, scale),
@@ -74,43 +78,43 @@ pub(super) fn of_adjustment(case: &Case<'_>, action: &Action) -> GuardResult {
             let identity = adjustment_identity(&case.application.name, action);
             let changes = action.adjustments();
             case.vetoes.contains(&identity)
-                || (action.remedy().is_some() && changes.iter().any(|it| is_kept(case, it)))
+                || (action.remedy().is_some() && changes.iter().any(|change| is_kept(case, change)))
         }
     };
-    match is_vetoed {
-        true => refused(
+    if is_vetoed {
+        refused(
             Guard::Veto,
             format!(
                 "a person undid or forbade this; it stays so {}",
-                while_same(action)
+                veto_duration(action)
             ),
-        ),
-        false => passed(Guard::Veto, "nobody undid this repair before"),
+        )
+    } else {
+        passed(Guard::Veto, "nobody undid this repair before")
     }
 }
 
-/// A repair that a person forbade and that this one would make on the way: it takes a file back to the same bytes, over
-/// those that were to stay.
-fn undoes_what_was_vetoed<'a>(
+/// A vetoed repair that this one would include: it restores a file to the same bytes, over those that a person kept.
+fn includes_vetoed_edit<'a>(
     case: &Case<'a>,
-    line: &Line<'_>,
-    draft: &Revert<'_>,
+    states: &InputHistory<'_>,
+    revert: &Revert<'_>,
 ) -> Option<(&'a IncidentId, String)> {
     let stayed = |edit: &Edit| {
-        line.after.iter().any(|point| {
-            let file = point.files.file(&edit.path);
+        states.after.iter().any(|state| {
+            let file = state.files.file(&edit.path);
             file.map(|file| &file.blob) == edit.before.as_ref()
         })
     };
     let goes_back = |forbidden: &Edit| {
         let same = |edit: &Edit| edit.path == forbidden.path && edit.after == forbidden.after;
-        draft.edits.iter().any(same) && stayed(forbidden)
+        revert.edits.iter().any(same) && stayed(forbidden)
     };
     let plans = case.incidents.iter();
     let plans = plans.filter_map(|incident| Some((&incident.id, incident.plan.as_ref()?)));
     plans
         .filter(|(_, plan)| {
-            // A veto holds for a shared file, whichever application asks next.
+            // A veto on a shared file applies to every application.
             plan.repository == case.application.repository
                 && case.vetoes.contains(&fingerprint(&plan.edits))
         })
@@ -120,8 +124,8 @@ fn undoes_what_was_vetoed<'a>(
         })
 }
 
-/// The same by inputs: a partial revert makes other bytes after each commit to its file.
-fn takes_vetoed_inputs_back<'a>(case: &Case<'a>, draft: &Revert<'_>) -> Option<&'a IncidentId> {
+/// The same check by inputs, because a partial revert produces other bytes after each commit to its file.
+fn takes_vetoed_inputs_back<'a>(case: &Case<'a>, revert: &Revert<'_>) -> Option<&'a IncidentId> {
     let plans = case
         .incidents
         .iter()
@@ -135,26 +139,26 @@ fn takes_vetoed_inputs_back<'a>(case: &Case<'a>, draft: &Revert<'_>) -> Option<&
         })
         .peekable();
     vetoed.peek()?;
-    let after = manifests(case.application, &*case.after(&draft.edits).ok()?);
+    let after = manifests(case.application, &*case.after(&revert.edits).ok()?);
     let repeated = vetoed.find(|plan| {
         let rollback = plan.undoes();
-        let keys = after.objects.iter().map(|one| one.object.key());
+        let keys = after.objects.iter().map(|manifest| manifest.object.key());
         let workloads: BTreeSet<_> = keys
             .filter(|key| rollback.restored_inputs.contains_key(&key.to_string()))
             .collect();
         digests(&inputs(&after, &workloads)) == rollback.restored_inputs && {
-            let line = Line::of(case, &workloads);
-            let mut suspects = line.suspects().into_iter();
-            suspects.any(|index| digests(&line.after[index].inputs) == rollback.suspect_inputs)
+            let states = InputHistory::of(case, &workloads);
+            let mut suspects = states.suspects().into_iter();
+            suspects.any(|index| digests(&states.after[index].inputs) == rollback.suspect_inputs)
         }
     });
     repeated.map(|plan| &plan.incident)
 }
 
-/// An earlier incident of the same inputs whose repair is on the branch, or that a person forbade: whatever else
-/// changed in the files since, somebody wants these inputs.
-fn inputs_put_back<'a>(case: &Case<'a>, draft: &Revert<'_>) -> Option<&'a IncidentId> {
-    let failing = digests(&draft.suspect_inputs);
+/// An earlier incident with the same inputs whose repair was committed or vetoed. Somebody wants these inputs, whatever else has
+/// changed in the files.
+fn earlier_repair_of_inputs<'a>(case: &Case<'a>, revert: &Revert<'_>) -> Option<&'a IncidentId> {
+    let failing = digests(&revert.suspect_inputs);
     case.incidents.iter().find_map(|incident| {
         let plan = incident.plan.as_ref()?;
         let is_other = incident.id != case.incident.id && plan.application == case.application.name;
@@ -165,20 +169,19 @@ fn inputs_put_back<'a>(case: &Case<'a>, draft: &Revert<'_>) -> Option<&'a Incide
     })
 }
 
-/// Whether the repair of an incident is on the branch, or was under way to it when the incident ended: the answer may have
-/// been lost.
+/// Whether an incident's repair is on the branch, or may be: the result of its push can be lost.
 fn may_be_committed(incident: &Incident) -> bool {
     incident.committed.is_some() || incident.had_lock()
 }
 
-/// A commit of ours in the history that made a change the draft would make again: somebody undid it since, though
-/// nobody may have lived to record the commit, or the veto.
-fn undone_since<'a>(case: &Case<'a>, draft: &Revert<'a>) -> Option<(&'a Commit, String)> {
+/// A commit by regraft that made the same change as this revert. Somebody has undone it since, even if a crash kept the commit or
+/// the veto from being recorded.
+fn undone_since<'a>(case: &Case<'a>, revert: &Revert<'a>) -> Option<(&'a Commit, String)> {
     let blob = |tree: &SourceTree, path: &str| tree.file(path).map(|file| file.blob.clone());
     let mut before = &case.history.base;
     for commit in &case.history.commits {
         if commit.trailer(PLAN_TRAILER).is_some() {
-            let repeated = draft.edits.iter().find(|edit| {
+            let repeated = revert.edits.iter().find(|edit| {
                 edit.before != edit.after
                     && blob(before, &edit.path) == edit.before
                     && blob(&commit.tree, &edit.path) == edit.after
@@ -192,16 +195,19 @@ fn undone_since<'a>(case: &Case<'a>, draft: &Revert<'a>) -> Option<(&'a Commit, 
     None
 }
 
-/// The same by inputs, for a file that other commits have changed since.
-fn rolled_back_before<'a>(line: &Line<'a>, draft: &Revert<'_>) -> Option<(&'a Commit, String)> {
-    let ours = line.after.iter().enumerate().find_map(|(index, point)| {
-        point.commit.filter(|commit| {
+/// The same check by inputs, for a file that other commits have changed since.
+fn rolled_back_before<'a>(
+    states: &InputHistory<'a>,
+    revert: &Revert<'_>,
+) -> Option<(&'a Commit, String)> {
+    let own_commit = states.after.iter().enumerate().find_map(|(index, state)| {
+        state.commit.filter(|commit| {
             commit.trailer(ACTION_TRAILER) == Some("rollback")
-                && line.before(index).inputs == draft.suspect_inputs
-                && point.inputs == draft.restored_inputs
+                && states.before(index).inputs == revert.suspect_inputs
+                && state.inputs == revert.restored_inputs
         })
     });
-    Some((ours?, draft.edits.first()?.path.clone()))
+    Some((own_commit?, revert.edits.first()?.path.clone()))
 }
 
 /// Whether a person forbade or reverted the take-back of the value that a change starts from.
@@ -210,14 +216,13 @@ fn is_kept(case: &Case<'_>, change: &Adjustment) -> bool {
     let identity = kept_identity(name, change);
     // A veto that came before the plan of the take-back names only the failed rung.
     let vetoed = case.incidents.iter();
-    let vetoed = vetoed.filter(|it| it.application == *name && it.is_vetoed());
-    let mut kept = vetoed.filter_map(|it| left_standing(it)?.plan.action.adjustment());
+    let vetoed = vetoed.filter(|incident| incident.application == *name && incident.is_vetoed());
+    let mut kept = vetoed.filter_map(|incident| left_standing(incident)?.plan.action.adjustment());
     case.vetoes.contains(&identity)
-        || kept.any(|it| kept_identity(name, &it.reversed()) == identity)
+        || kept.any(|change| kept_identity(name, &change.reversed()) == identity)
 }
 
-/// Whether a person took back, or forbade, what regraft gave for the same purpose since a moment, and Git asks for the same
-/// number as then.
+/// Whether a person has reverted or vetoed a scale-up for the same purpose since a given time, and Git still has the same count.
 pub fn is_unwanted<'a>(
     mut incidents: impl Iterator<Item = &'a Incident>,
     is_vetoed: impl Fn(&str) -> bool,
@@ -242,20 +247,20 @@ pub fn is_unwanted<'a>(
     })
 }
 
-/// Since when a person's word against pods for this purpose holds: for a schedule since it began last.
+/// The earliest veto that still applies to a scale-up for this purpose. For a schedule, that is its last start.
 #[must_use]
 pub fn unwanted_since(now: Timestamp, purpose: Purpose, began: Timestamp) -> Timestamp {
     match purpose {
         Purpose::Schedule => began,
-        Purpose::Load | Purpose::Forecast => Timestamp(now.0 - UNWANTED_FOR.as_millis()),
+        Purpose::Load | Purpose::Forecast => Timestamp(now.0 - VETO_LASTS.as_millis()),
     }
 }
 
-/// The same as a guard asks it.
+/// [`is_unwanted`] for a case.
 fn is_left_to_people(case: &Case<'_>, scale: &Scale) -> bool {
-    let told = signals_of(case, SignalClass::Scheduled);
-    let told = told.filter(|(_, signal)| signal.workload == scale.workload);
-    let began = told.map(|(_, signal)| signal.since).min();
+    let signals = signals_of(case, SignalClass::Scheduled);
+    let signals = signals.filter(|(_, signal)| signal.workload == scale.workload);
+    let began = signals.map(|(_, signal)| signal.since).min();
     let since = unwanted_since(case.now, scale.purpose, began.unwrap_or_default());
     let incidents = case.incidents.iter().copied();
     let is_vetoed = |identity: &str| case.vetoes.contains(identity);

@@ -6,12 +6,12 @@
 //!                              └────────── a rejected alternative ────────┘
 //! ```
 //!
-//! Guarantees: an incident tries each action once, and takes one that did not help back before the next. A veto or a used-up
-//! rate ends the ladder. Without a rule that fits, a person is paged.
+//! Guarantees: an incident tries each action once, and takes a failed one back before the next. A veto or an exhausted rate limit
+//! ends the ladder. If no rule fits, regraft pages.
 
-mod back;
+mod take_back;
 
-pub use back::{left_standing, owed};
+pub use take_back::{left_standing, owed};
 
 use crate::actions::{Trigger, is_due, repair, scale};
 use crate::case::{Case, Decision, Stop};
@@ -19,7 +19,6 @@ use crate::diagnosis::{in_words, of_signal};
 use crate::guards::{self, signals_of};
 use crate::operation;
 use crate::pipeline::{held_back, run_draft, stopped};
-use back::take_back;
 use regraft_model::plan::{Action, Answer, Choice, Delivery, Rejected};
 use regraft_model::playbook::Rule;
 use regraft_model::{
@@ -27,26 +26,31 @@ use regraft_model::{
 };
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use take_back::take_back;
 
 /// Decides what to do about a signal.
-pub(crate) fn decide(case: &Case<'_>, class: SignalClass, mut asked: Vec<GuardResult>) -> Decision {
+pub(crate) fn decide(
+    case: &Case<'_>,
+    class: SignalClass,
+    mut results: Vec<GuardResult>,
+) -> Decision {
     if let Some(attempt) = owed(case.incident) {
-        return without_alternatives(take_back(case, attempt, asked));
+        return without_alternatives(take_back(case, attempt, results));
     }
     if class.issue().is_none()
         && !class.is_routine()
-        && let Some(page) = page(case, class, asked.clone())
+        && let Some(page) = page(case, class, results.clone())
     {
-        return crate::diagnosis::once(case, page);
+        return crate::diagnosis::page_once(case, page);
     }
-    asked.push(guards::metrics(case, class));
-    asked.push(guards::storm(case));
-    if !guards::all_pass(&asked) {
-        return without_alternatives(held_back(asked));
+    results.push(guards::metrics(case, class));
+    results.push(guards::storm(case));
+    if !guards::all_pass(&results) {
+        return without_alternatives(held_back(results));
     }
-    let run = |draft| without_alternatives(run_draft(case, draft, asked.clone()));
+    let run = |draft| without_alternatives(run_draft(case, draft, results.clone()));
     let decisions: Vec<Decision> = match class.issue() {
-        Some(issue) => decisions(case, class, issue, &asked),
+        Some(issue) => decisions(case, class, issue, &results),
         None if class == SignalClass::OperationOver => operation::removals(case)
             .into_iter()
             .map(Ok)
@@ -60,7 +64,7 @@ pub(crate) fn decide(case: &Case<'_>, class: SignalClass, mut asked: Vec<GuardRe
     let nothing = || {
         stopped(
             Stop::superseded(case, "its metrics ask for nothing any more"),
-            asked,
+            results,
         )
     };
     decisions
@@ -69,7 +73,7 @@ pub(crate) fn decide(case: &Case<'_>, class: SignalClass, mut asked: Vec<GuardRe
         .unwrap_or_else(nothing)
 }
 
-/// The usual alternatives are those of a rollback, which nobody thought of here.
+/// Drops the default alternatives, which apply only to a rollback.
 fn without_alternatives(mut decision: Decision) -> Decision {
     if let Decision::Escalate { rejected, .. } = &mut decision {
         rejected.clear();
@@ -77,7 +81,7 @@ fn without_alternatives(mut decision: Decision) -> Decision {
     decision
 }
 
-/// What is done first, so that a workload that waits for a person, or is at a limit, holds up no other.
+/// The order of decisions. A workload that waits for a person, or is at a limit, must not block another.
 fn rank(decision: &Decision) -> usize {
     match decision {
         Decision::Act(plan) if plan.delivery == Delivery::Propose => 2,
@@ -88,7 +92,7 @@ fn rank(decision: &Decision) -> usize {
     }
 }
 
-/// Whether the incident's plan is for this workload: whoever approves it approves one change, so it is weighed first.
+/// Whether the incident's plan is for this workload. It is considered first, because an approval covers that one change.
 pub(crate) fn is_planned(case: &Case<'_>, workload: &ObjectKey) -> bool {
     let plan = case.incident.plan.as_ref();
     plan.and_then(|plan| plan.action.subject()).as_ref() == Some(workload)
@@ -99,7 +103,7 @@ fn decisions(
     case: &Case<'_>,
     class: SignalClass,
     issue: Issue,
-    asked: &[GuardResult],
+    results: &[GuardResult],
 ) -> Vec<Decision> {
     let due = signals_of(case, class).filter(|(_, signal)| is_due(case.now, signal));
     let mut due: Vec<_> = due.collect();
@@ -110,11 +114,11 @@ fn decisions(
     let mut known = BTreeSet::new();
     // Several clusters may report the same workload.
     due.retain(|(_, signal)| known.insert((&signal.workload, &signal.node)));
-    let walk = |(cluster, signal)| walk(case, issue, Trigger { cluster, signal }, asked);
+    let walk = |(cluster, signal)| walk(case, issue, Trigger { cluster, signal }, results);
     due.into_iter().map(walk).collect()
 }
 
-fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, asked: &[GuardResult]) -> Decision {
+fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, results: &[GuardResult]) -> Decision {
     let signal = trigger.signal;
     let diagnosis = of_signal(signal);
     let playbook = &case.application.policy.playbook;
@@ -141,9 +145,9 @@ fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, asked: &[GuardResul
             rejected.push(reject("the same change did not help".to_owned()));
             continue;
         }
-        let mut asked = asked.to_vec();
-        asked.push(guards::chosen(case, &choice));
-        match run_draft(case, draft, asked) {
+        let mut results = results.to_vec();
+        results.push(guards::chosen(case, &choice));
+        match run_draft(case, draft, results) {
             Decision::Act(mut plan) => {
                 plan.choice = Some(choice);
                 plan.rejected.splice(..0, rejected);
@@ -168,13 +172,14 @@ fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, asked: &[GuardResul
         }
     }
     let (reason, message, guards) = refusal.unwrap_or_else(|| {
-        let (reason, next) = match case.incident.attempts.is_empty() {
-            true => ("NoRuleFits", "no rule"),
-            false => ("NothingHelped", "no further rule"),
+        let (reason, next) = if case.incident.attempts.is_empty() {
+            ("NoRuleFits", "no rule")
+        } else {
+            ("NothingHelped", "no further rule")
         };
         let trouble = described(trigger, &diagnosis);
         let message = format!("{trouble}; {next} of playbook {} acts on it", playbook.name);
-        (reason.to_owned(), message, asked.to_vec())
+        (reason.to_owned(), message, results.to_vec())
     });
     Decision::Escalate {
         reason,
@@ -184,7 +189,7 @@ fn walk(case: &Case<'_>, issue: Issue, trigger: Trigger<'_>, asked: &[GuardResul
     }
 }
 
-/// The page for a signal that no action can answer.
+/// The page for a signal that no action can treat.
 fn page(case: &Case<'_>, class: SignalClass, guards: Vec<GuardResult>) -> Option<Decision> {
     let (cluster, signal) = signals_of(case, class).next()?;
     Some(Decision::Escalate {
@@ -211,11 +216,12 @@ fn fit(
     diagnosis: &Diagnosis,
 ) -> Result<Choice, String> {
     let attempts = &case.incident.attempts;
-    let mut tried = attempts.iter().filter(|it| {
-        it.plan
+    let mut tried = attempts.iter().filter(|attempt| {
+        attempt
+            .plan
             .choice
-            .is_some_and(|it| it.rule.action == rule.action)
-            && it.plan.action.answers(signal)
+            .is_some_and(|choice| choice.rule.action == rule.action)
+            && attempt.plan.action.answers(signal)
     });
     if let Some(attempt) = tried.next() {
         return Err(attempt.result.clone());
@@ -228,7 +234,7 @@ fn fit(
         ));
     }
     let severity = severity(signal);
-    if let Some(threshold) = rule.threshold.filter(|it| severity < Some(*it)) {
+    if let Some(threshold) = rule.threshold.filter(|min| severity < Some(*min)) {
         return Err(match severity {
             Some(severity) => {
                 format!("the severity is {severity}, below the threshold of {threshold}")
@@ -258,11 +264,15 @@ fn severity(signal: &Signal) -> Option<Ratio> {
 
 /// Whether an earlier attempt made this change under the name of another rule.
 fn was_done(case: &Case<'_>, action: &Action) -> bool {
-    let mut done = case.incident.attempts.iter().map(|it| &it.plan.action);
-    done.any(|it| (it.remedy(), it.subject()) == (action.remedy(), action.subject()))
+    let mut done = case
+        .incident
+        .attempts
+        .iter()
+        .map(|tried| &tried.plan.action);
+    done.any(|earlier| (earlier.remedy(), earlier.subject()) == (action.remedy(), action.subject()))
 }
 
-/// Whether a refusal holds for the following rules too. A person said no, or regraft has done enough for one day.
+/// Whether a refusal applies to the following rules too: a veto, or the daily limit.
 fn ends_ladder(result: &GuardResult) -> bool {
     result.answer == Answer::Refused && matches!(result.guard, Guard::Veto | Guard::SameAction)
 }

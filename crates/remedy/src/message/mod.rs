@@ -1,8 +1,7 @@
-//! The commit message: what failed, which commit is undone, how to veto. It fits on a screen; the incident has the rest.
+//! The commit message of a rollback: the failure, the suspects, and how to veto. It fits on a screen; the incident has the rest.
 //!
-//! Guarantees: the trailers are the last paragraph and nobody else's text is in it; text from clusters and commits is
-//! on indented lines of its own, without line breaks, redacted and bounded, so that it can be no trailer. No text before the
-//! trailers skips CI or refers to an issue.
+//! Guarantees: the trailers are the last paragraph, and contain no foreign text. Text from clusters and commits is indented, on
+//! one line, redacted and bounded, so it cannot be a trailer. No text before the trailers skips CI or refers to an issue.
 
 pub(crate) mod values;
 
@@ -33,22 +32,22 @@ const MAX_EVIDENCE: usize = 3;
 const MAX_SUSPECTS: usize = 3;
 /// Most objects named that change beside the failing ones; all of them are in the diff.
 const MAX_OTHERS: usize = 3;
-/// Most reasons named why a person decides.
+/// Most reasons named for needing an approval.
 const MAX_REASONS: usize = 3;
 /// Longest quoted text in bytes.
 const MAX_QUOTE_BYTES: usize = 200;
 
 /// The whole message of a plan. Its guards and edits must be final.
-pub(crate) fn write(case: &Case<'_>, draft: &Revert<'_>, plan: &Plan) -> String {
-    let mut text = subject(case, draft, plan);
+pub(crate) fn write(case: &Case<'_>, revert: &Revert<'_>, plan: &Plan) -> String {
+    let mut text = subject(case, revert, plan);
     text.push_str("\n\n");
-    what_happened(&mut text, case, draft);
-    what_is_undone(&mut text, case, draft);
-    who_else_is_repaired(&mut text, plan);
-    hooks::write(&mut text, draft);
+    write_failure(&mut text, case, revert);
+    write_suspects(&mut text, case, revert);
+    write_other_repaired(&mut text, plan);
+    hooks::write(&mut text, revert);
     difference::write(&mut text, case, plan);
-    who_decides(&mut text, case, plan);
-    how_to_veto(&mut text, case, plan);
+    write_approval(&mut text, case, plan);
+    write_veto_hint(&mut text, case, plan);
     finish(&text, plan)
 }
 
@@ -74,7 +73,7 @@ pub(crate) fn trailers(plan: &Plan) -> String {
     text
 }
 
-fn subject(case: &Case<'_>, draft: &Revert<'_>, plan: &Plan) -> String {
+fn subject(case: &Case<'_>, revert: &Revert<'_>, plan: &Plan) -> String {
     let application = one_line(case.application.name.as_str());
     let to = plan.undoes().restores.short();
     let below = |path: &str| {
@@ -85,23 +84,23 @@ fn subject(case: &Case<'_>, draft: &Revert<'_>, plan: &Plan) -> String {
     let mut candidates = Vec::new();
     match plan.edits.as_slice() {
         [edit] => candidates.push(below(&edit.path)),
-        _ => candidates.extend(draft.failing.iter().next().map(|key| key.name.clone())),
+        _ => candidates.extend(revert.failing.iter().next().map(|key| key.name.clone())),
     }
     candidates.push(counted(plan.edits.len(), "file"));
-    let undone = match draft.suspects.as_slice() {
+    let undone = match revert.suspects.as_slice() {
         [suspect] => suspect.revision.short().to_owned(),
         suspects => counted(suspects.len(), "commit"),
     };
-    let action = |what: &str| {
-        if draft.is_partial {
-            format!("undo {undone} in {what}")
+    let action = |object: &str| {
+        if revert.is_partial {
+            format!("undo {undone} in {object}")
         } else {
-            format!("restore {what} to {to}")
+            format!("restore {object} to {to}")
         }
     };
     candidates
         .iter()
-        .map(|what| one_line(&format!("revert({application}): {}", action(what))))
+        .map(|object| one_line(&format!("revert({application}): {}", action(object))))
         .find(|subject| subject.chars().count() <= MAX_SUBJECT_CHARS)
         .unwrap_or_else(|| {
             let cut: String = application.chars().take(MAX_SUBJECT_CHARS / 2).collect();
@@ -109,28 +108,28 @@ fn subject(case: &Case<'_>, draft: &Revert<'_>, plan: &Plan) -> String {
         })
 }
 
-/// What metrics say of a workload, by cluster.
-pub(crate) fn what_is_measured(
+/// Writes a workload's signals, by cluster.
+pub(crate) fn write_signals(
     text: &mut String,
     case: &Case<'_>,
     class: SignalClass,
     workload: &ObjectKey,
 ) {
-    let told = signals_of(case, class).filter(|(_, it)| it.workload == *workload);
-    for (cluster, signal) in told {
+    let signals = signals_of(case, class).filter(|(_, signal)| signal.workload == *workload);
+    for (cluster, signal) in signals {
         let since = signal.since.to_rfc3339();
         let seen = format!("{cluster}, since {since}: {}.", quote(&signal.evidence));
         wrap(text, "", &seen);
     }
 }
 
-fn what_happened(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
+fn write_failure(text: &mut String, case: &Case<'_>, revert: &Revert<'_>) {
     if let Some(class) = case.incident.class.signal() {
-        let leaking = draft.failing.iter();
-        leaking.for_each(|workload| what_is_measured(text, case, class, workload));
+        let leaking = revert.failing.iter();
+        leaking.for_each(|workload| write_signals(text, case, class, workload));
         return;
     }
-    let workloads: Vec<_> = draft.failing.iter().map(ToString::to_string).collect();
+    let workloads: Vec<_> = revert.failing.iter().map(ToString::to_string).collect();
     let clusters: Vec<_> = case
         .incident
         .targets
@@ -142,8 +141,8 @@ fn what_happened(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
     } else {
         "fail"
     };
-    let told = || blamed(case).map(|(_, finding)| finding);
-    let since = told().map(|finding| finding.since).min();
+    let findings = || blamed(case).map(|(_, finding)| finding);
+    let since = findings().map(|finding| finding.since).min();
     let since = since.map_or_else(String::new, |since| {
         format!(" since {}", since.to_rfc3339())
     });
@@ -157,21 +156,25 @@ fn what_happened(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
             in_words(&clusters)
         ),
     );
-    // What containers say comes first: templates are in the diff.
-    let mut seen: Vec<&Evidence> = told().flat_map(|it| &it.symptom.evidence).collect();
+    // Evidence from pods comes first: templates are in the diff.
+    let mut seen: Vec<&Evidence> = findings()
+        .flat_map(|finding| &finding.symptom.evidence)
+        .collect();
     seen.sort_by_key(|seen| seen.object.kind != "Pod");
-    let mut said = BTreeSet::new();
-    seen.retain(|seen| said.insert(&seen.text));
+    let mut known = BTreeSet::new();
+    seen.retain(|seen| known.insert(&seen.text));
     for seen in seen.into_iter().take(MAX_EVIDENCE) {
         let Evidence {
-            object, text: what, ..
+            object,
+            text: detail,
+            ..
         } = seen;
-        let line = quote(&format!("{} {}: {what}", object.kind, object.name));
+        let line = quote(&format!("{} {}: {detail}", object.kind, object.name));
         let _ = writeln!(text, "    {}", cut(&line, WRAP_CHARS - 4));
     }
 }
 
-fn what_is_undone(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
+fn write_suspects(text: &mut String, case: &Case<'_>, revert: &Revert<'_>) {
     let why = match case.basis {
         _ if case.incident.class.signal().is_some() => format!(
             "The last revision without the leak is {}. This commit undoes:",
@@ -187,19 +190,19 @@ fn what_is_undone(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
     };
     text.push('\n');
     wrap(text, "", &why);
-    for commit in draft.suspects.iter().take(MAX_SUSPECTS) {
+    for commit in revert.suspects.iter().take(MAX_SUSPECTS) {
         let _ = writeln!(text, "    {}", cut(&described(commit), WRAP_CHARS - 4));
     }
-    let more = draft.suspects.len().saturating_sub(MAX_SUSPECTS);
+    let more = revert.suspects.len().saturating_sub(MAX_SUSPECTS);
     if more > 0 {
         let _ = writeln!(text, "    and {more} more");
     }
-    if draft.is_partial {
+    if revert.is_partial {
         wrap(text, "", "The other changes in these files stay.");
     }
-    let others = draft.touched.iter();
+    let others = revert.touched.iter();
     let others: Vec<String> = others
-        .filter(|touched| !draft.failing.contains(&touched.key))
+        .filter(|touched| !revert.failing.contains(&touched.key))
         .map(|touched| match touched.how {
             Touch::Changes => touched.key.to_string(),
             Touch::Creates => format!("{} (comes back)", touched.key),
@@ -220,12 +223,12 @@ fn what_is_undone(text: &mut String, case: &Case<'_>, draft: &Revert<'_>) {
     }
 }
 
-fn who_else_is_repaired(text: &mut String, plan: &Plan) {
+fn write_other_repaired(text: &mut String, plan: &Plan) {
     let others: Vec<_> = plan
         .undoes()
         .also_restores
         .keys()
-        .map(|it| it.as_str())
+        .map(|name| name.as_str())
         .collect();
     if !others.is_empty() {
         wrap(
@@ -236,12 +239,12 @@ fn who_else_is_repaired(text: &mut String, plan: &Plan) {
     }
 }
 
-/// Why this is not pushed without a person, or who approved it.
-pub(crate) fn who_decides(text: &mut String, case: &Case<'_>, plan: &Plan) {
+/// Writes why the plan needs an approval, or who gave it.
+pub(crate) fn write_approval(text: &mut String, case: &Case<'_>, plan: &Plan) {
     let open = plan
         .guards
         .iter()
-        .filter(|one| one.answer == Answer::Propose);
+        .filter(|result| result.answer == Answer::Propose);
     let open: Vec<String> = open.map(|guard| quote(&guard.message)).collect();
     if open.is_empty() {
         return;
@@ -269,7 +272,7 @@ pub(crate) fn who_decides(text: &mut String, case: &Case<'_>, plan: &Plan) {
 }
 
 /// How long a veto of a change of one value holds.
-pub(crate) fn while_same(action: &Action) -> String {
+pub(crate) fn veto_duration(action: &Action) -> String {
     match action {
         Action::Rollback(_) => String::new(),
         Action::Scale(scale) => match scale.purpose {
@@ -288,13 +291,16 @@ pub(crate) fn while_same(action: &Action) -> String {
     }
 }
 
-pub(crate) fn how_to_veto(text: &mut String, case: &Case<'_>, plan: &Plan) {
+pub(crate) fn write_veto_hint(text: &mut String, case: &Case<'_>, plan: &Plan) {
     text.push('\n');
     let incident = &case.incident.id;
     let never = match &plan.action {
         Action::Rollback(_) => "regraft never makes this repair again".to_owned(),
-        Action::Operate(it) => format!("regraft never does this to {} again", it.task.subject()),
-        action => format!("regraft leaves that to you {}", while_same(action)),
+        Action::Operate(operation) => format!(
+            "regraft never does this to {} again",
+            operation.task.subject()
+        ),
+        action => format!("regraft leaves that to you {}", veto_duration(action)),
     };
     let words = match plan.delivery {
         Delivery::Push | Delivery::Observe => format!(
@@ -323,7 +329,7 @@ fn described(commit: &Commit) -> String {
     )
 }
 
-/// Somebody else's text: one line, redacted, bounded.
+/// Foreign text, made safe: one line, redacted, bounded.
 pub(crate) fn quote(text: &str) -> String {
     truncate(&printable(&redact(&one_line(text))), MAX_QUOTE_BYTES)
 }
@@ -337,11 +343,11 @@ pub(crate) fn in_words<T: AsRef<str>>(names: &[T]) -> String {
     }
 }
 
-/// At most so many characters, so that a line stays one.
-pub(crate) fn cut(text: &str, most: usize) -> String {
-    match text.char_indices().nth(most) {
+/// Truncates text to a number of characters, so that it fits on one line.
+pub(crate) fn cut(text: &str, max_chars: usize) -> String {
+    match text.char_indices().nth(max_chars) {
         None => text.to_owned(),
-        Some(_) => text.chars().take(most - 1).chain(['…']).collect(),
+        Some(_) => text.chars().take(max_chars - 1).chain(['…']).collect(),
     }
 }
 

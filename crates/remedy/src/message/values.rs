@@ -1,10 +1,10 @@
-//! The message of a commit that changes one value: what was measured, when it is taken back, how to veto.
+//! The message of a commit that changes one value: the signal, when the change is taken back, and how to veto.
 
 use crate::case::Case;
 use crate::difference;
 use crate::guards::signals_of;
 use crate::message::{
-    MAX_SUBJECT_CHARS, cut, finish, how_to_veto, what_is_measured, who_decides, wrap,
+    MAX_SUBJECT_CHARS, cut, finish, wrap, write_approval, write_signals, write_veto_hint,
 };
 use regraft_model::plan::{Action, Adjustment, Scale};
 use regraft_model::text::one_line;
@@ -40,8 +40,8 @@ pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String 
     };
     let mut text = cut(&one_line(&subject), MAX_SUBJECT_CHARS);
     text.push_str("\n\n");
-    what_is_measured(&mut text, case, class, &workload);
-    let next = what_next(case, class, &plan.action);
+    write_signals(&mut text, case, class, &workload);
+    let next = describe_effect(case, class, &plan.action);
     if !next.is_empty() {
         text.push('\n');
         wrap(&mut text, "", &next);
@@ -50,8 +50,8 @@ pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> String 
         list_values(&mut text, &plan.action.adjustments());
     }
     difference::write(&mut text, case, plan);
-    who_decides(&mut text, case, plan);
-    how_to_veto(&mut text, case, plan);
+    write_approval(&mut text, case, plan);
+    write_veto_hint(&mut text, case, plan);
     finish(&text, plan)
 }
 
@@ -77,8 +77,8 @@ fn list_values(text: &mut String, changes: &[Adjustment]) {
     }
 }
 
-/// What else the commit does, and what follows it.
-fn what_next(case: &Case<'_>, class: SignalClass, action: &Action) -> String {
+/// Describes the commit's other effects, and the next step.
+fn describe_effect(case: &Case<'_>, class: SignalClass, action: &Action) -> String {
     match action {
         Action::Rollback(_) | Action::Set(_) | Action::Operate(_) => String::new(),
         Action::TakeBack(back) => {
@@ -86,18 +86,23 @@ fn what_next(case: &Case<'_>, class: SignalClass, action: &Action) -> String {
                 .incident
                 .attempts
                 .iter()
-                .find(|it| it.plan.id == back.plan);
+                .find(|attempt| attempt.plan.id == back.plan);
             attempt
-                .map(|it| format!("{}.", it.result))
+                .map(|attempt| format!("{}.", attempt.result))
                 .unwrap_or_default()
         }
         Action::Scale(scale) => {
             let name = &scale.workload.name;
             let (from, to) = (scale.from, scale.in_words(scale.to));
             let autoscaler = scale.autoscaler.as_ref();
-            let change =
-                autoscaler.map(|it| format!("{name}'s {} goes from {from} to {to}.", it.kind));
-            let all = [change, limited(case, class, scale), back(case, class)];
+            let change = autoscaler.map(|autoscaler| {
+                format!("{name}'s {} goes from {from} to {to}.", autoscaler.kind)
+            });
+            let all = [
+                change,
+                describe_limit(case, class, scale),
+                describe_take_back(case, class),
+            ];
             all.into_iter().flatten().collect::<Vec<_>>().join(" ")
         }
         Action::Restart(_) if class == SignalClass::Slow => {
@@ -115,10 +120,10 @@ fn what_next(case: &Case<'_>, class: SignalClass, action: &Action) -> String {
     }
 }
 
-/// Why there are fewer pods than the load that comes, or a schedule, asks for.
-fn limited(case: &Case<'_>, class: SignalClass, scale: &Scale) -> Option<String> {
-    let told = signals_of(case, class).filter(|(_, it)| it.workload == scale.workload);
-    let wanted = told.map(|(_, it)| it.replicas).max()?;
+/// Why there are fewer pods than the forecast or the schedule asks for.
+fn describe_limit(case: &Case<'_>, class: SignalClass, scale: &Scale) -> Option<String> {
+    let signals = signals_of(case, class).filter(|(_, signal)| signal.workload == scale.workload);
+    let wanted = signals.map(|(_, signal)| signal.replicas).max()?;
     let maximum = match scale.autoscaler {
         Some(_) => ", or the autoscaler's maximum,",
         None => "",
@@ -131,8 +136,8 @@ fn limited(case: &Case<'_>, class: SignalClass, scale: &Scale) -> Option<String>
     })
 }
 
-/// When a person's number comes back.
-fn back(case: &Case<'_>, class: SignalClass) -> Option<String> {
+/// Says when regraft restores the count that a person set.
+fn describe_take_back(case: &Case<'_>, class: SignalClass) -> Option<String> {
     let after = case.application.policy.scaling.back_after;
     match class {
         _ if class.is_over() => None,

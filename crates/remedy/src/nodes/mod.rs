@@ -1,4 +1,4 @@
-//! What the actions on nodes share: their operation, and the objections to it.
+//! The operation that all actions on nodes share, and the objections to it.
 //!
 //! Guarantees: an operation names only the cluster that reported its node.
 
@@ -10,7 +10,6 @@ pub use storm::{storm_against, storm_for};
 
 use crate::actions::{Draft, Trigger};
 use crate::case::{Case, Stop};
-use crate::operation;
 use regraft_model::Signal;
 use regraft_model::operation::{Incarnation, Task};
 
@@ -23,12 +22,14 @@ pub(crate) fn node_of(signal: &Signal) -> Result<Incarnation, Stop> {
 /// The operation for a task on a node, unless an earlier operation has done the same.
 pub(crate) fn draft(case: &Case<'_>, trigger: Trigger<'_>, task: Task) -> Result<Draft, Stop> {
     let Trigger { cluster, signal } = trigger;
-    let standing = Standing::of(case);
-    let mut earlier = standing.operations_in(cluster).map(|it| &it.task);
+    let context = Standing::of(case);
+    let mut earlier = context
+        .operations_in(cluster)
+        .map(|operation| &operation.task);
     let is_done = earlier.any(|earlier| match (earlier, &task) {
-        (Task::Drain { node }, Task::Drain { node: again })
-        | (Task::Cordon { node } | Task::Drain { node }, Task::Cordon { node: again }) => {
-            node == again
+        (Task::Drain { node }, Task::Drain { node: wanted })
+        | (Task::Cordon { node } | Task::Drain { node }, Task::Cordon { node: wanted }) => {
+            node == wanted
         }
         _ => false,
     });
@@ -36,11 +37,7 @@ pub(crate) fn draft(case: &Case<'_>, trigger: Trigger<'_>, task: Task) -> Result
         let next = "regraft has cordoned it, and can do no more: repair or replace the node";
         return Err(cannot(signal, next));
     }
-    Ok(Draft::new(operation::new(
-        case,
-        vec![cluster.clone()],
-        task,
-    )))
+    Ok(trigger.operation(case, task))
 }
 
 pub(crate) fn cannot(signal: &Signal, why: &str) -> Stop {

@@ -1,12 +1,12 @@
-//! What stands in the way of an action in a cluster: another controller, or a node that the cluster cannot spare.
+//! Objections to an action in a cluster: another controller, or a node that the cluster cannot spare.
 //!
-//! The guards HandsOff and Nodes ask here when regraft plans, and the engine asks again right before the commit.
+//! The guards HandsOff and Nodes check this when regraft plans, and the engine checks again right before the commit.
 
 use crate::case::Case;
 use regraft_model::boundary::Claim;
 use regraft_model::finding::TargetStatus;
 use regraft_model::node::OUTAGE;
-use regraft_model::operation::{Incarnation, Operation, Stage, Task};
+use regraft_model::operation::{Operation, Stage, Task};
 use regraft_model::plan::Action;
 use regraft_model::{
     ClusterName, Fleet, Incident, ObjectKey, Phase, SignalClass, TargetKey, facts,
@@ -29,7 +29,7 @@ pub struct Standing<'a> {
 /// A reason not to act.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Objection {
-    /// Whether waiting is of no use.
+    /// Whether it is permanent, so that waiting cannot help.
     pub is_lasting: bool,
     /// For people.
     pub message: String,
@@ -49,40 +49,45 @@ impl<'a> Standing<'a> {
     #[must_use]
     pub fn claim(&self, action: &Action) -> Option<Objection> {
         let findings = self.incident.targets.values().flatten();
-        let failing = findings.map(|it| it.symptom.workload.clone());
+        let failing = findings.map(|finding| finding.symptom.workload.clone());
         let signals = self.incident.signals.values().flatten();
         let objects: Vec<ObjectKey> = match action.subject() {
             Some(subject) => vec![subject],
             None => failing
-                .chain(signals.map(|it| it.workload.clone()))
+                .chain(signals.map(|signal| signal.workload.clone()))
                 .collect(),
         };
         // An autoscaler's bounds are for Git to set.
-        let is_bound = action.scale().is_some_and(|it| it.autoscaler.is_some());
+        let is_bound = action
+            .scale()
+            .is_some_and(|scale| scale.autoscaler.is_some());
         let remedy = action.remedy().filter(|_| !is_bound);
         let bars = |claim: &Claim| {
             claim.by != OUTAGE
                 && objects.contains(&claim.object)
-                && (claim.bars.is_empty() || remedy.is_some_and(|it| claim.bars.contains(&it)))
+                && (claim.bars.is_empty()
+                    || remedy.is_some_and(|remedy| claim.bars.contains(&remedy)))
         };
         let reaches = |cluster: &ClusterName| match action {
             Action::Operate(operation) => operation.clusters.contains(cluster),
             Action::TakeBack(back) => {
                 let operation = self.fleet.operations.get(back.plan.as_str());
-                operation.is_none_or(|it| it.clusters.contains(cluster))
+                operation.is_none_or(|operation| operation.clusters.contains(cluster))
             }
             _ => true,
         };
-        let claims = self.own_statuses().filter(|it| reaches(&it.key.cluster));
+        let claims = self
+            .own_statuses()
+            .filter(|status| reaches(&status.key.cluster));
         let claims = claims.flat_map(|status| {
             status
                 .claims
                 .iter()
-                .map(move |it| (&status.key.cluster, it))
+                .map(move |claim| (&status.key.cluster, claim))
         });
         let (cluster, claim) = claims
-            .filter(|(_, it)| bars(it))
-            .min_by_key(|(_, it)| !it.is_lasting)?;
+            .filter(|(_, claim)| bars(claim))
+            .min_by_key(|(_, claim)| !claim.is_lasting)?;
         let Claim {
             object,
             by,
@@ -98,7 +103,7 @@ impl<'a> Standing<'a> {
     /// Why a cluster cannot spare the node of an operation now.
     #[must_use]
     pub fn node_objection(&self, operation: &Operation) -> Option<Objection> {
-        let (node, cluster) = (node_of(&operation.task)?, operation.clusters.first()?);
+        let (node, cluster) = (operation.task.node()?, operation.clusters.first()?);
         let class = self.incident.class.signal()?;
         let objection = |is_lasting, why: &str| Objection {
             is_lasting,
@@ -109,13 +114,13 @@ impl<'a> Standing<'a> {
         };
         let mut signals = self
             .status(cluster)
-            .and_then(|it| it.signals_of(class))
+            .and_then(|status| status.signals_of(class))
             .into_iter()
             .flatten();
-        let Some(signal) = signals.find(|it| it.node.as_ref() == Some(node)) else {
+        let Some(signal) = signals.find(|signal| signal.node.as_ref() == Some(node)) else {
             return Some(objection(false, "its trouble does not show any more"));
         };
-        let hindrance = match &operation.task {
+        let blocker = match &operation.task {
             Task::Drain { .. } => facts::NO_DRAIN.of(signal).or(facts::CORDON_ONLY.of(signal)),
             Task::Evict { pods, .. } if *pods != signal.pods => {
                 return Some(objection(false, "its pods have changed"));
@@ -123,16 +128,19 @@ impl<'a> Standing<'a> {
             _ => None,
         };
         let lasting = facts::OUTAGE.of(signal).or(facts::INDISPENSABLE.of(signal));
-        if let Some(why) = lasting.or(hindrance) {
+        if let Some(why) = lasting.or(blocker) {
             return Some(objection(true, &why));
         }
         // An eviction that makes room takes no node out of service.
         if class == SignalClass::NoCapacity {
             return None;
         }
-        let mut others = self.operations_in(cluster).filter(|it| it.task.stands());
-        let other = others.find_map(|it| node_of(&it.task).filter(|it| *it != node));
-        let other = other.map(|it| format!("regraft has cordoned node {}", it.name));
+        let mut others = self
+            .operations_in(cluster)
+            .filter(|other| other.task.stands());
+        let other =
+            others.find_map(|other| other.task.node().filter(|other_node| *other_node != node));
+        let other = other.map(|other| format!("regraft has cordoned node {}", other.name));
         let why = other.or(facts::BUSY.of(signal))?;
         Some(objection(
             false,
@@ -140,23 +148,23 @@ impl<'a> Standing<'a> {
         ))
     }
 
-    /// The operations for a cluster that are in Git or on their way there, without those that came to nothing.
+    /// The operations for a cluster that are in Git or about to be, except those that failed, expired or were undone.
     pub(super) fn operations_in(
         &self,
         cluster: &'a ClusterName,
     ) -> impl Iterator<Item = &'a Operation> + '_ {
-        let others = self.incidents.iter().filter(|it| {
-            it.id != self.incident.id && matches!(it.phase, Phase::Locked | Phase::Committed)
+        let others = self.incidents.iter().filter(|other| {
+            other.id != self.incident.id && matches!(other.phase, Phase::Locked | Phase::Committed)
         });
-        let coming = others.filter_map(|it| it.plan.as_ref()?.action.operation());
+        let coming = others.filter_map(|other| other.plan.as_ref()?.action.operation());
         let all = self.fleet.operations.values().chain(coming);
         all.filter(move |operation| {
             let status = self
                 .statuses
                 .get(&TargetKey::new(&operation.application, cluster));
             let stage = status
-                .and_then(|it| it.operations.get(&operation.name))
-                .map(|it| it.stage);
+                .and_then(|status| status.operations.get(&operation.name))
+                .map(|progress| progress.stage);
             operation.clusters.contains(cluster)
                 && !matches!(stage, Some(Stage::Failed | Stage::Expired | Stage::Undone))
         })
@@ -171,14 +179,7 @@ impl<'a> Standing<'a> {
         let application = self.fleet.applications.get(&self.incident.application);
         let clusters = application
             .into_iter()
-            .flat_map(|it| self.fleet.active_clusters(it));
-        clusters.filter_map(|it| self.status(it))
-    }
-}
-
-fn node_of(task: &Task) -> Option<&Incarnation> {
-    match task {
-        Task::Cordon { node } | Task::Drain { node } | Task::Evict { node, .. } => Some(node),
-        _ => None,
+            .flat_map(|application| self.fleet.active_clusters(application));
+        clusters.filter_map(|cluster| self.status(cluster))
     }
 }

@@ -1,4 +1,4 @@
-//! How nodes bear on a storm (I10). An outage of nodes is one, and the victims of a single node are none for its own repair.
+//! Nodes and storms (I10). A node outage is a storm. The victims of a single node do not count against that node's repair.
 
 use crate::storm::{Storm, storm_without};
 use regraft_model::finding::TargetStatus;
@@ -29,21 +29,27 @@ pub fn storm_against(
     };
     let is_victim = |of: &TargetStatus, finding: &Finding| {
         let own = status(&of.key.cluster).zip(class);
-        let notices = own.and_then(|(it, class)| it.signals_of(class));
-        let blamed = notices.into_iter().flatten().flat_map(|it| &it.clues);
-        let mut blamed = blamed.filter(|it| Some(it.cause) == cause && !it.against);
+        let notices = own.and_then(|(own_status, class)| own_status.signals_of(class));
+        let blamed = notices
+            .into_iter()
+            .flatten()
+            .flat_map(|notice| &notice.clues);
+        let mut blamed = blamed.filter(|clue| Some(clue.cause) == cause && !clue.against);
         blamed.any(|blamed| {
             // A pod that only happens to run there is no victim.
             let clues = finding.clues.iter().filter(|_| !finding.outside.is_empty());
-            let mut clues = clues.filter(|it| !it.against);
-            clues.any(|it| (it.cause, &it.subject) == (blamed.cause, &blamed.subject))
+            let mut clues = clues.filter(|clue| !clue.against);
+            clues.any(|clue| (clue.cause, &clue.subject) == (blamed.cause, &blamed.subject))
         })
     };
-    // Guard Nodes weighs an outage for each node, and an uncordon helps in one.
-    let minds_outages = cause.is_none() && class != Some(SignalClass::OperationOver);
+    // Guard Nodes considers an outage for each node, and an uncordon helps during one.
+    let waits_for_outages = cause.is_none() && class != Some(SignalClass::OperationOver);
     let clusters = incident.targets.keys().chain(incident.signals.keys());
-    let outage = clusters.filter(|_| minds_outages).find_map(|cluster| {
-        let claim = status(cluster)?.claims.iter().find(|it| it.by == OUTAGE)?;
+    let outage = clusters.filter(|_| waits_for_outages).find_map(|cluster| {
+        let claim = status(cluster)?
+            .claims
+            .iter()
+            .find(|claim| claim.by == OUTAGE)?;
         Some(Storm {
             reason: format!("{} in {cluster}", claim.evidence),
             clusters: BTreeSet::from([cluster.clone()]),

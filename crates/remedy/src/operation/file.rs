@@ -11,9 +11,12 @@ use serde_json::Value;
 #[must_use]
 pub fn text(operation: &Operation) -> String {
     let mut text = String::new();
-    wrap(&mut text, "# ", &does(&operation.task));
-    wrap(&mut text, "# ", &revert_does(&operation.task));
-    let clusters = operation.clusters.iter().map(|it| word(it.as_str()));
+    wrap(&mut text, "# ", &describe_task(&operation.task));
+    wrap(&mut text, "# ", &veto_note(&operation.task));
+    let clusters = operation
+        .clusters
+        .iter()
+        .map(|cluster| word(cluster.as_str()));
     let mut lines = vec![
         format!("apiVersion: {CONFIG_API_VERSION}"),
         "kind: Operation".to_owned(),
@@ -24,14 +27,16 @@ pub fn text(operation: &Operation) -> String {
         format!("  clusters: [{}]", clusters.collect::<Vec<_>>().join(", ")),
         format!("  expiresAt: \"{}\"", operation.expires_at.to_rfc3339()),
     ];
-    lines.extend(operation.timeout.map(|it| format!("  timeout: {it}")));
+    if let Some(timeout) = operation.timeout {
+        lines.push(format!("  timeout: {timeout}"));
+    }
     lines.push("  task:".to_owned());
     lines.extend(indented(indented(task(&operation.task))));
     text + &lines.join("\n") + "\n"
 }
 
-/// What a task does, for people.
-pub(super) fn does(task: &Task) -> String {
+/// Describes a task, for people.
+pub(super) fn describe_task(task: &Task) -> String {
     match task {
         Task::Cordon { node } => format!("regraft cordons node {}. Its pods stay.", node.name),
         Task::Drain { node } => format!(
@@ -57,8 +62,8 @@ pub(super) fn does(task: &Task) -> String {
     }
 }
 
-/// What the removal of a task's file does, for people.
-pub(super) fn undo(task: &Task) -> String {
+/// Describes the effect of removing a task's file, for people.
+pub(super) fn describe_undo(task: &Task) -> String {
     match task {
         Task::Cordon { .. } | Task::Drain { .. } => "uncordons the node".to_owned(),
         Task::Evict { .. } => "stops the evictions".to_owned(),
@@ -69,10 +74,10 @@ pub(super) fn undo(task: &Task) -> String {
     }
 }
 
-fn revert_does(task: &Task) -> String {
+fn veto_note(task: &Task) -> String {
     format!(
         "`git revert`, or deleting this file, {}. That is a veto: regraft never does this to {} again.",
-        undo(task),
+        describe_undo(task),
         task.subject()
     )
 }
@@ -83,7 +88,7 @@ fn task(task: &Task) -> Vec<String> {
         Task::Drain { node } => ("drain", vec![format!("node: {}", incarnation(node))]),
         Task::Evict { node, pods } => {
             let mut fields = vec![format!("node: {}", incarnation(node)), "pods:".to_owned()];
-            fields.extend(pods.iter().map(|it| format!("  - {}", incarnation(it))));
+            fields.extend(pods.iter().map(|pod| format!("  - {}", incarnation(pod))));
             ("evict", fields)
         }
         Task::ReplacePod { workload, pod } => (
@@ -102,15 +107,15 @@ fn task(task: &Task) -> Vec<String> {
     [vec![format!("{name}:")], indented(fields)].concat()
 }
 
-fn incarnation(it: &Incarnation) -> String {
-    let namespace = match it.namespace.as_str() {
+fn incarnation(identity: &Incarnation) -> String {
+    let namespace = match identity.namespace.as_str() {
         "" => String::new(),
         namespace => format!("namespace: {}, ", word(namespace)),
     };
     format!(
         "{{{namespace}name: {}, uid: {}}}",
-        word(&it.name),
-        word(&it.uid)
+        word(&identity.name),
+        word(&identity.uid)
     )
 }
 
@@ -120,7 +125,7 @@ fn key(workload: &ObjectKey) -> String {
         group => format!("group: {}, ", word(group)),
     };
     let [kind, namespace, name] =
-        [&workload.kind, &workload.namespace, &workload.name].map(|it| word(it));
+        [&workload.kind, &workload.namespace, &workload.name].map(|text| word(text));
     format!("workload: {{{group}kind: {kind}, namespace: {namespace}, name: {name}}}")
 }
 

@@ -1,10 +1,10 @@
 //! The message of a commit that adds or removes an operation.
 
-use super::file::{does, undo};
+use super::file::{describe_task, describe_undo};
 use crate::case::Case;
 use crate::guards::signals_of;
 use crate::message::{
-    MAX_SUBJECT_CHARS, cut, finish, how_to_veto, quote, what_is_measured, who_decides, wrap,
+    MAX_SUBJECT_CHARS, cut, finish, quote, wrap, write_approval, write_signals, write_veto_hint,
 };
 use regraft_model::operation::{Operation, Task};
 use regraft_model::plan::{Action, TakeBack};
@@ -22,8 +22,8 @@ pub(crate) fn write(case: &Case<'_>, class: SignalClass, plan: &Plan) -> Option<
     };
     let subject = one_line(&format!("heal({}): {subject}", case.application.name));
     let mut text = format!("{}\n\n{body}", cut(&subject, MAX_SUBJECT_CHARS));
-    who_decides(&mut text, case, plan);
-    how_to_veto(&mut text, case, plan);
+    write_approval(&mut text, case, plan);
+    write_veto_hint(&mut text, case, plan);
     Some(finish(&text, plan))
 }
 
@@ -41,15 +41,15 @@ fn addition(case: &Case<'_>, class: SignalClass, operation: &Operation) -> (Stri
         Task::Isolate { .. } => format!("isolate {name}"),
     };
     let mut body = String::new();
-    what_is_measured(&mut body, case, class, &task.subject());
+    write_signals(&mut body, case, class, &task.subject());
     if !body.is_empty() {
         body.push('\n');
     }
     let next = format!(
         "{} {} Reverting this commit {}.",
-        does(task),
-        ends(case, class, task),
-        undo(task)
+        describe_task(task),
+        describe_end(case, class, task),
+        describe_undo(task)
     );
     wrap(&mut body, "", &next);
     if let Some(caveats) = crate::actions::isolate::caveats(case, operation) {
@@ -59,8 +59,8 @@ fn addition(case: &Case<'_>, class: SignalClass, operation: &Operation) -> (Stri
     (subject, body)
 }
 
-/// When the file leaves Git again.
-fn ends(case: &Case<'_>, class: SignalClass, task: &Task) -> String {
+/// Says when the file leaves Git again.
+fn describe_end(case: &Case<'_>, class: SignalClass, task: &Task) -> String {
     let after = case.application.policy.scaling.back_after;
     match (task, class) {
         (
@@ -88,20 +88,21 @@ fn removal(case: &Case<'_>, back: &TakeBack, operation: &Operation) -> (String, 
     };
     let mut attempts = case.incident.attempts.iter();
     let failed = attempts
-        .find(|it| it.plan.id == back.plan)
-        .map(|it| &it.result);
+        .find(|attempt| attempt.plan.id == back.plan)
+        .map(|attempt| &attempt.result);
     let mut over = signals_of(case, SignalClass::OperationOver);
     let over =
         over.find(|(_, signal)| facts::OPERATION.of(signal).as_ref() == Some(&operation.name));
-    let over = over.map(|(cluster, it)| format!("{cluster}: {}", it.evidence));
+    let over = over.map(|(cluster, signal)| format!("{cluster}: {}", signal.evidence));
     let mut body = String::new();
     if let Some(why) = failed.or(over.as_ref()) {
         wrap(&mut body, "", &format!("{}.", quote(why)));
         body.push('\n');
     }
-    let effect = match task.stands() {
-        true => format!(", and so {}", undo(task)),
-        false => String::new(),
+    let effect = if task.stands() {
+        format!(", and so {}", describe_undo(task))
+    } else {
+        String::new()
     };
     wrap(
         &mut body,

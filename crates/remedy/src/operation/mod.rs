@@ -28,7 +28,7 @@ pub const REVERTED_WITHIN: Seconds = Seconds(24 * 3600);
 pub fn new(case: &Case<'_>, clusters: Vec<ClusterName>, task: Task) -> Action {
     let plan = case.incident.plan.as_ref();
     let approved = plan.filter(|_| case.incident.is_approved());
-    if let Some(approved) = approved.and_then(|it| it.action.operation())
+    if let Some(approved) = approved.and_then(|plan| plan.action.operation())
         && approved.clusters == clusters
         && is_like(&approved.task, &task)
     {
@@ -59,7 +59,7 @@ pub(crate) fn addition(case: &Case<'_>, operation: &Operation) -> Result<Edit, S
         return Err(Stop::escalate(refusal.reason, refusal.message));
     }
     let others = case.fleet.operations.values();
-    let mut others = others.filter(|it| it.name != operation.name);
+    let mut others = others.filter(|other| other.name != operation.name);
     if others.clone().count() >= Operation::MAX {
         let message = format!(
             "Git has {} operations; delete those that have ended",
@@ -73,7 +73,7 @@ pub(crate) fn addition(case: &Case<'_>, operation: &Operation) -> Result<Edit, S
             && operation
                 .clusters
                 .iter()
-                .all(|it| other.clusters.contains(it))
+                .all(|cluster| other.clusters.contains(cluster))
     };
     if let Some(other) = others.find(is_same) {
         let message = format!(
@@ -122,8 +122,9 @@ pub(crate) fn removal(case: &Case<'_>, back: &TakeBack) -> Result<Edit, Stop> {
 /// The removals that the notices of an incident still ask for.
 pub(crate) fn removals(case: &Case<'_>) -> Vec<Draft> {
     let opened_by = || case.incident.signals.values().flatten();
-    let told = signals_of(case, SignalClass::OperationOver).map(|(_, it)| it);
-    told.filter(|it| opened_by().any(|first| first.workload == it.workload))
+    let signals = signals_of(case, SignalClass::OperationOver).map(|(_, signal)| signal);
+    signals
+        .filter(|signal| opened_by().any(|first| first.workload == signal.workload))
         .filter_map(|signal| case.fleet.operations.get(&facts::OPERATION.of(signal)?))
         .map(|operation| Draft::new(take_back(operation)))
         .collect()

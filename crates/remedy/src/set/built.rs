@@ -1,4 +1,4 @@
-//! Gives fields of built objects other values, each in the file that it comes from.
+//! Sets fields of built objects, each in the file that its value comes from.
 //!
 //! No tool says where a value comes from. So regraft guesses places, the likeliest first, and a trial build decides.
 //!
@@ -10,7 +10,7 @@ use super::splice::Splice;
 use super::{field_mut, generated, mentions, overrides};
 use crate::case::{Case, Stop};
 use crate::edit::restored;
-use crate::line;
+use crate::history;
 use crate::revert::touched_objects;
 use regraft_model::plan::{Adjustment, Part};
 use regraft_model::{Edit, Plan, SourceTree};
@@ -32,9 +32,10 @@ pub(crate) fn set_built<'a>(
 ) -> Result<Vec<Edit>, Stop> {
     let mut edits = Vec::new();
     for change in changes {
-        let tip = match edits.is_empty() {
-            true => Cow::Borrowed(&case.history.tip),
-            false => Cow::Owned(edited(case, &edits)?),
+        let tip = if edits.is_empty() {
+            Cow::Borrowed(&case.history.tip)
+        } else {
+            Cow::Owned(edited(case, &edits)?)
         };
         edits = set_one(case, (&tip, &edits), change, raise(change))?;
     }
@@ -66,28 +67,28 @@ fn set_one(
     let found = before
         .objects
         .iter()
-        .find(|it| it.object.key() == change.object);
+        .find(|manifest| manifest.object.key() == change.object);
     let removals = raise
-        .and_then(|it| removals(tip, change, it))
+        .and_then(|plan| removals(tip, change, plan))
         .unwrap_or_default();
     hidden_change(case, (tip, done), change, &removals)?;
     let guesses = [
         removals,
         mentions::guesses(application, tip, change),
         found
-            .map(|it| overrides::guesses(application, tip, change, it))
+            .map(|manifest| overrides::guesses(application, tip, change, manifest))
             .unwrap_or_default(),
     ];
     let edits = guesses.into_iter().flat_map(|all| {
         all.into_iter()
-            .filter_map(|it| edit(tip, it))
+            .filter_map(|guess| edit(tip, guess))
             .take(MAX_GUESSES)
     });
     let mut shared = None;
     for edit in edits {
         let edits = joined(done, edit);
         let trial = case.trial(&edits)?;
-        let after = line::render(application, &trial.files);
+        let after = history::render(application, &trial.files);
         if trial.reconfigures || !after.is_ok_and(|after| is_exact(change, &before, &after)) {
             continue;
         }
@@ -98,7 +99,7 @@ fn set_one(
     }
     shared.ok_or_else(|| {
         let Adjustment { object, field, to, .. } = change;
-        let location = found.map_or(&application.location, |it| &it.location);
+        let location = found.map_or(&application.location, |manifest| &manifest.location);
         let message = format!(
             "{location}: `{field}` of {object} comes out of a build, and regraft found no edit that changes only this field; \
              set it to {to} in the files that this is built from"
@@ -107,21 +108,21 @@ fn set_one(
     })
 }
 
-/// Stops if the build without regraft's override has another value than the one to go back to. A person has changed the
-/// value below the override then, and the old number would hide that change.
+/// Stops if the build without regraft's override gives another value than the one to restore. A person has then changed the
+/// underlying value, and the old number would hide that change.
 fn hidden_change(
     case: &Case<'_>,
     (tip, done): Done<'_>,
     change: &Adjustment,
     removals: &[Guess<'_>],
 ) -> Result<(), Stop> {
-    let edits = removals.iter().filter_map(|it| edit(tip, it.clone()));
+    let edits = removals.iter().filter_map(|guess| edit(tip, guess.clone()));
     let mut hidden = None;
     for edit in edits.take(MAX_GUESSES) {
         let trial = case.trial(&joined(done, edit.clone()))?;
-        let after = line::render(case.application, &trial.files).ok();
-        let mut objects = after.iter().flat_map(|it| &it.objects);
-        let found = objects.find(|it| it.object.key() == change.object);
+        let after = history::render(case.application, &trial.files).ok();
+        let mut objects = after.iter().flat_map(|rendered| &rendered.objects);
+        let found = objects.find(|manifest| manifest.object.key() == change.object);
         let Some(found) = found.filter(|_| !trial.reconfigures) else {
             continue;
         };
@@ -153,7 +154,7 @@ pub(super) fn edit(tip: &SourceTree, (path, splice): Guess<'_>) -> Option<Edit> 
         || generated::mark(text.trim_start_matches('\u{feff}'), line).is_some();
     splice
         .edit(path, file)
-        .filter(|it| !is_generated && it.before != it.after)
+        .filter(|edit| !is_generated && edit.before != edit.after)
 }
 
 /// Whether a file belongs to a subchart in another chart's `charts/`. The next update of that subchart would drop an edit.
@@ -165,17 +166,17 @@ fn is_vendored(tip: &SourceTree, path: &str) -> bool {
 /// Removes the text that a raise added. Left in place, it would hide later changes of the base.
 fn removals<'a>(tip: &SourceTree, change: &Adjustment, raise: &'a Plan) -> Option<Vec<Guess<'a>>> {
     let mut raised = raise.action.adjustments().into_iter();
-    let raised = bare(&raised.find(|it| it.field == change.field)?.to);
+    let raised = unquoted(&raised.find(|other| other.field == change.field)?.to);
     let mut parts = raise
         .edits
         .iter()
-        .flat_map(|edit| edit.parts.iter().map(move |it| (edit, it)));
+        .flat_map(|edit| edit.parts.iter().map(move |part| (edit, part)));
     // Later raises changed the number in it.
     let (edit, (head, tail)) = parts.find_map(|(edit, part)| match part {
         Part::New { text } if text.contains(':') => Some((edit, text.rsplit_once(&raised)?)),
         _ => None,
     })?;
-    let added = format!("{head}{}{tail}", bare(&change.from));
+    let added = format!("{head}{}{tail}", unquoted(&change.from));
     let text = str::from_utf8(&tip.file(&edit.path)?.bytes).ok()?;
     let near = edit.parts.first()?.size();
     let mut guesses = Vec::new();
@@ -190,14 +191,15 @@ fn removals<'a>(tip: &SourceTree, change: &Adjustment, raise: &'a Plan) -> Optio
     Some(guesses)
 }
 
-/// Added text, then the same with ever fewer of its first lines: later entries may need the keys that it brought.
+/// The added text, then ever shorter suffixes of its lines: later entries may need the keys that it added.
 fn last_lines(added: &str) -> Vec<&str> {
     let begins_with_break = added.starts_with(['\r', '\n']);
     let mut all = vec![added];
     for (at, _) in added.match_indices('\n') {
-        let start = match begins_with_break {
-            true => added[..at].trim_end_matches('\r').len(),
-            false => at + 1,
+        let start = if begins_with_break {
+            added[..at].trim_end_matches('\r').len()
+        } else {
+            at + 1
         };
         if start > 0 && added[start..].contains(':') {
             all.push(&added[start..]);
@@ -232,7 +234,7 @@ pub(super) fn is_exact(change: &Adjustment, before: &Rendered, after: &Rendered)
 }
 
 /// A value without quotes.
-pub(super) fn bare(value: &Value) -> String {
+pub(crate) fn unquoted(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)

@@ -32,12 +32,12 @@ pub fn candidates(
         overrides::guesses(application, files, change, found),
         mentions::guesses(application, files, change),
         of_tag
-            .map(|it| mentions::guesses(application, files, &it))
+            .map(|change| mentions::guesses(application, files, &change))
             .unwrap_or_default(),
     ];
     let guesses = guesses
         .into_iter()
-        .flat_map(|it| it.into_iter().take(MAX_CANDIDATES));
+        .flat_map(|group| group.into_iter().take(MAX_CANDIDATES));
     let candidates = guesses.filter_map(|guess| {
         let edit = edit(files, guess)?;
         let before = &files.file(&edit.path)?.bytes;

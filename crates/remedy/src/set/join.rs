@@ -9,7 +9,7 @@ use std::ops::Range;
 /// The earlier edits and one more, which was made for their result. They are sorted by path.
 pub(super) fn joined(earlier: &[Edit], next: Edit) -> Vec<Edit> {
     let mut edits = earlier.to_vec();
-    match edits.iter_mut().find(|it| it.path == next.path) {
+    match edits.iter_mut().find(|edit| edit.path == next.path) {
         None => edits.push(next),
         Some(edit) => {
             let parts = next.parts.into_iter().flat_map(|part| match part {

@@ -1,7 +1,7 @@
 //! Places where the files of a build hold a value. It searches text, so it also finds values in templates, inline patches,
 //! env files and the defaults of variables.
 
-use super::built::{Guess, bare};
+use super::built::{Guess, unquoted};
 use super::splice::Splice;
 use crate::options;
 use regraft_model::config::CONFIG_FOLDER;
@@ -47,7 +47,7 @@ pub(super) fn guesses<'a>(
             ));
         }
     }
-    let (old, name) = (bare(&change.from), short_name(change));
+    let (old, name) = (unquoted(&change.from), short_name(change));
     let mut ranked = Vec::new();
     for (path, bytes, range, is_own) in searched {
         let text = str::from_utf8(&bytes[range.clone()]).unwrap_or_default();
@@ -61,7 +61,7 @@ pub(super) fn guesses<'a>(
                 .match_indices(&old)
                 .filter(|(at, _)| is_value(line, *at..at + old.len()))
             {
-                let distance = named_at.map_or(usize::MAX, |it| number - it);
+                let distance = named_at.map_or(usize::MAX, |named| number - named);
                 // A JSON patch names the field one line above its value.
                 let rank = (!is_hinted(line) && !is_hinted(above), !is_own, distance);
                 let at = offset + at..offset + at + old.len();
@@ -71,7 +71,7 @@ pub(super) fn guesses<'a>(
                         path,
                         Splice {
                             at,
-                            text: bare(&change.to),
+                            text: unquoted(&change.to),
                         },
                     ),
                 ));
@@ -96,11 +96,11 @@ pub(super) fn is_hinted(text: &str) -> bool {
 
 /// Whether these bytes of a line are a whole word outside a comment.
 fn is_value(line: &str, at: Range<usize>) -> bool {
-    let goes_on = |c: char| c.is_alphanumeric() || "._-/%".contains(c);
+    let is_word_char = |c: char| c.is_alphanumeric() || "._-/%".contains(c);
     let (before, after) = (&line[..at.start], &line[at.end..]);
     // `${replicas:-2}` has a default.
-    (!before.ends_with(goes_on) || before.ends_with(":-"))
-        && !after.starts_with(goes_on)
+    (!before.ends_with(is_word_char) || before.ends_with(":-"))
+        && !after.starts_with(is_word_char)
         && !before.starts_with('#')
         && !before.contains(" #")
 }

@@ -1,12 +1,12 @@
-//! Gives fields of objects other values, one after the other, in files that people wrote.
+//! Sets fields of objects, one after the other, in hand-written files.
 //!
 //! ```text
 //! object ──render──> file and line ──written──> bytes of its values ──place──> where it goes ──splice──> Edit
 //!                                                          rendered again: only this field differs ──┘
 //! ```
 //!
-//! Guarantees: no other byte of the file changes, and no other field of any object of the application. What cannot be
-//! done so is refused, with what a person can do. Assumptions: the guards look at who else reads the file.
+//! Guarantees: no other byte of the file changes, and no other field of any object of the application. Otherwise the change is
+//! refused, with advice for a person. Assumptions: the guards check for other readers of the file.
 
 mod built;
 mod by_hand;
@@ -20,7 +20,7 @@ mod removal;
 mod splice;
 
 use crate::edit::restored;
-pub(crate) use built::set_built;
+pub(crate) use built::{set_built, unquoted};
 pub use by_hand::{candidates, differs_only_in};
 pub(crate) use overrides::resolved;
 use place::{NoPlace, find};
@@ -52,7 +52,7 @@ pub fn set_all(
         object, field, to, ..
     } in changes
     {
-        let value = Some(to).filter(|it| !it.is_null());
+        let value = Some(to).filter(|value| !value.is_null());
         let edit = change(application, &files, object, field, value)?;
         files = Cow::Owned(restored(
             &files,
@@ -68,7 +68,7 @@ pub fn set_all(
 /// at the tip; a field that it does not have yet is added.
 ///
 /// # Errors
-/// What stands in the way, where, and what a person can do.
+/// The obstacle, its location, and advice for a person.
 pub fn set(
     application: &Application,
     tip: &SourceTree,
@@ -90,14 +90,14 @@ fn change(
     let (removes, value) = (value.is_none(), value.unwrap_or(&Value::Null));
     let before = manifests(application, tip);
     let mut objects = before.objects.iter();
-    let found = objects.find(|one| one.object.key() == *object);
+    let found = objects.find(|manifest| manifest.object.key() == *object);
     let found = found.ok_or_else(|| Refusal {
         location: application.location.clone(),
         obstacle: Obstacle::NotInFiles,
         message: format!("no file in `{}` has {object}", application.path),
         action: format!("set `{field}` to {value} where the object is written"),
     })?;
-    let wish = Wish {
+    let request = FieldChange {
         found,
         object,
         field,
@@ -107,35 +107,36 @@ fn change(
     if tip.built.is_some() {
         return Err(Refusal {
             action: format!("set it to {value} in the files that this is built from"),
-            ..wish.refused(Obstacle::Generated, "comes out of a build")
+            ..request.refused(Obstacle::Generated, "comes out of a build")
         });
     }
-    let file = wish.file(application, tip)?;
-    let edit = wish
+    let file = request.file(application, tip)?;
+    let edit = request
         .splice(file)?
         .edit(&found.location.file, file)
         .ok_or_else(|| {
-            wish.not_spliced(format!("needs more than {MAX_NEW_BYTES} bytes of new text"))
+            request.not_spliced(format!("needs more than {MAX_NEW_BYTES} bytes of new text"))
         })?;
     let files = restored(tip, &SourceTree::default(), std::slice::from_ref(&edit));
-    match wish.is_all(&before, &manifests(application, &files)) {
-        true => Ok(edit),
-        false => Err(wish.not_spliced("cannot be changed without changing something else")),
+    if request.is_only_difference(&before, &manifests(application, &files)) {
+        Ok(edit)
+    } else {
+        Err(request.not_spliced("cannot be changed without changing something else"))
     }
 }
 
-/// What somebody wants of an object.
-struct Wish<'a> {
+/// A requested change to one field of an object.
+struct FieldChange<'a> {
     found: &'a RenderedObject,
     object: &'a ObjectKey,
     field: &'a FieldPath,
     value: &'a Value,
-    /// Whether the field has to go.
+    /// Whether to remove the field.
     removes: bool,
 }
 
-impl<'a> Wish<'a> {
-    /// The object's file, if it is the application's own and people write it.
+impl<'a> FieldChange<'a> {
+    /// The object's file, if it is the application's own and not generated.
     fn file<'t>(
         &self,
         application: &Application,
@@ -189,8 +190,8 @@ impl<'a> Wish<'a> {
             return splice.ok_or_else(|| self.not_spliced("is not written as an entry of its own"));
         }
         if self.value.is_null() || self.value.is_array() || self.value.is_object() {
-            let what = "can only get text, a number or a boolean";
-            return Err(self.refused(Obstacle::NotOneValue, what));
+            let problem = "can only get text, a number or a boolean";
+            return Err(self.refused(Obstacle::NotOneValue, problem));
         }
         let place = find(&object, &self.found.object.0, self.field.steps());
         let place = place.map_err(|why| self.no_place(file, &why))?;
@@ -206,7 +207,7 @@ impl<'a> Wish<'a> {
     }
 
     fn no_place(&self, file: &SourceFile, why: &NoPlace<'_>) -> Refusal {
-        let (at, what) = match why {
+        let (at, problem) = match why {
             NoPlace::NotOne => {
                 return self.refused(Obstacle::NotOneValue, "is not one value, or has no place");
             }
@@ -216,7 +217,7 @@ impl<'a> Wish<'a> {
         };
         Refusal {
             location: place_of(at, file, &self.found.location),
-            ..self.refused(Obstacle::Shared, what)
+            ..self.refused(Obstacle::Shared, problem)
         }
     }
 
@@ -230,20 +231,22 @@ impl<'a> Wish<'a> {
         Some(object)
     }
 
-    /// Whether exactly this changed between two readings of all files.
-    fn is_all(&self, before: &Rendered, after: &Rendered) -> bool {
+    /// Whether two renderings differ in exactly this change.
+    fn is_only_difference(&self, before: &Rendered, after: &Rendered) -> bool {
         let Some(wanted) = self.after() else {
             return false;
         };
         let problems = |rendered: &Rendered| {
             let problems = rendered.problems.iter();
-            let problems = problems.map(|it| (it.location.file.clone(), it.reason.clone()));
+            let problems =
+                problems.map(|problem| (problem.location.file.clone(), problem.reason.clone()));
             problems.collect::<Vec<_>>()
         };
         let is_as_wanted = |(old, new): (&RenderedObject, &RenderedObject)| {
-            let wanted = match std::ptr::eq(old, self.found) {
-                true => &wanted,
-                false => &old.object.0,
+            let wanted = if std::ptr::eq(old, self.found) {
+                &wanted
+            } else {
+                &old.object.0
             };
             old.location.file == new.location.file
                 && old.object.key() == new.object.key()
@@ -254,24 +257,25 @@ impl<'a> Wish<'a> {
             && problems(before) == problems(after)
     }
 
-    fn not_spliced(&self, what: impl Into<String>) -> Refusal {
-        self.refused(Obstacle::NotSpliced, what)
+    fn not_spliced(&self, problem: impl Into<String>) -> Refusal {
+        self.refused(Obstacle::NotSpliced, problem)
     }
 
-    fn refused(&self, obstacle: Obstacle, what: impl Into<String>) -> Refusal {
+    fn refused(&self, obstacle: Obstacle, problem: impl Into<String>) -> Refusal {
         Refusal {
             location: self.found.location.clone(),
             obstacle,
-            message: format!("`{}` of {} {}", self.field, self.object, what.into()),
-            action: match self.removes {
-                true => "remove it by hand".to_owned(),
-                false => format!("set it to {} by hand", self.value),
+            message: format!("`{}` of {} {}", self.field, self.object, problem.into()),
+            action: if self.removes {
+                "remove it by hand".to_owned()
+            } else {
+                format!("set it to {} by hand", self.value)
             },
         }
     }
 }
 
-/// What stands at a path, made where maps do not have it.
+/// The value at a path. Missing map entries are created.
 fn field_mut<'v>(value: &'v mut Value, steps: &[Step]) -> Option<&'v mut Value> {
     steps.iter().try_fold(value, |value, step| {
         if value.is_null() {
@@ -304,7 +308,7 @@ fn place_of(value: &Written, file: &SourceFile, object: &Location) -> Location {
     }
 }
 
-/// What a message quotes of a comment.
+/// The part of a comment that a message quotes.
 fn excerpt(comment: &str) -> String {
     truncate(&one_line(comment), MAX_COMMENT_BYTES)
 }

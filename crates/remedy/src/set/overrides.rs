@@ -32,7 +32,7 @@ pub(super) fn guesses<'a>(
 ) -> Vec<Guess<'a>> {
     if change.to.is_null() {
         let origin = Document::at(tip, &found.location);
-        return Vec::from_iter(origin.and_then(|it| it.remove(change.field.steps())));
+        return Vec::from_iter(origin.and_then(|document| document.remove(change.field.steps())));
     }
     let own = |name: &str| Document::first(tip, &resolved(&application.path, name));
     let kustomization = KUSTOMIZATIONS.into_iter().find_map(own);
@@ -42,36 +42,38 @@ pub(super) fn guesses<'a>(
     let origin = Document::at(tip, &found.location);
     let in_place = origin
         .as_ref()
-        .and_then(|it| it.set(change.field.steps(), &change.to));
+        .and_then(|document| document.set(change.field.steps(), &change.to));
     let Some(kustomization) = kustomization else {
         // A generated kustomization has no file to extend, and a remote chart has no manifest here.
-        return in_place.map_or_else(|| among_values(application, tip, change), |it| vec![it]);
+        return in_place.map_or_else(
+            || among_values(application, tip, change),
+            |guess| vec![guess],
+        );
     };
     // A kustomization patches objects before it renames them.
     let name = origin
         .as_ref()
-        .and_then(|it| it.value["metadata"]["name"].as_str());
+        .and_then(|document| document.value["metadata"]["name"].as_str());
     let name = name.unwrap_or(&change.object.name);
-    let entry = match change.object.group == "apps" && change.field.to_string() == ".spec.replicas"
-    {
-        true => kustomization.append(
+    let entry = if change.object.group == "apps" && change.field.to_string() == ".spec.replicas" {
+        kustomization.append(
             "replicas",
             &[("name", json!(name)), ("count", change.to.clone())],
-        ),
-        false => {
-            let target = json!({"kind": change.object.kind, "name": name});
-            kustomization.append(
-                "patches",
-                &[
-                    ("target", target),
-                    ("patch", json!(patch(found, name, change))),
-                ],
-            )
-        }
+        )
+    } else {
+        let target = json!({"kind": change.object.kind, "name": name});
+        kustomization.append(
+            "patches",
+            &[
+                ("target", target),
+                ("patch", json!(patch(found, name, change))),
+            ],
+        )
     };
-    let guesses = match is_within(&found.location.file, &application.path) {
-        true => [in_place, entry],
-        false => [entry, in_place],
+    let guesses = if is_within(&found.location.file, &application.path) {
+        [in_place, entry]
+    } else {
+        [entry, in_place]
     };
     guesses.into_iter().flatten().collect()
 }
@@ -120,7 +122,7 @@ fn among_values<'a>(
     let inline = tip
         .definition
         .as_ref()
-        .and_then(|it| Document::at(tip, &it.location));
+        .and_then(|definition| Document::at(tip, &definition.location));
     let field = change
         .field
         .steps()
@@ -148,8 +150,8 @@ fn among_values<'a>(
     let from = |name: &str| {
         steps
             .iter()
-            .map(|it| &**it)
-            .skip_while(|it| *it != name)
+            .map(|step| &**step)
+            .skip_while(|step| *step != name)
             .collect::<Vec<_>>()
     };
     let usual = match &*field {
@@ -177,10 +179,10 @@ fn among_values<'a>(
             let steps: Vec<_> = above
                 .iter()
                 .chain(&key)
-                .map(|it| Step::Field((*it).to_owned()))
+                .map(|name| Step::Field((*name).to_owned()))
                 .collect();
-            let guess = document.and_then(|it| it.set(&steps, &change.to));
-            guesses.extend(guess.filter(|it| !guesses.contains(it)));
+            let guess = document.and_then(|document| document.set(&steps, &change.to));
+            guesses.extend(guess.filter(|guess| !guesses.contains(guess)));
         }
     }
     guesses
@@ -215,7 +217,7 @@ fn collect<'v>(
             if name == "podAnnotations" {
                 keys.push([key.as_slice(), &[field]].concat());
             }
-        } else if *value == change.from && key.iter().any(|it| is_hinted(it)) {
+        } else if *value == change.from && key.iter().any(|part| is_hinted(part)) {
             keys.push(key.clone());
         }
         collect(value, key, (change, field), keys);
@@ -242,7 +244,7 @@ impl<'a> Document<'a> {
         let (path, file) = tip.files.get_key_value(path)?;
         let found = values(path, &file.bytes)
             .into_iter()
-            .find(|(_, it)| it.is_object())?;
+            .find(|(_, value)| value.is_object())?;
         Self::of(path, &file.bytes, found)
     }
 
@@ -282,7 +284,8 @@ impl<'a> Document<'a> {
             return None;
         };
         let bytes = self.bytes;
-        let (at, text) = match self.written.entry(list).map(|it| (it, &it.value.form)) {
+        let entry = self.written.entry(list);
+        let (at, text) = match entry.map(|entry| (entry, &entry.value.form)) {
             None => (
                 end_in_block(bytes, entries.last()?),
                 format!("\n{list}:{}", item(fields, 2)),
@@ -292,11 +295,13 @@ impl<'a> Document<'a> {
             {
                 let fields: Vec<_> = fields
                     .iter()
-                    .map(|(name, it)| format!("{name}: {it}"))
+                    .map(|(name, value)| format!("{name}: {value}"))
                     .collect();
                 let (at, comma) = items
                     .last()
-                    .map_or((entry.value.bytes.start + 1, ""), |it| (it.bytes.end, ", "));
+                    .map_or((entry.value.bytes.start + 1, ""), |last| {
+                        (last.bytes.end, ", ")
+                    });
                 (at, format!("{comma}{{{}}}", fields.join(", ")))
             }
             Some((entry, Form::List(items))) => (
@@ -318,7 +323,7 @@ fn item(fields: &[(&str, Value)], indent: usize) -> String {
             Value::Object(within) => {
                 let within = within
                     .iter()
-                    .map(|(name, it)| format!("\n{name}: {}", spelled(it, Style::Plain)));
+                    .map(|(name, value)| format!("\n{name}: {}", spelled(value, Style::Plain)));
                 within.collect::<Vec<_>>().concat()
             }
             Value::String(lines) if lines.contains('\n') => format!(" |-\n{lines}"),

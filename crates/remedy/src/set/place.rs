@@ -1,4 +1,4 @@
-//! From the path of a field to its place in the file.
+//! Finds the place of a field in a file.
 
 use regraft_model::field::Step;
 use regraft_render::{Entry, Form, Layout, Written};
@@ -7,15 +7,15 @@ use serde_json::Value;
 /// Where a value goes.
 #[derive(Debug)]
 pub(super) enum Place<'w> {
-    /// Over another one.
+    /// Replaces an existing value.
     Over {
-        /// What has it, unless a list does.
+        /// The map entry that holds it; none in a list.
         owner: Option<&'w Entry>,
         value: &'w Written,
     },
-    /// Into a map without the first of these names; each of them is in the one before.
+    /// Goes into a map that lacks the first of these nested keys.
     Into {
-        /// What has the map, unless a list or the document does, and how that is written.
+        /// The entry that holds the map, and its layout; none in a list or at the top of the document.
         owner: Option<(&'w Entry, Layout)>,
         map: &'w Written,
         names: Vec<String>,
@@ -27,7 +27,7 @@ pub(super) enum Place<'w> {
 pub(super) enum NoPlace<'w> {
     /// The path leads to no value, to several, or to a collection.
     NotOne,
-    /// An anchor stands before this value.
+    /// This value has an anchor.
     Anchored(&'w Written),
     /// The value is this alias.
     Alias(&'w Written),
@@ -54,7 +54,8 @@ pub(super) fn find<'w>(
                 let name = step.field().ok_or(NoPlace::NotOne)?;
                 read = read.and_then(|map| map.get(&*name));
                 let mut entries = entries.iter();
-                let Some(entry) = entries.find(|it| it.name.as_deref() == Some(&*name)) else {
+                let Some(entry) = entries.find(|entry| entry.name.as_deref() == Some(&*name))
+                else {
                     return match read {
                         Some(_) => Err(NoPlace::Merged(value)),
                         None => missing(value),
@@ -83,7 +84,7 @@ pub(super) fn find<'w>(
     }
 }
 
-/// What an alias repeats would change in both places.
+/// Rejects aliases and anchors: an edit would change every place that shares the value.
 fn expect_own(value: &Written) -> Result<(), NoPlace<'_>> {
     match &value.form {
         Form::Alias => Err(NoPlace::Alias(value)),
@@ -92,7 +93,7 @@ fn expect_own(value: &Written) -> Result<(), NoPlace<'_>> {
     }
 }
 
-/// The fields that have to be made: a list gets no new elements.
+/// The keys to create; none if that would need a new list element.
 fn names(steps: &[Step]) -> Option<Vec<String>> {
     let (first, rest) = steps.split_first()?;
     let rest = rest.iter().map(|step| match step {

@@ -4,7 +4,7 @@ use regraft_model::{Location, words};
 use std::fmt;
 
 words! {
-    /// What stands in the way of a new value.
+    /// Why a field cannot be set.
     pub enum Obstacle {
         /// No file of the application gives the object.
         NotInFiles => "NotInFiles",
@@ -26,13 +26,13 @@ words! {
 /// A value that is not set.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// Where it would be; of an object that is in no file, its application.
+    /// The location of the value, or of the application if no file has the object.
     pub location: Location,
-    /// What stands in the way.
+    /// The reason.
     pub obstacle: Obstacle,
-    /// The same for people.
+    /// The reason, for people.
     pub message: String,
-    /// What a person can do.
+    /// Advice for a person.
     pub action: String,
 }
 

@@ -58,9 +58,10 @@ fn outermost<'s>(object: &Value, steps: &'s [Step]) -> Option<&'s [Step]> {
             length = index + 1;
         }
         is_in_list = value.is_array();
-        value = match is_in_list {
-            true => &value[position(value, step)?],
-            false => value.get(&*step.field()?)?,
+        value = if is_in_list {
+            &value[position(value, step)?]
+        } else {
+            value.get(&*step.field()?)?
         };
     }
     steps.get(..length)
@@ -88,12 +89,12 @@ fn whole_lines(bytes: &[u8], entry: Range<usize>) -> Option<Range<usize>> {
     }
     Some(match bytes.get(entry.end..)?.iter().position(is_break) {
         Some(end) => before + 1..entry.end + end + 1,
-        // The file ends without a line break, and goes on doing so.
+        // The file has no final line break; keep it that way.
         None => before - usize::from(bytes[..before].ends_with(b"\r"))..bytes.len(),
     })
 }
 
-/// An entry between brackets, with the comma that parts it from a neighbour.
+/// An entry in flow style, with the comma that separates it from a neighbour.
 fn with_comma(bytes: &[u8], entry: Range<usize>) -> Range<usize> {
     if let Some(rest) = bytes[entry.end..].trim_ascii_start().strip_prefix(b",") {
         return entry.start..bytes.len() - rest.trim_ascii_start().len();

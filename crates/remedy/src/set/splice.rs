@@ -1,6 +1,6 @@
-//! New text for a value, and where it goes: in the style of what stands there.
+//! The new text for a value and its position, in the style of the surrounding YAML.
 //!
-//! Guarantees: nothing is replaced but a value by a value. Assumptions: whoever splices reads the file again and compares.
+//! Guarantees: only a value is ever replaced. Assumptions: the caller parses the file again and compares.
 
 use super::place::Place;
 use crate::splice::{edit_of, push};
@@ -63,13 +63,13 @@ impl<'f> Text<'f> {
         text
     }
 
-    /// What gives a place the value; none where more would have to change.
+    /// The splice that puts a value in its place; none if more would have to change.
     pub(super) fn splice(self, place: &Place<'_>, value: &Value) -> Option<Splice> {
         match place {
             Place::Over { owner, value: old } => {
                 let style = match old.form {
                     Form::Scalar(Style::Lines) => return None,
-                    Form::Scalar(_) if old.bytes.is_empty() => fresh(value),
+                    Form::Scalar(_) if old.bytes.is_empty() => default_style(value),
                     Form::Scalar(style) => style,
                     _ => return None,
                 };
@@ -112,7 +112,7 @@ impl<'f> Text<'f> {
         })
     }
 
-    /// First between the brackets, with the same distance to the next entry as that one has to the bracket's line.
+    /// Inserts the first entry of a flow map, with the same whitespace as the old first entry.
     fn into_flow(
         self,
         map: &Written,
@@ -143,8 +143,8 @@ impl<'f> Text<'f> {
         }
     }
 
-    /// On lines of its own: a single value first below the key of the map, so that no comment changes its subject; else
-    /// after the last value that is on one line.
+    /// Inserts lines into a block map. A single value goes right below the map's key, so that no comment gets another subject.
+    /// Nested keys go after the last one-line value.
     fn into_block(
         self,
         owner: Option<&Entry>,
@@ -179,15 +179,18 @@ impl<'f> Text<'f> {
         Some(self.below(after, &lines))
     }
 
-    /// Lines after the one that has a byte.
+    /// Inserts lines after the line that contains a byte.
     fn below(self, at: usize, lines: &[String]) -> Splice {
         let end = self.line(at).end;
         let line_break = self.line_break(at);
         let is_ended = self.bytes[..end].ends_with(b"\n");
-        let lines = lines.iter().map(|line| match is_ended {
-            true => format!("{line}{line_break}"),
-            // The file ends without one, and goes on doing so.
-            false => format!("{line_break}{line}"),
+        let lines = lines.iter().map(|line| {
+            if is_ended {
+                format!("{line}{line_break}")
+            } else {
+                // The file has no final line break; keep it that way.
+                format!("{line_break}{line}")
+            }
         });
         Splice {
             at: end..end,
@@ -207,9 +210,10 @@ impl<'f> Text<'f> {
         let lines = names.iter().enumerate().map(|(depth, name)| {
             let key = self.spelled(&Value::String(name.clone()), key_style);
             let indent = " ".repeat(indent + depth * self.step);
-            match depth + 1 == names.len() {
-                true => format!("{indent}{key}: {}", self.spelled(value, value_style)),
-                false => format!("{indent}{key}:"),
+            if depth + 1 == names.len() {
+                format!("{indent}{key}: {}", self.spelled(value, value_style))
+            } else {
+                format!("{indent}{key}:")
             }
         });
         lines.collect()
@@ -232,9 +236,10 @@ impl<'f> Text<'f> {
     }
 
     fn spelled(self, value: &Value, style: Style) -> String {
-        match self.is_json {
-            true => spelled(value, Style::DoubleQuoted),
-            false => spelled(value, style),
+        if self.is_json {
+            spelled(value, Style::DoubleQuoted)
+        } else {
+            spelled(value, style)
         }
     }
 
@@ -244,7 +249,7 @@ impl<'f> Text<'f> {
         self.bytes.get(between) == Some(b":")
     }
 
-    /// The line that has a byte, with its end.
+    /// The line that contains a byte, with its line break.
     fn line(self, at: usize) -> Range<usize> {
         let is_end = |byte: &u8| *byte == b'\n';
         let start = self.bytes[..at].iter().rposition(is_end);
@@ -252,13 +257,13 @@ impl<'f> Text<'f> {
         start.map_or(0, |start| start + 1)..end.map_or(self.bytes.len(), |end| at + end + 1)
     }
 
-    /// How many characters stand before a key.
+    /// The number of characters before a key on its line.
     fn indentation(self, key: usize) -> usize {
         let before = &self.bytes[self.line(key).start..key];
         before.strip_prefix(b"\xef\xbb\xbf").unwrap_or(before).len()
     }
 
-    /// How the line ends that has a byte, or the one before it.
+    /// The line break of the line that contains a byte, or else of the line before.
     fn line_break(self, at: usize) -> &'static str {
         let end = self.line(at).end;
         let end = self.bytes[..end].iter().rposition(|byte| *byte == b'\n');
@@ -279,16 +284,17 @@ fn styles(beside: &[Entry], value: &Value) -> (Style, Style) {
     let quoted = beside.iter().find_map(|entry| style(&entry.value));
     (
         key.unwrap_or(Style::Plain),
-        quoted.unwrap_or_else(|| fresh(value)),
+        quoted.unwrap_or_else(|| default_style(value)),
     )
 }
 
-/// The style of a value that follows no example. A text that begins like a date or a time is one to other programs.
-fn fresh(value: &Value) -> Style {
+/// The style of a value without neighbours to copy. Other parsers would read an unquoted date or time as one.
+fn default_style(value: &Value) -> Style {
     let is_date =
         |text: &str| text.starts_with(|c: char| c.is_ascii_digit()) && text.contains(['-', ':']);
-    match value.as_str().is_some_and(is_date) {
-        true => Style::DoubleQuoted,
-        false => Style::Plain,
+    if value.as_str().is_some_and(is_date) {
+        Style::DoubleQuoted
+    } else {
+        Style::Plain
     }
 }

@@ -1,7 +1,7 @@
 use super::scenario::{
     API, INSTALLATION, SETTINGS, Scenario, WEB, at, blob, deployment, put, revision, settings, web,
 };
-use crate::line::Line;
+use crate::history::InputHistory;
 use crate::{Basis, Decision, check, restored};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::plan::Delivery;
@@ -430,7 +430,7 @@ fn a_force_push_does_not_hide_that_a_commit_came_after_the_failure() {
         let text = deployment("web", last_applied);
         let mut lost = scenario.clone();
         lost.commit('c', "Lost", &[(WEB, Some(&text))]);
-        let inputs = lost.with(|case| Line::of(case, &[web()].into()).tip().inputs.clone());
+        let inputs = lost.with(|case| InputHistory::of(case, &[web()].into()).tip().inputs.clone());
         for finding in scenario.incident.targets.values_mut().flatten() {
             let trouble = finding.trouble.as_mut().unwrap();
             trouble.applied.as_mut().unwrap().tree = lost.history.tip.id.clone();

@@ -1,5 +1,5 @@
 use super::scenario::{API, Scenario, WEB, blob, deployment, put, web};
-use crate::{diff_hash, fingerprint, inputs_are_back, line, restored, undone};
+use crate::{diff_hash, fingerprint, history, inputs_are_back, restored, undone};
 use regraft_model::plan::Part;
 use regraft_model::source::FileMode;
 use regraft_model::{BlobId, Edit, SourceTree};
@@ -77,8 +77,8 @@ fn giving_a_workload_back_what_it_failed_with_is_a_veto_whatever_else_changed() 
     let plan = scenario.plan();
     let inputs_of = |tree: &SourceTree| {
         scenario.with(|case| {
-            let rendered = line::render(case.application, tree).expect("no problems");
-            let inputs = line::inputs(&rendered, &BTreeSet::from([web()]));
+            let rendered = history::render(case.application, tree).expect("no problems");
+            let inputs = history::inputs(&rendered, &BTreeSet::from([web()]));
             let there = inputs.into_iter();
             there
                 .filter_map(|(key, digest)| Some((key, digest?)))

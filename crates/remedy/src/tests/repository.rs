@@ -1,7 +1,7 @@
 //! A repository in memory whose applications the real kustomize and Helm build.
 
 use super::scenario::{Scenario, at, blob, deployment, finding, put, web};
-use crate::line::{digests, inputs, is_broken};
+use crate::history::{digests, inputs, is_broken};
 use crate::{Decision, Reads, Revisions, TrialRequest, Trials, built_history, diff_hash, try_out};
 use regraft_build::{
     Builder, Entry, Failure, Files, Found, Input, Limits, Program, Tool, Variables, tool_of,

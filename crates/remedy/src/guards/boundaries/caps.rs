@@ -1,5 +1,6 @@
 //! The caps of a boundary: replicas, memory and CPU.
 
+use crate::set::unquoted;
 use regraft_model::boundary::Boundary;
 use regraft_model::field::Step;
 use regraft_model::plan::{Action, Adjustment};
@@ -25,8 +26,8 @@ impl Capped {
         quantity::of(&self.cap) > quantity::of(&self.change.from)
     }
 
-    fn told(&self) -> String {
-        format!("{} ({})", plain(&self.cap), self.field)
+    fn describe(&self) -> String {
+        format!("{} ({})", unquoted(&self.cap), self.field)
     }
 }
 
@@ -34,14 +35,14 @@ impl Capped {
 pub(super) fn cut(boundary: &Boundary, action: &mut Action) {
     let over = capped(boundary, action).into_iter();
     // A first limit comes from measured usage: less than that would kill or throttle the pods.
-    for it in over.filter(|it| it.exceeds() && it.leaves_room() && !it.change.from.is_null()) {
+    for cap in over.filter(|cap| cap.exceeds() && cap.leaves_room() && !cap.change.from.is_null()) {
         match action {
             Action::Scale(scale) => scale.to = boundary.max_replicas.unwrap_or(scale.to),
-            Action::MemoryLimit(limit) => limit.to = plain(&it.cap),
+            Action::MemoryLimit(limit) => limit.to = unquoted(&cap.cap),
             Action::Set(setting) => {
                 let values = setting.values.iter_mut();
-                for value in values.filter(|value| **value == it.change) {
-                    value.to = it.cap.clone();
+                for value in values.filter(|value| **value == cap.change) {
+                    value.to = cap.cap.clone();
                 }
             }
             Action::Rollback(_) | Action::Restart(_) | Action::Operate(_) | Action::TakeBack(_) => {
@@ -55,16 +56,17 @@ pub(super) fn breach(boundary: &Boundary, action: &Action) -> Option<String> {
     let over = capped(boundary, action).into_iter().find(Capped::exceeds)?;
     Some(format!(
         "allows at most {}, and {} needs {}",
-        over.told(),
+        over.describe(),
         over.change.object,
-        plain(&over.change.to)
+        unquoted(&over.change.to)
     ))
 }
 
 /// The cap that an action goes up to.
 pub(super) fn reached(boundary: &Boundary, action: &Action) -> Option<String> {
     let mut all = capped(boundary, action).into_iter();
-    all.find(|it| it.change.to == it.cap).map(|it| it.told())
+    all.find(|limit| limit.change.to == limit.cap)
+        .map(|limit| limit.describe())
 }
 
 fn capped(boundary: &Boundary, action: &Action) -> Vec<Capped> {
@@ -85,10 +87,4 @@ fn capped(boundary: &Boundary, action: &Action) -> Vec<Capped> {
     };
     let changes = action.adjustments().into_iter();
     changes.filter_map(capped).collect()
-}
-
-fn plain(value: &Value) -> String {
-    value
-        .as_str()
-        .map_or_else(|| value.to_string(), str::to_owned)
 }

@@ -38,19 +38,20 @@ pub(crate) fn boundaries(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Op
             return Some(refused(Guard::Boundaries, message));
         }
     }
-    if let Some((name, _)) = covering.iter().find(|(_, it)| it.critical) {
+    if let Some((name, _)) = covering.iter().find(|(_, boundary)| boundary.critical) {
         let message = format!("boundary {name} is critical: a person decides every repair");
         return Some(propose(Guard::Boundaries, message));
     }
-    let told = covering.iter().take(MAX_NAMED).map(|(name, boundary)| {
+    let allowances = covering.iter().take(MAX_NAMED).map(|(name, boundary)| {
         match caps::reached(boundary, action) {
             Some(cap) => format!("boundary {name} allows it, up to {cap}"),
             None => format!("boundary {name} allows it"),
         }
     });
-    let message = match covering.is_empty() {
-        true => "no boundary covers it".to_owned(),
-        false => told.collect::<Vec<_>>().join("; "),
+    let message = if covering.is_empty() {
+        "no boundary covers it".to_owned()
+    } else {
+        allowances.collect::<Vec<_>>().join("; ")
     };
     Some(passed(Guard::Boundaries, message))
 }
@@ -63,20 +64,19 @@ pub(crate) fn within_caps(case: &Case<'_>, mut action: Action) -> Result<Action,
     for (_, boundary) in covering(case, &reach_of(case, &action, &[])) {
         caps::cut(boundary, &mut action);
     }
-    let is_ahead = action.scale().is_some_and(|it| it.is_ahead());
+    let is_ahead = action.scale().is_some_and(|scale| scale.is_ahead());
     match is_ahead.then(|| boundaries(case, &action, &[])).flatten() {
         // Nothing is wrong yet, so nobody is paged.
-        Some(said) if said.answer == Answer::Refused => Err(Stop::Superseded {
-            by: case.history.to.clone(),
-            message: said.message,
-        }),
+        Some(result) if result.answer == Answer::Refused => {
+            Err(Stop::superseded(case, &result.message))
+        }
         _ => Ok(action),
     }
 }
 
 fn covering<'a>(case: &Case<'a>, reach: &[Reach<'_>]) -> Vec<(&'a String, &'a Boundary)> {
     let all = case.fleet.boundaries.iter();
-    all.filter(|(_, boundary)| reach.iter().any(|it| it.is_within(boundary)))
+    all.filter(|(_, boundary)| reach.iter().any(|part| part.is_within(boundary)))
         .collect()
 }
 
@@ -85,10 +85,11 @@ fn forbids(boundary: &Boundary, remedy: Remedy) -> Option<String> {
     if allowed.contains(&remedy) {
         return None;
     }
-    let words: Vec<&str> = allowed.iter().map(|it| it.as_str()).collect();
-    Some(match words.is_empty() {
-        true => "allows no action".to_owned(),
-        false => format!("does not allow {remedy}, only {}", words.join(", ")),
+    let words: Vec<&str> = allowed.iter().map(|action| action.as_str()).collect();
+    Some(if words.is_empty() {
+        "allows no action".to_owned()
+    } else {
+        format!("does not allow {remedy}, only {}", words.join(", "))
     })
 }
 
@@ -100,10 +101,12 @@ fn is_used_up(case: &Case<'_>, boundary: &Boundary) -> Option<String> {
         repairs.map(move |repair| (incident, repair))
     });
     let done = repairs
-        .filter(|(_, it)| case.now < it.at.plus(DAY) && it.plan.action.remedy().is_some())
-        .filter(|(incident, it)| {
-            let reach = reach_of_repair(case, incident, it.plan);
-            reach.iter().any(|it| it.is_within(boundary))
+        .filter(|(_, repair)| {
+            case.now < repair.at.plus(DAY) && repair.plan.action.remedy().is_some()
+        })
+        .filter(|(incident, repair)| {
+            let reach = reach_of_repair(case, incident, repair.plan);
+            reach.iter().any(|part| part.is_within(boundary))
         })
         .count();
     (done >= limit as usize)

@@ -1,4 +1,4 @@
-//! What an action reaches, in the terms of a boundary.
+//! The objects and pods that an action affects, for matching against boundaries.
 
 use crate::admission::signal_of;
 use crate::case::Case;
@@ -13,15 +13,15 @@ use regraft_model::{
 use regraft_render::manifests;
 use std::collections::BTreeSet;
 
-/// The things that an action changes in one application.
+/// The resources that an action changes in one application.
 pub(super) struct Reach<'a> {
     application: &'a ApplicationName,
     clusters: &'a [ClusterName],
-    things: Vec<Thing>,
+    resources: Vec<Resource>,
 }
 
 #[derive(Clone)]
-enum Thing {
+enum Resource {
     Object(ObjectKey),
     /// A pod. Its name begins with that of its workload.
     Pod {
@@ -40,12 +40,15 @@ impl Reach<'_> {
         let applications = boundary.applications.iter().map(ApplicationName::as_str);
         let named = || boundary.clusters.iter().map(ClusterName::as_str);
         names(applications, self.application.as_str())
-            && clusters.any(|it| names(named(), it.as_str()))
-            && self.things.iter().any(|it| it.is_within(boundary))
+            && clusters.any(|cluster| names(named(), cluster.as_str()))
+            && self
+                .resources
+                .iter()
+                .any(|resource| resource.is_within(boundary))
     }
 }
 
-impl Thing {
+impl Resource {
     fn is_within(&self, boundary: &Boundary) -> bool {
         let workloads = || boundary.workloads.iter().map(String::as_str);
         let has = |namespace| names(boundary.namespaces.iter().map(String::as_str), namespace);
@@ -53,7 +56,7 @@ impl Thing {
             Self::Object(key) => has(&key.namespace) && names(workloads(), &key.name),
             Self::Pod { namespace, name } => {
                 let mut owners = name.match_indices('-').map(|(end, _)| &name[..end]);
-                let is_named = |it: &str| names(workloads(), it);
+                let is_named = |owner: &str| names(workloads(), owner);
                 has(namespace) && (is_named(name) || owners.any(is_named))
             }
             Self::Namespace(namespace) => has(namespace),
@@ -73,13 +76,13 @@ impl Thing {
 /// Whether a list of a boundary covers a name. An empty one covers all.
 fn names<'a>(mut list: impl ExactSizeIterator<Item = &'a str>, name: &str) -> bool {
     list.len() == 0
-        || list.any(|it| match it.strip_suffix(ANY) {
+        || list.any(|pattern| match pattern.strip_suffix(ANY) {
             Some(prefix) => name.starts_with(prefix),
-            None => it == name,
+            None => pattern == name,
         })
 }
 
-/// The reach of a drafted action. Without edits it is only what the action names.
+/// The reach of a drafted action. Without edits, it covers only the objects that the action names.
 pub(super) fn reach_of<'a>(case: &Case<'a>, action: &'a Action, edits: &[Edit]) -> Vec<Reach<'a>> {
     let application = case.application;
     if let Action::Operate(operation) = action {
@@ -105,7 +108,7 @@ pub(super) fn reach_of<'a>(case: &Case<'a>, action: &'a Action, edits: &[Edit]) 
         .collect()
 }
 
-/// The reach of a committed plan, as far as its incident tells.
+/// The reach of a committed plan, as far as its incident records it.
 pub(super) fn reach_of_repair<'a>(
     case: &Case<'a>,
     incident: &Incident,
@@ -113,12 +116,12 @@ pub(super) fn reach_of_repair<'a>(
 ) -> Vec<Reach<'a>> {
     if let Action::Operate(operation) = &plan.action {
         let mut signals = incident.signals.values().flatten();
-        let signal = signals.find(|it| it.workload == operation.task.subject());
+        let signal = signals.find(|signal| signal.workload == operation.task.subject());
         let namespaces = signal.and_then(|signal| facts::NAMESPACES.of(signal));
         return of_operation(case, operation, namespaces);
     }
     let application = case.fleet.applications.get(&plan.application);
-    let reach = application.map(|it| of_keys(it, named(incident, &plan.action)));
+    let reach = application.map(|application| of_keys(application, named(incident, &plan.action)));
     reach.into_iter().collect()
 }
 
@@ -126,13 +129,13 @@ pub(super) fn reach_of_repair<'a>(
 fn named(incident: &Incident, action: &Action) -> BTreeSet<ObjectKey> {
     let Some(subject) = action.subject() else {
         let findings = incident.targets.values().flatten();
-        let failing = findings.map(|it| it.symptom.workload.clone());
+        let failing = findings.map(|finding| finding.symptom.workload.clone());
         let leaking = incident.signals.values().flatten();
         return failing
-            .chain(leaking.map(|it| it.workload.clone()))
+            .chain(leaking.map(|signal| signal.workload.clone()))
             .collect();
     };
-    let changed = action.adjustments().into_iter().map(|it| it.object);
+    let changed = action.adjustments().into_iter().map(|change| change.object);
     changed.chain([subject]).collect()
 }
 
@@ -141,7 +144,7 @@ fn of_keys(application: &Application, keys: BTreeSet<ObjectKey>) -> Reach<'_> {
     Reach {
         application: &application.name,
         clusters: &application.clusters,
-        things: keys.into_iter().map(Thing::Object).collect(),
+        resources: keys.into_iter().map(Resource::Object).collect(),
     }
 }
 
@@ -151,12 +154,12 @@ fn of_operation<'a>(
     operation: &'a Operation,
     namespaces: Option<Vec<String>>,
 ) -> Vec<Reach<'a>> {
-    let mut things: Vec<Thing> = match (&operation.task, namespaces) {
-        (Task::Drain { .. }, None) => vec![Thing::Anything],
-        (Task::Drain { .. }, Some(listed)) => listed.into_iter().map(Thing::Namespace).collect(),
+    let mut resources: Vec<Resource> = match (&operation.task, namespaces) {
+        (Task::Drain { .. }, None) => vec![Resource::Anything],
+        (Task::Drain { .. }, Some(listed)) => listed.into_iter().map(Resource::Namespace).collect(),
         (Task::Evict { pods, .. }, _) => pods
             .iter()
-            .map(|pod| Thing::Pod {
+            .map(|pod| Resource::Pod {
                 namespace: pod.namespace.clone(),
                 name: pod.name.clone(),
             })
@@ -165,27 +168,29 @@ fn of_operation<'a>(
     };
     let mut reach = Vec::new();
     for other in case.fleet.applications.values() {
-        let own = things.iter().filter(|it| it.may_be_in(&other.namespace));
-        let own: Vec<Thing> = own.cloned().collect();
+        let own = resources
+            .iter()
+            .filter(|resource| resource.may_be_in(&other.namespace));
+        let own: Vec<Resource> = own.cloned().collect();
         let is_there = || {
             other
                 .clusters
                 .iter()
-                .any(|it| operation.clusters.contains(it))
+                .any(|cluster| operation.clusters.contains(cluster))
         };
         if !own.is_empty() && is_there() {
             reach.push(Reach {
                 application: &other.name,
                 clusters: &operation.clusters,
-                things: own,
+                resources: own,
             });
         }
     }
-    things.push(Thing::Object(operation.task.subject()));
+    resources.push(Resource::Object(operation.task.subject()));
     reach.push(Reach {
         application: &operation.application,
         clusters: &operation.clusters,
-        things,
+        resources,
     });
     reach
 }

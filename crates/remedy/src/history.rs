@@ -1,22 +1,22 @@
-//! The application's history as the failing workloads saw it: what each commit made of their inputs.
+//! The inputs of the failing workloads after each commit of the application's history.
 
 use crate::case::Case;
 use crate::hooks::never_runs;
 use regraft_model::problem::Severity;
 use regraft_model::workload::WorkloadKind;
-use regraft_model::{Application, Commit, Edit, ObjectKey, SourceTree, TreeId, Trouble};
+use regraft_model::{Application, Commit, Edit, Object, ObjectKey, SourceTree, TreeId, Trouble};
 use regraft_render::{Rendered, inputs_of, manifests};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Counts as one more path of a built application, and names it in messages. The rest of its file does not count.
 pub(crate) const OPTIONS: &str = "the Application's build configuration";
 
-/// Digest of each failing workload's inputs, absent where the workload is not there.
+/// The digest of each failing workload's inputs; none if the workload does not exist.
 pub(crate) type Inputs = BTreeMap<ObjectKey, Option<String>>;
 
 /// One state of the application's files.
 #[derive(Clone, Debug)]
-pub(crate) struct Point<'a> {
+pub(crate) struct InputState<'a> {
     /// The commit that made it, absent for the base.
     pub(crate) commit: Option<&'a Commit>,
     pub(crate) files: &'a SourceTree,
@@ -25,27 +25,27 @@ pub(crate) struct Point<'a> {
 
 /// The states from the last verified one to the tip, oldest first. There always is a base.
 #[derive(Clone, Debug)]
-pub(crate) struct Line<'a> {
-    pub(crate) base: Point<'a>,
-    pub(crate) after: Vec<Point<'a>>,
+pub(crate) struct InputHistory<'a> {
+    pub(crate) base: InputState<'a>,
+    pub(crate) after: Vec<InputState<'a>>,
 }
 
-impl<'a> Line<'a> {
+impl<'a> InputHistory<'a> {
     pub(crate) fn of(case: &Case<'a>, failing: &BTreeSet<ObjectKey>) -> Self {
         let (history, application) = (case.history, case.application);
         let inputs_at = |files: &SourceTree| inputs(&manifests(application, files), failing);
-        let base = Point {
+        let base = InputState {
             commit: None,
             files: &history.base,
             inputs: inputs_at(&history.base),
         };
         let mut last = base.inputs.clone();
         let after = history.commits.iter().map(|commit| {
-            // Of a build with errors nothing is applied: what ran before goes on.
+            // A build with errors is not applied, so the previous inputs keep running.
             if !is_broken(&commit.tree) {
                 last = inputs_at(&commit.tree);
             }
-            Point {
+            InputState {
                 commit: Some(commit),
                 files: &commit.tree,
                 inputs: last.clone(),
@@ -56,35 +56,35 @@ impl<'a> Line<'a> {
     }
 
     /// The last state.
-    pub(crate) fn tip(&self) -> &Point<'a> {
+    pub(crate) fn tip(&self) -> &InputState<'a> {
         self.after.last().unwrap_or(&self.base)
     }
 
     /// The state before the one at `index` of `after`.
-    pub(crate) fn before(&self, index: usize) -> &Point<'a> {
+    pub(crate) fn before(&self, index: usize) -> &InputState<'a> {
         match index {
             0 => &self.base,
             index => &self.after[index - 1],
         }
     }
 
-    /// The state with these files. Whatever else was pushed with them, what was applied is found by what it is.
-    pub(crate) fn at(&self, tree: &TreeId) -> Option<&Point<'a>> {
+    /// The state with this tree. A lookup by content finds it, whatever else was pushed with it.
+    pub(crate) fn at(&self, tree: &TreeId) -> Option<&InputState<'a>> {
         let mut states = self.after.iter().rev().chain([&self.base]);
-        states.find(|point| point.files.id == *tree)
+        states.find(|state| state.files.id == *tree)
     }
 
-    /// The commits that changed the inputs of a workload after its newest trouble had begun: they did not cause it, and may
-    /// be somebody's fix. None where it is not known how the trouble began.
+    /// The commits that changed a workload's inputs after its newest trouble began. They did not cause it, and may be somebody's
+    /// fix. A trouble with an unknown start is skipped.
     pub(crate) fn since_trouble(&self, troubles: &[(&ObjectKey, &Trouble)]) -> Vec<&'a Commit> {
         let mut began: BTreeMap<&ObjectKey, usize> = BTreeMap::new();
         for (workload, trouble) in troubles {
             let Some(applied) = &trouble.applied else {
                 continue;
             };
-            let has_files = |point: &Point<'_>| point.files.id == applied.tree;
-            let has_inputs = |point: &Point<'_>| {
-                point.inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)
+            let has_files = |state: &InputState<'_>| state.files.id == applied.tree;
+            let has_inputs = |state: &InputState<'_>| {
+                state.inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)
             };
             // A force push can take the applied commit off the branch. If its inputs are gone too, every commit is later.
             let after = self.count_up_to(has_files);
@@ -104,7 +104,7 @@ impl<'a> Line<'a> {
     }
 
     /// How many commits lead to the newest state that matches.
-    fn count_up_to(&self, matches: impl Fn(&Point<'a>) -> bool) -> Option<usize> {
+    fn count_up_to(&self, matches: impl Fn(&InputState<'a>) -> bool) -> Option<usize> {
         let count = self.after.iter().rposition(&matches).map(|index| index + 1);
         count.or_else(|| matches(&self.base).then_some(0))
     }
@@ -112,18 +112,26 @@ impl<'a> Line<'a> {
     /// Indices of the commits that changed the inputs since they last were those of the base, oldest first.
     pub(crate) fn suspects(&self) -> Vec<usize> {
         let mut suspects = Vec::new();
-        for (index, point) in self.after.iter().enumerate() {
-            if point.inputs == self.base.inputs {
+        for (index, state) in self.after.iter().enumerate() {
+            if state.inputs == self.base.inputs {
                 suspects.clear();
-            } else if point.inputs != self.before(index).inputs {
-                // What could not be built arrived with the commit that mended it.
+            } else if state.inputs != self.before(index).inputs {
+                // Commits that did not build went live with the commit that fixed the build.
                 let broken = (0..index).rev();
-                let broken = broken.take_while(|&it| is_broken(self.after[it].files));
+                let broken = broken.take_while(|&earlier| is_broken(self.after[earlier].files));
                 let first = broken.last().unwrap_or(index);
                 suspects.extend(first..=index);
             }
         }
         suspects
+    }
+
+    /// The commits of [`Self::suspects`].
+    pub(crate) fn suspect_commits(&self) -> Vec<&'a Commit> {
+        let suspects = self.suspects().into_iter();
+        suspects
+            .filter_map(|index| self.after[index].commit)
+            .collect()
     }
 
     /// The last commit that changed the inputs.
@@ -141,13 +149,22 @@ pub(crate) fn is_broken(files: &SourceTree) -> bool {
     problems.any(|problem| problem.severity == Severity::Error)
 }
 
+/// The rendered object with this key.
+pub(crate) fn find_object<'r>(rendered: &'r Rendered, key: &ObjectKey) -> Option<&'r Object> {
+    objects_of(rendered).find(|object| object.key() == *key)
+}
+
+pub(crate) fn objects_of(rendered: &Rendered) -> impl Iterator<Item = &Object> {
+    rendered.objects.iter().map(|manifest| &manifest.object)
+}
+
 /// The digests of the failing workloads' inputs in a rendering.
 pub(crate) fn inputs(rendered: &Rendered, failing: &BTreeSet<ObjectKey>) -> Inputs {
-    let objects: Vec<_> = rendered.objects.iter().map(|one| &one.object).collect();
+    let objects: Vec<_> = objects_of(rendered).collect();
     failing
         .iter()
         .map(|key| {
-            let workload = objects.iter().find(|object| object.key() == *key);
+            let workload = find_object(rendered, key);
             let inputs = workload.map(|workload| inputs_of(workload, &objects));
             (
                 key.clone(),
@@ -157,23 +174,23 @@ pub(crate) fn inputs(rendered: &Rendered, failing: &BTreeSet<ObjectKey>) -> Inpu
         .collect()
 }
 
-/// A chart may give a Job only at an upgrade, or name it by its revision. Such a Job runs on the release as a whole.
+/// A chart may render a Job only at an upgrade, or name it by its revision. The inputs of such a Job are the whole release.
 fn job_of_release(rendered: &Rendered, key: &ObjectKey) -> Option<String> {
     (WorkloadKind::named(&key.kind).runs_once() && !rendered.reads.is_nothing()).then(|| {
-        let objects = rendered.objects.iter().map(|it| it.object.clone());
+        let objects = objects_of(rendered).cloned();
         regraft_diff::waves::shape(&objects.collect::<Vec<_>>())
     })
 }
 
-/// Inputs by the workload's key as text; without workloads that are not there.
+/// The inputs of the workloads that exist, by their keys as text.
 pub(crate) fn digests(inputs: &Inputs) -> BTreeMap<String, String> {
-    let there = inputs.iter();
-    there
+    inputs
+        .iter()
         .filter_map(|(key, digest)| Some((key.to_string(), digest.clone()?)))
         .collect()
 }
 
-/// Renders files and says what is wrong with them, if that keeps objects out.
+/// Renders files. The error is the first problem that drops objects.
 pub(crate) fn render(application: &Application, files: &SourceTree) -> Result<Rendered, String> {
     let rendered = manifests(application, files);
     error(&rendered).map_or(Ok(rendered), Err)
@@ -184,18 +201,18 @@ pub(crate) fn release(application: &Application, rendered: &Rendered) -> Option<
     let objects: Vec<_> = rendered
         .objects
         .iter()
-        .filter(|one| !never_runs(&one.object))
-        .map(|it| it.object.clone())
+        .filter(|manifest| !never_runs(&manifest.object))
+        .map(|manifest| manifest.object.clone())
         .collect();
     regraft_diff::waves::release(&objects)
         .filter(|_| application.hands_off.waves_and_hooks.are_followed())
 }
 
-/// The first problem that keeps objects out.
+/// The first problem that drops objects.
 pub(crate) fn error(rendered: &Rendered) -> Option<String> {
     let mut problems = rendered.problems.iter();
     problems
-        .find(|it| it.severity == Severity::Error)
+        .find(|problem| problem.severity == Severity::Error)
         .map(ToString::to_string)
 }
 
@@ -225,7 +242,7 @@ pub(crate) fn changed_paths<'t>(
 /// Whether a path is the same in two states, absent included.
 pub(crate) fn same_file(one: &SourceTree, other: &SourceTree, path: &str) -> bool {
     if path == OPTIONS {
-        let [one, other] = [one, other].map(|it| it.definition.as_ref().map(|it| &it.options));
+        let [one, other] = [one, other].map(|tree| Some(&tree.definition.as_ref()?.options));
         return one == other;
     }
     let identity = |tree: &SourceTree| {

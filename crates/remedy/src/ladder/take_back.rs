@@ -3,6 +3,7 @@
 use crate::actions::{Draft, repair};
 use crate::case::{Case, Decision, Stop};
 use crate::guards;
+use crate::history::find_object;
 use crate::pipeline::{held_back, run_draft};
 use regraft_model::incident::Attempt;
 use regraft_model::plan::{Action, Adjustment, TakeBack};
@@ -24,18 +25,18 @@ pub fn left_standing(incident: &Incident) -> Option<&Attempt> {
     owed(incident).filter(|_| incident.committed.is_none())
 }
 
-/// The decision to take an attempt back. It needs no signal, only clusters that regraft can see.
+/// The decision to take an attempt back. It needs no signal, only reachable clusters.
 pub(super) fn take_back(
     case: &Case<'_>,
     attempt: &Attempt,
-    mut asked: Vec<GuardResult>,
+    mut results: Vec<GuardResult>,
 ) -> Decision {
-    asked.push(guards::sight(case));
-    asked.push(guards::storm(case));
-    if !guards::all_pass(&asked) {
-        return held_back(asked);
+    results.push(guards::clusters_reachable(case));
+    results.push(guards::storm(case));
+    if !guards::all_pass(&results) {
+        return held_back(results);
     }
-    run_draft(case, undo(case, attempt).map(Draft::new), asked)
+    run_draft(case, undo(case, attempt).map(Draft::new), results)
 }
 
 fn undo(case: &Case<'_>, attempt: &Attempt) -> Result<Action, Stop> {
@@ -44,20 +45,15 @@ fn undo(case: &Case<'_>, attempt: &Attempt) -> Result<Action, Stop> {
     let (remedy, subject) = parts
         .ok_or_else(|| Stop::escalate("CannotEdit", format!("{action} cannot be taken back")))?;
     let rendered = manifests(case.application, &case.history.tip);
-    let stands = |change: &Adjustment| {
-        let mut objects = rendered.objects.iter().map(|it| &it.object);
-        let found = objects.find(|it| it.key() == change.object);
-        found.is_some_and(|it| change.value_in(it) == change.to)
+    let is_in_effect = |change: &Adjustment| {
+        find_object(&rendered, &change.object)
+            .is_some_and(|object| change.value_in(object) == change.to)
     };
     let values = action.adjustments();
-    if let Some(change) = values.iter().find(|it| !stands(it)) {
-        return Err(Stop::Superseded {
-            by: case.history.to.clone(),
-            message: format!(
-                "somebody has set `{}` of {} since",
-                change.field, change.object
-            ),
-        });
+    if let Some(change) = values.iter().find(|change| !is_in_effect(change)) {
+        let Adjustment { field, object, .. } = change;
+        let message = format!("somebody has set `{field}` of {object} since");
+        return Err(Stop::superseded(case, &message));
     }
     Ok(Action::TakeBack(TakeBack {
         plan: attempt.plan.id.clone(),

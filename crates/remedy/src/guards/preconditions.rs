@@ -95,14 +95,15 @@ pub(super) fn ineffective(case: &Case<'_>) -> GuardResult {
         case.application.name.clone(),
         case.incident.suspect_tree.clone(),
     );
-    match case.closed.contains(&inputs) {
-        true => refused(
+    if case.closed.contains(&inputs) {
+        refused(
             Guard::Ineffective,
             "a repair of these inputs did not help before; closed until a person commits",
-        ),
-        false => passed(
+        )
+    } else {
+        passed(
             Guard::Ineffective,
             "no repair of these inputs failed before",
-        ),
+        )
     }
 }
