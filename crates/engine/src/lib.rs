@@ -153,7 +153,7 @@ impl Engine {
     ///
     /// Call it before the first event, and after each poll. Without a call, the engine heeds no silence.
     pub fn hear(&mut self, alertmanagers: Vec<Alertmanager>) {
-        self.healer.hear(alertmanagers, &mut self.out);
+        self.healer.set_alertmanagers(alertmanagers, &mut self.out);
     }
 
     fn decide(&mut self, now: Timestamp) {

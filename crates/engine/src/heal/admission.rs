@@ -83,7 +83,7 @@ impl Remediation {
         None
     }
 
-    pub(crate) fn admitted(
+    pub(crate) fn dry_run_finished(
         &mut self,
         now: Timestamp,
         request: &AdmissionRequest,

@@ -20,7 +20,7 @@ const ALERTS_MAX: usize = 5;
 
 impl Healer {
     /// Replaces this member's view of its Alertmanagers.
-    pub(crate) fn hear(&mut self, alertmanagers: Vec<Alertmanager>, out: &mut Outbox) {
+    pub(crate) fn set_alertmanagers(&mut self, alertmanagers: Vec<Alertmanager>, out: &mut Outbox) {
         self.alertmanagers = alertmanagers;
         for remediation in self.remediations.values_mut() {
             remediation.decided_for = None;
@@ -145,11 +145,8 @@ fn add(fault: &mut Fault, now: Timestamp, workload: Option<&ObjectKey>, alert: &
     }
     let is_subject = |key: &ObjectKey| workload.is_none_or(|workload| workload == key);
     // The evidence of a signal is one sentence, and has no room for summaries.
-    if let Some(signal) = fault
-        .signals
-        .iter_mut()
-        .find(|signal| is_subject(&signal.workload))
-    {
+    let mut signals = fault.signals.iter_mut();
+    if let Some(signal) = signals.find(|signal| is_subject(&signal.workload)) {
         signal.evidence += &format!("{separator}{text}");
         return true;
     }

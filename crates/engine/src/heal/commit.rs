@@ -162,7 +162,7 @@ impl Remediation {
     }
 
     /// Handles the result of a commit. Returns the repository if the commit landed on its tracked branch.
-    pub(crate) fn commit_answered(
+    pub(crate) fn commit_finished(
         &mut self,
         facts: Facts<'_>,
         id: &IncidentId,

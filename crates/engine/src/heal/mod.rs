@@ -195,7 +195,7 @@ impl Remediation {
     }
 
     /// Records a rejected command for the next step.
-    pub(crate) fn note_refusal(&mut self, now: Timestamp, rejection: &Rejection) {
+    pub(crate) fn record_rejection(&mut self, now: Timestamp, rejection: &Rejection) {
         self.decide_at = Timestamp(now.0 + RETRY_MS);
         if rejection.reason == RejectionReason::Busy {
             self.refused = Some(rejection.clone());

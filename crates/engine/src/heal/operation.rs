@@ -187,13 +187,9 @@ impl Step<'_> {
 
     fn verify_removal(&self, plan: &Plan, name: &str) -> Option<Transition> {
         let mut all = self.progress_of(name);
-        let pending = all.find_map(|(cluster, progress)| {
-            Some((
-                cluster,
-                progress.filter(|progress| progress.stage != Stage::Undone)?,
-            ))
-        });
-        if let Some((cluster, progress)) = pending {
+        let pending = all
+            .find(|(_, progress)| progress.is_some_and(|progress| progress.stage != Stage::Undone));
+        if let Some((cluster, Some(progress))) = pending {
             return report_progress(
                 self,
                 format!("{cluster} to undo operation {name}: {}", progress.message),
@@ -219,10 +215,8 @@ impl Step<'_> {
         let clusters = fleet.flat_map(|fleet| fleet.active_clusters(self.application));
         clusters.map(move |cluster| {
             let status = self.status_in(cluster);
-            (
-                cluster,
-                status.and_then(|status| status.operations.get(name)),
-            )
+            let progress = status.and_then(|status| status.operations.get(name));
+            (cluster, progress)
         })
     }
 }
@@ -254,11 +248,8 @@ fn commit_of(plan: &Plan, history: &History) -> Option<Revision> {
 
 fn report_progress(step: &Step<'_>, message: String) -> Option<Transition> {
     let incident = step.incident;
-    let reported_at = incident
-        .steps
-        .last()
-        .map(|last| last.at)
-        .unwrap_or_default();
+    let last_step = incident.steps.last();
+    let reported_at = last_step.map(|last| last.at).unwrap_or_default();
     let is_due = incident.waits_for.is_empty() || step.now >= reported_at.plus(PROGRESS_INTERVAL);
     (is_due && incident.waits_for != message).then(|| timeline_entry(StepReason::Waiting, message))
 }

@@ -84,7 +84,7 @@ impl Remediation {
         None
     }
 
-    pub(crate) fn tried(
+    pub(crate) fn trial_finished(
         &mut self,
         now: Timestamp,
         request: &TrialRequest,

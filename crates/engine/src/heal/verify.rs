@@ -12,8 +12,8 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::SCRAPES;
 use regraft_model::text::counted;
 use regraft_model::{
-    Application, ClusterName, Finding, Incident, Plan, Revision, Seconds, SourceTree, StepReason,
-    TargetKey, Timestamp, TreeId,
+    Application, ClusterName, Finding, Incident, Plan, Revision, Seconds, SignalClass, SourceTree,
+    StepReason, TargetKey, Timestamp, TreeId,
 };
 use regraft_state::command::Transition;
 use std::collections::BTreeMap;
@@ -113,11 +113,8 @@ impl Step<'_> {
             if reverts_rung(incident, plan) {
                 continue;
             }
-            if let Some(finding) = status
-                .findings
-                .iter()
-                .find(|finding| is_repaired(plan, finding))
-            {
+            let mut findings = status.findings.iter();
+            if let Some(finding) = findings.find(|finding| is_repaired(plan, finding)) {
                 if has_next_rung(incident) {
                     let (workload, class) = (&finding.symptom.workload, finding.symptom.class);
                     return Some(climb(
@@ -183,7 +180,7 @@ fn rate_lag(sources: &Sources, incident: &Incident) -> Seconds {
     let is_measured = incident
         .class
         .signal()
-        .is_some_and(|class| class.is_measured());
+        .is_some_and(SignalClass::is_measured);
     let clusters = incident.signals.keys().filter(|_| is_measured);
     let interval = clusters
         .map(|cluster| sources.metrics_of(cluster).interval.0)
@@ -269,10 +266,6 @@ fn have_same_files(one: &SourceTree, other: &SourceTree) -> bool {
             .map(|(path, file)| (path.clone(), file.blob.clone(), file.mode))
             .collect()
     };
-    let options = [one, other].map(|tree| {
-        tree.definition
-            .as_ref()
-            .map(|definition| &definition.options)
-    });
+    let options = [one, other].map(|tree| Some(&tree.definition.as_ref()?.options));
     listed(one) == listed(other) && options[0] == options[1]
 }

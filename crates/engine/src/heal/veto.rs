@@ -144,8 +144,7 @@ impl Step<'_> {
 }
 
 impl Remediation {
-    /// Handles a crash after which the plan's parent comes after both its commit and a person's revert. The head then never
-    /// advances.
+    /// After a crash, the plan's parent may follow both its commit and a person's revert. The head then never advances.
     pub(super) fn undone_before_recorded(
         &mut self,
         step: &mut Step<'_>,

@@ -15,7 +15,7 @@ impl Engine {
         let (facts, healer, out) = self.lend(now);
         let remediation = healer.remediation(id);
         if let Some(moved) = remediation
-            .and_then(|remediation| remediation.commit_answered(facts, id, key, outcome, out))
+            .and_then(|remediation| remediation.commit_finished(facts, id, key, outcome, out))
         {
             // Polls now, so that all members get the new head without delay.
             self.sources.poll_now(|repository| *repository == moved);

@@ -131,7 +131,7 @@ impl Engine {
                 outcome,
             } => {
                 if let Some(remediation) = healer.remediation(&incident) {
-                    remediation.tried(now, &request, outcome, out);
+                    remediation.trial_finished(now, &request, outcome, out);
                 }
             }
             Event::Admitted {
@@ -140,7 +140,7 @@ impl Engine {
                 objections,
             } => {
                 if let Some(remediation) = healer.remediation(&incident) {
-                    remediation.admitted(now, &request, objections, out);
+                    remediation.dry_run_finished(now, &request, objections, out);
                 }
             }
             Event::Committed {

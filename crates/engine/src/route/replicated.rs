@@ -138,7 +138,7 @@ impl Engine {
         if let Intent::Incident(id) | Intent::Renew(id) = intent
             && let Some(remediation) = self.healer.remediation(id)
         {
-            remediation.note_refusal(now, rejection);
+            remediation.record_rejection(now, rejection);
         }
         let message = format!("{}: {}", rejection.reason, rejection.message);
         self.out.log(level, &intent.to_string(), message);
