@@ -35,14 +35,14 @@ pub struct ServiceAccount {
 pub struct Refusal {
     /// Stable word: `KindNotAllowed` or `NamespaceNotAllowed`.
     pub reason: &'static str,
-    /// For people.
+    /// A human-readable explanation.
     pub message: String,
-    /// The one next action.
+    /// The suggested fix.
     pub action: String,
 }
 
 impl Access {
-    /// Whether it limits nothing.
+    /// Whether no limit is set.
     #[must_use]
     pub fn is_unlimited(&self) -> bool {
         *self == Self::default()

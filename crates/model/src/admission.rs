@@ -1,4 +1,4 @@
-//! Dry runs of a plan: what regraft asks the admission of a cluster before it commits.
+//! Dry runs that check a plan against each cluster's admission control before regraft commits it.
 
 use crate::apply::Act;
 use crate::config::Application;
@@ -42,11 +42,11 @@ pub struct Objection {
     pub ground: Ground,
     /// The cluster.
     pub cluster: ClusterName,
-    /// The object and the server's words.
+    /// The object and the API server's message.
     pub message: String,
 }
 
-/// The kinds of objections, the weightiest first.
+/// The kinds of objections, most severe first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Ground {
@@ -56,7 +56,7 @@ pub enum Ground {
     Unfit,
     /// The cluster, a webhook or the member that works there does not answer.
     Unanswered,
-    /// regraft has no way to ask.
+    /// regraft cannot send the dry run.
     Unasked,
 }
 
@@ -64,7 +64,7 @@ impl Objection {
     /// Most bytes of a message. Kyverno and Gatekeeper list every broken rule.
     const MAX_BYTES: usize = 800;
 
-    /// One whose message is fit to be replicated.
+    /// Redacts and truncates the message, so that it is safe to replicate.
     #[must_use]
     pub fn new(ground: Ground, cluster: &ClusterName, message: &str) -> Self {
         Self {

@@ -5,15 +5,15 @@ use crate::time::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// What the Alertmanagers say about one application now. All texts are foreign.
+/// The current alerts and silences of one application. All text is untrusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApplicationAlerts {
-    /// Those that speak for one of its clusters.
+    /// The Alertmanagers that cover its clusters.
     pub alertmanagers: Vec<ShownAlertmanager>,
-    /// The closest and worst first, within each cluster.
+    /// The alerts of each cluster, most relevant and severe first.
     pub alerts: Vec<ShownAlert>,
-    /// Those that would hold a repair of one of its workloads.
+    /// The silences that would pause a repair of its workloads.
     pub silences: Vec<ShownSilence>,
     /// Why regraft would not repair it now.
     pub hold: Option<String>,
@@ -31,7 +31,7 @@ pub struct ShownAlertmanager {
 /// A firing alert.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ShownAlert {
-    /// Where it fires.
+    /// The Alertmanager that reports it.
     pub alertmanager: String,
     /// Its `alertname`.
     pub name: String,
@@ -52,13 +52,13 @@ pub struct ShownAlert {
 /// An active silence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ShownSilence {
-    /// Where it was made.
+    /// The Alertmanager that stores it.
     pub alertmanager: String,
     /// Its id there.
     pub id: String,
-    /// Who made it, by their own word.
+    /// Its author, unverified.
     pub author: String,
-    /// Why.
+    /// The author's comment.
     pub comment: String,
     /// Its end.
     pub until: Timestamp,

@@ -1,4 +1,4 @@
-//! What crosses the edge to a cluster: watches in, staged applies out.
+//! Messages between the engine and a cluster: watch events in, staged applies out.
 
 mod act;
 
@@ -28,8 +28,8 @@ pub struct KindVersion {
 }
 
 impl KindVersion {
-    /// Kinds that are watched in every cluster, whoever owns them: they tell how workloads and their nodes are, and who
-    /// scales them.
+    /// Kinds that regraft watches in every cluster, regardless of owner. They show the health of workloads and nodes,
+    /// and the autoscalers.
     pub const ALWAYS_WATCHED: [(&str, &str); 6] = [
         ("v1", "Pod"),
         ("apps/v1", REPLICA_SET.kind),
@@ -39,7 +39,7 @@ impl KindVersion {
         ("v1", "Node"),
     ];
 
-    /// From its two parts.
+    /// Creates one from an API version and a kind.
     #[must_use]
     pub fn new(api_version: &str, kind: &str) -> Self {
         Self {
@@ -55,7 +55,7 @@ impl KindVersion {
         parts.map_or("", |(group, _)| group)
     }
 
-    /// Of an object.
+    /// The API version and kind of an object.
     #[must_use]
     pub fn of(object: &Object) -> Self {
         Self::new(object.api_version(), object.kind())
@@ -68,7 +68,7 @@ impl KindVersion {
     }
 }
 
-/// Where the objects of a kind live.
+/// Whether a kind is namespaced or cluster-scoped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KindScope {
     /// In a namespace.
@@ -77,7 +77,7 @@ pub enum KindScope {
     Cluster,
 }
 
-/// What was applied for one target, kept in the cluster. Only these may be pruned (I5).
+/// The objects applied for one target, stored in the cluster. Only these may be pruned (I5).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Inventory {
@@ -85,59 +85,59 @@ pub struct Inventory {
     pub installation: String,
     /// Objects, with the API version they were applied through.
     pub entries: BTreeMap<ObjectKey, String>,
-    /// What is remembered besides.
+    /// Additional state.
     #[serde(default)]
     pub notes: Notes,
 }
 
-/// What a cluster tells. Between `Ready` and `Lost` deltas are complete and in order per object.
+/// An event from a cluster. Between `Ready` and `Lost`, changes are complete and in order per object.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ClusterEvent {
-    /// Connected; everything known before is void and will be told again.
+    /// Connected. Discard cached state: the cluster sends it all again.
     Ready {
         /// UID of the `kube-system` namespace: the cluster's identity.
         uid: String,
         /// Server version.
         version: String,
     },
-    /// Not reachable; what is known is stale from now on (I7).
+    /// Unreachable. Cached state is stale from now on (I7).
     Lost {
         /// The error chain.
         reason: String,
     },
-    /// All inventories of the cluster, told once after `Ready` (missing is never empty), by application name.
+    /// All inventories by application name, sent once after `Ready`. A missing inventory is not an empty one.
     Inventories(BTreeMap<String, Inventory>),
-    /// The first list of a kind is complete, or the first after it was unseen; every change from here on is told.
+    /// The list of a kind is complete, initially or after `Unseen`. Every later change is sent.
     Listed {
-        /// Which.
+        /// The kind.
         kind: KindVersion,
-        /// Where its objects live, as the server says.
+        /// Its scope, according to the API server.
         scope: KindScope,
     },
     /// The server has no such kind in this version (yet).
     NoSuchKind {
-        /// Which.
+        /// The kind.
         kind: KindVersion,
-        /// It has the kind in another version: its objects are there, and are not told.
+        /// The server serves another version of the kind. Its objects exist, but are not sent.
         served_otherwise: bool,
     },
-    /// A kind cannot be followed, as without the permission for it: what is known of it is stale until it is listed
-    /// (again) (I7).
+    /// The watch of a kind fails, for example without permission. Its cached objects are stale until the next
+    /// `Listed` (I7).
     Unseen {
-        /// Which.
+        /// The kind.
         kind: KindVersion,
-        /// What the server says, and what a person can do.
+        /// The server's error and the suggested fix.
         reason: String,
     },
-    /// An object is there or changed.
+    /// An object was added or modified.
     Seen(Object),
-    /// The same events for a kind of another controller, which regraft only reads. They say nothing of any application's objects.
+    /// An event for another controller's kind, which regraft only reads. It concerns no application's objects.
     Foreign(Box<ClusterEvent>),
-    /// An object is gone.
+    /// An object was deleted.
     Gone {
-        /// Through which kind.
+        /// The watched kind.
         kind: KindVersion,
-        /// Which.
+        /// The object.
         key: ObjectKey,
     },
 }
@@ -146,7 +146,7 @@ pub enum ClusterEvent {
 /// written.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ApplyRequest {
-    /// Tells it from the other requests of the engine that sends it, which gives it; the answer carries it.
+    /// Unique among the sending engine's requests. The outcome repeats it.
     pub number: u64,
     /// The target.
     pub target: TargetKey,
@@ -159,8 +159,8 @@ pub struct ApplyRequest {
     pub prune: Vec<(ObjectKey, String)>,
     /// Objects to disown (label and annotations removed) instead of deleting, each with its `apiVersion`.
     pub orphan: Vec<(ObjectKey, String)>,
-    /// Pods to delete after the last stage so that their controller makes new ones: those of before a repair that
-    /// nothing else replaces.
+    /// Pods to delete after the last stage, so that their controller recreates them. They predate a repair, and
+    /// nothing else would replace them.
     pub replace: Vec<PodToReplace>,
     /// The application's limits. The engine sets them when it sends the request.
     pub access: Access,
@@ -169,12 +169,12 @@ pub struct ApplyRequest {
     /// The inventory after success. Written as union with `inventory_before` before anything else, and exactly at the
     /// end.
     pub inventory: Inventory,
-    /// The inventory as it was known.
+    /// The previous inventory.
     pub inventory_before: Inventory,
 }
 
 impl ApplyRequest {
-    /// Whether pods are all there is to do: such a request says nothing of the inventory, and leaves it as it is.
+    /// Whether the request only replaces pods. Such a request leaves the inventory unchanged.
     #[must_use]
     pub fn only_replaces(&self) -> bool {
         !self.replace.is_empty()
@@ -184,7 +184,7 @@ impl ApplyRequest {
     }
 }
 
-/// A pod to delete as it was seen; another one of the same name stays, and one that changed since is looked at again.
+/// A pod to delete. A new pod with the same name stays, and a modified one is evaluated again.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PodToReplace {
     /// Its namespace.
@@ -197,16 +197,16 @@ pub struct PodToReplace {
     pub version: String,
 }
 
-/// Objects that may be written side by side.
+/// Objects that may be applied concurrently.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Stage {
     /// The objects with our label and annotations, ready for server-side apply.
     pub objects: Vec<StagedObject>,
-    /// What must be true before the next stage.
+    /// The condition to wait for before the next stage.
     pub then: StageWait,
 }
 
-/// What must be true of a stage before the next one begins.
+/// The condition that a stage must meet before the next one begins.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum StageWait {
     /// Nothing.
@@ -219,15 +219,15 @@ pub enum StageWait {
 /// One object of a stage.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StagedObject {
-    /// Desired.
+    /// The desired object.
     pub object: Object,
-    /// What to do with fields others own.
+    /// How to handle fields that other managers own.
     pub conflicts: Conflicts,
-    /// Fields that are left to others, though Git does not say them.
+    /// Fields left to other managers, although Git does not set them.
     pub leave: Vec<FieldPath>,
 }
 
-/// What became of an [`ApplyRequest`].
+/// The result of an [`ApplyRequest`].
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ApplyOutcome {
     /// The request's number.
@@ -236,15 +236,15 @@ pub struct ApplyOutcome {
     pub target: TargetKey,
     /// The revision applied.
     pub revision: Revision,
-    /// Objects as the server answered, written or found equal by the dry run.
+    /// The objects that the server returned, from the write or from a dry run without changes.
     pub objects: Vec<(Object, Written)>,
-    /// Deleted.
+    /// The deleted objects.
     pub pruned: BTreeSet<ObjectKey>,
-    /// What failed; empty means all of it was done.
+    /// The failures; empty on success.
     pub failures: Vec<ApplyFailure>,
 }
 
-/// Whether the dry run said there was something to write.
+/// Whether the dry run found a change to write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Written {
     /// It was written.
@@ -258,11 +258,11 @@ pub enum Written {
 pub struct ApplyFailure {
     /// The object, absent when the whole request failed.
     pub key: Option<ObjectKey>,
-    /// What to do about it.
+    /// Whether and how to retry.
     pub retry: Retry,
     /// Stable word: `Conflict`, `Immutable`, `Forbidden`, `Invalid`, `NoSuchKind`, `Unreachable`, `NotOurs`, ...
     pub reason: String,
-    /// The server's words, with the fields and their managers for a conflict.
+    /// The server's message. For a conflict, it lists the fields and their managers.
     pub message: String,
 }
 
@@ -273,6 +273,6 @@ pub enum Retry {
     Transient,
     /// Waits for something else to happen (a CRD, a namespace); try again slowly.
     Waiting,
-    /// Only a change helps: a commit, or a person.
+    /// Needs a new commit or manual action.
     Stalled,
 }

@@ -1,4 +1,4 @@
-//! Limits that people set for healing: where it may do what, and how long it waits for their word.
+//! User-defined limits on healing: the allowed repairs, and the review timeout.
 
 use crate::id::{ApplicationName, ClusterName};
 use crate::playbook::Remedy;
@@ -22,7 +22,7 @@ pub struct Boundary {
     pub workloads: BTreeSet<String>,
     /// The only actions allowed there; absent for all.
     pub allow: Option<BTreeSet<Remedy>>,
-    /// Whether every repair there needs a person.
+    /// Whether every repair there needs approval.
     pub critical: bool,
     /// Most replicas that a repair may ask for.
     pub max_replicas: Option<u32>,
@@ -45,7 +45,7 @@ pub struct Review {
 }
 
 words! {
-    /// The fate of a proposal that nobody answered.
+    /// The step that follows a review timeout.
     #[derive(Default)]
     pub enum OnTimeout {
         /// The incident escalates.
@@ -57,7 +57,7 @@ words! {
 }
 
 impl Review {
-    /// Whether nobody said anything else.
+    /// Whether all settings have their defaults.
     #[must_use]
     pub fn is_default(&self) -> bool {
         *self == Self::default()
@@ -76,7 +76,7 @@ impl Default for Review {
 words! {
     /// Work that regraft does for an application only if its configuration asks for it.
     pub enum Duty {
-        /// Look after the nodes of its clusters.
+        /// Repair the nodes of its clusters.
         Nodes => "nodes",
         /// Propose missing requests and limits.
         Resources => "resources",
@@ -85,7 +85,7 @@ words! {
     }
 }
 
-/// Another controller is at work on an object, so regraft keeps its hands off.
+/// Another controller is working on an object, so regraft does not interfere.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Claim {
@@ -93,12 +93,12 @@ pub struct Claim {
     pub object: crate::object::ObjectKey,
     /// The controller: `Kured`, `Argo Rollouts`.
     pub by: String,
-    /// The actions that would get in its way; empty for all.
+    /// The actions that would interfere with it; empty for all.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub bars: BTreeSet<Remedy>,
-    /// Whether it holds for as long as the controller is configured so. regraft waits for any other claim to end.
+    /// Whether it lasts until the controller's configuration changes. regraft waits for any other claim to end.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_lasting: bool,
-    /// The observation, for people.
+    /// The human-readable evidence.
     pub evidence: String,
 }

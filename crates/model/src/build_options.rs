@@ -1,4 +1,4 @@
-//! What a build of a folder takes besides the files. Configurations are stored with it.
+//! Options for building a folder with Helm or kustomize. They are stored with the configuration.
 
 use crate::release::ChartContext;
 use crate::sources::Sources;
@@ -20,7 +20,7 @@ pub struct Options {
     /// Charts and repositories that the build sees among its files.
     #[serde(skip_serializing_if = "Sources::is_nothing")]
     pub sources: Sources,
-    /// What one cluster has of the chart, for the build right before a write. No configuration has it.
+    /// The chart's live objects in one cluster, for the build right before a write. Never part of a configuration.
     #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
     pub existing: Option<Existing>,
 }
@@ -45,7 +45,7 @@ impl std::fmt::Debug for Existing {
 }
 
 impl Options {
-    /// Whether there are none.
+    /// Whether no option is set.
     #[must_use]
     pub fn is_nothing(&self) -> bool {
         *self == Self::default()
@@ -62,10 +62,10 @@ pub struct Helm {
     pub namespace: String,
     /// Paths from the chart's folder, or from the repository's root when they begin with `/`. Later ones win.
     pub values_files: Vec<String>,
-    /// They win over the files, and later ones over earlier ones.
+    /// These override the files. Later entries override earlier ones.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub values_from: Vec<Reference>,
-    /// They win over all files.
+    /// Inline values, which override all files.
     pub values: Map<String, Value>,
     /// Replaces the version of the cluster, unless it is empty.
     pub kube_version: String,
@@ -77,7 +77,7 @@ pub struct Helm {
     /// it, anybody who knows the chart can compute them.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub seed_file: String,
-    /// The release and the cluster that one build is for. No configuration has it.
+    /// The release and cluster of one build. Never part of a configuration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub context: Option<Box<ChartContext>>,
 }
@@ -90,7 +90,7 @@ pub struct Reference {
     pub kind: String,
     /// Its name, without the hash that a generator appends.
     pub name: String,
-    /// Tells objects of one name apart; any if empty.
+    /// Selects among objects with the same name; any namespace if empty.
     pub namespace: String,
     /// The manifest, or the folder that gives the object, from the repository's root.
     pub path: String,
@@ -103,17 +103,17 @@ pub struct Reference {
     pub is_optional: bool,
 }
 
-/// Changes to the kustomization of the folder, as Flux knows them.
+/// Overrides for the folder's kustomization, as in Flux.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Kustomize {
     /// Its `namespace`.
     pub target_namespace: String,
-    /// Replace those of the same name.
+    /// These replace images of the same name.
     pub images: Vec<Image>,
-    /// Folders from the kustomization's own; they follow those that it names.
+    /// Paths relative to the kustomization, appended to its components.
     pub components: Vec<String>,
-    /// They follow those that it has.
+    /// Appended to its patches.
     pub patches: Vec<Patch>,
     /// `originAnnotations`, `transformerAnnotations` and `managedByLabel` stay in the objects only when named.
     pub build_metadata: Vec<String>,
@@ -123,15 +123,15 @@ pub struct Kustomize {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Image {
-    /// As the manifests have it, without a tag.
+    /// The name in the manifests, without a tag.
     pub name: String,
-    /// Instead of the name.
+    /// Replaces the name.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub new_name: String,
-    /// Instead of the tag.
+    /// Replaces the tag.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub new_tag: String,
-    /// Instead of the tag.
+    /// Replaces the tag with a digest.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub digest: String,
 }
@@ -147,7 +147,7 @@ pub struct Patch {
     pub target: Option<Target>,
 }
 
-/// Objects that a patch changes: all that fit every field which is not empty. Names are regular expressions.
+/// Selects the objects that match every non-empty field. Names are regular expressions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 #[expect(missing_docs, reason = "the fields of kustomize's selector")]
@@ -175,10 +175,10 @@ pub struct Variables {
     /// By name.
     #[serde(rename = "variables")]
     pub values: BTreeMap<String, String>,
-    /// More of them. Later ones win over earlier ones, and `values` over all.
+    /// Further sources. Later ones override earlier ones, and `values` overrides all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub from: Vec<Reference>,
-    /// Whether a name with neither a value nor a default is a mistake. Otherwise it gives nothing.
+    /// Whether a variable without a value or default is an error. Otherwise it expands to an empty string.
     #[serde(rename = "strict")]
     pub is_strict: bool,
 }

@@ -1,4 +1,4 @@
-//! What a person configures in Git: `Cluster`, `Application`, `Policy` of `regraft.dev/v1alpha1`, after parsing.
+//! The parsed configuration from Git: `Cluster`, `Application` and `Policy` of `regraft.dev/v1alpha1`.
 
 use crate::access::Access;
 use crate::boundary::{Boundary, Duty, Review};
@@ -29,7 +29,7 @@ pub struct Fleet {
     pub clusters: BTreeMap<ClusterName, ClusterSpec>,
     /// Applications by name.
     pub applications: BTreeMap<ApplicationName, Application>,
-    /// How objects of a kind are judged, by name; recorded since format 3.
+    /// Custom health checks, by name; recorded since format 3.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub health_checks: BTreeMap<String, HealthCheck>,
     /// Limits for repairs, by name; recorded since format 3.
@@ -75,24 +75,24 @@ pub struct ClusterSpec {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct MetricsSpec {
-    /// URL of a Prometheus-compatible service; looked for in the cluster when empty.
+    /// URL of a Prometheus-compatible service; discovered in the cluster when empty.
     pub url: String,
-    /// Name of what that service wants to see, in the members' configuration; nothing when empty.
+    /// Name of that service's credentials in the members' configuration; no authentication when empty.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub credentials: String,
-    /// Labels of this cluster's series, in a service that has those of several.
+    /// Labels that select this cluster's series in a multi-cluster service.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
-    /// How often they are read. Default 60 s, as most are scraped.
+    /// The query interval. Default 60 s, the usual scrape interval.
     pub interval: Seconds,
-    /// How much is read back at first. Default 14 days, which hold every weekday twice.
+    /// The history to load at startup. Default 14 days, which cover every weekday twice.
     pub history: Seconds,
-    /// What people measure beside what regraft knows.
+    /// Custom metrics, in addition to the built-in ones.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub queries: Vec<OwnQuery>,
 }
 
-/// A metric of a person's own.
+/// A custom metric.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct OwnQuery {
@@ -100,24 +100,24 @@ pub struct OwnQuery {
     pub name: String,
     /// PromQL that gives a value for each pod, by the labels `namespace` and `pod`.
     pub query: String,
-    /// Which values hurt.
+    /// Whether high or low values are bad.
     pub hurts: Hurts,
 }
 
 words! {
-    /// Which values of a metric hurt.
+    /// Whether high or low values of a metric are bad.
     #[derive(Default)]
     pub enum Hurts {
-        /// High ones: a queue, an age.
+        /// High values: a queue length, an age.
         #[default]
         High => "High",
-        /// Low ones: free places, a hit rate.
+        /// Low values: free slots, a hit rate.
         Low => "Low",
     }
 }
 
 impl MetricsSpec {
-    /// Whether nobody said anything else.
+    /// Whether all settings have their defaults.
     #[must_use]
     pub fn is_default(&self) -> bool {
         *self == Self::default()
@@ -153,9 +153,9 @@ pub struct Application {
     pub clusters: Vec<ClusterName>,
     /// Namespace for namespaced objects that name none.
     pub namespace: String,
-    /// What healing may do; the application's own word, else its policy's, else `observe`.
+    /// The healing mode: the application's own, else its policy's, else `observe`.
     pub mode: Mode,
-    /// Whether objects that left Git leave the cluster.
+    /// Whether to delete objects that were removed from Git.
     pub prune: Prune,
     /// What happens to fields that another field manager owns.
     pub conflicts: Conflicts,
@@ -165,7 +165,7 @@ pub struct Application {
     pub deletion: DeletionPolicy,
     /// Its policy, defaults filled in.
     pub policy: Policy,
-    /// What regraft leaves alone of it.
+    /// The drift, fields and files that regraft ignores.
     #[serde(default, skip_serializing_if = "HandsOff::is_nothing")]
     pub hands_off: HandsOff,
     /// Its limits in a cluster; recorded since format 3.
@@ -179,11 +179,11 @@ pub struct Application {
     pub build: Options,
 }
 
-/// What regraft leaves alone of an application.
+/// The parts of an application that regraft ignores.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct HandsOff {
-    /// What happens to changes that nobody committed.
+    /// How to handle drift.
     pub drift: Drift,
     /// Fields that others write.
     pub differences: Vec<Difference>,
@@ -195,21 +195,21 @@ pub struct HandsOff {
 }
 
 impl HandsOff {
-    /// Whether it leaves nothing alone.
+    /// Whether all settings have their defaults.
     #[must_use]
     pub fn is_nothing(&self) -> bool {
         *self == Self::default()
     }
 }
 
-/// What happens to changes in a cluster that nobody committed.
+/// How to handle drift: changes in a cluster without a commit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Drift {
-    /// They are put back.
+    /// Revert the drift.
     #[default]
     Correct,
-    /// They are told, and stay until the next commit or a requested sync.
+    /// Report the drift, and keep it until the next commit or requested sync.
     Warn,
 }
 
@@ -232,7 +232,7 @@ impl WavesAndHooks {
     }
 }
 
-/// Fields of some objects that others write: Git gives them their first value.
+/// Fields that other controllers write. Git sets only their initial value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Difference {
@@ -247,7 +247,7 @@ pub struct Difference {
 }
 
 impl Difference {
-    /// Whether it is about this object.
+    /// Whether it matches this object.
     #[must_use]
     pub fn is_about(&self, object: &ObjectKey) -> bool {
         let fits = |wanted: &str, has: &str| wanted.is_empty() || wanted == has;
@@ -258,10 +258,10 @@ impl Difference {
 }
 
 words! {
-    /// What healing may do.
+    /// The healing mode.
     #[derive(Default)]
     pub enum Mode {
-        /// Say what it would do.
+        /// Only report the repair.
         #[default]
         Observe => "observe",
         /// Push a branch for review.
@@ -271,7 +271,7 @@ words! {
     }
 }
 
-/// Whether objects that left Git leave the cluster.
+/// Whether to delete objects that were removed from Git.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Prune {
@@ -286,10 +286,10 @@ pub enum Prune {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Conflicts {
-    /// A named conflict; the object is left alone.
+    /// Report the conflict and leave the object unchanged.
     #[default]
     Refuse,
-    /// Taken over.
+    /// Take ownership of the fields.
     Force,
 }
 
@@ -304,7 +304,7 @@ pub enum DeletionPolicy {
     Delete,
 }
 
-/// When and how much healing may act. Defaults are those of the field (see the docs of each).
+/// The timings and limits of healing. Each field documents its default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Policy {
@@ -318,8 +318,8 @@ pub struct Policy {
     /// How long to wait for clusters that still roll the suspect out. Default 10 m (the rollout deadline of
     /// Deployments).
     pub rollout_wait: Seconds,
-    /// How long a repair that is on the branch may take to be applied and healthy everywhere, before `verify_for`
-    /// begins to count at the latest. Default 15 m.
+    /// How long a committed repair may take to be applied and healthy everywhere. `verify_for` starts no later than
+    /// this. Default 15 m.
     pub verify_deadline: Seconds,
     /// Quiet time after an incident of the application ended. Default 10 m.
     pub cooldown: Seconds,
@@ -337,7 +337,7 @@ pub struct Policy {
     pub storm_workloads: u32,
     /// Window in which failures are counted towards a storm. Default 5 m.
     pub storm_window: Seconds,
-    /// What to do where the suspect runs healthy in other clusters. Default propose.
+    /// The response when the suspect commit is healthy in other clusters. Default propose.
     pub partial_failure: PartialFailure,
     /// Share of an application's objects, in percent, that one commit may delete unconfirmed. Default 30; at least one
     /// object.
@@ -345,16 +345,16 @@ pub struct Policy {
     /// How far load may change the number of pods, and their memory; recorded since format 3.
     #[serde(default, skip_serializing_if = "Scaling::is_default")]
     pub scaling: Scaling,
-    /// Who says which metrics are strange; recorded since format 3.
+    /// The anomaly detector; recorded since format 3.
     #[serde(default, skip_serializing_if = "Detector::is_default")]
     pub detector: Detector,
-    /// Which action answers which issue; recorded since format 3, as all that follow.
+    /// The rules that choose an action for each issue; recorded since format 3, like all later fields.
     #[serde(default, skip_serializing_if = "Playbook::is_default")]
     pub playbook: Playbook,
     /// How long a proposal waits.
     #[serde(default, skip_serializing_if = "Review::is_default")]
     pub review: Review,
-    /// Optional work that people asked for.
+    /// Opt-in duties.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub duties: BTreeSet<Duty>,
     /// How long a node must be not ready before it counts. Default 5 m, or 2.5 times `confirm_for` if that is longer.
@@ -363,10 +363,10 @@ pub struct Policy {
 }
 
 words! {
-    /// Who says which metrics of a workload are strange.
+    /// The anomaly detector for a workload's metrics.
     #[derive(Default)]
     pub enum Detector {
-        /// What is usual at this time of the day and the week.
+        /// A baseline for each time of day and week.
         #[default]
         Seasonal => "seasonal",
         /// An isolation forest.
@@ -375,7 +375,7 @@ words! {
 }
 
 impl Detector {
-    /// Whether nobody said anything else.
+    /// Whether it is the default detector.
     #[must_use]
     pub fn is_default(&self) -> bool {
         *self == Self::default()
@@ -386,36 +386,36 @@ impl Detector {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Scaling {
-    /// Most replicas that a surge gives a workload, as a multiple of those in Git; 1 for none more. Default 4.
+    /// Most replicas during a surge, as a multiple of those in Git; 1 disables scaling. Default 4.
     pub limit: u32,
-    /// How long a surge must be over before its replicas are taken back. Default 30 m.
+    /// How long a surge must be over before regraft scales back. Default 30 m.
     pub back_after: Seconds,
-    /// Highest memory limit that a container gets, as a multiple of that in Git; 1 for none higher. Default 2.
+    /// Highest memory limit of a container, as a multiple of that in Git; 1 disables increases. Default 2.
     pub memory: u32,
     /// The same for CPU limits. Default 2.
     #[serde(skip_serializing_if = "Scaling::is_default_cpu")]
     pub cpu: u32,
-    /// How long before the load that is expected its pods are to be there; none to follow load only.
+    /// The lead time for scaling ahead of forecast load; `None` scales on current load only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ahead: Option<Seconds>,
-    /// When workloads of the application have more pods, whatever their load is.
+    /// Scheduled scale-ups, independent of load.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub schedules: Vec<ScaleSchedule>,
 }
 
-/// More pods at fixed times, in the words of KEDA's cron scaler.
+/// A scheduled scale-up, with the fields of KEDA's cron scaler.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ScaleSchedule {
     /// Name of the workload.
     pub workload: String,
-    /// Where its clock hangs, as the IANA database names it: `Europe/Berlin`.
+    /// An IANA time zone: `Europe/Berlin`.
     pub timezone: String,
-    /// When they come: a cron expression of five fields.
+    /// The start: a cron expression of five fields.
     pub start: String,
-    /// When they go.
+    /// The end, in the same format.
     pub end: String,
-    /// The fewest pods in between.
+    /// The minimum replicas between start and end.
     pub desired_replicas: u32,
 }
 
@@ -428,7 +428,7 @@ impl Scaling {
         *cpu == Self::default().cpu
     }
 
-    /// Whether nobody said anything else.
+    /// Whether all settings have their defaults.
     #[must_use]
     pub fn is_default(&self) -> bool {
         *self == Self::default()
@@ -448,7 +448,7 @@ impl Default for Scaling {
     }
 }
 
-/// What to do where the suspect runs healthy in other clusters.
+/// The response when the suspect commit is healthy in other clusters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum PartialFailure {

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 words! {
-    /// The places that a diagnosis looks at, in the order in which it follows them.
+    /// The layers that a diagnosis examines, in order.
     pub enum Layer {
         /// The workload as a whole.
         Workload => "workload",
@@ -28,7 +28,7 @@ words! {
     pub enum Cause {
         /// More work than the pods can handle.
         Load => "load",
-        /// An autoscaler that goes up and down, or has no metrics.
+        /// An autoscaler that flaps, or has no metrics.
         Autoscaler => "autoscaler",
         /// Requests or limits that are missing or too small.
         Resources => "resources",
@@ -38,7 +38,7 @@ words! {
         Leak => "leak",
         /// A memory limit below the steady need.
         MemoryLimit => "memory limit",
-        /// A CPU limit that holds the pods back.
+        /// A CPU limit that throttles the pods.
         CpuLimit => "CPU limit",
         /// State inside the processes, such as an exhausted pool.
         Process => "process",
@@ -79,7 +79,7 @@ words! {
 }
 
 impl Cause {
-    /// Where it lies; none for an unknown one.
+    /// Its layer; `None` for an unknown cause.
     #[must_use]
     pub const fn layer(self) -> Option<Layer> {
         Some(match self {
@@ -103,7 +103,7 @@ impl Cause {
         })
     }
 
-    /// The actions that treat it. A cause without any is named and paged.
+    /// The actions that treat it. If there are none, regraft reports the cause and pages.
     #[must_use]
     pub const fn remedies(self) -> &'static [Remedy] {
         use Remedy as R;
@@ -145,12 +145,12 @@ pub struct Clue {
     /// The node, service, registry or commit that it names. An empty one is about the cause as a whole.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
-    /// Whether it speaks against the cause.
+    /// Whether it is evidence against the cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub against: bool,
-    /// The confidence that it gives, or takes, by itself; at most 1.
+    /// The confidence that it adds or removes on its own; at most 1.
     pub weight: Ratio,
-    /// The observation, for people.
+    /// The human-readable observation.
     pub text: String,
 }
 
@@ -158,7 +158,7 @@ impl Clue {
     /// Most clues of one finding or signal.
     pub const MAX_EACH: usize = 8;
 
-    /// One that speaks for a cause, with a weight in percent.
+    /// Evidence for a cause, with a weight in percent.
     pub fn of(cause: Cause, subject: &str, percent: u32, text: impl Into<String>) -> Self {
         Self {
             cause,
@@ -169,7 +169,7 @@ impl Clue {
         }
     }
 
-    /// One that speaks against a cause, with a weight in percent.
+    /// Evidence against a cause, with a weight in percent.
     pub fn against(cause: Cause, percent: u32, text: impl Into<String>) -> Self {
         Self {
             against: true,
@@ -215,7 +215,7 @@ impl Diagnosis {
         self.hypotheses.first().filter(|it| it.cause == self.cause)
     }
 
-    /// The confidence in the likeliest cause that an action treats. Paging answers every cause.
+    /// The confidence in the likeliest cause that an action treats. Paging applies to every cause.
     #[must_use]
     pub fn confidence_in(&self, remedy: Remedy) -> Ratio {
         let is_treated = |it: &&Hypothesis| {

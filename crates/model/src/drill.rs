@@ -69,7 +69,7 @@ pub struct DrillGround {
 }
 
 impl DrillKind {
-    /// Whether it reaches beyond one namespace.
+    /// Whether it targets a node, and so affects more than one namespace.
     #[must_use]
     pub const fn is_about_a_node(self) -> bool {
         matches!(self, Self::LostNode)

@@ -98,7 +98,7 @@ pub fn resources(signal: &Signal) -> &BTreeMap<String, String> {
     &signal.facts
 }
 
-/// Writes what [`resources`] reads.
+/// Sets the values that [`resources`] returns.
 pub fn set_resources(signal: &mut Signal, values: BTreeMap<String, String>) {
     signal.facts = values;
 }

@@ -1,4 +1,4 @@
-//! What is wrong with a workload, since when, and how that is known.
+//! Workload failures with their evidence, and the status of a target.
 
 use crate::boundary::Claim;
 use crate::diagnosis::Clue;
@@ -21,11 +21,11 @@ pub use crate::released::CORRECTING_DRIFT;
 words! {
     /// How a workload fails. If it fails in several ways, its symptoms come in this order.
     pub enum FailureClass {
-        /// A container restarts again and again.
+        /// A container restarts repeatedly.
         CrashLoopBackOff => "CrashLoopBackOff",
         /// An image cannot be pulled (`ErrImagePull`, `ImagePullBackOff`, `InvalidImageName`).
         ImagePull => "ImagePull",
-        /// A container cannot be made (`CreateContainerConfigError`, `CreateContainerError`).
+        /// A container cannot be created (`CreateContainerConfigError`, `CreateContainerError`).
         ContainerConfig => "ContainerConfig",
         /// A rollout made no progress within its deadline.
         ProgressDeadlineExceeded => "ProgressDeadlineExceeded",
@@ -33,35 +33,35 @@ words! {
         NotReady => "NotReady",
         /// A Service selects no pod, though its application runs some.
         NoEndpoints => "NoEndpoints",
-        /// Many more requests fail than before the newest version came.
+        /// The error rate rose sharply with the newest version.
         HighErrorRate => "HighErrorRate",
-        /// Requests take much longer than before the newest version came.
+        /// Latency rose sharply with the newest version.
         HighLatency => "HighLatency",
     }
 }
 
 impl FailureClass {
-    /// Whether only metrics tell it: to Kubernetes such a workload is healthy.
+    /// Whether only metrics show it. Kubernetes considers such a workload healthy.
     #[must_use]
     pub const fn is_measured(self) -> bool {
         matches!(self, Self::HighErrorRate | Self::HighLatency)
     }
 }
 
-/// A failure seen now, not yet held long enough to count.
+/// A current failure that has not lasted long enough to be confirmed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Symptom {
     /// The workload (Deployment, StatefulSet, DaemonSet, Job) that fails.
     pub workload: ObjectKey,
-    /// How.
+    /// The kind of failure.
     pub class: FailureClass,
     /// Whether the failing pods belong to the newest template of the workload.
     pub template: Template,
     /// The object that holds the newest template (a ReplicaSet, or the workload); absent while the controller has not
-    /// seen the latest one, so that nobody can tell whose pods fail.
+    /// observed the latest one, because the failing pods cannot be attributed yet.
     pub newest_template: Option<ObjectKey>,
-    /// What was seen, for people.
+    /// The supporting observations.
     pub evidence: Vec<Evidence>,
 }
 
@@ -79,19 +79,19 @@ pub enum Template {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Finding {
-    /// What was seen last.
+    /// The latest symptom.
     pub symptom: Symptom,
-    /// Since when it holds, without a break.
+    /// The start of the uninterrupted failure.
     pub since: Timestamp,
     /// Whether the inputs that it began to fail with differ from those of the last verified revision.
     pub change: Change,
-    /// Digest of the inputs that the workload ran on when this was told; empty in what was stored before format 3.
+    /// Digest of the workload's inputs at the time of the report; empty before format 3.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub inputs: String,
-    /// How the trouble began that it belongs to; absent in what was stored before format 3.
+    /// The start of the unhealthy period that it belongs to; absent before format 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trouble: Option<Trouble>,
-    /// What speaks for a cause outside Git, such as a node that is not ready; empty when nothing does.
+    /// Evidence of a cause outside Git, such as a node that is not ready; may be empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub outside: String,
     /// Observations for and against possible causes, at most [`Clue::MAX_EACH`]; recorded since format 3.
@@ -99,8 +99,8 @@ pub struct Finding {
     pub clues: Vec<Clue>,
 }
 
-/// The time since a workload was well last, and what it ran on when that ended. Whatever is applied while it lasts did
-/// not cause it: it may be somebody's fix.
+/// A workload's current unhealthy period, and its inputs at the start. A commit applied during the period did not
+/// cause it, and may be a fix.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Trouble {
@@ -108,7 +108,7 @@ pub struct Trouble {
     pub since: Timestamp,
     /// Digest of the workload's inputs then.
     pub inputs: String,
-    /// What was applied then; absent before anything was applied in full.
+    /// The inputs applied then; absent before the first complete apply.
     pub applied: Option<AppliedInputs>,
 }
 
@@ -119,7 +119,7 @@ words! {
         Changed => "changed",
         /// Same inputs as when it was healthy: no commit to blame.
         Unchanged => "unchanged",
-        /// No revision was ever verified here, so it cannot be told (I7).
+        /// Unknown, because no revision was ever verified here (I7).
         Unknown => "unknown",
     }
 }
@@ -134,26 +134,26 @@ pub struct Evidence {
     pub at: Timestamp,
     /// Where in the object, as a path, or `event`.
     pub field: String,
-    /// What it said, at most [`Evidence::MAX_TEXT_BYTES`].
+    /// The observed text, at most [`Evidence::MAX_TEXT_BYTES`].
     pub text: String,
 }
 
 impl Evidence {
-    /// The field of what metrics of other workloads say of the cause.
+    /// The `field` of evidence from the metrics of other workloads.
     pub const ELSEWHERE: &str = "metrics of others";
     /// Longest text kept, in bytes: a line of a log or a condition's message; evidence is replicated.
     pub const MAX_TEXT_BYTES: usize = 400;
 }
 
-/// Where one target stands, as the member that works on it reports it.
+/// The status of one target, as its assigned member reports it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetStatus {
-    /// Which target.
+    /// The target.
     pub key: TargetKey,
-    /// Who reports.
+    /// The reporting member.
     pub member: MemberId,
-    /// Under which assignment.
+    /// The fence of its assignment.
     pub fence: Fence,
     /// The inputs last applied in full, or in part if `unfinished` says so; absent before the first time.
     pub applied: Option<AppliedInputs>,
@@ -163,19 +163,19 @@ pub struct TargetStatus {
     /// The last releases whose hooks and waves it completed, oldest first; recorded since format 3.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub releases: Vec<String>,
-    /// Whether the cluster is what Git says.
+    /// Whether the cluster matches Git.
     pub sync: SyncStatus,
     /// The worst health among its objects.
     pub health: Health,
     /// Since when `health` holds.
     pub health_since: Timestamp,
-    /// Which object and field decides `health`, for people.
+    /// The object and field that determine `health`, in human-readable form.
     pub health_message: String,
     /// Number of workloads it has.
     pub workloads: u32,
     /// Confirmed failures.
     pub findings: Vec<Finding>,
-    /// What its metrics say; absent where nobody can tell, and in what was stored before format 3.
+    /// Signals from metrics; absent if metrics are unavailable, and before format 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signals: Option<Vec<Signal>>,
     /// Signals that need no metrics; recorded since format 3, as the next three.
@@ -194,13 +194,13 @@ pub struct TargetStatus {
     pub verified: Option<AppliedInputs>,
     /// Digest of each workload's inputs at `verified`, by the workload's key as text.
     pub verified_inputs: BTreeMap<String, String>,
-    /// What workloads were verified with before `verified_inputs`, by the workload's key as text.
+    /// The verified inputs that preceded `verified_inputs`, by the workload's key as text.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub earlier: BTreeMap<String, EarlierInputs>,
-    /// Workloads that are not well, by their key as text.
+    /// Unhealthy workloads, by their key as text.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub troubles: BTreeMap<String, Trouble>,
-    /// Since when every workload is well and nothing else is worse than before the applied revision; see
+    /// Since when every workload is healthy and nothing else is worse than before the applied revision; see
     /// [`TargetStatus::is_well_since`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub well_since: Option<Timestamp>,
@@ -209,13 +209,13 @@ pub struct TargetStatus {
     pub unsettled: Unsettled,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
-    /// Fence of the newest requested sync it has answered: it was Synced or Blocked at a head that the remote told
+    /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched
     /// after that request.
     pub answered_sync: Fence,
 }
 
 impl TargetStatus {
-    /// Its signals of a class; none if nobody can tell.
+    /// Its signals of a class; `None` if they are unknown.
     pub fn signals_of(&self, class: SignalClass) -> Option<impl Iterator<Item = &Signal>> {
         let all = match class.is_measured() {
             true => self.signals.as_ref(),
@@ -229,18 +229,18 @@ impl TargetStatus {
         Hold::ALL.iter().any(|it| it.as_str() == self.sync.reason)
     }
 
-    /// Whether anybody can say how its workloads are. Nobody can while their pods are not seen, even if all that Git
-    /// asks for is applied.
+    /// Whether the health of its workloads is known. It is unknown while their pods are not visible, even if the target
+    /// is synced.
     pub fn is_judged(&self) -> bool {
         self.health != Health::Unknown
             || !self.findings.is_empty()
             || self.is_well_since().is_some()
     }
 
-    /// Since when it is well, as far as healing is concerned: what waits for a load balancer or is suspended does not
-    /// count. Absent while it is not.
+    /// Since when it is healthy for the purposes of healing, if it is. Objects that are suspended or wait for a load
+    /// balancer do not count.
     pub fn is_well_since(&self) -> Option<Timestamp> {
-        // Members of before format 3 tell only the worst health of all objects.
+        // Before format 3, members report only the worst health of all objects.
         let is_healthy = self.health == Health::Healthy && self.troubles.is_empty();
         self.well_since.or(is_healthy.then_some(self.health_since))
     }
@@ -252,7 +252,7 @@ impl TargetStatus {
 pub struct Unsettled {
     /// These workloads.
     pub workloads: BTreeSet<String>,
-    /// Since when all other workloads are well, and nothing else is worse than before the applied revision.
+    /// Since when all other workloads are healthy, and nothing else is worse than before the applied revision.
     pub others_well_since: Option<Timestamp>,
     /// Workloads that the verified revision leaves out: they have never been healthy for the verification window.
     pub unverified: BTreeSet<String>,
@@ -266,7 +266,7 @@ impl Unsettled {
     }
 }
 
-/// What a workload was verified with before something newer was.
+/// The previous verified inputs of a workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct EarlierInputs {
@@ -274,7 +274,7 @@ pub struct EarlierInputs {
     pub inputs: String,
     /// The newest revision that was verified with them.
     pub verified: AppliedInputs,
-    /// When others were applied.
+    /// When newer inputs were applied.
     pub until: Timestamp,
 }
 
@@ -282,9 +282,9 @@ pub struct EarlierInputs {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PendingDeletion {
-    /// Names exactly this list: a confirmation of another list confirms nothing.
+    /// Identifies exactly this list, so that a confirmation cannot apply to another one.
     pub token: String,
-    /// What would be deleted.
+    /// The objects to delete.
     pub objects: Vec<ObjectKey>,
 }
 
@@ -300,7 +300,7 @@ pub struct AppliedInputs {
     pub at: Timestamp,
 }
 
-/// Whether a cluster is what Git says.
+/// Whether a cluster matches Git.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SyncStatus {
@@ -308,7 +308,7 @@ pub struct SyncStatus {
     pub state: SyncState,
     /// Stable word. Decisions read only those of [`SyncReason`] and [`Hold`].
     pub reason: String,
-    /// For people: the whole story and the next action.
+    /// A human-readable explanation, with the next action.
     pub message: String,
 }
 
@@ -327,15 +327,15 @@ words! {
         Synced => "Synced",
         /// A write is under way.
         Applying => "Applying",
-        /// A write restores what somebody changed without a commit.
+        /// A write corrects drift.
         CorrectingDrift => "CorrectingDrift",
         /// The member has not read the head's configuration yet.
         RevisionNotRead => "RevisionNotRead",
         /// The member has not read the application's files yet.
         NotReadYet => "NotReadYet",
-        /// The API server does not show a kind.
+        /// regraft cannot list or watch a kind.
         KindUnseen => "KindUnseen",
-        /// Another cluster answers under the cluster's name.
+        /// The cluster's name now points to a different cluster.
         ClusterChanged => "ClusterChanged",
         /// A hook needs a person.
         HookFailed => "HookFailed",
@@ -352,12 +352,12 @@ words! {
     /// State of a target's synchronisation.
     #[derive(Default)]
     pub enum SyncState {
-        /// Not looked at yet.
+        /// Not reconciled yet.
         #[default]
         Unknown => "Unknown",
-        /// Live is desired.
+        /// The live state matches the desired state.
         Synced => "Synced",
-        /// Differs; being worked on, or waiting to be.
+        /// The states differ, and a sync is running or pending.
         OutOfSync => "OutOfSync",
         /// Cannot go on without a person or a change: conflicts, problems, a delete to confirm.
         Blocked => "Blocked",

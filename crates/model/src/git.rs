@@ -1,17 +1,17 @@
-//! What crosses the edge to Git: snapshots in, commits out.
+//! Messages between the engine and Git: snapshots in, commits out.
 
 use crate::id::{ApplicationName, BranchName, RepositoryName};
 use crate::plan::Edit;
 use crate::source::{Commit, Revision, SourceTree, TreeId};
 use std::collections::BTreeMap;
 
-/// Trailer with the plan's id: the key that is looked for before committing.
+/// Trailer with the plan's id, which is the commit's idempotency key.
 pub const PLAN_TRAILER: &str = "Regraft-Plan";
 /// Trailer with the incident's id.
 pub const INCIDENT_TRAILER: &str = "Regraft-Incident";
 /// Trailer with the installation's id.
 pub const INSTALLATION_TRAILER: &str = "Regraft-Installation";
-/// Beginning of the names of branches for proposals; the plan's id is the rest.
+/// Prefix of proposal branches. The plan's id follows.
 pub const PROPOSAL_BRANCHES: &str = "regraft/";
 
 /// A revision of a repository: its configuration with bytes, and the id of every directory.
@@ -23,7 +23,7 @@ pub struct Snapshot {
     pub config: SourceTree,
     /// Directory path (no slashes at either end, root is empty) to its tree.
     pub trees: BTreeMap<String, TreeId>,
-    /// Of applications that a tool builds: what it read. A change of that may leave their own folder as it is.
+    /// The id of each built application's inputs. They can change while its own folder does not.
     pub built: BTreeMap<ApplicationName, TreeId>,
 }
 
@@ -54,7 +54,7 @@ pub struct History {
     pub tip: SourceTree,
 }
 
-/// Why a history cannot be told.
+/// Why a history is unavailable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryError {
     /// `to` does not descend from `from`.
@@ -83,7 +83,7 @@ pub struct CommitRequest {
     pub edits: Vec<Edit>,
     /// The message with its trailers.
     pub message: String,
-    /// Value of [`PLAN_TRAILER`]: looked for in the branch before committing.
+    /// Value of [`PLAN_TRAILER`]. regraft searches the branch for it before committing.
     pub key: String,
     /// Value of [`INSTALLATION_TRAILER`]: another installation's commit with the same key is not ours.
     pub installation: String,
@@ -91,7 +91,7 @@ pub struct CommitRequest {
     pub search_from: Revision,
 }
 
-/// What became of a [`CommitRequest`].
+/// The result of a [`CommitRequest`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CommitOutcome {
     /// Pushed, as this revision.
@@ -103,18 +103,17 @@ pub enum CommitOutcome {
         /// The tip that was found.
         tip: Revision,
     },
-    /// The branch is protected, or regraft would not accept its own commit there: asking again does not help.
+    /// The branch is protected, or regraft would not accept its own commit there. Do not retry.
     Refused {
-        /// The words of the server or of regraft, without secrets.
+        /// The message of the server or of regraft, without secrets.
         reason: String,
     },
-    /// The server declined the push and does not say that it always will, as a hook that fails: asking a few times may
-    /// help.
+    /// The server declined the push, possibly temporarily, as when a hook fails. A few retries may help.
     Declined {
-        /// The server's words, without secrets.
+        /// The server's message, without secrets.
         reason: String,
     },
-    /// Outcome unknown or failed; ask again (the key makes that safe).
+    /// The push failed or its outcome is unknown. The key makes a retry safe.
     Failed {
         /// The error chain, without secrets.
         reason: String,
@@ -126,7 +125,7 @@ pub enum CommitOutcome {
 pub struct Removal {
     /// Its name.
     pub branch: BranchName,
-    /// Where it was seen: from anywhere else it is not removed.
+    /// The expected tip. A branch that has moved is not removed.
     pub tip: Revision,
     /// Value of [`PLAN_TRAILER`] of the commit there.
     pub key: String,
@@ -134,19 +133,19 @@ pub struct Removal {
     pub installation: String,
 }
 
-/// What became of a [`Removal`].
+/// The result of a [`Removal`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RemovalOutcome {
-    /// It is not there any more.
+    /// The branch no longer exists.
     Removed,
-    /// It holds what somebody else committed: it stays.
+    /// The branch stays, because it holds somebody else's commit.
     Kept {
-        /// What that is.
+        /// The explanation.
         reason: String,
     },
-    /// The server takes no such push.
+    /// The server refuses the deletion.
     Refused {
-        /// The server's words, without secrets.
+        /// The server's message, without secrets.
         reason: String,
     },
     /// Failed, or outcome unknown.

@@ -1,4 +1,4 @@
-//! How well an object, an application or a target is.
+//! The health of an object, an application or a target.
 
 use crate::words;
 use serde::{Deserialize, Serialize};
@@ -7,17 +7,17 @@ words! {
     /// Health, from best to worst for aggregation: the worst member decides.
     #[derive(Default)]
     pub enum Health {
-        /// It is what it should be.
+        /// It has reached its desired state.
         Healthy => "Healthy",
         /// A person paused it.
         Suspended => "Suspended",
-        /// On its way.
+        /// It is moving towards its desired state.
         Progressing => "Progressing",
-        /// Desired, not there.
+        /// It is in Git, but not in the cluster.
         Missing => "Missing",
         /// It failed, or does not do its work.
         Degraded => "Degraded",
-        /// Cannot be told. Unknown is not healthy and not sick (I7).
+        /// It cannot be assessed, and counts as neither healthy nor failing (I7).
         #[default]
         Unknown => "Unknown",
     }
@@ -31,7 +31,7 @@ impl Health {
     }
 }
 
-/// A judgement of one object.
+/// The health assessment of one object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Verdict {
@@ -39,7 +39,7 @@ pub struct Verdict {
     pub health: Health,
     /// Stable word, `RolloutInProgress`.
     pub reason: String,
-    /// For people.
+    /// A human-readable explanation.
     pub message: String,
     /// The field that is waited for, as a path (`.status.availableReplicas`), empty when nothing waits.
     pub waits_for: String,

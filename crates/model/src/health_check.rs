@@ -1,4 +1,4 @@
-//! How objects of a kind tell that they are well: `HealthCheck` of `regraft.dev/v1alpha1`, in the words of Flux'
+//! Custom health checks: `HealthCheck` of `regraft.dev/v1alpha1`, with the fields of Flux's
 //! `healthCheckExprs`.
 
 use serde::{Deserialize, Serialize};
@@ -8,27 +8,27 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HealthCheck {
-    /// Group and version of the judged objects. The version does not count; `*.example.com/v1` stands for all groups
+    /// Group and version of the checked objects. The version is ignored; `*.example.com/v1` matches all groups
     /// below `example.com`.
     pub api_version: String,
-    /// Their kind; `*` for all of the group, `*Route` for those that end so.
+    /// Their kind. `*` matches every kind of the group, and `*Route` matches by suffix.
     pub kind: String,
-    /// A person made it stand still.
+    /// True if the object is suspended.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub suspended: String,
-    /// It is on its way.
+    /// True if it is progressing.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub in_progress: String,
-    /// It failed.
+    /// True if it has failed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub failed: String,
-    /// Nobody can tell, and waiting does not help.
+    /// True if its health is unknown, and waiting does not help.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unknown: String,
-    /// It is what it should be.
+    /// True if it is healthy.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub current: String,
-    /// Text for people; what the deciding condition says when empty.
+    /// A human-readable message; that of the deciding condition when empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub message: String,
 }
@@ -46,7 +46,7 @@ impl HealthCheck {
         ]
     }
 
-    /// The group of the judged objects, empty for the core group.
+    /// The group of the checked objects, empty for the core group.
     pub fn group(&self) -> &str {
         let parts = self.api_version.split_once('/');
         parts.map_or("", |(group, _)| group)

@@ -1,4 +1,4 @@
-//! Identifiers. Each is a newtype over text, so that a cluster's name never stands where an application's should.
+//! Identifiers. Each is a newtype, so that a cluster's name cannot be mistaken for an application's.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -112,7 +112,7 @@ impl fmt::Display for Fence {
     }
 }
 
-/// What is reconciled: one application in one cluster.
+/// The unit of reconciliation: one application in one cluster.
 #[derive(
     Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -139,7 +139,7 @@ impl fmt::Display for TargetKey {
     }
 }
 
-/// What a lock covers. The fleet is above its clusters, a cluster above its namespaces, a namespace above its services.
+/// The scope of a lock. The hierarchy is fleet, cluster, namespace, service.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum LockScope {
@@ -165,15 +165,15 @@ pub enum LockScope {
         /// The service.
         name: String,
     },
-    /// Whatever people and programs agreed to mean by this name: nothing of the fleet.
+    /// A user-defined name outside the fleet's hierarchy.
     Named(String),
 }
 
 impl LockScope {
-    /// Most bytes of each name in a scope, as Kubernetes has it.
+    /// Most bytes of each name in a scope, as in Kubernetes.
     pub const NAME_BYTES_MAX: usize = 253;
 
-    /// What makes this scope no scope: a name that is empty, too long, or has a slash or a control character. Only the
+    /// Validates the scope: no name may be empty, too long, or have a slash or a control character. Only the
     /// name of [`LockScope::Named`] may have slashes.
     pub fn problem(&self) -> Option<ScopeProblem> {
         let (names, may_have_slashes): (&[&str], _) = match self {
@@ -220,7 +220,7 @@ impl fmt::Display for LockScope {
 impl FromStr for LockScope {
     type Err = ScopeProblem;
 
-    /// Reads what `Display` writes.
+    /// Parses the `Display` form.
     fn from_str(text: &str) -> Result<Self, ScopeProblem> {
         let (kind, rest) = text.split_once('/').unwrap_or((text, ""));
         let mut parts = rest.split('/');
@@ -255,7 +255,7 @@ fn checked(scope: LockScope) -> Result<LockScope, ScopeProblem> {
     }
 }
 
-/// A text that is no scope of a lock.
+/// The error for an invalid lock scope.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScopeProblem;
 

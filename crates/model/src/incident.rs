@@ -28,46 +28,46 @@ pub struct Incident {
     pub repository: RepositoryName,
     /// The tracked branch.
     pub branch: BranchName,
-    /// What it is about.
+    /// The kind of fault.
     pub class: Class,
     /// The head at which the failure was seen.
     pub seen_at: Revision,
     /// The application's inputs at that head: a suspect stays the same while these do.
     pub suspect_tree: TreeId,
-    /// The clusters that show it, with what fails there; nothing where metrics are the evidence.
+    /// The affected clusters with their findings, which are empty if metrics are the evidence.
     pub targets: BTreeMap<ClusterName, Vec<Finding>>,
-    /// What metrics say, by cluster; known since format 3.
+    /// The signals, by cluster; recorded since format 3.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub signals: BTreeMap<ClusterName, Vec<Signal>>,
     /// When it was opened.
     pub opened_at: Timestamp,
-    /// Who executes it.
+    /// The member that handles it.
     pub executor: MemberId,
     /// Fence of that assignment: an older executor changes nothing any more (I2).
     pub executor_fence: Fence,
-    /// Where it stands.
+    /// Its current phase.
     pub phase: Phase,
-    /// Since when.
+    /// The start of that phase.
     pub phase_since: Timestamp,
-    /// When this phase gives up.
+    /// When this phase times out.
     pub deadline: Timestamp,
-    /// What it waits for, for people; empty when nothing.
+    /// The human-readable reason for waiting; may be empty.
     pub waits_for: String,
     /// The newest plan.
     pub plan: Option<Plan>,
-    /// What the guards said when it was last decided on, at most [`Incident::MAX_GUARDS`].
+    /// The guard results of the last decision, at most [`Incident::MAX_GUARDS`].
     pub guards: Vec<GuardResult>,
-    /// What else was thought of then, and why not, at most [`Incident::MAX_REJECTED`].
+    /// The alternatives that this decision rejected, at most [`Incident::MAX_REJECTED`].
     pub rejected: Vec<Rejected>,
     /// Fence of the lock its plan holds.
     pub lock: Option<Fence>,
     /// Our commit on the tracked branch.
     pub committed: Option<Revision>,
-    /// When it was found there, stamped by the leader: what rates and quiet times count.
+    /// When the commit was found there, by the leader's clock. Rate limits and cooldowns use this time.
     pub committed_at: Option<Timestamp>,
     /// A person's approval of a proposal.
     pub approval: Option<Approval>,
-    /// What happened, oldest first, at most [`Incident::MAX_STEPS`].
+    /// Its timeline, oldest first, at most [`Incident::MAX_STEPS`].
     pub steps: Vec<Step>,
     /// How it ended.
     pub outcome: Option<Outcome>,
@@ -87,7 +87,7 @@ pub struct Incident {
     pub hindsight: Option<Hindsight>,
 }
 
-/// A committed plan that an incident has left behind: it did not help, or it took such a plan back.
+/// An earlier committed plan of an incident. It did not help, or it reverted one that did not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Attempt {
@@ -100,7 +100,7 @@ pub struct Attempt {
     /// The approval that it had.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
-    /// Why the incident went on, for people.
+    /// The human-readable reason why the incident continued.
     pub result: String,
 }
 
@@ -123,7 +123,7 @@ pub struct Repair<'a> {
 pub struct Hindsight {
     /// The judgement.
     pub grade: Grade,
-    /// Why, for people.
+    /// A human-readable explanation.
     pub message: String,
 }
 
@@ -134,7 +134,7 @@ words! {
         Right => "right",
         /// It did not help, or was not needed.
         Wrong => "wrong",
-        /// Nobody can tell.
+        /// The evidence is inconclusive.
         Unknown => "unknown",
     }
 }
@@ -142,12 +142,12 @@ words! {
 impl Incident {
     /// Most steps kept; [`Incident::drop_repeated_step`] makes room.
     pub const MAX_STEPS: usize = 100;
-    /// Most answers of guards kept; there are fewer guards than that.
+    /// Most guard results kept; there are fewer guards than that.
     pub const MAX_GUARDS: usize = 32;
     /// Most rejected alternatives kept; a decision names a few.
     pub const MAX_REJECTED: usize = 16;
 
-    /// Most earlier commits: three actions, each with the commit that took it back.
+    /// Most earlier commits: three actions, each with its revert.
     pub const MAX_ATTEMPTS: usize = 6;
 
     /// All of its commits, oldest first.
@@ -167,7 +167,7 @@ impl Incident {
         }))
     }
 
-    /// Its place on the ladder.
+    /// Its rung on the escalation ladder.
     #[must_use]
     pub fn rung(&self) -> Rung {
         let outcome = self.outcome.as_ref().map(|it| it.kind);
@@ -195,7 +195,7 @@ impl Incident {
         approval.filter(|it| it.diff_hash == plan.diff_hash)
     }
 
-    /// The files for which healing stops when it ends badly: they are blamed for what fails with them, not for their load.
+    /// The trees for which healing stops if the incident ends badly. A failure blames its files; a signal does not.
     #[must_use]
     pub fn blamed(&self) -> Vec<TreeId> {
         match self.class {
@@ -210,18 +210,18 @@ impl Incident {
     }
 }
 
-/// What an incident is about: a workload that fails, or something that only metrics say.
+/// The kind of an incident: a workload failure or a signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(untagged)]
 pub enum Class {
     /// A workload fails.
     Failure(FailureClass),
-    /// Its metrics say something.
+    /// A signal fires.
     Signal(SignalClass),
 }
 
 impl Class {
-    /// Whether two incidents of an application have one cause: all that fails in it is taken for one fault.
+    /// Whether two incidents of an application have one cause. All its failures count as one fault.
     #[must_use]
     pub fn shares_cause(self, other: Self) -> bool {
         match (self, other) {
@@ -230,7 +230,7 @@ impl Class {
         }
     }
 
-    /// The playbook's word for it; none if no rule can answer it.
+    /// Its issue in the playbook; `None` if no rule can match it.
     #[must_use]
     pub const fn issue(self) -> Option<Issue> {
         match self {
@@ -240,7 +240,7 @@ impl Class {
         }
     }
 
-    /// What metrics say, where they are what it is about.
+    /// Its signal class, if it is a signal.
     #[must_use]
     pub fn signal(self) -> Option<SignalClass> {
         match self {
@@ -266,11 +266,11 @@ impl fmt::Display for Class {
 }
 
 words! {
-    /// Where an incident stands.
+    /// The phase of an incident.
     pub enum Phase {
-        /// Seen; evidence is gathered and a plan is made when it suffices.
+        /// regraft gathers evidence until it can make a plan.
         Open => "Open",
-        /// A plan passed every guard; its lock is asked for.
+        /// A plan passed every guard and waits for its lock.
         Planned => "Planned",
         /// The lock is held; the commit is under way.
         Locked => "Locked",
@@ -278,7 +278,7 @@ words! {
         Committed => "Committed",
         /// The commit waits on a branch of its own for a person. Holds no lock.
         Proposed => "Proposed",
-        /// Over.
+        /// The incident is closed.
         Ended => "Ended",
     }
 }
@@ -287,14 +287,14 @@ words! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Outcome {
-    /// The way.
+    /// The kind of outcome.
     pub kind: OutcomeKind,
-    /// Why, for people.
+    /// A human-readable explanation.
     pub message: String,
 }
 
 impl Outcome {
-    /// The message of an end that a decision brought. Its stable word has no field of its own, so it comes first.
+    /// Prefixes a message with its reason, because the outcome has no field for it.
     #[must_use]
     pub fn message_with_reason(reason: &str, text: &str) -> String {
         format!("{reason}: {text}")
@@ -331,18 +331,18 @@ words! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Approval {
-    /// Who.
+    /// The approver.
     pub actor: String,
-    /// Hash of the diff that was approved; any other diff is not.
+    /// Hash of the approved diff. The approval covers no other diff.
     pub diff_hash: String,
-    /// When.
+    /// The time of the approval.
     pub at: Timestamp,
 }
 
 impl Approval {
     /// The actor of an approval that a policy's timeout gave, and no person.
     pub const TIMEOUT: &str = "timeout";
-    /// The actor of a merge is this, and its commit.
+    /// Prefix of the actor of a merge. The commit follows.
     const MERGE: &str = "commit ";
 
     /// The approval that a person gives by merging a proposal.
@@ -369,16 +369,16 @@ impl Approval {
     }
 }
 
-/// One thing that happened.
+/// One entry in the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Step {
     /// When, stamped by the leader.
     pub at: Timestamp,
-    /// Who.
+    /// The person or component that acted.
     pub actor: String,
     /// The word of a [`crate::StepReason`] or an [`OutcomeKind`].
     pub reason: String,
-    /// For people.
+    /// A human-readable description.
     pub message: String,
 }

@@ -1,4 +1,4 @@
-//! What an inventory remembers besides its objects, and what leaves open whether an object left Git.
+//! The state that an inventory stores besides its objects, and the entries that make pruning unsafe.
 
 use crate::apply::Inventory;
 use crate::object::ObjectKey;
@@ -6,14 +6,13 @@ use crate::release::Release;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What an inventory remembers besides its objects.
+/// The state that an inventory stores besides its objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Notes {
-    /// Of the files that its objects came from; none where nobody noted it, as the first members did not.
+    /// The files that its objects came from; absent in inventories of early versions.
     pub files: Option<Files>,
-    /// Objects that remove themselves once they are done, with the digest that they were made with: they are not made
-    /// again.
+    /// Objects that delete themselves when done, with the digest that they were created with. They are not recreated.
     pub ran: BTreeMap<ObjectKey, String>,
     /// Objects whose deletion is decided, and waits only for the pods that read them. They do not count against the delete cap
     /// again.
@@ -39,8 +38,8 @@ impl Notes {
 }
 
 impl Inventory {
-    /// Notes that objects were made as `wanted` lists them: those that remove themselves are not made again, whatever
-    /// becomes of the rest.
+    /// Records objects as created, with their digests in `wanted`. Self-deleting objects are then not recreated, even
+    /// if the rest of the apply fails.
     pub fn note_made<'a>(
         &mut self,
         wanted: &Inventory,
@@ -54,36 +53,36 @@ impl Inventory {
     }
 }
 
-/// Paths below an application's folder, as they were when its inventory was last what Git says.
+/// Paths below an application's folder, as of the last time that its inventory matched Git.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Files {
-    /// Those that gave objects.
+    /// The files that produced objects.
     pub gave: BTreeSet<String>,
-    /// The marks of those that gave none, see [`Doubt::mark`].
+    /// The marks of the files that produced none; see [`Doubt::mark`].
     pub gave_none: BTreeSet<String>,
 }
 
-/// An entry of an application's folder that gives no objects, though it may have given some before.
+/// An entry of an application's folder that produces no objects, though it may have before.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Doubt {
     /// Its path below the application's folder.
     pub path: String,
-    /// Tells it from what it was at another time: its path, and how much of it gives nothing.
+    /// Identifies this state of the entry: its path, and how much of it produces nothing.
     pub mark: String,
-    /// For people, what it is: `is a submodule, which is not read`.
+    /// A human-readable reason: `is a submodule, which is not read`.
     pub why: String,
-    /// What may be in it.
+    /// Its possible content.
     pub holds: Holds,
 }
 
-/// What may be in an entry that gives no objects.
+/// The possible content of an entry that produces no objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Holds {
-    /// Nothing now: it was read, and is no manifest. What it gave before may be missing by mistake.
+    /// Nothing: it was read, and is not a manifest. Its former objects may be missing by mistake.
     Nothing,
-    /// Anything: nobody has looked into it.
+    /// Anything: it was not read.
     Anything,
-    /// These objects: they are left alone because a name begins with a dot.
+    /// These objects, which are ignored because a name begins with a dot.
     These(BTreeSet<ObjectKey>),
 }

@@ -1,12 +1,12 @@
-//! The words every part of regraft shares: identifiers, objects, revisions, configuration, health, findings,
+//! The types that all parts of regraft share: identifiers, objects, revisions, configuration, health, findings,
 //! plans, incidents and the invariants.
 //!
 //! ```text
 //! source (Git)  ->  config + Object  ->  Health + Finding  ->  Plan  ->  Incident
 //! ```
 //!
-//! Only data, its plain accessors and what makes a foreign text fit to be kept live here: nothing decides, nothing
-//! touches the outside.
+//! This crate holds only data, accessors and the sanitising of untrusted text. It makes no decisions and performs
+//! no I/O.
 
 pub mod access;
 pub mod admission;

@@ -1,7 +1,7 @@
-//! What is measured of workloads over time.
+//! Workload metrics over time.
 //!
-//! Pods are told apart by their controller: the name of a pod without its last part. That is the ReplicaSet of a
-//! Deployment's pod (`web-5d4f9` of `web-5d4f9-x2k9p`), so old and new revisions are apart; for other kinds it is the workload.
+//! Pods are grouped by controller: the name of a pod without its last part. That is the ReplicaSet of a
+//! Deployment's pod (`web-5d4f9` of `web-5d4f9-x2k9p`), which separates revisions; for other kinds it is the workload.
 
 use crate::time::Timestamp;
 use crate::words;
@@ -10,19 +10,19 @@ use crate::words;
 pub const SCRAPES: u64 = 3;
 
 words! {
-    /// What is measured of the pods of one controller together.
+    /// A metric aggregated over the pods of one controller.
     pub enum Metric {
         /// Requests a second, all pods together.
         Requests => "requests",
-        /// Requests a second that the server could not answer, all pods together.
+        /// Failed requests a second, all pods together.
         Errors => "errors",
-        /// Seconds within which 95 of 100 requests were answered.
+        /// The 95th percentile of latency, in seconds.
         Latency => "latency",
-        /// Processors in use, all pods together.
+        /// CPU cores in use, all pods together.
         Cpu => "cpu",
-        /// Bytes that the largest pod holds and cannot give back.
+        /// Unreclaimable memory of the largest pod, in bytes.
         Memory => "memory",
-        /// Share of the time, 0 to 1, in which the pods were held back at their CPU limit.
+        /// Share of the time, 0 to 1, in which the pods were CPU-throttled.
         Throttling => "throttling",
         /// Pods that were measured.
         Pods => "pods",
@@ -31,7 +31,7 @@ words! {
     }
 }
 
-/// One metric of the pods of one controller, oldest value first. That of a person's own goes by its name.
+/// One metric of the pods of one controller, oldest value first. For a custom metric, `M` is its name.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Series<M = Metric> {
     /// Their namespace.
@@ -45,13 +45,13 @@ pub struct Series<M = Metric> {
 }
 
 words! {
-    /// What is measured of a single pod, container, volume claim or node.
+    /// A metric of a single pod, container, volume claim or node.
     pub enum Gauge {
-        /// Seconds within which a pod answered 95 of 100 requests, between its last two scrapes.
+        /// A pod's 95th percentile of latency between its last two scrapes, in seconds.
         Latency => "latency",
         /// Share of its memory limit that a container holds.
         MemoryShare => "memoryShare",
-        /// Share of the time in which a container was held back at its CPU limit.
+        /// Share of the time in which a container was CPU-throttled.
         Throttling => "throttling",
         /// Share of a claim's volume that is in use.
         VolumeUsed => "volumeUsed",

@@ -1,4 +1,4 @@
-//! The words that detectors and planners share about nodes and their pools.
+//! Names and helpers for nodes and node pools, shared by detectors and planners.
 
 use crate::object::{Object, ObjectKey};
 
@@ -14,7 +14,7 @@ pub const NODE_GROUP: (&str, &str) = ("NodeGroup", "default");
 /// The annotation of a MachineDeployment that bounds the cluster-autoscaler.
 pub const MAX_SIZE: &str = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-max-size";
 
-/// Stands in the place of a controller in the claim that tells of an outage of nodes.
+/// The controller name in a claim that reports a node outage.
 pub const OUTAGE: &str = "an outage";
 
 /// The manifest of a pool. Nodes that name no pool belong to the only MachineDeployment.

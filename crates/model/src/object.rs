@@ -14,7 +14,7 @@ pub struct ObjectKey {
     pub group: String,
     /// Kind.
     pub kind: String,
-    /// Namespace, empty for objects of the cluster.
+    /// Namespace, empty for cluster-scoped objects.
     pub namespace: String,
     /// Name.
     pub name: String,
@@ -40,7 +40,7 @@ impl fmt::Display for ObjectKey {
 pub struct Object(pub Value);
 
 impl Object {
-    /// Text at a JSON pointer, empty when it is absent or no text.
+    /// The string at a JSON pointer; empty if it is absent or not a string.
     pub fn text(&self, pointer: &str) -> &str {
         self.at(pointer).and_then(Value::as_str).unwrap_or_default()
     }
@@ -57,7 +57,7 @@ impl Object {
             .map_or(&[], Vec::as_slice)
     }
 
-    /// As [`Value::pointer`], which allocates for every part of the path: this is asked a thousand times a second.
+    /// Like [`Value::pointer`], but without an allocation for each segment: this runs a thousand times a second.
     pub(crate) fn at(&self, pointer: &str) -> Option<&Value> {
         if pointer.contains('~') {
             return self.0.pointer(pointer);
@@ -127,7 +127,7 @@ impl Object {
             .as_str()
     }
 
-    /// Whether a person keeps it from being pruned, in the words of regraft, Helm, Flux or Argo CD.
+    /// Whether a regraft, Helm, Flux or Argo CD annotation or label disables pruning.
     pub fn is_kept(&self) -> bool {
         let flux = "kustomize.toolkit.fluxcd.io/prune";
         let marks = [
@@ -172,14 +172,14 @@ impl Object {
     }
 }
 
-/// How the names of regraft's labels and annotations begin.
+/// The prefix of regraft's labels and annotations.
 pub const MARKS_DOMAIN: &str = "regraft.dev/";
 /// Annotation of a pod template that `kubectl rollout restart` writes.
 pub const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
-/// Annotation of a pod template by which regraft restarts pods. That of kubectl would undo what people restart later.
+/// Annotation of a pod template by which regraft restarts pods. Using kubectl's would undo later manual restarts.
 pub const RESTART_ANNOTATION: &str = "regraft.dev/restartedAt";
-/// In the entries of `metadata.managedFields` that are kept of a watched object: paths that only this manager owns,
-/// where it is a client that people use.
+/// Key in the cached `metadata.managedFields` entries of a watched object: the paths that only this manager owns,
+/// if it is an interactive client.
 pub const ADDED: &str = "added";
 /// Label on every object regraft applied: the application's name.
 pub const APPLICATION_LABEL: &str = "regraft.dev/application";
@@ -189,7 +189,7 @@ pub const INSTALLATION_ANNOTATION: &str = "regraft.dev/installation";
 pub const DIGEST_ANNOTATION: &str = "regraft.dev/applied-digest";
 /// Annotation with which a person keeps an object from being pruned, by [`PRUNE_DISABLED`].
 pub const PRUNE_ANNOTATION: &str = "regraft.dev/prune";
-/// The word that keeps it.
+/// The value that disables pruning.
 pub const PRUNE_DISABLED: &str = "disabled";
 /// Annotation with which a person announces a load test of a workload, with the time when it is over.
 pub const LOAD_TEST_ANNOTATION: &str = "regraft.dev/load-test-until";
@@ -209,5 +209,5 @@ pub const PLACEMENT: &[&str] = &[
     "resources",
     "resourceClaims",
 ];
-/// Fields of a container that do so, too.
+/// Fields of a container that also affect scheduling.
 pub const CONTAINER_PLACEMENT: &[&str] = &["resources", "ports"];

@@ -1,4 +1,4 @@
-//! Operations: repairs that are no edit of a manifest. Each is a file in `.regraft/operations/`, and members carry it out.
+//! Operations: repairs that edit no manifest. Each is a file in `.regraft/operations/`, and members carry it out.
 
 mod limits;
 mod marks;
@@ -47,7 +47,7 @@ pub enum Task {
         /// The node.
         node: Incarnation,
     },
-    /// The same, and evict its pods once.
+    /// Cordon a node, and evict its pods once.
     Drain {
         /// The node.
         node: Incarnation,
@@ -82,7 +82,7 @@ pub enum Task {
     },
 }
 
-/// A node or a pod, as it was seen.
+/// One instance of a node or a pod, identified by its UID.
 #[derive(
     Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
@@ -113,7 +113,7 @@ impl Incarnation {
         }
     }
 
-    /// Of a live object.
+    /// Identifies a live object.
     #[must_use]
     pub fn of(object: &Object) -> Self {
         Self {
@@ -156,7 +156,7 @@ impl Task {
     /// Most pods that one operation names.
     pub const MAX_PODS: usize = 10;
 
-    /// The playbook's word for it.
+    /// Its action in the playbook.
     #[must_use]
     pub const fn remedy(&self) -> Remedy {
         match self {
@@ -209,7 +209,7 @@ impl Task {
     }
 }
 
-/// How far a target has come with an operation.
+/// The progress of an operation in one target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Progress {
@@ -217,14 +217,14 @@ pub struct Progress {
     pub operation: Operation,
     /// The stage.
     pub stage: Stage,
-    /// Since when.
+    /// The start of that stage.
     pub since: Timestamp,
-    /// For people.
+    /// A human-readable status.
     pub message: String,
     /// Its file came back after it was undone. Its cordon or object comes back too, but it evicts nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_resumed: bool,
-    /// Since when the reason for a standing operation of regraft is gone.
+    /// When the cause of a lasting operation of regraft cleared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calm_since: Option<Timestamp>,
 }
@@ -242,7 +242,7 @@ impl Progress {
 words! {
     /// The stages of an operation in one cluster.
     pub enum Stage {
-        /// Something holds it back; nothing is written yet.
+        /// It is blocked, and has written nothing yet.
         Waiting => "Waiting",
         /// A member has recorded it under its fence, and may write from now on.
         Begun => "Begun",
@@ -250,7 +250,7 @@ words! {
         Done => "Done",
         /// It cannot be done.
         Failed => "Failed",
-        /// Its time ran out first.
+        /// It timed out.
         Expired => "Expired",
         /// A person has uncordoned its node.
         Lifted => "Lifted",

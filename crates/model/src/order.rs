@@ -18,7 +18,7 @@ pub struct Order {
 }
 
 impl Order {
-    /// Whether every commit goes to all clusters at once.
+    /// Whether no ordering is configured.
     #[must_use]
     pub fn is_nothing(&self) -> bool {
         *self == Self::default()
@@ -47,7 +47,7 @@ pub struct Partition {
     pub pause: Seconds,
 }
 
-/// A recurring time, in the words of Argo CD's sync windows.
+/// A recurring time, with the fields of Argo CD's sync windows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Window {
@@ -57,9 +57,9 @@ pub struct Window {
     pub schedule: String,
     /// Its length.
     pub duration: Seconds,
-    /// A name of the IANA database.
+    /// An IANA time zone.
     pub time_zone: String,
-    /// The clusters that it holds for; all when empty.
+    /// The clusters that it applies to; all when empty.
     pub clusters: Vec<ClusterName>,
     /// Whether `regraft sync` overrides it.
     pub manual_sync: bool,
@@ -92,9 +92,9 @@ words! {
 words! {
     /// Helm runs other hooks for the first sync of an application than for later ones.
     pub enum Occasion {
-        /// The cluster never had the application in full.
+        /// The application was never fully applied to the cluster.
         Install => "install",
-        /// It had.
+        /// It was fully applied before.
         Upgrade => "upgrade",
     }
 }

@@ -1,4 +1,4 @@
-//! Objects that wait as JSON text, which takes a tenth of the memory of parsed ones.
+//! Idle objects stored as JSON text, which takes a tenth of the memory of parsed ones.
 //!
 //! Guarantees: a reader always gets exactly the objects that were put in. Packing changes only memory and time.
 
@@ -10,18 +10,18 @@ use std::ops::Deref;
 /// Deepest nesting that is packed: the parser refuses 128 levels.
 const MAX_DEPTH: usize = 100;
 
-/// Objects that are parsed when somebody reads them.
+/// Objects that are parsed on access.
 #[derive(Debug)]
 pub struct Packed {
     /// Empty until they are packed for the first time.
     text: Box<[u8]>,
     parsed: OnceCell<Vec<Object>>,
-    /// Whether somebody read them since the last sweep.
+    /// Whether they were read since the last sweep.
     is_used: Cell<bool>,
 }
 
 impl Packed {
-    /// They stay parsed for a start.
+    /// The objects start out parsed.
     pub fn new(objects: Vec<Object>) -> Self {
         Self {
             text: Box::default(),
@@ -30,12 +30,12 @@ impl Packed {
         }
     }
 
-    /// Whether they take the memory of parsed objects.
+    /// Whether they are currently parsed.
     pub fn is_parsed(&self) -> bool {
         self.parsed.get().is_some()
     }
 
-    /// Packs the objects, unless somebody read them since the last sweep.
+    /// Packs the objects, unless they were read since the last sweep.
     pub fn sweep(&mut self) {
         if !self.is_used.take() {
             self.pack();
@@ -56,7 +56,7 @@ impl Packed {
         }
     }
 
-    /// Gives the objects back.
+    /// Returns the parsed objects.
     pub fn unpack(mut self) -> Vec<Object> {
         self.parsed.take().unwrap_or_else(|| self.parse())
     }
@@ -75,7 +75,7 @@ impl Deref for Packed {
     }
 }
 
-/// Whether the parser gives a value back unchanged. It may round the last digit of a long fraction.
+/// Whether a value survives a JSON round trip. The parser may round the last digit of a long fraction.
 fn survives(value: &Value, depth: usize) -> bool {
     let within = |value| depth > 0 && survives(value, depth - 1);
     match value {

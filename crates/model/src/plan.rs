@@ -1,4 +1,4 @@
-//! An immutable repair: exact edits on an exact parent, with the guards that were asked.
+//! An immutable repair: exact edits on an exact parent, with its guard results.
 
 mod stored;
 
@@ -41,11 +41,11 @@ pub struct Plan {
     pub repository: RepositoryName,
     /// The tracked branch.
     pub branch: BranchName,
-    /// What kind of repair, with what belongs to it.
+    /// The kind of repair, with its parameters.
     pub action: Action,
     /// The commit ours will be on top of (I3).
     pub parent: Revision,
-    /// What changes, by path.
+    /// The file edits, by path.
     pub edits: Vec<Edit>,
     /// The whole commit message with trailers.
     pub message: String,
@@ -55,9 +55,9 @@ pub struct Plan {
     pub mode: Mode,
     /// Where the commit goes.
     pub delivery: Delivery,
-    /// What was asked before, and the answers.
+    /// The guard results.
     pub guards: Vec<GuardResult>,
-    /// What else was thought of, and why not.
+    /// The rejected alternatives.
     pub rejected: Vec<Rejected>,
     /// The rule that chose it; absent if none did, and before format 3.
     pub choice: Option<Choice>,
@@ -82,7 +82,7 @@ pub enum Action {
     TakeBack(TakeBack),
 }
 
-/// What a rollback undoes.
+/// The parameters of a rollback.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rollback {
     /// The revision whose files are restored.
@@ -93,7 +93,7 @@ pub struct Rollback {
     pub suspect_inputs: BTreeMap<String, String>,
     /// Digest of the same workloads' inputs once it is committed; empty in what was stored before format 3.
     pub restored_inputs: BTreeMap<String, String>,
-    /// The same digests for other applications that fail of the same files; known since format 3.
+    /// The same digests for other applications that the same files break; recorded since format 3.
     pub also_restores: BTreeMap<ApplicationName, BTreeMap<String, String>>,
 }
 
@@ -128,7 +128,7 @@ impl Action {
         }
     }
 
-    /// The word for it: actions with the same one count together.
+    /// Its name. Actions with the same name count together.
     #[must_use]
     pub fn as_str(&self) -> &'static str {
         match self {
@@ -148,7 +148,7 @@ impl Action {
         }
     }
 
-    /// The playbook's word for it; none if it gives back what an earlier repair brought.
+    /// Its action in the playbook; `None` if it reverts an earlier repair.
     #[must_use]
     pub fn remedy(&self) -> Option<Remedy> {
         match self {
@@ -171,7 +171,7 @@ impl Action {
         }
     }
 
-    /// What it scales, if that is what it does.
+    /// The scaling that it performs, if any.
     #[must_use]
     pub fn scale(&self) -> Option<&Scale> {
         match self {
@@ -196,7 +196,7 @@ static NOTHING: Rollback = Rollback {
 };
 
 impl Plan {
-    /// What it undoes; nothing where it is no rollback.
+    /// Its rollback; an empty one for any other action.
     #[must_use]
     pub fn undoes(&self) -> &Rollback {
         match &self.action {
@@ -209,7 +209,7 @@ impl Plan {
 words! {
     /// Where a plan's commit goes.
     pub enum Delivery {
-        /// To nobody: shadow mode.
+        /// Nowhere: observe mode.
         Observe => "observe",
         /// To a branch of its own, for review.
         Propose => "propose",
@@ -230,13 +230,13 @@ pub struct Edit {
     pub after: Option<BlobId>,
     /// Mode of the file to put.
     pub mode: FileMode,
-    /// What `after` is put together from, in order, where no commit has held it yet; else empty.
+    /// The parts that make up `after`, in order, if Git does not have that blob yet; else empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<Part>,
 }
 
 words! {
-    /// A thing asked before acting, in the order they are asked.
+    /// The checks that a repair must pass, in the order in which they run.
     pub enum Guard {
         /// Is healing suspended by a person?
         Suspended => "Suspended",
@@ -244,13 +244,13 @@ words! {
         Frozen => "Frozen",
         /// Is the evidence fresh and complete?
         Evidence => "Evidence",
-        /// Are many things wrong at once?
+        /// Are many workloads failing at once?
         Storm => "Storm",
         /// Does the application's mode allow it?
         Mode => "Mode",
         /// Does the suspect run healthy elsewhere?
         PartialFailure => "PartialFailure",
-        /// Does the repair touch what it must not touch by itself?
+        /// Does the repair touch objects that need a person's approval?
         DangerousObjects => "DangerousObjects",
         /// Does another application read the same files?
         SharedFiles => "SharedFiles",
@@ -276,12 +276,12 @@ words! {
         HandsOff => "HandsOff",
         /// Can the cluster spare the node?
         Nodes => "Nodes",
-        /// Does the admission of each cluster accept the result?
+        /// Does each cluster's admission control accept the result?
         Admission => "Admission",
     }
 }
 
-/// A guard's answer.
+/// The result of one guard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GuardResult {
@@ -293,17 +293,17 @@ pub struct GuardResult {
     pub message: String,
 }
 
-/// What a guard says.
+/// The verdict of a guard.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "camelCase")]
 pub enum Answer {
-    /// Go on.
+    /// Proceed.
     Passed,
-    /// Not now; ask again at this moment or when the world changes.
+    /// Retry at this time, or when the state changes.
     Wait(Timestamp),
-    /// A person must look: propose, do not push.
+    /// Needs review: propose, do not push.
     Propose,
     /// Do not do it; escalate.
     Refused,
@@ -313,9 +313,9 @@ pub enum Answer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Rejected {
-    /// What it would have been.
+    /// The alternative.
     pub alternative: String,
-    /// Why not.
+    /// The reason for rejecting it.
     pub message: String,
 }
 
@@ -325,18 +325,18 @@ pub struct Rejected {
 pub struct Touched {
     /// The object.
     pub key: ObjectKey,
-    /// What happens to it.
+    /// The effect on it.
     pub how: Touch,
 }
 
-/// What a plan does to an object.
+/// The effect of a plan on an object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Touch {
-    /// It comes (back).
+    /// The plan creates or restores it.
     Creates,
-    /// It changes.
+    /// The plan modifies it.
     Changes,
-    /// It goes.
+    /// The plan deletes it.
     Deletes,
 }

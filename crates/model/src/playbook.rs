@@ -1,4 +1,4 @@
-//! Playbooks: which action answers which issue, from which severity and confidence on.
+//! Playbooks: rules that choose an action for each issue, by severity and confidence.
 
 use crate::diagnosis::Cause;
 use crate::ratio::Ratio;
@@ -10,13 +10,13 @@ words! {
     pub enum Issue {
         /// Memory is near its limit. The severity is the share of the limit.
         HighMemoryUsage => "high_memory_usage",
-        /// Answers are slow, and no release explains it. The severity is a multiple of the baseline.
+        /// Latency is high, and no release explains it. The severity is a multiple of the baseline.
         HighLatency => "high_latency",
-        /// Containers crash again and again.
+        /// Containers crash repeatedly.
         CrashLoop => "crash_loop",
         /// A node is short of memory, disk or process ids.
         NodePressure => "node_pressure",
-        /// A workload fails in any other way: its image, configuration, readiness, rollout or answers.
+        /// A workload fails in any other way: its image, configuration, readiness, rollout or responses.
         BadRelease => "bad_release",
         /// More requests come than the pods can handle.
         TrafficSurge => "traffic_surge",
@@ -30,11 +30,11 @@ words! {
         SecurityEvent => "security_event",
         /// A container has no requests or no memory limit.
         MissingResources => "missing_resources",
-        /// Answers are slow while the CPU limit holds the pods back. The severity is the throttled share.
+        /// Latency is high while the pods are CPU-throttled. The severity is the throttled share.
         CpuThrottling => "cpu_throttling",
         /// A volume is nearly full. The severity is the used share.
         VolumeFull => "volume_full",
-        /// An autoscaler goes up and down.
+        /// An autoscaler flaps.
         AutoscalerThrash => "autoscaler_thrash",
     }
 }
@@ -78,9 +78,9 @@ words! {
 }
 
 words! {
-    /// The rungs of the ladder, from the mildest up.
+    /// The rungs of the escalation ladder, mildest first.
     pub enum Rung {
-        /// Look more closely.
+        /// Gather more evidence.
         Observe => "observe",
         /// Add capacity, or contain the trouble.
         Mitigate => "mitigate",
@@ -116,7 +116,7 @@ impl Remedy {
         }
     }
 
-    /// Its place on the ladder.
+    /// Its rung on the escalation ladder.
     #[must_use]
     pub const fn rung(self) -> Rung {
         match self {
@@ -223,9 +223,9 @@ impl Issue {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Rule {
-    /// The issue that it answers.
+    /// The issue that it matches.
     pub issue: Issue,
-    /// The answer.
+    /// The action to take.
     pub action: Remedy,
     /// The lowest severity at which it fits; absent for any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -277,7 +277,7 @@ const SHIPPED: &[Rule] = &[
 pub struct Playbook {
     /// Its name; `default` for the shipped one.
     pub name: String,
-    /// A person's rules. They replace the shipped rules of each issue that they name.
+    /// Custom rules. They replace the shipped rules of each issue that they name.
     pub rules: Vec<Rule>,
 }
 

@@ -1,4 +1,4 @@
-//! What is wrong with a person's input, where, and what to do about it.
+//! Errors and warnings about user input, each with a location and a suggested fix.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,14 +26,14 @@ impl fmt::Display for Location {
     }
 }
 
-/// How much a problem stops.
+/// The severity of a problem.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "ProblemSeverity")]
 pub enum Severity {
-    /// Said, nothing stops.
+    /// Reported, but blocks nothing.
     Warning,
     /// The object is left out; nothing is pruned while it stands.
     Error,
@@ -42,15 +42,15 @@ pub enum Severity {
 /// One problem with a person's input.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Problem {
-    /// Where.
+    /// Its location.
     pub location: Location,
-    /// How bad.
+    /// Its severity.
     pub severity: Severity,
     /// Stable word for programs, `UnknownField`.
     pub reason: String,
-    /// For people: what is wrong.
+    /// A human-readable description.
     pub message: String,
-    /// The one next action.
+    /// The suggested fix.
     pub action: String,
 }
 

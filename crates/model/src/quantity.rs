@@ -5,7 +5,7 @@ use serde_json::Value;
 /// The suffixes that stand for a power of 1000, and with an `i` for one of 1024.
 const POWERS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
 
-/// The amount in the base unit: bytes, or processors. None unless it is a quantity from 0 up.
+/// The amount in the base unit: bytes or cores. `None` unless the text is a non-negative quantity.
 #[must_use]
 pub fn parse(text: &str) -> Option<f64> {
     let number = text.trim_end_matches(|it: char| it.is_ascii_alphabetic());
@@ -26,7 +26,7 @@ pub fn parse(text: &str) -> Option<f64> {
     (amount.is_finite() && amount >= 0.0).then_some(amount)
 }
 
-/// The same of a field, which may hold a text or a number.
+/// Parses a field that holds a string or a number.
 #[must_use]
 pub fn of(value: &Value) -> Option<f64> {
     match value {

@@ -18,7 +18,7 @@ impl Ratio {
     /// One.
     pub const ONE: Self = Self(WHOLE);
 
-    /// So many hundredths.
+    /// Creates a ratio from a percentage.
     #[must_use]
     pub const fn percent(percent: u32) -> Self {
         Self(percent.saturating_mul(WHOLE / 100))

@@ -75,7 +75,7 @@ pub struct Reference<'a> {
     pub kind: &'a str,
     /// Its name.
     pub name: &'a str,
-    /// Whether the pod starts without it. The summary of a watched pod does not say.
+    /// Whether the pod starts without it. Always false in the summary of a watched pod.
     pub is_optional: bool,
 }
 

@@ -36,7 +36,7 @@ pub struct Release {
     pub hooks: Option<Occasion>,
     /// Whether all of its objects were applied, and all of its hooks succeeded.
     pub is_finished: bool,
-    /// What its templates see.
+    /// The context of its templates.
     pub context: ChartContext,
     /// The finished releases before it, oldest first, at most [`Release::MAX_EARLIER`].
     pub earlier: Vec<EarlierRelease>,
@@ -60,11 +60,11 @@ impl Release {
 pub struct EarlierRelease {
     /// Its [`Release::shape`].
     pub shape: String,
-    /// What its templates saw.
+    /// The release values of its templates.
     pub values: ReleaseValues,
 }
 
-/// What templates see besides files and values. The default is what a build without a cluster assumes.
+/// The template context besides files and values. A build without a cluster uses the default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ChartContext {
@@ -87,7 +87,7 @@ impl ChartContext {
     }
 }
 
-/// What templates see of a release.
+/// The release values that templates can read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReleaseValues {
     /// `.Release.IsInstall` and `.Release.IsUpgrade`.
@@ -112,7 +112,7 @@ impl Default for ReleaseValues {
 /// The kinds of a cluster by API version, such as `apps/v1`.
 pub type Apis = BTreeMap<String, BTreeSet<String>>;
 
-/// What a cluster serves.
+/// The version and APIs of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capabilities {
     /// Its version, such as `v1.33.4-gke.1245000`.
@@ -148,12 +148,12 @@ impl ChartReads {
     }
 }
 
-/// Asks a cluster what a new release has to know. It writes nothing.
+/// A read-only request for the cluster state that a new release needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct InspectRequest {
     /// The target.
     pub target: TargetKey,
-    /// Tells it from the engine's other requests.
+    /// Unique among the engine's requests.
     pub number: u64,
     /// Present if the inventory knows of no release.
     pub predecessor: Option<PredecessorQuery>,
@@ -175,7 +175,7 @@ pub struct PredecessorQuery {
 /// The answer to an [`InspectRequest`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Inspection {
-    /// What the cluster serves now.
+    /// The cluster's current version and APIs.
     pub capabilities: Capabilities,
     /// Present if the application is installed already.
     pub predecessor: Option<Predecessor>,

@@ -5,7 +5,7 @@ use crate::{ClusterName, Problem, RepositoryName, Severity};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What one member knows that the replicated state does not say.
+/// One member's local status, which is not replicated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Report {
@@ -13,7 +13,7 @@ pub struct Report {
     pub unreadable: BTreeMap<RepositoryName, String>,
     /// Problems of configuration and manifests.
     pub problems: BTreeMap<RepositoryName, Vec<Problem>>,
-    /// Clusters this member works on, and why one cannot be seen; absent text means it can.
+    /// The clusters that this member works on, each with an error if it is unreachable.
     pub clusters: BTreeMap<ClusterName, Option<String>>,
     /// Number of targets this member works on.
     pub targets: usize,
@@ -22,7 +22,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// Why the newest configuration of a repository does not hold; `None` when it does.
+    /// Why the newest configuration of a repository is invalid; `None` if it is valid.
     #[must_use]
     pub fn refused(&self, repository: &RepositoryName) -> Option<String> {
         let problems = self.problems.get(repository)?;
@@ -50,7 +50,7 @@ impl Report {
             .collect()
     }
 
-    /// What is in the way of a repository's newest configuration; `None` when nothing is.
+    /// Why a repository's newest configuration is unreadable or invalid; `None` if it is neither.
     #[must_use]
     pub fn trouble(&self, repository: &RepositoryName) -> Option<String> {
         let unreadable = self.unreadable.get(repository).cloned();

@@ -1,4 +1,4 @@
-//! Trouble that no release explains: metrics show it, or nodes, events and security tools do. A signal is no finding: it never
+//! Problems that no release explains, from metrics, nodes, events or security tools. Unlike a finding, a signal never
 //! makes an application Degraded, and fails no verification of a rollback.
 
 use crate::diagnosis::Clue;
@@ -20,25 +20,25 @@ words! {
     pub enum SignalClass {
         /// More requests reach each pod than any pod carried before.
         Surge => "Surge",
-        /// The same, where an autoscaler would run more pods, but is at its maximum.
+        /// A surge while the workload's autoscaler is at its maximum.
         AtMaximum => "AtMaximum",
-        /// The load is gone that regraft scaled a workload for.
+        /// The load that regraft scaled a workload for has ended.
         SurgeOver => "SurgeOver",
-        /// The load that comes needs more pods than a workload has at least.
+        /// Forecast load needs more pods than the workload's minimum.
         LoadAhead => "LoadAhead",
-        /// A schedule asks for more pods than a workload has at least.
+        /// A schedule asks for more pods than the workload's minimum.
         Scheduled => "Scheduled",
-        /// Nothing asks any more for the pods that a workload got ahead of its load.
+        /// No forecast or schedule needs the extra pods any more.
         AheadOver => "AheadOver",
-        /// Memory grows and grows, and reaches its limit soon.
+        /// Memory grows steadily, and will reach its limit soon.
         Leak => "Leak",
-        /// Containers were killed for their memory, which does not leak.
+        /// Containers were OOM-killed, without a leak.
         OutOfMemory => "OutOfMemory",
         /// The memory of a pod is near its limit now.
         HighMemory => "HighMemory",
-        /// Answers are much slower than usual, and no release explains it.
+        /// Latency is far above the baseline, and no release explains it.
         Slow => "Slow",
-        /// The same, while the CPU limit holds the pods back.
+        /// Latency is high while the pods are CPU-throttled.
         Throttled => "Throttled",
         /// A container has no requests or no memory limit, and its usage is known.
         MissingResources => "MissingResources",
@@ -56,15 +56,15 @@ words! {
         NoCapacity => "NoCapacity",
         /// A security tool reports a workload.
         Security => "Security",
-        /// An autoscaler goes up and down.
+        /// An autoscaler flaps.
         AutoscalerThrash => "AutoscalerThrash",
         /// An autoscaler gets no metrics.
         MetricsMissing => "MetricsMissing",
         /// A workload lacks ready pods, and no commit changed it.
         Unavailable => "Unavailable",
-        /// The kubelet evicts pods again and again.
+        /// The kubelet evicts pods repeatedly.
         Evicted => "Evicted",
-        /// A pod does not end.
+        /// A pod is stuck terminating.
         StuckTerminating => "StuckTerminating",
         /// A certificate expires soon, or has.
         CertificateExpiry => "CertificateExpiry",
@@ -79,28 +79,28 @@ words! {
 pub struct Signal {
     /// The workload; for trouble of nodes, volumes and certificates, that object.
     pub workload: ObjectKey,
-    /// Its autoscaler, where one decides how many pods it has.
+    /// The workload's autoscaler, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub autoscaler: Option<ObjectKey>,
-    /// What it is.
+    /// The kind of signal.
     pub class: SignalClass,
     /// Since when it holds, without a break.
     pub since: Timestamp,
-    /// The replicas that carry the load, by what pods of this workload carried before; 0 where it is not about load.
+    /// The replicas that the load needs, by the past load per pod; 0 if the signal is not about load.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub replicas: u32,
-    /// When a limit is reached, if it goes on like that.
+    /// When the current trend reaches the limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit_at: Option<Timestamp>,
-    /// When the version was rolled out that it came with; absent where it did not come with the newest one.
+    /// The rollout time of the newest version, if the signal began with that version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rolled_out_at: Option<Timestamp>,
     /// The container that it is about; empty where it is about the whole pod.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub container: String,
-    /// What was measured, and what is usual, for people.
+    /// The measured and the normal values, in human-readable form.
     pub evidence: String,
-    /// How bad it is, in the unit of its [`Issue`].
+    /// Its severity, in the unit of its [`Issue`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Ratio>,
     /// Observations for and against possible causes, at most [`Clue::MAX_EACH`].
@@ -151,7 +151,7 @@ impl SignalClass {
         }
     }
 
-    /// The playbook's word for it; none if no rule can answer it.
+    /// Its issue in the playbook; `None` if no rule can match it.
     #[must_use]
     pub const fn issue(self) -> Option<Issue> {
         Some(match self {
@@ -190,13 +190,13 @@ impl SignalClass {
         )
     }
 
-    /// Whether it is about pods that come before their load: nothing is wrong.
+    /// Whether it comes from a forecast or a schedule, and not from a fault.
     #[must_use]
     pub const fn is_ahead(self) -> bool {
         matches!(self, Self::LoadAhead | Self::Scheduled | Self::AheadOver)
     }
 
-    /// Whether a workload needs pods no more that regraft gave it.
+    /// Whether the pods that regraft added are no longer needed.
     #[must_use]
     pub const fn is_over(self) -> bool {
         matches!(self, Self::SurgeOver | Self::AheadOver)
@@ -208,7 +208,7 @@ impl SignalClass {
         self.is_ahead() || self.is_over() || matches!(self, Self::OperationOver)
     }
 
-    /// Whether it can wait for the morning, even if it needs a person.
+    /// Whether it never pages, even if it needs a person.
     #[must_use]
     pub const fn is_quiet(self) -> bool {
         matches!(self, Self::OperationOver | Self::MissingResources)
@@ -216,7 +216,7 @@ impl SignalClass {
 }
 
 impl Signal {
-    /// One that says no more than this.
+    /// Creates a signal with all optional fields empty.
     #[must_use]
     pub fn new(
         workload: &ObjectKey,
@@ -242,7 +242,7 @@ impl Signal {
         }
     }
 
-    /// One that is about the load of a workload, and how many replicas carry it.
+    /// Creates a signal about load, with the replicas that the load needs.
     #[must_use]
     pub fn of_load(
         workload: &ObjectKey,
@@ -259,8 +259,8 @@ impl Signal {
         }
     }
 
-    /// Whether it speaks for what a signal of this class asks for. A workload without an autoscaler has one number of pods:
-    /// one cluster may tell by its load that it needs fewer, and another one by the clock.
+    /// Whether it calls for the same action as `class`. A workload without an autoscaler has one replica count, so
+    /// `SurgeOver` in one cluster and `AheadOver` in another agree.
     #[must_use]
     pub fn says(&self, class: SignalClass) -> bool {
         let is_same = self.autoscaler.is_none() && self.class.is_over() && class.is_over();

@@ -1,4 +1,4 @@
-//! What Git holds: revisions, commits, trees and files, without Git itself.
+//! Revisions, commits, trees and files as plain data, without Git itself.
 
 pub mod links;
 
@@ -46,8 +46,8 @@ impl From<&str> for Revision {
 #[serde(transparent)]
 pub struct BlobId(pub String);
 
-/// What is at an application's path: its inputs did not change while this did not. The object id in hex of the tree, or,
-/// where links lead out of the path, a digest of that and of what they lead to. Of a folder that a tool builds, a digest of all
+/// Identifies an application's inputs, and changes whenever they do. It is the tree's object id in hex. If links lead
+/// out of the path, it is a digest of that id and their targets. For a built folder, it is a digest of every file
 /// that the tool read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -60,7 +60,7 @@ pub struct SourceFile {
     pub blob: BlobId,
     /// How Git stores it.
     pub mode: FileMode,
-    /// The bytes, of a link its text. Empty where nobody reads them: see [`is_manifest_name`].
+    /// The content, or a link's target. Empty for files that are not read: see [`is_manifest_name`].
     pub bytes: Vec<u8>,
 }
 
@@ -82,18 +82,18 @@ pub enum FileMode {
 pub struct SourceTree {
     /// The revision these files belong to.
     pub revision: Revision,
-    /// What is at the path; empty where there is no such folder.
+    /// The id of the content at the path; empty if the folder does not exist.
     pub id: TreeId,
     /// Path from the repository's root to file. Links are here as they are stored. The history of a built application
     /// lists the files that its builds read, wherever they are.
     pub files: BTreeMap<String, SourceFile>,
-    /// What links below the path lead to outside of it: it is read, and never edited.
+    /// Link targets outside the path. regraft reads them, but never edits them.
     pub beyond: Beyond,
-    /// Entries that are there and were not read, by their path: what they would give is not known.
+    /// Entries that exist but were not read, by path. Their objects are unknown.
     pub unread: BTreeMap<String, Unread>,
-    /// What kustomize or Helm makes of the files; absent where they are plain manifests.
+    /// The output of kustomize or Helm; absent for plain manifests.
     pub built: Option<Arc<Built>>,
-    /// What the chart in the folder reads of its release and its cluster.
+    /// The parts of the release and cluster context that the chart reads.
     pub reads: ChartReads,
     /// The objects in plain manifests that SOPS encrypted, by blob. The files keep their ciphertext, so that no edit can
     /// commit a plaintext.
@@ -115,39 +115,39 @@ pub struct Definition {
     pub options: Options,
 }
 
-/// What a tool makes of files.
+/// The output of a build.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Built {
-    /// The objects, and where each is written before the build.
+    /// The objects, each with its source location.
     pub objects: Vec<(Object, Location)>,
-    /// What is wrong with the files. With an error, objects are missing.
+    /// The problems in the files. After an error, objects are missing.
     pub problems: Vec<Problem>,
 }
 
-/// What links, or the tool that builds the folder, lead to outside of the path that was asked for.
+/// Files outside the requested path that links or the build tool refer to.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Beyond {
     /// Path from the repository's root to file.
     pub files: BTreeMap<String, SourceFile>,
-    /// Folders of which everything is here.
+    /// Folders that are included in full.
     pub folders: BTreeSet<String>,
 }
 
-/// Why an entry of a tree was not read. What is a file is among the files as well, without its bytes.
+/// Why a tree entry was not read. An unread file is still listed among the files, without its content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unread {
     /// It is a submodule: a commit of another repository.
     Submodule,
-    /// It is larger than a file may be. Its first bytes are among the files.
+    /// It exceeds the file size limit. Its first bytes are among the files.
     TooLarge {
-        /// Which bytes.
+        /// Its blob.
         blob: BlobId,
         /// Its size.
         bytes: usize,
     },
-    /// Its name is no UTF-8: no path can name it, and it is not among the files.
+    /// Its name is not UTF-8, so it has no path and is not among the files.
     NameNotText,
-    /// It stands where a folder has to be, and is none.
+    /// A folder was expected at its path.
     NotAFolder,
 }
 
@@ -162,7 +162,7 @@ impl SourceTree {
         })
     }
 
-    /// What stands at a path, as far as it was read.
+    /// The kind of entry at a path, as far as the tree was read.
     #[must_use]
     pub fn node(&self, path: &str) -> Node {
         if let Some(file) = self.file(path) {
@@ -231,7 +231,7 @@ impl Commit {
         self.message.lines().next().unwrap_or_default()
     }
 
-    /// The value of the first trailer with this key; upper and lower case are alike, as Git has it.
+    /// The value of the first trailer with this key. Keys are case-insensitive, as in Git.
     pub fn trailer(&self, key: &str) -> Option<&str> {
         self.trailers
             .iter()

@@ -19,7 +19,7 @@ words! {
         Diagnosed => "Diagnosed",
         /// A drill or a chaos experiment runs at the same time.
         Experiment => "Experiment",
-        /// The incident waits for something new.
+        /// The incident has a new reason to wait.
         Waiting => "Waiting",
         /// The mode `observe` keeps a plan from its commit.
         WouldAct => "WouldAct",
@@ -45,7 +45,7 @@ words! {
         Planned => "Planned",
         /// The plan got its lock.
         LockGranted => "LockGranted",
-        /// The server takes no push to the tracked branch.
+        /// The server refuses a push to the tracked branch.
         PushRefused => "PushRefused",
         /// The executor gave the plan up, and decides again.
         Replanned => "Replanned",

@@ -1,4 +1,4 @@
-//! What holds an open incident, and when it gives up.
+//! The conditions that pause an open incident, and its deadline.
 //!
 //! Guarantees: every answer follows from the replicated incident, so the executor, a member that takes over and every view agree.
 //! Silences and storms keep an incident open for a week at most (I8).
@@ -6,17 +6,17 @@
 use crate::StepReason::{ApprovalBlocked, Silenced, StormHold, StormOver, Unsilenced};
 use crate::{Incident, Phase, Policy, Seconds, Step, Timestamp};
 
-/// How long a plan may take to get its lock and its commit onto the branch. What it waits for there is a lock that is
-/// free within seconds, or a remote that is down: one that stays down for this long needs a person.
+/// How long a plan may take to get its lock and push its commit. A lock is free within seconds, and a remote that
+/// stays down for this long needs a person.
 pub const PUSH_DEADLINE: Seconds = Seconds(900);
-/// An incident without a plan gives up after this many times the policy's rollout wait.
+/// An incident without a plan times out after this many times the policy's rollout wait.
 const OPEN_DEADLINE_FACTOR: u64 = 6;
 /// How long silences can keep an incident from its deadline. People forget silences.
 const SILENCED_MAX: Seconds = Seconds(7 * 24 * 3600);
 /// How long storms can keep an incident from its deadline.
 const HELD_MAX: Seconds = Seconds(7 * 24 * 3600);
 
-/// When an incident gives up. That is later than [`Incident::deadline`] during and after a silence or a storm, and after an
+/// When an incident times out. That is later than [`Incident::deadline`] during and after a silence or a storm, and after an
 /// approval.
 #[must_use]
 pub fn deadline(incident: &Incident, policy: &Policy) -> Timestamp {

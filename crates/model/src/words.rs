@@ -1,7 +1,7 @@
 //! Enums whose variants are stable words.
 
-/// Declares an enum with one word beside each variant: what people read, what is stored and what is sent. Renaming a
-/// variant changes none of them.
+/// Declares an enum with one string for each variant, used for display, storage and the wire. Renaming a
+/// variant does not change its string.
 ///
 /// Gives `ALL`, `as_str`, `Display`, and the same words in serde and in a JSON Schema. The crate that uses it depends on serde.
 #[macro_export]
@@ -19,10 +19,10 @@ macro_rules! words {
         }
 
         impl $type {
-            /// All of them, in order.
+            /// All variants, in order.
             $vis const ALL: &[Self] = &[$(Self::$variant),*];
 
-            /// The word.
+            /// The variant's string.
             $vis const fn as_str(self) -> &'static str {
                 match self { $(Self::$variant => $word,)* }
             }

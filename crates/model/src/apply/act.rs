@@ -29,11 +29,11 @@ pub const WEBHOOK_DENIED: &str = "WebhookDenied";
 /// Acts of one operation. They do not depend on each other.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ActRequest {
-    /// Tells it from the engine's other requests; the answer carries it.
+    /// Unique among the engine's requests. The outcome repeats it.
     pub number: u64,
     /// The target.
     pub target: TargetKey,
-    /// The head that asks for it.
+    /// The head that contains the operation.
     pub revision: Revision,
     /// The operation's name.
     pub operation: String,
@@ -41,7 +41,7 @@ pub struct ActRequest {
     pub installation: String,
     /// The application's limits.
     pub access: Access,
-    /// The acts, each about another object.
+    /// The acts, each on a different object.
     pub acts: Vec<Act>,
 }
 
@@ -52,7 +52,7 @@ pub struct ActOutcome {
     pub number: u64,
     /// The target.
     pub target: TargetKey,
-    /// The acts that failed, by their object. A failure without a key is one of all acts.
+    /// The failed acts, by object. A failure without a key applies to all acts.
     pub failures: Vec<ApplyFailure>,
 }
 
@@ -107,7 +107,7 @@ impl Act {
         }
     }
 
-    /// A word for it.
+    /// Its verb, for messages.
     #[must_use]
     pub const fn verb(&self) -> &'static str {
         match self {
@@ -176,7 +176,7 @@ impl ActRequest {
 
     fn cordon(&self, node: &Object, at: Timestamp) -> Result<Option<Write>, String> {
         if self.is_on(node) {
-            // If the node takes pods again, a person wants that.
+            // If the node is schedulable again, a person uncordoned it.
             return Ok(None);
         }
         let mut names: Vec<&str> = cordoned_for(node).collect();

@@ -1,4 +1,4 @@
-//! A place in an object, as regraft prints it and as people write it.
+//! The path of a field in an object, as regraft prints it and as users write it.
 //!
 //! `.spec.template.spec.containers[name=web].image`, `.metadata.annotations["example.com/team"]`, or a JSON pointer
 //! (RFC 6901): `/spec/replicas`. `[*]` and `*` stand for every element of a list.
@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-/// Longest path that is read, in bytes: names of Kubernetes have at most 253, and paths some ten steps.
+/// Longest accepted path, in bytes. Kubernetes names have at most 253, and paths have about ten steps.
 const MAX_BYTES: usize = 4096;
 
-/// A place in an object.
+/// The path of a field in an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct FieldPath(Vec<Step>);
@@ -24,7 +24,7 @@ pub enum Step {
     Field(String),
     /// The element of a list whose fields have these values.
     Element(Vec<(String, String)>),
-    /// The element of a list at this place, from 0.
+    /// The element of a list at this index, from 0.
     At(usize),
     /// The element of a list that is this value.
     Value(String),
@@ -32,7 +32,7 @@ pub enum Step {
     Every,
 }
 
-/// A text that is no path.
+/// The error for an invalid path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NoPath(String);
 
@@ -45,13 +45,13 @@ impl fmt::Display for NoPath {
 impl std::error::Error for NoPath {}
 
 impl FieldPath {
-    /// From its steps.
+    /// Creates a path from its steps.
     #[must_use]
     pub fn new(steps: Vec<Step>) -> Self {
         Self(steps)
     }
 
-    /// Reads a path. Errors: it is none, or longer than 4096 bytes.
+    /// Parses a path. Fails if it is invalid or longer than 4096 bytes.
     pub fn parse(text: &str) -> Result<Self, NoPath> {
         let steps = match text.trim() {
             long if long.len() > MAX_BYTES => None,
@@ -70,7 +70,7 @@ impl FieldPath {
         &self.0
     }
 
-    /// Whether `other` is this place or within it.
+    /// Whether `other` is this path or below it.
     #[must_use]
     pub fn covers(&self, other: &FieldPath) -> bool {
         self.0.len() <= other.0.len() && self.0.iter().zip(&other.0).all(|(one, it)| one.fits(it))
@@ -78,7 +78,7 @@ impl FieldPath {
 }
 
 impl Step {
-    /// The field of a map that it names. A JSON pointer writes a field `8080` like a place in a list.
+    /// The map key that it names. In a JSON pointer, the key `8080` looks like a list index.
     #[must_use]
     pub fn field(&self) -> Option<Cow<'_, str>> {
         match self {
@@ -137,7 +137,7 @@ fn plain(text: &str) -> (&str, &str) {
     text.split_at(text.find(['.', '[']).unwrap_or(text.len()))
 }
 
-/// What stands between brackets, and what follows them.
+/// Parses a step in brackets, and returns the remaining text.
 fn bracketed(text: &str) -> Option<(Step, &str)> {
     if text.starts_with('"') {
         let mut read = serde_json::Deserializer::from_str(text).into_iter::<String>();

@@ -1,10 +1,10 @@
-//! What stands at a path of an object.
+//! Reads and edits the value at a path.
 
 use super::{FieldPath, Step};
 use serde_json::Value;
 
 impl FieldPath {
-    /// What stands there; none where nothing does.
+    /// The value at this path, if any.
     #[must_use]
     pub fn value_in<'v>(&self, object: &'v Value) -> Option<&'v Value> {
         self.0.iter().try_fold(object, |value, step| match value {
@@ -17,13 +17,13 @@ impl FieldPath {
         })
     }
 
-    /// Takes out what stands there, with the maps that are empty without it.
+    /// Removes the value at this path, and any map that becomes empty.
     pub fn remove(&self, object: &mut Value) {
         edit(object, None, &self.0);
     }
 
-    /// Makes what stands there in `object` what `other` has there; nothing where that has nothing. What `object` does not
-    /// say stays unsaid.
+    /// Copies the value at this path from `other` to `object`, or removes it if `other` has none. A field that `object`
+    /// does not set stays unset.
     pub fn repeat(&self, other: &Value, object: &mut Value) {
         edit(object, Some(other), &self.0);
     }
@@ -75,7 +75,7 @@ fn is_nothing(value: &Value) -> bool {
     }
 }
 
-/// The element of another list that is this one: by its name, where it has one, else by its place.
+/// The matching element of another list: by name if the item has one, else by index.
 fn same<'a>(list: &'a Value, at: usize, item: &Value) -> Option<&'a Value> {
     let name = item.get("name").filter(|name| name.is_string());
     match name {
@@ -88,7 +88,7 @@ fn same<'a>(list: &'a Value, at: usize, item: &Value) -> Option<&'a Value> {
 }
 
 impl Step {
-    /// Whether it names this element of a list.
+    /// Whether it selects this element of a list.
     #[must_use]
     pub fn names(&self, at: usize, item: &Value) -> bool {
         let plain = |value: &Value| {

@@ -44,7 +44,7 @@ pub fn is_unschedulable(node: &Object) -> bool {
     node.0["spec"]["unschedulable"] == true
 }
 
-/// Whether a pod is no work for a drain: it has finished, or it belongs to its node.
+/// Whether a drain skips a pod: it has finished, or it belongs to its node.
 #[must_use]
 pub fn stays_with_node(pod: &Object) -> bool {
     matches!(pod.text("/status/phase"), "Succeeded" | "Failed")

@@ -28,7 +28,7 @@ pub(super) struct Place {
 }
 
 impl Fingerprints {
-    /// Of Git's object, without guarded fields and those in `leave`. None if it has too many fields.
+    /// Fingerprints Git's object, without guarded fields and those in `leave`. `None` if it has too many fields.
     pub(super) fn of(desired: &Object, leave: &[FieldPath]) -> Option<Self> {
         let mut fingerprints = Self::default();
         let is_skipped = |path: &FieldPath| {
@@ -42,7 +42,7 @@ impl Fingerprints {
         (fingerprints.0.len() <= MAX_FIELDS).then_some(fingerprints)
     }
 
-    /// Those of the last apply; none if the annotation is missing or damaged.
+    /// The fingerprints of the last apply; `None` if the annotation is missing or damaged.
     pub(super) fn stored_in(live: &Object) -> Option<Self> {
         let text = live.annotation(APPLIED_FIELDS_ANNOTATION)?;
         let number = |at: usize| u32::from_str_radix(text.get(at..at + DIGITS)?, 16).ok();

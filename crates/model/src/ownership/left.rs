@@ -68,7 +68,7 @@ fn fingerprint_in(desired: &Object, path: &FieldPath) -> String {
         && is_guarded(desired, path)
         && !is_placeholder(value)
     {
-        // A reader could test guesses against a hash of the value. The object's digest tells nothing new.
+        // A reader could test guesses against a hash of the value. The object's digest reveals nothing new.
         return fingerprint(&desired.annotation(DIGEST_ANNOTATION).into());
     }
     fingerprint(value)

@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 pub const APPLIED_FIELDS_ANNOTATION: &str = "regraft.dev/applied-fields";
 /// Annotation with the fields that stay as they are, whoever owns them: a JSON map from each path to a fingerprint of Git's value.
 pub const LEFT_FIELDS_ANNOTATION: &str = "regraft.dev/left-fields";
-/// In the entries of `metadata.managedFields` that are kept of a watched object: the paths that a controller wrote.
+/// Key in the cached `metadata.managedFields` entries of a watched object: the paths that a controller wrote.
 pub const WRITTEN: &str = "written";
 
 /// A field whose live value comes from a controller.
@@ -69,7 +69,7 @@ pub fn controller_fields(live: &Object) -> Vec<ControllerField> {
     fields
 }
 
-/// Merges Git's object with the live one. `leave` names the fields that Git has no say in.
+/// Merges Git's object with the live one. `leave` names the fields that Git does not control.
 #[must_use]
 pub fn merge(
     desired: &Object,
@@ -233,7 +233,7 @@ impl Merger<'_> {
     }
 }
 
-/// Whether a field says what runs or what is permitted. A script with an unknown name looks like a controller, so one write
+/// Whether a field controls code or permissions. A script with an unknown name looks like a controller, so one write
 /// does not take these from Git.
 fn is_guarded(object: &Object, path: &FieldPath) -> bool {
     let names = path.steps().iter().map(|step| match step {
@@ -266,7 +266,7 @@ fn is_placeholder(value: &Value) -> bool {
     }
 }
 
-/// Whether a live value has all that a desired one says. The server adds defaults.
+/// Whether a live value contains the desired one. The server adds defaults.
 fn has_all(live: Option<&Value>, desired: Option<&Value>) -> bool {
     match (live, desired) {
         (_, None | Some(Value::Null)) => true,

@@ -17,10 +17,10 @@ pub struct Restart {
     pub workload: ObjectKey,
     /// The images that it runs.
     pub images: String,
-    /// What asked for the last restart in Git; absent where nothing did.
+    /// The previous value of the restart annotation in Git, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
-    /// When this one is asked for.
+    /// The new value: the time of this restart.
     pub at: String,
 }
 
@@ -53,7 +53,7 @@ pub struct Adjustment {
 }
 
 impl Action {
-    /// All values that it changes; none of a rollback or an operation.
+    /// All values that it changes; empty for a rollback or an operation.
     #[must_use]
     pub fn adjustments(&self) -> Vec<Adjustment> {
         match self {
@@ -119,7 +119,7 @@ impl Action {
         }
     }
 
-    /// The workload or node that it is about; none of a rollback, which may be about several.
+    /// The affected workload or node; `None` for a rollback, which may affect several.
     #[must_use]
     pub fn subject(&self) -> Option<ObjectKey> {
         match self {
@@ -145,7 +145,7 @@ impl Adjustment {
         }
     }
 
-    /// What the object says now; replicas that it does not name are those that a cluster takes.
+    /// The field's current value. An unset replica count gives the cluster's default.
     #[must_use]
     pub fn value_in(&self, object: &Object) -> Value {
         let values = [&self.from, &self.to];
@@ -163,7 +163,7 @@ impl Adjustment {
         }
     }
 
-    /// The bound that the field says, where it says a number of replicas.
+    /// The replica bound that the field sets, if any.
     fn bound(&self) -> Option<Bound> {
         let name = self.field.steps().last().and_then(Step::field);
         let mut bounds = Bound::ALL.iter();

@@ -1,4 +1,4 @@
-//! What a file is put together from that no commit has held yet.
+//! The parts from which a plan assembles a file that Git does not have yet.
 
 use crate::source::BlobId;
 use serde::{Deserialize, Serialize};
@@ -28,7 +28,7 @@ pub enum Part {
 }
 
 impl Part {
-    /// How many bytes it makes.
+    /// Its size in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         match self {
@@ -38,14 +38,14 @@ impl Part {
     }
 }
 
-/// Why parts make no file.
+/// Why a file cannot be assembled.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unmade {
     /// A blob is not there.
     Missing(BlobId),
-    /// A blob does not have the bytes.
+    /// A range lies outside its blob.
     Short(BlobId),
-    /// The parts bring more new text than a file may get.
+    /// The new text exceeds [`MAX_NEW_BYTES`].
     TooMuchText(usize),
 }
 
@@ -66,7 +66,7 @@ impl fmt::Display for Unmade {
 
 impl std::error::Error for Unmade {}
 
-/// The bytes that parts make, in order. `held` gives the bytes of a blob.
+/// Concatenates the parts. `held` returns the bytes of a blob.
 ///
 /// # Errors
 /// A blob is not there or too short, or there is more new text than [`MAX_NEW_BYTES`].

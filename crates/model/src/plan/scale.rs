@@ -5,19 +5,19 @@ use crate::text::counted;
 use crate::words;
 use serde::{Deserialize, Serialize};
 
-/// How many pods a workload has, and is to have.
+/// A change of a workload's replica count.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Scale {
     /// The workload.
     pub workload: ObjectKey,
-    /// Its autoscaler, where a bound of that is what changes.
+    /// Its autoscaler, if the change applies to one of its bounds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub autoscaler: Option<ObjectKey>,
     /// Which of the autoscaler's bounds changes.
     #[serde(default, skip_serializing_if = "Bound::is_default")]
     pub bound: Bound,
-    /// What the pods are for, or were.
+    /// The reason for the extra pods.
     #[serde(default, skip_serializing_if = "Purpose::is_default")]
     pub purpose: Purpose,
     /// Replicas that Git asks for at the parent; of an autoscaler, this bound.
@@ -27,45 +27,45 @@ pub struct Scale {
 }
 
 words! {
-    /// A bound of the number of pods; what has one number only has it for both.
+    /// A bound of the replica count. A plain `replicas` field is both bounds.
     #[derive(Default)]
     pub enum Bound {
-        /// How many there are at most.
+        /// The maximum.
         #[default]
         Most => "most",
-        /// How many there are at least.
+        /// The minimum.
         Least => "least",
     }
 }
 
 words! {
-    /// What pods are for.
+    /// The reason for scaling.
     #[derive(Default)]
     pub enum Purpose {
-        /// Load that is there.
+        /// Current load.
         #[default]
         Load => "load",
-        /// Load that is expected.
+        /// Forecast load.
         Forecast => "forecast",
-        /// A time of the day that a person named.
+        /// A configured schedule.
         Schedule => "schedule",
     }
 }
 
 impl Scale {
-    /// The object that has the number.
+    /// The object to edit: the autoscaler, or else the workload.
     #[must_use]
     pub fn object(&self) -> &ObjectKey {
         self.autoscaler.as_ref().unwrap_or(&self.workload)
     }
 
-    /// Whether it is about pods that come before their load.
+    /// Whether it follows a forecast or a schedule.
     #[must_use]
     pub fn is_ahead(&self) -> bool {
         self.purpose != Purpose::Load
     }
 
-    /// A number of replicas as this changes it: `1 replica`, `10 replicas at most`.
+    /// Formats a replica count: `1 replica`, `10 replicas at most`.
     #[must_use]
     pub fn in_words(&self, replicas: u32) -> String {
         let replicas = counted(replicas as usize, "replica");
@@ -78,13 +78,13 @@ impl Scale {
 }
 
 impl Bound {
-    /// The field of `spec` in which an object says it.
+    /// The field of `spec` that holds this bound.
     #[must_use]
     pub fn field(self, object: &ObjectKey) -> &'static str {
         self.found(&object.group, &object.kind).0
     }
 
-    /// What an object says.
+    /// The value of this bound in an object.
     #[must_use]
     pub fn of(self, object: &Object) -> u32 {
         let (name, default) = self.found(object.group(), object.kind());
@@ -92,7 +92,7 @@ impl Bound {
         replicas.map_or(default, |it| u32::try_from(it).unwrap_or(u32::MAX))
     }
 
-    /// The field, and what a cluster takes where it is missing, as Kubernetes and KEDA document it.
+    /// The field and its default, as Kubernetes and KEDA document them.
     fn found(self, group: &str, kind: &str) -> (&'static str, u32) {
         match (group, kind, self) {
             ("autoscaling", "HorizontalPodAutoscaler", Self::Most) => ("maxReplicas", 1),

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Setting {
-    /// The playbook's word for it.
+    /// Its action in the playbook.
     pub remedy: Remedy,
-    /// The object in trouble.
+    /// The affected object.
     pub subject: ObjectKey,
     /// The values; at least one.
     pub values: Vec<Adjustment>,

@@ -1,7 +1,7 @@
-//! Where a symbolic link leads in a tree of Git, without a file system.
+//! Resolves symbolic links in a Git tree, without a file system.
 //!
-//! Guarantees: nothing outside of the repository is ever named; a link that leads nowhere says why; at most [`MAX_HOPS`]
-//! links are gone through.
+//! Guarantees: a result never lies outside the repository; a broken link has a reason; at most [`MAX_HOPS`]
+//! links are followed.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -9,14 +9,14 @@ use std::fmt;
 /// Links that one path may go through: as many as Linux follows.
 const MAX_HOPS: usize = 40;
 
-/// What stands at a path.
+/// The kind of entry at a path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Node {
     /// A file.
     File,
     /// A folder.
     Folder,
-    /// A symbolic link, with its text; none when that is no UTF-8.
+    /// A symbolic link with its target; `None` if that is not UTF-8.
     Link(Option<String>),
     /// A commit of another repository.
     Submodule,
@@ -24,18 +24,18 @@ pub enum Node {
     Nothing,
 }
 
-/// Where a link leads, as a path from the repository's root.
+/// The target of a link, as a path from the repository's root.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Lead {
-    /// To a file.
+    /// A file.
     File(String),
-    /// To a folder.
+    /// A folder.
     Folder(String),
-    /// To nothing that could be read.
+    /// The link is broken.
     Nowhere(Lost),
 }
 
-/// Why a link leads to nothing that could be read.
+/// Why a link is broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Lost {
     /// It is absolute, or leads upwards beyond the root.
@@ -59,10 +59,10 @@ impl fmt::Display for Lost {
     }
 }
 
-/// Follows the link at `path` from folder to folder. `look` says what stands at a path from the root.
+/// Resolves the link at `path`, one segment at a time. `lookup` returns the entry at a path from the root.
 ///
 /// # Errors
-/// Those of `look`.
+/// Returns the errors of `lookup`.
 pub fn follow<E>(path: &str, mut look: impl FnMut(&str) -> Result<Node, E>) -> Result<Lead, E> {
     let mut here: Vec<String> = Vec::new();
     let mut rest: VecDeque<String> = names(path).collect();
@@ -103,7 +103,7 @@ pub fn follow<E>(path: &str, mut look: impl FnMut(&str) -> Result<Node, E>) -> R
     }
     let folder = here.join("/");
     Ok(match is_within(path, &folder) {
-        // Whoever reads everything in it comes back to the link.
+        // A recursive read of the folder would reach the link again.
         true => Lead::Nowhere(Lost::Cycle),
         false => Lead::Folder(folder),
     })

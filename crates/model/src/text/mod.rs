@@ -1,4 +1,4 @@
-//! Foreign texts before they are replicated, logged or committed: without secrets, on one line, not too long.
+//! Sanitises untrusted text before it is replicated, logged or committed: no secrets, one line, bounded length.
 //!
 //! Redaction errs on the side of taking out too much, except where kubelet's messages *name* secrets
 //! (`secret "db-credentials" not found`, `key 'DB_PASSWORD'`): those names are the evidence.
@@ -9,7 +9,7 @@ mod tests;
 
 pub use printable::{is_unprintable, printable, printable_line, quoted};
 
-/// What stands in place of a secret.
+/// The replacement for a secret.
 const REDACTED: &str = "[redacted]";
 /// Parts of a key that make its value a secret, in lower case without `-` and `_`.
 const SENSITIVE: [&str; 13] = [
@@ -27,7 +27,7 @@ const SENSITIVE: [&str; 13] = [
     "authorization",
     "cookie",
 ];
-/// Beginnings of the tokens of well-known issuers.
+/// Token prefixes of well-known issuers.
 const TOKEN_PREFIXES: [&str; 12] = [
     "ghp_",
     "gho_",
@@ -98,7 +98,7 @@ pub fn truncate(text: &str, max_bytes: usize) -> String {
     cut
 }
 
-/// What the words so far say about the next one.
+/// The token that the preceding words predict.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Expects {
     Nothing,
@@ -130,7 +130,7 @@ impl<'t> Redactor<'t> {
             self.rest = after;
             self.expects = Expects::Nothing;
             if after.starts_with('@') {
-                // The user information of a URL was taken out before: here its host goes on.
+                // An earlier pass redacted the URL's user information. Its host follows.
                 let word = self.take_word();
                 let host_end = word.find(URL_ENDS).unwrap_or(word.len());
                 self.out.push_str(&word[..host_end]);
@@ -146,7 +146,7 @@ impl<'t> Redactor<'t> {
         }
     }
 
-    /// A PEM block, whole or cut off; certificates are no secrets.
+    /// Redacts a PEM private key, whole or truncated. Certificates are not secret.
     fn take_private_key(&mut self) -> bool {
         let header = self.rest.get(..64).unwrap_or(self.rest);
         if !header.contains("PRIVATE KEY-----") {
@@ -177,7 +177,7 @@ impl<'t> Redactor<'t> {
             }
             self.rest = &self.rest[end..];
             self.expects = Expects::Nothing;
-            // The closing quote is no opening one.
+            // Consume the closing quote, so that it does not open another string.
             if self.rest.starts_with(delimiter) {
                 self.out.push(delimiter);
                 self.rest = &self.rest[delimiter.len_utf8()..];
@@ -187,7 +187,7 @@ impl<'t> Redactor<'t> {
         }
     }
 
-    /// Writes a word and says what may follow.
+    /// Writes a word, and returns the token to expect next.
     fn word(&mut self, word: &str) -> Expects {
         let is_separator = matches!(word, "=" | ":" | ":=");
         match self.expects {
@@ -220,7 +220,7 @@ impl<'t> Redactor<'t> {
         self.plain(word)
     }
 
-    /// A word that is no URL: `key=value` pairs, schemes, options, tokens.
+    /// Writes a word that is not a URL: `key=value` pairs, schemes, options, tokens.
     fn plain(&mut self, word: &str) -> Expects {
         let mut start = 0;
         for (at, separator) in word.match_indices(['=', ':', '&', '?']) {

@@ -120,7 +120,7 @@ proptest! {
 
     #[test]
     fn a_password_in_an_assignment_never_survives(
-        // What stands around the secret never spells its mark by chance.
+        // The surrounding text cannot contain the marker `zqx` by chance.
         before in "[a-p ]{0,20}", key in "(DB_|db-|my)?(password|PASSWORD|token|apiKey|secret)",
         separator in "(=|: | = |=\"|: \"|:')", secret in "[a-z0-9]{3}zqx[a-z0-9]{0,40}", after in "( [a-p ]{0,10})?",
     ) {
