@@ -52,7 +52,7 @@ impl Access {
     #[must_use]
     pub fn refusal(&self, key: &ObjectKey) -> Option<Refusal> {
         let kinds = || self.kinds.iter().flatten();
-        let is_named = kinds().any(|pattern| names_kind(pattern, key));
+        let is_named = kinds().any(|pattern| matches_kind(pattern, key));
         if self.kinds.is_some() && !is_named && !kinds().any(|pattern| pattern == ANY) {
             return Some(kind_refusal(key, "is not of an allowed kind"));
         }
@@ -66,11 +66,11 @@ impl Access {
             }
             _ => &key.namespace,
         };
-        let fits = |pattern: &String| match pattern.strip_suffix(ANY) {
+        let matches_namespace = |pattern: &String| match pattern.strip_suffix(ANY) {
             Some(prefix) => namespace.starts_with(prefix),
             None => pattern == namespace,
         };
-        (!allowed.iter().any(fits)).then(|| Refusal {
+        (!allowed.iter().any(matches_namespace)).then(|| Refusal {
             reason: "NamespaceNotAllowed",
             message: format!("{key} is outside the allowed namespaces"),
             action: format!(
@@ -86,7 +86,7 @@ pub fn is_kubernetes_group(group: &str) -> bool {
     !group.contains('.') || group.ends_with(".k8s.io")
 }
 
-fn names_kind(pattern: &str, key: &ObjectKey) -> bool {
+fn matches_kind(pattern: &str, key: &ObjectKey) -> bool {
     match pattern.split_once('.') {
         Some((kind, group)) => group == key.group && (kind == ANY || kind == key.kind),
         None => pattern == key.kind && is_kubernetes_group(&key.group),
@@ -94,9 +94,10 @@ fn names_kind(pattern: &str, key: &ObjectKey) -> bool {
 }
 
 fn kind_refusal(key: &ObjectKey, why: &str) -> Refusal {
-    let kind = match is_kubernetes_group(&key.group) {
-        true => key.kind.clone(),
-        false => format!("{}.{}", key.kind, key.group),
+    let kind = if is_kubernetes_group(&key.group) {
+        key.kind.clone()
+    } else {
+        format!("{}.{}", key.kind, key.group)
     };
     Refusal {
         reason: "KindNotAllowed",

@@ -44,17 +44,17 @@ fn without_values(value: &Value, before: Option<&Value>) -> Value {
     match value {
         Value::Object(fields) => fields
             .iter()
-            .map(|(name, it)| {
+            .map(|(name, field)| {
                 (
                     name.clone(),
-                    without_values(it, before.and_then(|was| was.get(name))),
+                    without_values(field, before.and_then(|was| was.get(name))),
                 )
             })
             .collect(),
         Value::Array(items) => items
             .iter()
             .enumerate()
-            .map(|(index, it)| without_values(it, before.and_then(|was| was.get(index))))
+            .map(|(index, item)| without_values(item, before.and_then(|was| was.get(index))))
             .collect(),
         _ if before.is_some_and(|was| was != value) => "(hidden, differs)".into(),
         _ => "(hidden)".into(),

@@ -212,16 +212,18 @@ impl Diagnosis {
     /// The hypothesis of its cause; none if that is unknown.
     #[must_use]
     pub fn likeliest(&self) -> Option<&Hypothesis> {
-        self.hypotheses.first().filter(|it| it.cause == self.cause)
+        let first = self.hypotheses.first();
+        first.filter(|hypothesis| hypothesis.cause == self.cause)
     }
 
     /// The confidence in the likeliest cause that an action treats. Paging applies to every cause.
     #[must_use]
     pub fn confidence_in(&self, remedy: Remedy) -> Ratio {
-        let is_treated = |it: &&Hypothesis| {
-            remedy == Remedy::NotifyOncall || it.cause.remedies().contains(&remedy)
+        let is_treated = |hypothesis: &&Hypothesis| {
+            remedy == Remedy::NotifyOncall || hypothesis.cause.remedies().contains(&remedy)
         };
         let treated = self.hypotheses.iter().filter(is_treated);
-        treated.map(|it| it.confidence).max().unwrap_or_default()
+        let confidences = treated.map(|hypothesis| hypothesis.confidence);
+        confidences.max().unwrap_or_default()
     }
 }

@@ -86,7 +86,7 @@ impl Drill {
             .or(template[DRILL_ANNOTATION].as_str())?
             .split_once(UNTIL)?;
         Some(Self {
-            kind: *DrillKind::ALL.iter().find(|it| it.as_str() == kind)?,
+            kind: *DrillKind::ALL.iter().find(|known| known.as_str() == kind)?,
             until: Timestamp::parse_rfc3339(until)?,
         })
     }

@@ -217,16 +217,18 @@ pub struct TargetStatus {
 impl TargetStatus {
     /// Its signals of a class; `None` if they are unknown.
     pub fn signals_of(&self, class: SignalClass) -> Option<impl Iterator<Item = &Signal>> {
-        let all = match class.is_measured() {
-            true => self.signals.as_ref(),
-            false => Some(&self.notices).filter(|_| self.is_judged()),
+        let all = if class.is_measured() {
+            self.signals.as_ref()
+        } else {
+            Some(&self.notices).filter(|_| self.is_judged())
         };
         Some(all?.iter().filter(move |signal| signal.class == class))
     }
 
     /// Whether a dependency, a staged rollout or a window keeps the newest commit from it.
     pub fn is_held(&self) -> bool {
-        Hold::ALL.iter().any(|it| it.as_str() == self.sync.reason)
+        let reason = &self.sync.reason;
+        Hold::ALL.iter().any(|hold| hold.as_str() == reason)
     }
 
     /// Whether the health of its workloads is known. It is unknown while their pods are not visible, even if the target

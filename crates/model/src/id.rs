@@ -227,7 +227,7 @@ impl FromStr for LockScope {
         let mut part = || parts.next().unwrap_or_default().to_owned();
         let scope = match kind {
             "fleet" if text == kind => LockScope::Fleet,
-            "named" => return checked(LockScope::Named(rest.to_owned())),
+            "named" => return validate(LockScope::Named(rest.to_owned())),
             "application" => LockScope::Application(part().into()),
             "cluster" => LockScope::Cluster(part().into()),
             "namespace" => LockScope::Namespace {
@@ -241,14 +241,15 @@ impl FromStr for LockScope {
             },
             _ => return Err(ScopeProblem),
         };
-        match kind != "fleet" && parts.next().is_some() {
-            true => Err(ScopeProblem),
-            false => checked(scope),
+        if kind != "fleet" && parts.next().is_some() {
+            Err(ScopeProblem)
+        } else {
+            validate(scope)
         }
     }
 }
 
-fn checked(scope: LockScope) -> Result<LockScope, ScopeProblem> {
+fn validate(scope: LockScope) -> Result<LockScope, ScopeProblem> {
     match scope.problem() {
         Some(problem) => Err(problem),
         None => Ok(scope),
@@ -314,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_names_too_little_or_too_much_is_no_scope() {
+    fn an_invalid_scope_is_refused() {
         for text in [
             "",
             "/",

@@ -152,11 +152,14 @@ impl Incident {
 
     /// All of its commits, oldest first.
     pub fn repairs(&self) -> impl Iterator<Item = Repair<'_>> {
-        let earlier = self.attempts.iter().map(|it| Repair {
-            plan: &it.plan,
-            committed: &it.committed,
-            at: it.committed_at,
-            is_approved: it.approval.as_ref().is_some_and(Approval::is_by_person),
+        let earlier = self.attempts.iter().map(|attempt| Repair {
+            plan: &attempt.plan,
+            committed: &attempt.committed,
+            at: attempt.committed_at,
+            is_approved: attempt
+                .approval
+                .as_ref()
+                .is_some_and(Approval::is_by_person),
         });
         let newest = self.plan.as_ref().zip(self.committed.as_ref());
         earlier.chain(newest.map(|(plan, committed)| Repair {
@@ -170,11 +173,12 @@ impl Incident {
     /// Its rung on the escalation ladder.
     #[must_use]
     pub fn rung(&self) -> Rung {
-        let outcome = self.outcome.as_ref().map(|it| it.kind);
+        let outcome = self.outcome.as_ref().map(|outcome| outcome.kind);
         if outcome == Some(OutcomeKind::Escalated) {
             return Rung::Escalate;
         }
-        let plans = self.attempts.iter().map(|it| &it.plan).chain(&self.plan);
+        let earlier = self.attempts.iter().map(|attempt| &attempt.plan);
+        let plans = earlier.chain(&self.plan);
         let newest = plans.rev().find_map(|plan| plan.action.remedy());
         newest.map_or(Rung::Observe, Remedy::rung)
     }
@@ -186,13 +190,14 @@ impl Incident {
 
     /// Whether nobody answered the newest plan in time, and the policy lets it proceed.
     pub fn has_timed_out(&self) -> bool {
-        self.approval_of_plan().is_some_and(|it| !it.is_by_person())
+        self.approval_of_plan()
+            .is_some_and(|approval| !approval.is_by_person())
     }
 
     fn approval_of_plan(&self) -> Option<&Approval> {
         let plan = self.plan.as_ref()?;
         let approval = self.approval.as_ref();
-        approval.filter(|it| it.diff_hash == plan.diff_hash)
+        approval.filter(|approval| approval.diff_hash == plan.diff_hash)
     }
 
     /// The trees for which healing stops if the incident ends badly. A failure blames its files; a signal does not.

@@ -31,7 +31,8 @@ impl Notes {
             return;
         };
         let before = self.release.as_ref();
-        let was_finished = before.is_some_and(|it| it.id == release.id && it.is_finished);
+        let was_finished =
+            before.is_some_and(|previous| previous.id == release.id && previous.is_finished);
         release.is_finished &= was_finished || release.hooks.is_none();
         self.release = Some(release);
     }

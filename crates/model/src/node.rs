@@ -25,9 +25,9 @@ pub fn pool_in<'a>(
     let is_unnamed = (pool.kind.as_str(), pool.name.as_str()) == NODE_GROUP;
     let mut found = objects
         .into_iter()
-        .filter(|it| match (it.group(), it.kind()) {
-            NODE_POOL => pool.kind == NODE_POOL.1 && it.name() == pool.name,
-            MACHINE_DEPLOYMENT => is_unnamed || it.key() == *pool,
+        .filter(|object| match (object.group(), object.kind()) {
+            NODE_POOL => pool.kind == NODE_POOL.1 && object.name() == pool.name,
+            MACHINE_DEPLOYMENT => is_unnamed || object.key() == *pool,
             _ => false,
         });
     found.next().filter(|_| found.next().is_none())

@@ -139,9 +139,9 @@ impl Object {
         let mut options = argo.unwrap_or_default().split(',').map(str::trim);
         marks.contains(&Some(PRUNE_DISABLED))
             || self.annotation("helm.sh/resource-policy") == Some("keep")
-            || options.any(|it| {
+            || options.any(|option| {
                 matches!(
-                    it,
+                    option,
                     "Prune=false" | "Prune=confirm" | "Delete=false" | "Delete=confirm"
                 )
             })

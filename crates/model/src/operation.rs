@@ -101,9 +101,10 @@ impl Incarnation {
     /// Its key: that of a node, or with a namespace that of a pod.
     #[must_use]
     pub fn key(&self) -> ObjectKey {
-        let kind = match self.namespace.is_empty() {
-            true => "Node",
-            false => "Pod",
+        let kind = if self.namespace.is_empty() {
+            "Node"
+        } else {
+            "Pod"
         };
         ObjectKey {
             group: String::new(),
@@ -131,7 +132,7 @@ impl Operation {
         let (incident, attempt) = self.name.rsplit_once('.')?;
         let index = incident.strip_prefix(self.application.as_str())?;
         let numbers = [index.strip_prefix('-')?, attempt];
-        let is_plan = numbers.iter().all(|it| it.parse::<u64>().is_ok());
+        let is_plan = numbers.iter().all(|number| number.parse::<u64>().is_ok());
         is_plan.then(|| incident.into())
     }
 
@@ -234,8 +235,8 @@ impl Progress {
     #[must_use]
     pub fn deadline(&self) -> Timestamp {
         let expires_at = self.operation.expires_at;
-        let timeout = self.operation.timeout;
-        timeout.map_or(expires_at, |it| expires_at.min(self.since.plus(it)))
+        let timed_out_at = self.operation.timeout.map(|span| self.since.plus(span));
+        timed_out_at.map_or(expires_at, |at| expires_at.min(at))
     }
 }
 

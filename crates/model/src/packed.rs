@@ -47,7 +47,8 @@ impl Packed {
         let Some(objects) = self.parsed.get() else {
             return;
         };
-        if self.text.is_empty() && objects.iter().all(|it| survives(&it.0, MAX_DEPTH)) {
+        let is_packable = |object: &Object| round_trips(&object.0, MAX_DEPTH);
+        if self.text.is_empty() && objects.iter().all(is_packable) {
             // A copy has no spare capacity.
             self.text = serde_json::to_vec(objects).unwrap_or_default()[..].into();
         }
@@ -76,8 +77,8 @@ impl Deref for Packed {
 }
 
 /// Whether a value survives a JSON round trip. The parser may round the last digit of a long fraction.
-fn survives(value: &Value, depth: usize) -> bool {
-    let within = |value| depth > 0 && survives(value, depth - 1);
+fn round_trips(value: &Value, depth: usize) -> bool {
+    let within = |value| depth > 0 && round_trips(value, depth - 1);
     match value {
         Value::Array(items) => items.iter().all(within),
         Value::Object(fields) => fields.values().all(within),

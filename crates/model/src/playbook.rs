@@ -288,9 +288,10 @@ impl Playbook {
     /// The rules for an issue, in order.
     pub fn rules_for(&self, issue: Issue) -> impl Iterator<Item = &Rule> {
         let is_about = move |rule: &&Rule| rule.issue == issue;
-        let rules = match self.rules.iter().any(|it| is_about(&it)) {
-            true => self.rules.as_slice(),
-            false => SHIPPED,
+        let rules = if self.rules.iter().any(|rule| is_about(&rule)) {
+            self.rules.as_slice()
+        } else {
+            SHIPPED
         };
         rules.iter().filter(is_about)
     }
@@ -319,8 +320,9 @@ mod tests {
     fn every_issue_has_shipped_rules_with_actions_that_it_allows() {
         for &issue in Issue::ALL {
             let shipped = Playbook::default();
-            let actions: Vec<Remedy> = shipped.rules_for(issue).map(|it| it.action).collect();
-            let is_allowed = |it| issue.remedies().contains(it) || *it == Remedy::NotifyOncall;
+            let actions: Vec<Remedy> = shipped.rules_for(issue).map(|rule| rule.action).collect();
+            let is_allowed =
+                |action| issue.remedies().contains(action) || *action == Remedy::NotifyOncall;
             assert!(!actions.is_empty(), "{issue}");
             assert!(actions.iter().all(is_allowed), "{issue}");
         }

@@ -8,8 +8,8 @@ const POWERS: [&str; 6] = ["k", "M", "G", "T", "P", "E"];
 /// The amount in the base unit: bytes or cores. `None` unless the text is a non-negative quantity.
 #[must_use]
 pub fn parse(text: &str) -> Option<f64> {
-    let number = text.trim_end_matches(|it: char| it.is_ascii_alphabetic());
-    let power = |name: &str| Some(POWERS.iter().zip(1..).find(|(it, _)| **it == name)?.1);
+    let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
+    let power = |name: &str| (1..).zip(POWERS).find(|(_, suffix)| *suffix == name);
     let times = match &text[number.len()..] {
         "" => 1.0,
         "n" => 1e-9,
@@ -18,8 +18,8 @@ pub fn parse(text: &str) -> Option<f64> {
         "Ki" => 1024.0,
         "ki" => return None,
         unit => match unit.strip_suffix('i') {
-            Some(name) => 1024f64.powi(power(name)?),
-            None => 1000f64.powi(power(unit)?),
+            Some(name) => 1024f64.powi(power(name)?.0),
+            None => 1000f64.powi(power(unit)?.0),
         },
     };
     let amount = number.parse::<f64>().ok()? * times;
@@ -31,6 +31,6 @@ pub fn parse(text: &str) -> Option<f64> {
 pub fn of(value: &Value) -> Option<f64> {
     match value {
         Value::String(text) => parse(text),
-        other => other.as_f64().filter(|it| *it >= 0.0),
+        other => other.as_f64().filter(|amount| *amount >= 0.0),
     }
 }

@@ -17,14 +17,14 @@ const NAMESPACED: &[(&str, &str)] = &[
     ("resource.k8s.io", "ResourceClaimTemplate"),
     ("secrets-store.csi.x-k8s.io", "SecretProviderClass"),
 ];
-const OF_THE_CLUSTER: &[(&str, &str)] = &[
+const CLUSTER_SCOPED: &[(&str, &str)] = &[
     ("scheduling.k8s.io", "PriorityClass"),
     ("node.k8s.io", "RuntimeClass"),
     ("certificates.k8s.io", "ClusterTrustBundle"),
 ];
 
 /// Where a pod's spec names objects: the kind, the path to the reference (`*` is each item or field), and the field with the name.
-const PLACES: &[(&str, &str, &str)] = &[
+const REFERENCE_PATHS: &[(&str, &str, &str)] = &[
     ("ServiceAccount", "", "serviceAccountName"),
     ("ServiceAccount", "", "serviceAccount"),
     ("PriorityClass", "", "priorityClassName"),
@@ -83,7 +83,7 @@ pub struct Reference<'a> {
 #[must_use]
 pub fn can_be_referenced(key: &ObjectKey) -> bool {
     let kind = (key.group.as_str(), key.kind.as_str());
-    NAMESPACED.contains(&kind) || OF_THE_CLUSTER.contains(&kind)
+    NAMESPACED.contains(&kind) || CLUSTER_SCOPED.contains(&kind)
 }
 
 /// The references of a pod, or of the pod template of a workload.
@@ -110,7 +110,7 @@ fn in_spec(spec: &Value) -> Vec<Reference<'_>> {
             is_optional: false,
         })
         .collect();
-    for &(kind, path, field) in PLACES {
+    for &(kind, path, field) in REFERENCE_PATHS {
         visit(spec, path, &mut |holder| {
             found.extend(holder[field].as_str().map(|name| Reference {
                 kind,

@@ -30,7 +30,7 @@ impl Fact {
     pub fn set(self, signal: &mut Signal, value: Option<String>) {
         signal
             .facts
-            .extend(value.map(|it| (self.as_str().to_owned(), it)));
+            .extend(value.map(|text| (self.as_str().to_owned(), text)));
     }
 }
 

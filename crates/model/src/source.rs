@@ -174,18 +174,19 @@ impl SourceTree {
         if self.unread.get(path) == Some(&Unread::Submodule) {
             return Node::Submodule;
         }
-        match holds_below(&self.files, path)
-            || holds_below(&self.beyond.files, path)
-            || holds_below(&self.unread, path)
+        if has_entry_below(&self.files, path)
+            || has_entry_below(&self.beyond.files, path)
+            || has_entry_below(&self.unread, path)
         {
-            true => Node::Folder,
-            false => Node::Nothing,
+            Node::Folder
+        } else {
+            Node::Nothing
         }
     }
 }
 
 /// Whether an entry is below a folder.
-fn holds_below<T>(entries: &BTreeMap<String, T>, folder: &str) -> bool {
+fn has_entry_below<T>(entries: &BTreeMap<String, T>, folder: &str) -> bool {
     let prefix = format!("{folder}/");
     let mut from = entries.range(prefix.clone()..);
     from.next()
@@ -195,14 +196,14 @@ fn holds_below<T>(entries: &BTreeMap<String, T>, folder: &str) -> bool {
 /// Whether a file is read for manifests, by its name: YAML and JSON, in upper or lower case.
 #[must_use]
 pub fn is_manifest_name(path: &str) -> bool {
-    let ending = path
+    let extension = path
         .rsplit('/')
         .next()
         .and_then(|name| name.rsplit_once('.'));
-    ending.is_some_and(|(_, ending)| {
+    extension.is_some_and(|(_, extension)| {
         ["yaml", "yml", "json"]
             .iter()
-            .any(|known| ending.eq_ignore_ascii_case(known))
+            .any(|known| extension.eq_ignore_ascii_case(known))
     })
 }
 

@@ -123,14 +123,14 @@ pub fn is_fetching(problems: &str) -> bool {
 /// Whether a text is a full commit id.
 #[must_use]
 pub fn is_commit_id(text: &str) -> bool {
-    text.len() == 40 && text.bytes().all(|it| it.is_ascii_hexdigit())
+    text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Whether a text can name a chart or a source. The name becomes part of paths and URLs.
 #[must_use]
 pub fn is_plain_name(text: &str) -> bool {
-    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_.".contains(it);
-    text.starts_with(|it: char| it.is_ascii_alphanumeric()) && text.chars().all(is_plain)
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    text.starts_with(|c: char| c.is_ascii_alphanumeric()) && text.chars().all(is_plain)
 }
 
 /// Whether a URL holds a password or a token before its host. No message may repeat such a URL.

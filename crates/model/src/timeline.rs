@@ -19,7 +19,7 @@ words! {
         Diagnosed => "Diagnosed",
         /// A drill or a chaos experiment runs at the same time.
         Experiment => "Experiment",
-        /// The incident has a new reason to wait.
+        /// The incident waits, and the message says why.
         Waiting => "Waiting",
         /// The mode `observe` keeps a plan from its commit.
         WouldAct => "WouldAct",

@@ -14,7 +14,7 @@ const OPEN_DEADLINE_FACTOR: u64 = 6;
 /// How long silences can keep an incident from its deadline. People forget silences.
 const SILENCED_MAX: Seconds = Seconds(7 * 24 * 3600);
 /// How long storms can keep an incident from its deadline.
-const HELD_MAX: Seconds = Seconds(7 * 24 * 3600);
+const STORM_HOLD_MAX: Seconds = Seconds(7 * 24 * 3600);
 
 /// When an incident times out. That is later than [`Incident::deadline`] during and after a silence or a storm, and after an
 /// approval.
@@ -83,7 +83,7 @@ fn is_undecided_after_storm(incident: &Incident) -> bool {
 
 /// The earliest deadline of an incident during and after a storm.
 fn storm_deadline(incident: &Incident, policy: &Policy) -> Option<Timestamp> {
-    let latest = incident.opened_at.plus(HELD_MAX);
+    let latest = incident.opened_at.plus(STORM_HOLD_MAX);
     let step = storm_step(incident)?;
     match incident.phase {
         _ if is_held_by_storm(incident) => Some(latest),

@@ -138,8 +138,9 @@ impl ActRequest {
     /// # Errors
     /// The act would take over another owner's cordon or object. The text is for people; the reason is [`NOT_OURS`].
     pub fn write(&self, act: &Act, live: Option<&Object>) -> Result<Option<Write>, String> {
-        let same = |meant: &Incarnation| live.filter(|it| it.uid() == meant.uid);
-        let running = |meant: &Incarnation| same(meant).filter(|it| !is_terminating(it));
+        let same = |expected: &Incarnation| live.filter(|object| object.uid() == expected.uid);
+        let running =
+            |expected: &Incarnation| same(expected).filter(|object| !is_terminating(object));
         Ok(match act {
             Act::Cordon { node, at } => match same(node) {
                 Some(node) => self.cordon(node, *at)?,
@@ -161,21 +162,22 @@ impl ActRequest {
                 }
             },
             Act::Delete(_) => live
-                .filter(|it| self.owns(it) && !is_terminating(it))
-                .map(|it| Write::Delete(it.uid().to_owned())),
+                .filter(|object| self.owns(object) && !is_terminating(object))
+                .map(|object| Write::Delete(object.uid().to_owned())),
         })
     }
 
-    fn is_on(&self, object: &Object) -> bool {
+    fn has_marked(&self, object: &Object) -> bool {
         marked_for(object).any(|name| name == self.operation)
     }
 
     fn owns(&self, object: &Object) -> bool {
-        self.is_on(object) && object.annotation(INSTALLATION_ANNOTATION) == Some(&self.installation)
+        self.has_marked(object)
+            && object.annotation(INSTALLATION_ANNOTATION) == Some(&self.installation)
     }
 
     fn cordon(&self, node: &Object, at: Timestamp) -> Result<Option<Write>, String> {
-        if self.is_on(node) {
+        if self.has_marked(node) {
             // If the node is schedulable again, a person uncordoned it.
             return Ok(None);
         }
@@ -196,16 +198,15 @@ impl ActRequest {
         let others: Vec<&str> = marked_for(node)
             .filter(|name| *name != self.operation)
             .collect();
-        let mut change = match others.is_empty() {
-            true => {
-                json!({"metadata": {"annotations": {OPERATION_ANNOTATION: null, CORDONED_AT: null}}})
-            }
-            false => json!({"metadata": {"annotations": {OPERATION_ANNOTATION: others.join(",")}}}),
+        let mut change = if others.is_empty() {
+            json!({"metadata": {"annotations": {OPERATION_ANNOTATION: null, CORDONED_AT: null}}})
+        } else {
+            json!({"metadata": {"annotations": {OPERATION_ANNOTATION: others.join(",")}}})
         };
         if others.is_empty() && cordoned_for(node).next().is_some() {
             change["spec"] = json!({"unschedulable": null});
         }
-        self.is_on(node).then(|| patch(node, change))
+        self.has_marked(node).then(|| patch(node, change))
     }
 
     fn release(&self, pod: &Object) -> Option<Write> {
@@ -216,7 +217,9 @@ impl ActRequest {
     }
 
     fn restore(&self, pod: &Object) -> Option<Write> {
-        let template = pod.annotation(RELEASED_FROM).filter(|_| self.is_on(pod))?;
+        let template = pod
+            .annotation(RELEASED_FROM)
+            .filter(|_| self.has_marked(pod))?;
         let marks = json!({OPERATION_ANNOTATION: null, RELEASED_FROM: null});
         let change =
             json!({"metadata": {"labels": {TEMPLATE_LABEL: template}, "annotations": marks}});

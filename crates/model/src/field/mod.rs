@@ -55,8 +55,8 @@ impl FieldPath {
     pub fn parse(text: &str) -> Result<Self, NoPath> {
         let steps = match text.trim() {
             long if long.len() > MAX_BYTES => None,
-            pointer if pointer.starts_with('/') => Some(pointed(pointer)),
-            path => stepped(path),
+            pointer if pointer.starts_with('/') => Some(parse_pointer(pointer)),
+            path => parse_dotted(path),
         };
         let steps = steps.filter(|steps| !steps.is_empty());
         steps
@@ -73,7 +73,8 @@ impl FieldPath {
     /// Whether `other` is this path or below it.
     #[must_use]
     pub fn covers(&self, other: &FieldPath) -> bool {
-        self.0.len() <= other.0.len() && self.0.iter().zip(&other.0).all(|(one, it)| one.fits(it))
+        let mut pairs = self.0.iter().zip(&other.0);
+        self.0.len() <= other.0.len() && pairs.all(|(own, other)| own.matches(other))
     }
 }
 
@@ -88,20 +89,20 @@ impl Step {
         }
     }
 
-    fn fits(&self, other: &Step) -> bool {
+    fn matches(&self, other: &Step) -> bool {
         match (self, other) {
-            (Step::Every, it) => !matches!(it, Step::Field(_)),
+            (Step::Every, _) => !matches!(other, Step::Field(_)),
             (Step::At(_), Step::Field(_)) => self.field() == other.field(),
             (Step::Element(wanted), Step::Element(found)) => {
                 wanted.iter().all(|pair| found.contains(pair))
             }
-            (one, it) => one == it,
+            _ => self == other,
         }
     }
 }
 
 /// The steps of a JSON pointer.
-fn pointed(pointer: &str) -> Vec<Step> {
+fn parse_pointer(pointer: &str) -> Vec<Step> {
     let parts = pointer.split('/').skip(1);
     let step = |part: &str| match part.parse::<usize>() {
         Ok(at) if at.to_string() == part => Step::At(at),
@@ -111,34 +112,34 @@ fn pointed(pointer: &str) -> Vec<Step> {
     parts.map(step).collect()
 }
 
-fn stepped(path: &str) -> Option<Vec<Step>> {
+fn parse_dotted(path: &str) -> Option<Vec<Step>> {
     let (mut steps, mut rest) = (Vec::new(), path);
     if !rest.starts_with(['.', '[']) {
-        let (field, after) = plain(rest);
+        let (field, after) = split_field(rest);
         steps.push(Step::Field(field.to_owned()));
         rest = after;
     }
     while !rest.is_empty() {
         if let Some(after) = rest.strip_prefix('.') {
-            let (field, after) = plain(after);
+            let (field, after) = split_field(after);
             steps.push(Step::Field(field.to_owned()));
             rest = after;
         } else {
-            let (step, after) = bracketed(rest.strip_prefix('[')?)?;
+            let (step, after) = parse_bracketed(rest.strip_prefix('[')?)?;
             steps.push(step);
             rest = after;
         }
     }
-    let is_whole = |step: &Step| !matches!(step, Step::Field(name) if name.is_empty());
-    steps.iter().all(is_whole).then_some(steps)
+    let is_valid = |step: &Step| !matches!(step, Step::Field(name) if name.is_empty());
+    steps.iter().all(is_valid).then_some(steps)
 }
 
-fn plain(text: &str) -> (&str, &str) {
+fn split_field(text: &str) -> (&str, &str) {
     text.split_at(text.find(['.', '[']).unwrap_or(text.len()))
 }
 
 /// Parses a step in brackets, and returns the remaining text.
-fn bracketed(text: &str) -> Option<(Step, &str)> {
+fn parse_bracketed(text: &str) -> Option<(Step, &str)> {
     if text.starts_with('"') {
         let mut read = serde_json::Deserializer::from_str(text).into_iter::<String>();
         let field = read.next()?.ok()?;
@@ -171,8 +172,8 @@ impl fmt::Display for FieldPath {
                 Step::Field(name) if name.chars().all(is_plain) => write!(f, ".{name}")?,
                 Step::Field(name) => write!(f, "[{name:?}]")?,
                 Step::Element(keys) => {
-                    let keys: Vec<_> = keys.iter().map(|(key, it)| format!("{key}={it}")).collect();
-                    write!(f, "[{}]", keys.join(","))?;
+                    let pairs = keys.iter().map(|(key, value)| format!("{key}={value}"));
+                    write!(f, "[{}]", Vec::from_iter(pairs).join(","))?;
                 }
                 Step::At(at) => write!(f, "[{at}]")?,
                 Step::Value(value) => write!(f, "[={value}]")?,
@@ -233,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_path_is_refused() {
+    fn an_invalid_path_is_refused() {
         let long = ".a".repeat(MAX_BYTES);
         for text in [
             "", ".", ".a..b", ".a[", ".a[b", ".a[b]", ".a[\"b]", ".a]b[", "[", &long,

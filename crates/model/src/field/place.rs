@@ -36,16 +36,16 @@ fn edit(value: &mut Value, other: Option<&Value>, steps: &[Step]) {
     match value {
         Value::Object(fields) => {
             let name = step.field().unwrap_or_default();
-            let there = other.and_then(|it| it.get(&*name));
-            let Some(within) = fields.get_mut(&*name) else {
+            let replacement = other.and_then(|map| map.get(&*name));
+            let Some(child) = fields.get_mut(&*name) else {
                 return;
             };
-            match (rest.is_empty(), there) {
-                (true, Some(there)) => *within = there.clone(),
-                (true, None) => *within = Value::Null,
-                (false, _) => edit(within, there, rest),
+            match (rest.is_empty(), replacement) {
+                (true, Some(replacement)) => *child = replacement.clone(),
+                (true, None) => *child = Value::Null,
+                (false, _) => edit(child, replacement, rest),
             }
-            if is_nothing(within) {
+            if is_empty(child) {
                 fields.remove(&*name);
             }
         }
@@ -54,11 +54,11 @@ fn edit(value: &mut Value, other: Option<&Value>, steps: &[Step]) {
                 if !step.names(at, item) {
                     continue;
                 }
-                let there = other.and_then(|it| same(it, at, item));
-                match (rest.is_empty(), there) {
-                    (true, Some(there)) => *item = there.clone(),
+                let replacement = other.and_then(|list| matching_item(list, at, item));
+                match (rest.is_empty(), replacement) {
+                    (true, Some(replacement)) => *item = replacement.clone(),
                     (true, None) => *item = Value::Null,
-                    (false, _) => edit(item, there, rest),
+                    (false, _) => edit(item, replacement, rest),
                 }
             }
             items.retain(|item| !item.is_null());
@@ -67,7 +67,7 @@ fn edit(value: &mut Value, other: Option<&Value>, steps: &[Step]) {
     }
 }
 
-fn is_nothing(value: &Value) -> bool {
+fn is_empty(value: &Value) -> bool {
     match value {
         Value::Null => true,
         Value::Object(fields) => fields.is_empty(),
@@ -76,13 +76,13 @@ fn is_nothing(value: &Value) -> bool {
 }
 
 /// The matching element of another list: by name if the item has one, else by index.
-fn same<'a>(list: &'a Value, at: usize, item: &Value) -> Option<&'a Value> {
+fn matching_item<'a>(list: &'a Value, at: usize, item: &Value) -> Option<&'a Value> {
     let name = item.get("name").filter(|name| name.is_string());
     match name {
         Some(name) => list
             .as_array()?
             .iter()
-            .find(|it| it.get("name") == Some(name)),
+            .find(|candidate| candidate.get("name") == Some(name)),
         None => list.get(at),
     }
 }
@@ -103,7 +103,7 @@ impl Step {
             Step::Value(wanted) => plain(item) == *wanted,
             Step::Element(keys) => keys
                 .iter()
-                .all(|(key, wanted)| item.get(key).is_some_and(|it| plain(it) == *wanted)),
+                .all(|(key, wanted)| item.get(key).is_some_and(|value| plain(value) == *wanted)),
         }
     }
 }
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_taken_out_leaves_no_empty_map() {
+    fn removal_leaves_no_empty_map() {
         let object = json!({"a": {"b": {"c": 1}}, "l": [{"name": "x", "v": 1}, {"name": "y", "v": 2}], "s": ["p", "q"]});
         for (at, expected) in [
             (".a.b.c", json!({"l": object["l"], "s": object["s"]})),
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_object_has_is_repeated_where_this_one_says_something() {
+    fn repeat_copies_only_fields_that_the_object_sets() {
         let live = json!({"spec": {"replicas": 7, "c": [{"name": "side"}, {"name": "web", "image": "new"}]}});
         let git = json!({"spec": {"replicas": 2, "paused": true, "c": [{"name": "web", "image": "old"}]}});
         let mut edited = git.clone();

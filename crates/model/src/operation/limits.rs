@@ -17,9 +17,9 @@ impl Operation {
     #[must_use]
     pub fn refusal(&self, application: &Application) -> Option<Refusal> {
         match &self.task {
-            Task::Cordon { node } | Task::Drain { node } => of_node(node, application),
+            Task::Cordon { node } | Task::Drain { node } => check_node(node, application),
             Task::Evict { node, pods } if (1..=Task::MAX_PODS).contains(&pods.len()) => {
-                of_node(node, application)
+                check_node(node, application)
             }
             Task::Evict { pods, .. } => refused(
                 "OutOfRange",
@@ -27,21 +27,21 @@ impl Operation {
                 format!("name 1 to {} pods", Task::MAX_PODS),
             ),
             Task::ReplacePod { workload, pod } => {
-                of_pod(workload, pod).or_else(|| application.access.refusal(workload))
+                check_pod(workload, pod).or_else(|| application.access.refusal(workload))
             }
             Task::BreakCircuit { workload, object } => {
                 let kind = ("networking.istio.io", "DestinationRule");
-                of_object(workload, object, kind, application)
+                check_object(workload, object, kind, application)
             }
             Task::Isolate { workload, object } => {
                 let kind = ("networking.k8s.io", "NetworkPolicy");
-                of_object(workload, object, kind, application)
+                check_object(workload, object, kind, application)
             }
         }
     }
 }
 
-fn of_node(node: &Incarnation, application: &Application) -> Option<Refusal> {
+fn check_node(node: &Incarnation, application: &Application) -> Option<Refusal> {
     if application.policy.duties.contains(&Duty::Nodes) {
         return application.access.refusal(&node.key());
     }
@@ -55,7 +55,7 @@ fn of_node(node: &Incarnation, application: &Application) -> Option<Refusal> {
     )
 }
 
-fn of_pod(workload: &ObjectKey, pod: &Incarnation) -> Option<Refusal> {
+fn check_pod(workload: &ObjectKey, pod: &Incarnation) -> Option<Refusal> {
     if workload.workload_kind().surge == Surge::Never {
         return refused(
             "NoSurge",
@@ -63,10 +63,10 @@ fn of_pod(workload: &ObjectKey, pod: &Incarnation) -> Option<Refusal> {
             "name a Deployment".to_owned(),
         );
     }
-    of_namespace(workload, &pod.key())
+    check_namespace(workload, &pod.key())
 }
 
-fn of_object(
+fn check_object(
     workload: &ObjectKey,
     object: &Object,
     (group, kind): (&str, &str),
@@ -91,10 +91,10 @@ fn of_object(
         );
     }
     let key = object.key();
-    of_namespace(workload, &key).or_else(|| application.access.refusal(&key))
+    check_namespace(workload, &key).or_else(|| application.access.refusal(&key))
 }
 
-fn of_namespace(workload: &ObjectKey, key: &ObjectKey) -> Option<Refusal> {
+fn check_namespace(workload: &ObjectKey, key: &ObjectKey) -> Option<Refusal> {
     if key.namespace == workload.namespace && !key.namespace.is_empty() {
         return None;
     }

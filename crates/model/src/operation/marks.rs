@@ -62,7 +62,7 @@ pub fn protection_of(pod: &Object) -> Option<&'static str> {
     // Karpenter also takes a duration there.
     if pod
         .annotation(DO_NOT_DISRUPT)
-        .is_some_and(|it| it != "false")
+        .is_some_and(|value| value != "false")
     {
         return Some("it has `karpenter.sh/do-not-disrupt`");
     }

@@ -68,7 +68,7 @@ impl Action {
     pub fn adjustment(&self) -> Option<Adjustment> {
         let field = |steps: &[&str]| -> Vec<Step> {
             let steps = steps.iter();
-            steps.map(|it| Step::Field((*it).to_owned())).collect()
+            steps.map(|name| Step::Field((*name).to_owned())).collect()
         };
         let (object, steps, from, to) = match self {
             Self::Rollback(_) | Self::Operate(_) => return None,
@@ -111,7 +111,7 @@ impl Action {
     /// Whether it is about the object of a signal. Nodes with one name in two clusters are two nodes.
     #[must_use]
     pub fn answers(&self, signal: &Signal) -> bool {
-        match self.operation().map(|it| &it.task) {
+        match self.operation().map(|operation| &operation.task) {
             Some(Task::Cordon { node } | Task::Drain { node } | Task::Evict { node, .. }) => {
                 signal.node.as_ref() == Some(node)
             }
@@ -150,12 +150,12 @@ impl Adjustment {
     pub fn value_in(&self, object: &Object) -> Value {
         let values = [&self.from, &self.to];
         match self.field.value_in(&object.0) {
-            None if values.iter().all(|it| it.is_number()) => {
-                self.bound().map(|it| it.of(object)).into()
+            None if values.iter().all(|value| value.is_number()) => {
+                self.bound().map(|bound| bound.of(object)).into()
             }
             // A quantity may be written as a number.
             Some(found @ Value::Number(_))
-                if !values.contains(&found) && values.iter().any(|it| it.is_string()) =>
+                if !values.contains(&found) && values.iter().any(|value| value.is_string()) =>
             {
                 found.to_string().into()
             }

@@ -81,19 +81,19 @@ impl Bound {
     /// The field of `spec` that holds this bound.
     #[must_use]
     pub fn field(self, object: &ObjectKey) -> &'static str {
-        self.found(&object.group, &object.kind).0
+        self.field_and_default(&object.group, &object.kind).0
     }
 
     /// The value of this bound in an object.
     #[must_use]
     pub fn of(self, object: &Object) -> u32 {
-        let (name, default) = self.found(object.group(), object.kind());
+        let (name, default) = self.field_and_default(object.group(), object.kind());
         let replicas = object.0["spec"][name].as_u64();
-        replicas.map_or(default, |it| u32::try_from(it).unwrap_or(u32::MAX))
+        replicas.map_or(default, |count| u32::try_from(count).unwrap_or(u32::MAX))
     }
 
     /// The field and its default, as Kubernetes and KEDA document them.
-    fn found(self, group: &str, kind: &str) -> (&'static str, u32) {
+    fn field_and_default(self, group: &str, kind: &str) -> (&'static str, u32) {
         match (group, kind, self) {
             ("autoscaling", "HorizontalPodAutoscaler", Self::Most) => ("maxReplicas", 1),
             ("autoscaling", "HorizontalPodAutoscaler", Self::Least) => ("minReplicas", 1),

@@ -63,7 +63,7 @@ impl fmt::Display for Lost {
 ///
 /// # Errors
 /// Returns the errors of `lookup`.
-pub fn follow<E>(path: &str, mut look: impl FnMut(&str) -> Result<Node, E>) -> Result<Lead, E> {
+pub fn follow<E>(path: &str, mut lookup: impl FnMut(&str) -> Result<Node, E>) -> Result<Lead, E> {
     let mut here: Vec<String> = Vec::new();
     let mut rest: VecDeque<String> = names(path).collect();
     let mut hops = 0;
@@ -76,7 +76,7 @@ pub fn follow<E>(path: &str, mut look: impl FnMut(&str) -> Result<Node, E>) -> R
         }
         here.push(name);
         let at = here.join("/");
-        match look(&at)? {
+        match lookup(&at)? {
             Node::Folder => {}
             Node::File => {
                 return Ok(match rest.front() {
@@ -102,10 +102,11 @@ pub fn follow<E>(path: &str, mut look: impl FnMut(&str) -> Result<Node, E>) -> R
         }
     }
     let folder = here.join("/");
-    Ok(match is_within(path, &folder) {
+    Ok(if is_within(path, &folder) {
         // A recursive read of the folder would reach the link again.
-        true => Lead::Nowhere(Lost::Cycle),
-        false => Lead::Folder(folder),
+        Lead::Nowhere(Lost::Cycle)
+    } else {
+        Lead::Folder(folder)
     })
 }
 
@@ -145,11 +146,11 @@ mod tests {
             }
             nodes.insert(at, node);
         }
-        let look = |at: &str| {
+        let lookup = |at: &str| {
             let node = nodes.get(at).cloned();
             Ok::<_, Infallible>(node.unwrap_or(Node::Nothing))
         };
-        match follow(path, look) {
+        match follow(path, lookup) {
             Ok(Lead::File(to)) => format!("file {to}"),
             Ok(Lead::Folder(to)) => format!("folder {to}"),
             Ok(Lead::Nowhere(lost)) => lost.to_string(),
@@ -184,14 +185,14 @@ mod tests {
             "a/through -> file/x",
             "a/file",
         ];
-        let told = |name: &str| lead(&format!("a/{name}"), &tree);
-        assert_eq!(told("gone"), "leads to `b`, where nothing is");
-        assert_eq!(told("through"), "leads to `a/file/x`, where nothing is");
+        let resolved = |name: &str| lead(&format!("a/{name}"), &tree);
+        assert_eq!(resolved("gone"), "leads to `b`, where nothing is");
+        assert_eq!(resolved("through"), "leads to `a/file/x`, where nothing is");
         for out in ["out", "root"] {
-            assert_eq!(told(out), "leads out of the repository");
+            assert_eq!(resolved(out), "leads out of the repository");
         }
         for cycle in ["one", "self", "above"] {
-            assert_eq!(told(cycle), "leads back to itself");
+            assert_eq!(resolved(cycle), "leads back to itself");
         }
     }
 

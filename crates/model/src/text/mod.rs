@@ -134,7 +134,7 @@ impl<'t> Redactor<'t> {
                 let word = self.take_word();
                 let host_end = word.find(URL_ENDS).unwrap_or(word.len());
                 self.out.push_str(&word[..host_end]);
-                self.behind_host(&word[host_end..]);
+                self.after_host(&word[host_end..]);
             }
         } else if self.rest.starts_with("-----BEGIN ") && self.take_private_key() {
             self.expects = Expects::Nothing;
@@ -225,7 +225,7 @@ impl<'t> Redactor<'t> {
         let mut start = 0;
         for (at, separator) in word.match_indices(['=', ':', '&', '?']) {
             if matches!(separator, "=" | ":") && is_sensitive(&word[start..at]) {
-                self.opaque(&word[..start]);
+                self.redact_keys(&word[..start]);
                 self.out.push_str(&word[start..=at]);
                 if at + 1 == word.len() {
                     return Expects::Secret;
@@ -235,16 +235,18 @@ impl<'t> Redactor<'t> {
             }
             start = at + 1;
         }
-        self.opaque(word);
+        self.redact_keys(word);
         if is_sensitive(word) {
-            return match word.starts_with("--") {
-                true => Expects::Secret,
-                false => Expects::Separator,
+            return if word.starts_with("--") {
+                Expects::Secret
+            } else {
+                Expects::Separator
             };
         }
-        match word.eq_ignore_ascii_case("bearer") {
-            true => Expects::Secret,
-            false => Expects::Nothing,
+        if word.eq_ignore_ascii_case("bearer") {
+            Expects::Secret
+        } else {
+            Expects::Nothing
         }
     }
 
@@ -261,13 +263,13 @@ impl<'t> Redactor<'t> {
                 self.out.push('@');
                 self.out.push_str(host);
             }
-            None => self.opaque(authority),
+            None => self.redact_keys(authority),
         }
-        self.behind_host(&word[authority_end..]);
+        self.after_host(&word[authority_end..]);
     }
 
     /// Path, query and fragment of a URL, piece by piece.
-    fn behind_host(&mut self, word: &str) {
+    fn after_host(&mut self, word: &str) {
         let mut start = 0;
         while start < word.len() {
             let end = word[start + 1..]
@@ -279,7 +281,7 @@ impl<'t> Redactor<'t> {
     }
 
     /// Writes a piece, without the runs in it that look like keys.
-    fn opaque(&mut self, piece: &str) {
+    fn redact_keys(&mut self, piece: &str) {
         let mut start = 0;
         while start < piece.len() {
             let run_end = piece[start..]

@@ -7,7 +7,7 @@ fn check(text: &str, expected: &str) {
 }
 
 #[test]
-fn values_of_secret_keys_go() {
+fn values_of_secret_keys_are_redacted() {
     check(
         "password=hunter2 user=shop",
         "password=[redacted] user=shop",
@@ -33,7 +33,7 @@ fn values_of_secret_keys_go() {
 }
 
 #[test]
-fn credentials_in_headers_and_addresses_go() {
+fn credentials_in_headers_and_urls_are_redacted() {
     check(
         "Authorization: Bearer abc.def",
         "Authorization: Bearer [redacted]",
@@ -58,7 +58,7 @@ fn credentials_in_headers_and_addresses_go() {
 }
 
 #[test]
-fn what_looks_like_a_key_goes() {
+fn key_like_strings_are_redacted() {
     check(
         "got ghp_16C7e42F292c6912E7710c838347Ae178B4a",
         "got [redacted]",
@@ -77,7 +77,7 @@ fn what_looks_like_a_key_goes() {
 }
 
 #[test]
-fn what_kubernetes_says_stays() {
+fn kubernetes_messages_are_unchanged() {
     for text in [
         r#"secret "db-credentials" not found"#,
         r#"couldn't find key DB_PASSWORD in Secret shop/db"#,
@@ -93,7 +93,7 @@ fn what_kubernetes_says_stays() {
 }
 
 #[test]
-fn what_follows_the_host_of_a_url_is_taken_as_before() {
+fn redacting_a_url_twice_changes_nothing() {
     let once = redact("://@passwordBearer ://");
     assert_eq!(redact(&once), once);
     let url = "https://me:hunter2@token.example/a ://";
