@@ -1,11 +1,11 @@
-//! What can be wrong with what detection is given.
+//! The errors of detection.
 
 use std::fmt;
 
-/// What can be wrong with what detection is given.
+/// Invalid input to a detector.
 #[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
 pub enum Error {
-    /// Settings that cannot be.
+    /// The settings are invalid.
     #[error("settings: {0}")]
     Settings(&'static str),
     /// A service without metrics, or with too many.
@@ -17,25 +17,25 @@ pub enum Error {
     /// Two metrics of a service have this name.
     #[error("two metrics are named {0:?}")]
     SameName(String),
-    /// A step of a forecast that is too short, too long, or no part of an hour; in seconds.
+    /// A forecast step, in seconds, is out of range or does not divide an hour.
     #[error(
         "a step of {0} s; it has to be {min} to {max} s and to divide an hour",
         min = crate::forecast::STEP_MIN_S,
         max = crate::forecast::STEP_MAX_S
     )]
     Step(u32),
-    /// Something stored that was never written like this: cut off, or changed since.
+    /// Stored data is truncated or corrupt.
     #[error("read a stored {what}: {problem}")]
     Stored {
-        /// What it should be.
+        /// The expected kind of data.
         what: Stored,
         /// What is wrong with it.
         problem: &'static str,
     },
-    /// Something stored by a program that is newer than this one.
+    /// A newer version of regraft stored the data.
     #[error("read a stored {what} of format {found}; this program knows formats up to {known}")]
     NewerFormat {
-        /// What it is.
+        /// The kind of data.
         what: Stored,
         /// Its format.
         found: u32,
@@ -44,7 +44,7 @@ pub enum Error {
     },
 }
 
-/// What is stored, or reaches others as bytes.
+/// A kind of stored or shared data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stored {
     /// A [`crate::metrics::Watch`].
@@ -53,12 +53,12 @@ pub enum Stored {
     Summary,
     /// A [`crate::leak::Detector`].
     LeakDetector,
-    /// What a [`crate::monitor::Monitor`] keeps.
+    /// The state of a [`crate::monitor::Monitor`].
     Monitor,
 }
 
 impl Stored {
-    /// Says that a format is not the one that is known. (There is no format 0.)
+    /// Refuses format 0, and formats newer than `known`.
     pub(crate) fn check_format(self, found: u32, known: u32) -> Result<(), Error> {
         match found {
             0 => Err(self.broken("there is no format 0")),
@@ -71,7 +71,7 @@ impl Stored {
         }
     }
 
-    /// Says what is wrong with it.
+    /// The error for corrupt data of this kind.
     pub(crate) fn broken(self, problem: &'static str) -> Error {
         Error::Stored {
             what: self,

@@ -1,52 +1,51 @@
-//! One forecast of several, and its band, both by what came true.
+//! Blends several forecasts into a point and a band, by their past errors.
 
-use super::answer::LEVELS;
+use super::types::LEVELS;
 
 /// Forecasts that are blended.
 pub(super) const EXPERTS: usize = 7;
-/// What one error weighs a forecast later: half of it after 69.
-const KEEP: f64 = 0.99;
-/// Rate of the error of late: about ten forecasts.
+/// The decay of an error per forecast: a half-life of 69 forecasts.
+const DECAY: f64 = 0.99;
+/// The smoothing rate of the recent error: about ten forecasts.
 const FAST: f64 = 0.1;
 /// Rate of the usual error: about two hundred forecasts.
 const SLOW: f64 = 0.005;
 /// Least scale of a band, as a share of the usual error.
 const SCALE_SHARE_MIN: f64 = 0.1;
-/// How far a bound moves when the value fell on the other side of it, as a share of its own distance. Coverage comes out
-/// by itself with any rate (Angelopoulos, Candès and Tibshirani 2023, quantile tracking); this one takes some hundred
-/// forecasts.
+/// The learning rate of a bound, as a share of its distance from the point. Coverage converges at any rate (Angelopoulos,
+/// Candès and Tibshirani 2023, quantile tracking); this one takes a few hundred forecasts.
 const BOUND_RATE: f64 = 0.025;
-/// It begins faster, and after so many forecasts is half of that; see [`BOUND_RATE_FIRST`].
+/// The rate starts at [`BOUND_RATE_FIRST`], and halves after this many forecasts.
 const BOUND_SLOWING: f64 = 100.0;
-/// What the rate is at first.
+/// The initial rate.
 const BOUND_RATE_FIRST: f64 = 0.2;
-/// Least distance that rate is taken of, in scales.
+/// The least distance that the rate applies to, in scales.
 const BOUND_MIN: f64 = 0.3;
-/// Furthest a bound gets, in scales: beyond it the scale has not yet followed, and will.
+/// The largest distance of a bound, in scales. Beyond it the scale is lagging, and will catch up.
 const SCORE_MAX: f64 = 1e3;
-/// Largest number that is blended: a forecast far beyond all values is as wrong as any, and sums of it have to be numbers.
+/// Forecasts are clamped to this size, so that their sums stay finite.
 const NUMBER_MAX: f64 = 1e110;
 /// Bounds at the beginning, in mean absolute errors: those of normal errors (a standard deviation is 1.25 of them).
 const FIRST_SCORES: [f64; LEVELS.len()] = [-2.9, -2.05, -1.6, -0.84, 0.0, 0.84, 1.6, 2.05, 2.9];
 
-/// Weights and band of forecasts so far ahead.
+/// The weights and the band for one horizon.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Blend {
-    /// Absolute errors of each, fading.
+    /// The decaying absolute error of each expert.
     losses: Vec<f64>,
-    /// Absolute error of the blend, of late.
+    /// The recent absolute error of the blend.
     fast: f64,
-    /// Absolute error of the blend, usually.
+    /// The long-term absolute error of the blend.
     slow: f64,
     /// For each level, its distance from the point in scales.
     scores: Vec<f64>,
-    /// Forecasts that came true or not.
+    /// Forecasts checked against their real value.
     scored: u64,
 }
 
 /// A forecast that waits for its value.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Told {
+pub(super) struct Prediction {
     pub(super) experts: [f64; EXPERTS],
     pub(super) point: f64,
     pub(super) scale: f64,
@@ -63,7 +62,7 @@ impl Blend {
         }
     }
 
-    /// Forecasts that came true or not.
+    /// Forecasts checked against their real value.
     pub(super) fn scored(&self) -> u64 {
         self.scored
     }
@@ -73,27 +72,31 @@ impl Blend {
         self.slow
     }
 
-    /// Blends. `unrest` is the usual error at the time of day that is told of, when known.
-    pub(super) fn tell(&self, experts: [f64; EXPERTS], unrest: Option<f64>) -> Told {
+    /// Blends the experts. `seasonal_error` is the usual error at the target's time of day, if known.
+    pub(super) fn predict(
+        &self,
+        experts: [f64; EXPERTS],
+        seasonal_error: Option<f64>,
+    ) -> Prediction {
         let experts = experts.map(bounded);
-        let unrest = unrest.map(bounded);
+        let seasonal_error = seasonal_error.map(bounded);
         let mut sorted = experts;
         sorted.sort_by(f64::total_cmp);
         let spread = sorted[EXPERTS * 3 / 4] - sorted[EXPERTS / 4];
-        let scale = (self.fast + self.slow + unrest.unwrap_or(self.slow) + spread) / 4.0;
-        Told {
+        let scale = (self.fast + self.slow + seasonal_error.unwrap_or(self.slow) + spread) / 4.0;
+        Prediction {
             experts,
             point: self.point(&experts),
             scale: scale.max(SCALE_SHARE_MIN * self.slow),
         }
     }
 
-    /// Learns what came true, and answers how far off the point was.
-    pub(super) fn learn(&mut self, told: &Told, value: f64) -> f64 {
-        for (loss, expert) in self.losses.iter_mut().zip(told.experts) {
-            *loss = *loss * KEEP + (expert - value).abs();
+    /// Learns the real value, and returns the point's absolute error.
+    pub(super) fn learn(&mut self, prediction: &Prediction, value: f64) -> f64 {
+        for (loss, expert) in self.losses.iter_mut().zip(prediction.experts) {
+            *loss = *loss * DECAY + (expert - value).abs();
         }
-        let error = (value - told.point).abs();
+        let error = (value - prediction.point).abs();
         if self.scored == 0 {
             (self.fast, self.slow) = (error, error);
         }
@@ -102,9 +105,9 @@ impl Blend {
         self.scored = self.scored.saturating_add(1);
         let rate = BOUND_RATE_FIRST * BOUND_SLOWING / (BOUND_SLOWING + self.scored as f64);
         let rate = rate.max(BOUND_RATE);
-        if told.scale > 0.0 {
+        if prediction.scale > 0.0 {
             for (score, level) in self.scores.iter_mut().zip(LEVELS) {
-                let below = if value < told.point + told.scale * *score {
+                let below = if value < prediction.point + prediction.scale * *score {
                     1.0
                 } else {
                     0.0
@@ -116,20 +119,20 @@ impl Blend {
         error
     }
 
-    /// The value at each level, in order, and the middle one the point.
-    pub(super) fn bounds(&self, told: &Told) -> [f64; LEVELS.len()] {
+    /// The quantile at each level, in ascending order. The middle one is the point.
+    pub(super) fn bounds(&self, prediction: &Prediction) -> [f64; LEVELS.len()] {
         let middle = LEVELS.len() / 2;
-        let mut bounds = [told.point; LEVELS.len()];
+        let mut bounds = [prediction.point; LEVELS.len()];
         for i in middle + 1..LEVELS.len() {
-            bounds[i] = bounds[i - 1].max(told.point + told.scale * self.scores[i]);
+            bounds[i] = bounds[i - 1].max(prediction.point + prediction.scale * self.scores[i]);
         }
         for i in (0..middle).rev() {
-            bounds[i] = bounds[i + 1].min(told.point + told.scale * self.scores[i]);
+            bounds[i] = bounds[i + 1].min(prediction.point + prediction.scale * self.scores[i]);
         }
         bounds
     }
 
-    /// Weighted median: one that errs twice as much as the best weighs a quarter.
+    /// The weighted median. An expert with twice the error of the best has a quarter of its weight.
     fn point(&self, experts: &[f64; EXPERTS]) -> f64 {
         let best = self.losses.iter().copied().fold(f64::INFINITY, f64::min);
         let mut weighed = [(0.0, 0.0); EXPERTS];
@@ -151,8 +154,9 @@ impl Blend {
 }
 
 fn bounded(number: f64) -> f64 {
-    match number.is_nan() {
-        true => 0.0,
-        false => number.clamp(-NUMBER_MAX, NUMBER_MAX),
+    if number.is_nan() {
+        0.0
+    } else {
+        number.clamp(-NUMBER_MAX, NUMBER_MAX)
     }
 }

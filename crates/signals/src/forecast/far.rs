@@ -1,17 +1,16 @@
-//! Hours and days ahead: the level of late, and the season if one was found.
+//! Forecasts hours and days ahead, from the recent level and the season, if there is one.
 
-use super::answer::LEVELS;
-use super::blend::{Blend, EXPERTS, Told};
+use super::blend::{Blend, EXPERTS, Prediction};
 use super::history::{History, Space};
 use super::near::{NEAR_STEPS, Near};
+use super::pending::Pending;
 use super::season::Season;
-use super::waiting::Waiting;
+use super::types::LEVELS;
 
-/// How far ahead bands are watched and how often one is told for that, both in hours, and how many must have come true
-/// or not before a band is shown. Between two, the band of the longer holds. Far ones are told rarely, to bound what
-/// waits; their hours share no divisor with the day's, so that every time of day is met, and they are checked for a week
-/// at least, as weekends are not like other days.
-const REACHES: [(usize, usize, u64); 8] = [
+/// Each horizon and its forecast interval, both in hours, and the checks needed before its band is used. A step between two
+/// horizons uses the longer one's band. Far horizons are forecast rarely, to bound the pending forecasts. Their intervals are
+/// coprime with 24, so they cover every time of day. They are checked for at least a week, as weekends differ.
+const HORIZONS: [(usize, usize, u64); 8] = [
     (2, 1, 24),
     (4, 1, 24),
     (8, 1, 48),
@@ -22,69 +21,73 @@ const REACHES: [(usize, usize, u64); 8] = [
     (168, 7, 24),
 ];
 
-/// In four hours, a sixth of a day, half of a difference from a day or a week ago is left.
+/// A deviation from a day or a week ago halves in four hours, a sixth of a day.
 const HALVES_A_DAY: f64 = 6.0;
 
 /// Forecasts beyond the near ones.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Far {
-    reaches: Vec<Reach>,
+    horizons: Vec<Horizon>,
 }
 
-/// Forecasts so far ahead.
+/// The forecasts for one horizon.
 #[derive(Clone, Debug, PartialEq)]
-struct Reach {
+struct Horizon {
     /// Slots ahead.
     ahead: usize,
     /// Forecasts checked before its band is shown.
     scored_min: u64,
     blend: Blend,
-    waiting: Waiting,
+    pending: Pending,
 }
 
 impl Far {
     pub(super) fn new(day: usize) -> Self {
-        let reach = |(ahead, every, scored_min)| Reach {
+        let horizon = |(ahead, every, scored_min)| Horizon {
             ahead,
             scored_min,
             blend: Blend::new(),
-            waiting: Waiting::new(ahead, every),
+            pending: Pending::new(ahead, every),
         };
         Self {
-            reaches: reaches(day).map(reach).collect(),
+            horizons: horizons(day).map(horizon).collect(),
         }
     }
 
-    /// Steps ahead whose bands were checked; near ones are not asked about.
+    /// The longest horizon whose band was checked, ignoring the near steps.
     pub(super) fn ready(&self) -> usize {
-        self.reaches
+        self.horizons
             .iter()
-            .take_while(|reach| reach.blend.scored() >= reach.scored_min)
+            .take_while(|horizon| horizon.blend.scored() >= horizon.scored_min)
             .last()
-            .map_or(0, |reach| reach.ahead)
+            .map_or(0, |horizon| horizon.ahead)
     }
 
     /// Learns from the newest value.
     pub(super) fn learn(&mut self, history: &History) {
         let slot = history.last();
-        for reach in &mut self.reaches {
-            if let Some(told) = reach.waiting.take(slot - reach.ahead as i64) {
-                reach.blend.learn(&told, history.value(slot));
+        for horizon in &mut self.horizons {
+            if let Some(prediction) = horizon.pending.take(slot - horizon.ahead as i64) {
+                horizon.blend.learn(&prediction, history.value(slot));
             }
         }
     }
 
-    /// Tells what has its turn.
-    pub(super) fn tell(&mut self, history: &History, season: Season, near: &Near) {
+    /// Makes the forecasts that are due.
+    pub(super) fn predict(&mut self, history: &History, season: Season, near: &Near) {
         let slot = history.last();
-        if !self.reaches.iter().any(|reach| reach.waiting.is_turn(slot)) {
+        if !self
+            .horizons
+            .iter()
+            .any(|horizon| horizon.pending.is_due(slot))
+        {
             return;
         }
         let view = View::new(history, season, near);
-        for reach in &mut self.reaches {
-            if reach.waiting.is_turn(slot) {
-                let told = view.tell(&reach.blend, near, reach.ahead);
-                reach.waiting.put(slot, &told);
+        for horizon in &mut self.horizons {
+            if horizon.pending.is_due(slot) {
+                let prediction = view.predict(&horizon.blend, near, horizon.ahead);
+                horizon.pending.put(slot, &prediction);
             }
         }
     }
@@ -96,13 +99,16 @@ impl Far {
         near: &Near,
         ahead: usize,
     ) -> Option<(f64, [f64; LEVELS.len()])> {
-        let reach = self.reaches.iter().find(|reach| reach.ahead >= ahead)?;
-        let told = view.tell(&reach.blend, near, ahead);
-        Some((told.point, reach.blend.bounds(&told)))
+        let horizon = self
+            .horizons
+            .iter()
+            .find(|horizon| horizon.ahead >= ahead)?;
+        let prediction = view.predict(&horizon.blend, near, ahead);
+        Some((prediction.point, horizon.blend.bounds(&prediction)))
     }
 }
 
-/// What is the same for all steps from one origin.
+/// The inputs that all steps from one origin share.
 pub(super) struct View<'a> {
     history: &'a History,
     season: Season,
@@ -129,23 +135,23 @@ impl<'a> View<'a> {
         }
     }
 
-    fn tell(&self, blend: &Blend, near: &Near, ahead: usize) -> Told {
+    fn predict(&self, blend: &Blend, near: &Near, ahead: usize) -> Prediction {
         let then = self.history.last() + ahead as i64;
-        let unrest = if self.season == Season::None {
+        let seasonal_error = if self.season == Season::None {
             None
         } else {
-            near.unrest_share(self.history, then)
+            near.error_ratio(self.history, then)
                 .map(|share| share * blend.usual_error())
         };
-        blend.tell(self.experts(then), unrest)
+        blend.predict(self.experts(then), seasonal_error)
     }
 
-    /// As in an hour; as the last day on the whole; as the same time of the last day; that, with what of its difference
-    /// from then in an hour will be left; the same two of a week ago; and a week ago at the level of the last day.
+    /// The experts: the furthest near forecast; the last day's mean; the same time of the last day; that plus the decayed
+    /// current deviation; the same two for a week ago; and a week ago at the last day's level.
     fn experts(&self, then: i64) -> [f64; EXPERTS] {
         let history = self.history;
         let (now, level) = (self.furthest, self.level);
-        // Without a season nobody outvotes the other: those who err less do.
+        // Without a season, neither expert has a majority, so the more accurate one wins.
         let mut experts = [now, level, now, level, now, level, (now + level) / 2.0];
         if self.season != Season::None {
             let day = history.day() as i64;
@@ -158,21 +164,21 @@ impl<'a> View<'a> {
             experts[4] = experts[2];
             experts[5] = experts[3];
             experts[6] = experts[2];
-            if history.reaches(history.last(), history.week()) {
+            if history.has_value(history.last(), history.week()) {
                 let week = history.week() as i64;
                 experts[4] = history.value(then - week);
                 experts[5] = experts[4] + keep * (self.furthest - history.value(hour - week));
                 experts[6] = experts[4] + self.above_week;
             }
         }
-        experts.map(|expert| history.possible(expert))
+        experts.map(|expert| history.clamp_sign(expert))
     }
 }
 
-/// Slots ahead, slots between two forecasts, and how many to check, of those beyond the near ones.
-fn reaches(day: usize) -> impl Iterator<Item = (usize, usize, u64)> {
+/// The horizons beyond the near steps: slots ahead, slots between two forecasts, and the checks needed.
+fn horizons(day: usize) -> impl Iterator<Item = (usize, usize, u64)> {
     let hour = day / 24;
-    REACHES
+    HORIZONS
         .into_iter()
         .map(move |(ahead, every, scored_min)| (ahead * hour, every * hour, scored_min))
         .filter(|&(ahead, _, _)| ahead > NEAR_STEPS)

@@ -1,12 +1,12 @@
-//! How many replicas the load that comes asks for.
+//! Converts a load forecast to replicas.
 
 use super::Forecast;
 use regraft_model::Timestamp;
 
-/// Most replicas that are ever hinted at. No workload of ours is near; it keeps a wild forecast a number.
+/// The cap on a hint. It is far above any real workload, and bounds a wild forecast.
 pub const HINT_REPLICAS_MAX: u32 = 100_000;
 
-/// How many replicas carry the load that comes.
+/// The replicas needed for the forecast load.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ScaleHint {
     /// Replicas, at most [`HINT_REPLICAS_MAX`].
@@ -17,11 +17,11 @@ pub struct ScaleHint {
     pub at: Timestamp,
 }
 
-/// Replicas that carry the next steps' largest load, as it is at a quantile: with .9, one time in ten each step's load
-/// is larger. `load_per_replica` is what one replica carries, in the unit of the series. It is a hint: limits, and how
-/// fast to follow, are for who scales. A load of nothing asks for none.
+/// The replicas for the highest load of the next steps, at the quantile `level`. With 0.9, each step's load is higher one time
+/// in ten. `load_per_replica` is one replica's capacity, in the unit of the series. The caller applies limits and rate limits.
+/// A load of zero needs no replica.
 ///
-/// None when no step is asked for or one replica carries nothing (zero, less, or no number).
+/// None if `steps` is 0, or `load_per_replica` is NaN or not positive.
 ///
 /// ```
 /// use regraft_signals::forecast::{Ahead, Forecast, Season, scale_hint};

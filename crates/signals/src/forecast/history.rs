@@ -1,23 +1,21 @@
-//! What the series was: a little more than a week of values, and the usual day.
+//! The history of a series: a little more than a week of values, and its daily profile.
 
 use super::VALUE_LIMIT;
 
 /// Days of a week.
 pub(super) const WEEK_DAYS: usize = 7;
-/// Slots kept beyond a week and four hours, for what is read around the value of a week ago.
+/// Slots kept beyond a week and four hours, for lookups around the value of a week ago.
 const MARGIN: usize = 16;
-/// How far a usual day moves to a new one. Days differ, and five of them are remembered.
+/// The smoothing rate of the daily profile: about five days.
 const PROFILE_RATE: f64 = 0.2;
-/// Share of the usual size of a value below which ratios are taken as differences: a rate of nearly nothing that doubles
-/// is no event.
+/// Below this share of the usual value, ratios become differences. A rate near zero that doubles means nothing.
 const UNIT_SHARE: f64 = 0.05;
-/// How many times the furthest value of a week a next one is believed to be. Rates that grow faster within a step exist,
-/// and are followed in the next ones.
-const BELIEVED: f64 = 4.0;
-/// Largest exponent taken back from ratios; beyond it a double ends.
+/// A new value is capped at this multiple of the week's largest. Real growth beyond it is followed over the next steps.
+const OUTLIER_RATIO: f64 = 4.0;
+/// The largest exponent when converting back from ratios; beyond it an `f64` overflows.
 const EXPONENT_MAX: f64 = 700.0;
 
-/// How values are compared: what is added, or what is multiplied.
+/// How values are compared: additively or multiplicatively.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Space {
     /// Differences.
@@ -26,7 +24,7 @@ pub(super) enum Space {
     Ratio,
 }
 
-/// Values by slot (time divided by the step), without holes: what was missing was filled in before.
+/// Values by slot (time divided by the step). Missing values are imputed, so there are no holes.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct History {
     /// Slots of a day.
@@ -60,7 +58,7 @@ impl History {
             ratio: vec![0.0; day],
             negative: (value < 0.0).then_some(slot),
         };
-        history.measure();
+        history.update_unit();
         let ratio = history.to(Space::Ratio, value);
         history.ratio.fill(ratio);
         history
@@ -97,26 +95,26 @@ impl History {
         }
     }
 
-    /// Learns the newest value as one of its time of day.
+    /// Updates the daily profile with the newest value.
     pub(super) fn learn_day(&mut self) {
         let value = self.value(self.last);
         let time = self.time_of_day(self.last);
         let ratio = self.to(Space::Ratio, value);
-        let rate = if self.reaches(self.last, self.day) {
+        let rate = if self.has_value(self.last, self.day) {
             PROFILE_RATE
         } else {
             1.0
         };
         self.plain[time] += rate * (value - self.plain[time]);
         self.ratio[time] += rate * (ratio - self.ratio[time]);
-        let first_day = !self.reaches(self.last, self.day);
+        let first_day = !self.has_value(self.last, self.day);
         if time == 0 || (first_day && time.is_multiple_of(self.recent())) {
-            self.measure();
+            self.update_unit();
         }
     }
 
     /// Whether there is a value so many slots before this one.
-    pub(super) fn reaches(&self, slot: i64, back: usize) -> bool {
+    pub(super) fn has_value(&self, slot: i64, back: usize) -> bool {
         slot - back as i64 >= self.oldest()
     }
 
@@ -169,18 +167,18 @@ impl History {
         }
     }
 
-    /// A forecast as what it can be: no less than zero when no value of the last week was.
-    pub(super) fn possible(&self, value: f64) -> f64 {
+    /// Clamps a forecast to zero or more, unless the last week had a negative value.
+    pub(super) fn clamp_sign(&self, value: f64) -> f64 {
         let signed = self
             .negative
             .is_some_and(|slot| self.last.saturating_sub(slot) <= self.week() as i64);
         if signed { value } else { value.max(0.0) }
     }
 
-    /// A value as far as it is believed at first: no further from zero than a few times the furthest of a week. A glitch
-    /// costs little, and what stays is believed a few steps later. In the first hours, and after zeros alone, all is.
-    pub(super) fn credible(&self, value: f64) -> f64 {
-        if !self.reaches(self.last, self.recent()) {
+    /// Caps a value at a few times the week's largest magnitude. A glitch then costs little, and a lasting jump is followed a
+    /// few steps later. There is no cap in the first hours, or after only zeros.
+    pub(super) fn cap_outlier(&self, value: f64) -> f64 {
+        if !self.has_value(self.last, self.recent()) {
             return value;
         }
         let largest = self
@@ -190,19 +188,19 @@ impl History {
         if largest == 0.0 {
             return value;
         }
-        value.clamp(-BELIEVED * largest, BELIEVED * largest)
+        value.clamp(-OUTLIER_RATIO * largest, OUTLIER_RATIO * largest)
     }
 
-    /// What a missing next value is taken for: that of a day ago at the level of the last hours.
-    pub(super) fn filling(&self) -> f64 {
+    /// The substitute for a missing next value: that of a day ago, shifted to the level of the last hours.
+    pub(super) fn imputed(&self) -> f64 {
         let (next, day, recent) = (self.last + 1, self.day as i64, self.recent());
-        if !self.reaches(next, self.day + recent) {
+        if !self.has_value(next, self.day + recent) {
             return self.value(self.last);
         }
         let shift = self.mean(Space::Plain, self.last, recent)
             - self.mean(Space::Plain, self.last - day, recent);
-        let filling = self.value(next - day) + shift;
-        self.possible(filling.clamp(-VALUE_LIMIT, VALUE_LIMIT))
+        let imputed = self.value(next - day) + shift;
+        self.clamp_sign(imputed.clamp(-VALUE_LIMIT, VALUE_LIMIT))
     }
 
     /// Time of day of a slot, in slots.
@@ -210,8 +208,8 @@ impl History {
         slot.rem_euclid(self.day as i64) as usize
     }
 
-    /// Takes the unit of ratios from the last day, and the usual day with it.
-    fn measure(&mut self) {
+    /// Recomputes the unit of ratios from the last day, and converts the daily profile to it.
+    fn update_unit(&mut self) {
         let slots = self.count.min(self.day as u64) as i64;
         let mut sizes: Vec<f64> = (0..slots)
             .map(|back| self.value(self.last - back).abs())

@@ -1,56 +1,54 @@
-//! What a series will be: the next hour and the next week, with bands that hold what they promise.
+//! Forecasts a series from the next hour to the next week, with calibrated prediction bands.
 //!
 //! ```text
 //! (time, value) ── observe ──> History (a week, the usual day) ──┬─> Near: each of 12 steps, two regressions
 //!                                                               └─> Far: hours to a week, level and season
-//!      several simple forecasts ── Blend: weighted median, by who erred least of late ──> point
+//!      several simple forecasts ── Blend: median, weighted by recent accuracy ──> point
 //!      errors of the past       ── Blend: a scale, and bounds in scales that follow coverage ──> bounds
 //! ```
 //!
 //! Expected flow: one [`Forecaster`] a series, [`Forecaster::observe`] for each sample in order,
 //! [`Forecaster::forecast`] whenever one is wanted. Nothing is tuned by hand.
 //!
-//! Guarantees: a forecast uses nothing after its origin. Memory does not grow after the first sample. The same samples
-//! give the same bits on every platform. No input panics: see
-//! [`Observed`]. A season is found, never assumed. What was not yet checked against what came true is not
-//! told ([`Withheld`]).
+//! Guarantees: a forecast uses nothing after its origin. Memory does not grow after the first sample. The same samples give the
+//! same bits on every platform. No input panics: see [`Observed`]. A season is detected, never assumed. A horizon is
+//! [`Withheld`] until its forecasts have been checked against real values.
 //!
-//! Assumptions: one sample a step; finer ones are averaged before. Days are those of UTC; a clock that is changed twice
-//! a year shifts a day's pattern by an hour, and a few days later it is learned.
+//! Assumptions: there is one sample per step; the caller averages finer ones. Days are UTC. Daylight saving shifts the daily
+//! pattern by an hour, which takes a few days to learn.
 
-mod answer;
 mod blend;
 mod far;
 mod hint;
 mod history;
 mod near;
+mod pending;
 mod regression;
 mod season;
-mod waiting;
+mod types;
 
 #[cfg(test)]
 mod tests;
 
-pub use answer::{Ahead, Forecast, LEVELS, Observed, Withheld};
 pub use hint::{HINT_REPLICAS_MAX, ScaleHint, scale_hint};
+pub use types::{Ahead, Forecast, LEVELS, Observed, Withheld};
 
 use crate::Error;
 use far::{Far, View};
 use history::{History, WEEK_DAYS};
 use near::{NEAR_STEPS, Near};
 use regraft_model::Timestamp;
-use season::Repeats;
+use season::Seasonality;
 
-/// Shortest step, in seconds. A week of it is what takes most memory; finer samples say little about the next hour.
+/// The shortest step in seconds. A week of steps takes most of the memory, and finer ones say little about the next hour.
 pub const STEP_MIN_S: u32 = 300;
 /// Longest step, in seconds: a day must have hours.
 pub const STEP_MAX_S: u32 = 3_600;
-/// Values as large are no rates, and their squares would soon be infinite.
+/// Larger values are no real rates, and their squares could overflow.
 pub const VALUE_LIMIT: f64 = 1e100;
 /// A forecast is withheld when the newest sample is older than so many steps.
 pub const STALE_STEPS: i64 = 3;
-/// Misplaced samples in a row after which it is the known ones that are taken to be misplaced: one wrong clock, once, must
-/// not cost what was learned.
+/// After this many misplaced samples in a row, the history counts as misplaced instead. One wrong timestamp must not erase it.
 const MISPLACED_MAX: u32 = 36;
 /// Real samples wanted after a gap longer than these steps.
 const AFTER_GAP: usize = 12;
@@ -63,7 +61,7 @@ pub struct Forecaster {
     learned: Option<Learned>,
 }
 
-/// What is known since the first sample.
+/// The state since the first sample.
 #[derive(Clone, Debug, PartialEq)]
 struct Learned {
     /// Time of the newest sample.
@@ -75,13 +73,13 @@ struct Learned {
     /// Whether that gap was long enough to wait after it.
     waits: bool,
     history: History,
-    repeats: Repeats,
+    seasonality: Seasonality,
     near: Near,
     far: Far,
 }
 
 impl Forecaster {
-    /// A forecaster that knows nothing yet.
+    /// A new forecaster.
     ///
     /// # Errors
     /// [`Error::Step`] for a step that is not between [`STEP_MIN_S`] and [`STEP_MAX_S`], or no part of an hour.
@@ -128,10 +126,10 @@ impl Forecaster {
         }
     }
 
-    /// What comes in the next steps after the newest sample, a week at most; asked for at a time that is now.
+    /// Forecasts `steps` steps after the newest sample, a week at most. `now` only decides whether that sample is stale.
     ///
     /// # Errors
-    /// When too little is known to tell all of these steps; nothing is told then.
+    /// [`Withheld`] if any of these steps cannot be forecast.
     pub fn forecast(&self, now: Timestamp, steps: usize) -> Result<Forecast, Withheld> {
         let Some(learned) = &self.learned else {
             return Err(Withheld::TooLittle { ready: 0 });
@@ -149,12 +147,12 @@ impl Forecaster {
         if steps > ready {
             return Err(too_little);
         }
-        let told = learned.ahead(steps).ok_or(too_little)?;
+        let prediction = learned.ahead(steps).ok_or(too_little)?;
         let at = |ahead: i64| Timestamp(last.0.saturating_add(ahead * step_ms));
         Ok(Forecast {
             origin: last,
             steps: (1..)
-                .zip(told)
+                .zip(prediction)
                 .map(|(ahead, (point, bounds))| Ahead {
                     at: at(ahead),
                     point,
@@ -164,7 +162,7 @@ impl Forecaster {
         })
     }
 
-    /// What the series was at this time of the day on the days before, the newest first; a week at most.
+    /// The values at this time of day on earlier days, newest first; a week at most.
     #[must_use]
     pub fn days_before(&self, at: Timestamp) -> Vec<(Timestamp, f64)> {
         let Some(learned) = &self.learned else {
@@ -174,7 +172,7 @@ impl Forecaster {
         let days = (1..).map(|day| (day, slot - day * i64::from(DAY_S / self.step_s)));
         let known = days
             .skip_while(|(_, slot)| *slot > last)
-            .take_while(|(_, slot)| learned.history.reaches(*slot, 0))
+            .take_while(|(_, slot)| learned.history.has_value(*slot, 0))
             .take(WEEK_DAYS);
         let value = |(day, slot): (i64, i64)| {
             let then = at.0.saturating_sub(day * i64::from(DAY_S) * 1000);
@@ -201,34 +199,34 @@ impl Learned {
             since_gap: 1,
             waits: false,
             history: History::new(day, slot, value),
-            repeats: Repeats::new(),
+            seasonality: Seasonality::new(),
             near: Near::new(day),
             far: Far::new(day),
         }
     }
 
-    /// Takes the next sample, after filling in what is missing before it. Nothing is learned from what was filled in.
+    /// Adds the next sample, after imputing the missing ones. Imputed values train no model.
     fn take(&mut self, missing: usize, value: f64) {
         for _ in 0..missing {
-            let filling = self.history.filling();
-            self.history.push(filling);
+            let imputed = self.history.imputed();
+            self.history.push(imputed);
         }
         if missing > 0 {
             self.since_gap = 0;
             self.waits = missing > AFTER_GAP;
         }
         self.since_gap = self.since_gap.saturating_add(1);
-        self.history.push(self.history.credible(value));
+        self.history.push(self.history.cap_outlier(value));
         self.near.learn(&self.history);
         self.far.learn(&self.history);
         self.history.learn_day();
-        self.repeats.learn(&self.history);
-        self.near.tell(&self.history);
+        self.seasonality.learn(&self.history);
+        self.near.predict(&self.history);
         self.far
-            .tell(&self.history, self.repeats.found(), &self.near);
+            .predict(&self.history, self.seasonality.found(), &self.near);
     }
 
-    /// Steps ahead that can be told.
+    /// Steps ahead that can be forecast.
     fn ready(&self) -> usize {
         match self.near.ready() {
             NEAR_STEPS => self.far.ready().max(NEAR_STEPS),
@@ -238,7 +236,7 @@ impl Learned {
 
     /// Point and bounds of the next steps.
     fn ahead(&self, steps: usize) -> Option<Vec<(f64, [f64; LEVELS.len()])>> {
-        let view = View::new(&self.history, self.repeats.found(), &self.near);
+        let view = View::new(&self.history, self.seasonality.found(), &self.near);
         (1..=steps)
             .map(|ahead| {
                 let (point, bounds) = if ahead <= NEAR_STEPS {
@@ -246,7 +244,7 @@ impl Learned {
                 } else {
                     self.far.ahead(&view, &self.near, ahead)?
                 };
-                let bounds = bounds.map(|bound| self.history.possible(bound));
+                let bounds = bounds.map(|bound| self.history.clamp_sign(bound));
                 Some((point, bounds))
             })
             .collect()

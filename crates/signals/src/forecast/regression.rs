@@ -1,8 +1,8 @@
-//! A linear model that learns row by row and forgets.
+//! An online linear regression with exponential forgetting.
 
-/// What one row of the past weighs a step later: half of it after 346 steps, a little over a day at five minutes.
-const KEEP: f64 = 0.998;
-/// Share of a column's own weight, and of the mean one, that pulls its coefficient to zero: columns say nearly the same.
+/// The decay of a row per step: a half-life of 346 steps, a little over a day at five minutes.
+const DECAY: f64 = 0.998;
+/// The ridge penalty, as a share of a column's own weight and the mean one. The columns are nearly collinear.
 const RIDGE: f64 = 0.01;
 /// Rate of the usual error.
 const RATE: f64 = 0.01;
@@ -13,7 +13,7 @@ const RATE: f64 = 0.01;
 pub(super) struct Regression {
     /// Lower triangle of the weighted products of columns.
     products: Vec<f64>,
-    /// Weighted products of columns with what was to be told.
+    /// Weighted products of the columns with the target.
     targets: Vec<f64>,
     /// As last solved.
     coefficients: Vec<f64>,
@@ -35,7 +35,7 @@ impl Regression {
         self.coefficients.iter().zip(row).map(|(a, b)| a * b).sum()
     }
 
-    /// Learns what a row was followed by; nothing when that is past what a double holds.
+    /// Learns a row and its target. Skips the row if its error overflows.
     pub(super) fn learn(&mut self, row: &[f64], target: f64) {
         let error = (target - self.predict(row)).abs();
         if !error.is_finite() {
@@ -53,13 +53,13 @@ impl Regression {
         let mut product = self.products.iter_mut();
         for (i, a) in row.iter().enumerate() {
             for (b, product) in row[..=i].iter().zip(product.by_ref()) {
-                *product = *product * KEEP + weight * a * b;
+                *product = *product * DECAY + weight * a * b;
             }
-            self.targets[i] = self.targets[i] * KEEP + weight * a * target;
+            self.targets[i] = self.targets[i] * DECAY + weight * a * target;
         }
     }
 
-    /// Finds the coefficients anew, by Cholesky's decomposition.
+    /// Solves for the coefficients by Cholesky decomposition.
     pub(super) fn solve(&mut self) {
         let columns = self.targets.len();
         let mean = (0..columns)
@@ -90,7 +90,7 @@ impl Regression {
                 .sum();
             solution[i] = (solution[i] - known) / lower[triangle(i) + i];
         }
-        // Columns of zeros alone have no solution; what was known stays.
+        // Columns of only zeros have no solution; the old coefficients stay.
         if solution.iter().all(|value| value.is_finite()) {
             self.coefficients = solution;
         }

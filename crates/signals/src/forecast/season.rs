@@ -1,32 +1,31 @@
-//! Whether a series has a day or a week: whether the past one tells how the present one goes.
+//! Detects daily and weekly seasonality: whether the previous day or week predicts the current one.
 
 use super::history::{History, Space};
 
 /// Rate of the means: a week of hours.
 const RATE: f64 = 1.0 / 168.0;
-/// Hours compared before anything is said: two days, after the first one that they are compared with.
+/// Hours compared before a season can be found: two days, after the first day that they are compared with.
 const HOURS_MIN: u64 = 48;
 /// A season is found when the change of a day ago errs by less than this share of what the changes around it do. Without
 /// a season the share is 1; in simulated noise, autoregressions and random walks it was below .7 one hour in two hundred.
 const FOUND: f64 = 0.7;
 /// And lost above this one.
 const LOST: f64 = 0.85;
-/// A week is told from a day when it errs less by at least a fifth.
+/// A weekly season must have at least a fifth less error than the daily one.
 const WEEK_FOUND: f64 = 0.8;
-/// And is lost when it hardly does.
+/// It is lost above this ratio.
 const WEEK_LOST: f64 = 0.95;
-/// Hours ago of the changes that a day ago is held against: as far from it on both sides, so that a trend makes no
-/// difference, and neither whole nor half days.
+/// The control lags in hours. They are symmetric around a day, so a trend cancels out, and are neither whole nor half days.
 const OTHER_HOURS: [i64; 2] = [17, 31];
 /// Hours of a day.
 const DAY_HOURS: i64 = 24;
 /// Hours over which a change is taken.
 const CHANGE_HOURS: i64 = 3;
 
-/// What repeats in a series.
+/// The season of a series.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Season {
-    /// Nothing that was found.
+    /// None was found.
     None,
     /// Days are alike.
     Day,
@@ -34,12 +33,11 @@ pub(super) enum Season {
     Week,
 }
 
-/// How well the changes of a day ago and of a week ago foretold those of now.
+/// How well the changes of a day ago and of a week ago predict the current ones.
 ///
-/// Limits: a season weaker than the noise of an hour's mean is not found, and growth from nothing without any noise
-/// bends so that it passes for one.
+/// Limits: it misses a season weaker than the noise of an hourly mean. Noiseless growth from zero can pass for a season.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Repeats {
+pub(super) struct Seasonality {
     /// Difference of a change from those of other hours.
     other: f64,
     /// Its difference from that of a day ago.
@@ -51,7 +49,7 @@ pub(super) struct Repeats {
     found: Season,
 }
 
-impl Repeats {
+impl Seasonality {
     pub(super) fn new() -> Self {
         Self {
             other: 0.0,
@@ -79,8 +77,8 @@ impl Repeats {
             let mean = |slot| history.mean(Space::Ratio, slot, hour as usize);
             mean(end) - mean(end - CHANGE_HOURS * hour)
         };
-        let reach = ((CHANGE_HOURS + 1) * hour) as usize - 1;
-        if !history.reaches(slot, (OTHER_HOURS[1] * hour) as usize + reach) {
+        let span = ((CHANGE_HOURS + 1) * hour) as usize - 1;
+        if !history.has_value(slot, (OTHER_HOURS[1] * hour) as usize + span) {
             return;
         }
         let now = change(0);
@@ -89,7 +87,7 @@ impl Repeats {
         let other = (differs(OTHER_HOURS[0]) + differs(OTHER_HOURS[1])) / 2.0;
         approach(&mut self.other, other, self.days_compared);
         approach(&mut self.day, differs(DAY_HOURS), self.days_compared);
-        if history.reaches(slot, history.week() + reach) {
+        if history.has_value(slot, history.week() + span) {
             self.weeks_compared = self.weeks_compared.saturating_add(1);
             approach(&mut self.week, differs(7 * DAY_HOURS), self.weeks_compared);
         }
@@ -110,7 +108,7 @@ impl Repeats {
     }
 }
 
-/// Moves a mean: the plain one until it has seen enough, a fading one from then on.
+/// Updates a mean: a plain one for the first values, then an exponentially weighted one.
 fn approach(mean: &mut f64, value: f64, seen: u64) {
     *mean += (value - *mean) * RATE.max(1.0 / seen as f64);
 }

@@ -51,7 +51,7 @@ fn noisy(hours: i64, seed: u64) -> Vec<f64> {
 
 #[track_caller]
 fn check_season(values: impl IntoIterator<Item = f64>, expected: Season) {
-    assert_eq!(seen(values).learned.unwrap().repeats.found(), expected);
+    assert_eq!(seen(values).learned.unwrap().seasonality.found(), expected);
 }
 
 #[test]

@@ -1,21 +1,20 @@
-//! Samples to hours: what an hour held in the middle, and the floor that memory fell back to.
+//! Aggregates samples to hours: the median, and the floor that memory fell back to.
 
 use super::MEMORY_MAX;
 use regraft_model::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
-/// Milliseconds of an hour, the unit that everything slower is judged in.
+/// Milliseconds of an hour, the unit of all trends.
 pub(super) const HOUR_MS: i64 = 3_600_000;
-/// Samples that are kept of the hour that is not over yet: one a minute. Of more, every second one is left out, then
-/// every fourth, and so on.
+/// Samples kept of the open hour: one a minute. With more, only every second is kept, then every fourth, and so on.
 const SAMPLES: usize = 60;
-/// Hours that the floor is looked for in. A collector that cleans up at least every three hours reaches its floor.
+/// The floor is the lowest low of this many hours. It catches a garbage collector that runs at least every three hours.
 const FLOOR_HOURS: usize = 3;
-/// The share of an hour's samples that lie below its floor: one in ten may be a glitch.
+/// One in this many samples lies below an hour's low, so a glitch does not set it.
 const FLOOR_SHARE: usize = 10;
 
-/// One hour that is over.
+/// A closed hour.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Hour {
     /// Hours since 1970.
@@ -49,7 +48,7 @@ pub(super) struct Collector {
 }
 
 impl Collector {
-    /// Takes a sample; returns the hour before when it is over. Times must not fall.
+    /// Adds a sample, and returns the previous hour if this closes it. Times must not decrease.
     pub(super) fn take(&mut self, at: Timestamp, value: f32) -> Option<Closed> {
         let number = hour_of(at);
         let closed = (number != self.number).then(|| self.close()).flatten();
@@ -71,20 +70,23 @@ impl Collector {
         closed
     }
 
-    /// Forgets the floors of another life, and what was collected in it.
+    /// Forgets the samples and floors of the previous container.
     pub(super) fn restart(&mut self) {
         *self = Self::default();
     }
 
-    /// Whether what was read back can be, whose newest sample is of this hour: all amounts, no more of them than samples
-    /// lead to, and floors of the hours before only.
-    pub(super) fn is_sound(&self, hour: i32) -> bool {
+    /// Whether the decoded state is valid for a newest sample in `hour`: valid values, bounded counts, and only earlier floors.
+    pub(super) fn is_valid(&self, hour: i32) -> bool {
         let is_collecting = self.number == hour && !self.samples.is_empty();
         let lows = self.lows.iter().map(|(_, low)| low);
         (is_collecting || *self == Self::default())
             && self.samples.len() <= SAMPLES
             && self.lows.len() <= FLOOR_HOURS
-            && self.samples.iter().chain(lows).all(|it| is_amount(*it))
+            && self
+                .samples
+                .iter()
+                .chain(lows)
+                .all(|value| is_valid_memory(*value))
             && self.lows.iter().all(|(number, _)| *number < hour)
     }
 
@@ -93,7 +95,7 @@ impl Collector {
         !self.samples.is_empty() && self.number > hour
     }
 
-    /// Bytes that it points to.
+    /// Bytes on the heap.
     #[cfg(test)]
     pub(super) fn bytes(&self) -> usize {
         self.samples.capacity() * size_of::<f32>() + self.lows.capacity() * size_of::<(i32, f32)>()
@@ -128,7 +130,7 @@ impl Collector {
     }
 }
 
-/// The hour of a time, in hours since 1970; the first or the last that is counted for those beyond.
+/// The hour of a time since 1970, saturating at the bounds of `i32`.
 pub(super) fn hour_of(at: Timestamp) -> i32 {
     let hour = at.0.div_euclid(HOUR_MS);
     let end = if hour < 0 { i32::MIN } else { i32::MAX };
@@ -136,7 +138,7 @@ pub(super) fn hour_of(at: Timestamp) -> i32 {
 }
 
 /// Whether a number can be an amount of memory.
-pub(super) fn is_amount(value: f32) -> bool {
+pub(super) fn is_valid_memory(value: f32) -> bool {
     (0.0..=MEMORY_MAX as f32).contains(&value)
 }
 

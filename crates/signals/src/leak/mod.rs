@@ -1,37 +1,34 @@
-//! Slow leaks: memory that grows for days, and when it will be used up.
+//! Detects slow leaks: memory that grows for days, and when it will reach its limit.
 //!
 //! ```text
-//! sample ──> hour: median, floor ──> window of 56 hours ──> line (Theil–Sen, Kendall) ──> asked each hour:
+//! sample ──> hour: median, floor ──> window of 56 hours ──> line (Theil–Sen, Kendall) ──> tested each hour:
 //!            (floor: low of 3 h)     (one pod's life)       of the medians, of the floors
 //!   1. is it a trend at all           tau, growth against the noise around the line
 //!   2. is it steady, and goes on      both halves of the window grow, and the newest day as much as any; a step, a
-//!                                     season's flank and a cache that fills do not
+//!                                     daily cycle and a cache that fills do not
 //!   3. is it new for this series      faster than nine in ten of its own earlier trends, higher than ever before
 //!   4. is it more than a few steps    they hold little of the growth, or it grew before the window too
-//!   5. does it last                   so for some hours on end, and memory does not stand still
+//!   5. does it last                   for several hours in a row, and memory has not plateaued
 //! ```
 //!
-//! With a limit within reach it does not wait that long, and takes steps for a leak: then twelve hours are enough that still
-//! grow and are all higher than a day before.
+//! With a near limit, steps count as a leak too. Twelve hours are then enough, if they still grow and are all higher than a day
+//! before.
 //!
 //! Expected flow: one [`Detector`] per pod and memory metric. [`Detector::observe`] with each sample,
 //! [`Detector::restarted`] when the container starts again, [`Detector::verdict`] to ask in between.
 //!
-//! Guarantees: a verdict depends only on samples before it. A sample that is no amount of memory (not a number,
-//! infinite, negative, over [`MEMORY_MAX`]) or is not newer than the last one changes nothing. It takes at most
-//! [`STATE_BYTES`], and goes on from its serde form as if it had never stopped; a form that is newer, or that no samples
-//! lead to, is refused.
+//! Guarantees: a verdict depends only on earlier samples. An invalid sample (NaN, infinite, negative, over [`MEMORY_MAX`]) or
+//! one that is not newer than the last changes nothing. A detector takes at most [`STATE_BYTES`], and resumes exactly from its
+//! serde form. A newer format, or a state that no samples lead to, is refused.
 //!
-//! What it makes of odd input: constants and noise are no leak. Hours without samples are left out; with less than
-//! three quarters of the window there is too little data. A clock that jumps ahead leaves a gap. One
-//! that goes back is waited out, and after [`OLD_SAMPLES_MAX`] older samples in a row it is taken for right: all starts
-//! anew. A new life begins when all of an hour lies below half the lowest floor of the day before; a garbage collector
-//! never falls below its own floor.
+//! Unusual input: constants and noise are no leak. Hours without samples are skipped; a verdict needs three quarters of the
+//! window. A clock that jumps ahead leaves a gap. After [`OLD_SAMPLES_MAX`] older samples in a row, the clock counts as set
+//! back and the detector starts over. A whole hour below half the lowest floor of the previous day counts as a restart; garbage
+//! collection never falls below its own floor.
 //!
-//! Assumptions: most growth is no leak but ends by itself, when a cache is full or a batch is loaded; until then, only its
-//! slowing down tells. A leak does not slow down. It lasts longer than a day's season, and shows above what the pod held
-//! on another day, so no leak is told within the first three days of a life unless a limit is near. A trend that a series
-//! had from its first hour is not told from its usual growth, unless a limit is near.
+//! Assumptions: most growth ends by itself, when a cache is full or a batch is loaded, and slows down before that. A leak does
+//! not slow down. It outlasts a daily cycle and exceeds the pod's earlier highs. So, unless a limit is near, no leak is
+//! reported in a container's first three days, and a trend from the first hour counts as usual growth.
 
 mod daily;
 mod hours;
@@ -57,20 +54,20 @@ use track::Track;
 use trend::Trend;
 use verdict::start_of;
 
-/// The most that counts as an amount of memory: an exbibyte is more than any machine has.
+/// The largest valid sample: an exbibyte is more than any machine has.
 pub const MEMORY_MAX: f64 = 1.2e18;
-/// Memory of one detector in bytes at most, with all it points to.
+/// The most bytes of one detector, including the heap.
 pub const STATE_BYTES: usize = 2048;
-/// Samples older than the last one in a row, after which it was the clock of the last one that was wrong.
+/// After this many older samples in a row, the clock counts as set back.
 pub const OLD_SAMPLES_MAX: u8 = 60;
-/// After so many milliseconds without a sample nothing is said: two hours, as each hour is judged at its end.
+/// The verdict is stale after this long without a sample: two hours, as each hour is judged at its end.
 const STALE_MS: i64 = 2 * HOUR_MS;
-/// Hours whose lowest floor an hour must fall below to be another life: one day, all phases of a season.
-const LIFE_HOURS: usize = 24;
-/// Floors of the day that must be known to tell a new life from the warming up of one.
-const LIFE_HOURS_LEAST: usize = 3;
-/// What part of the lowest floor an hour must fall below.
-const LIFE_PART: f32 = 0.5;
+/// A restart is measured against the lowest floor of this many hours: one whole daily cycle.
+const RESTART_WINDOW_HOURS: usize = 24;
+/// Hours needed to distinguish a restart from a warm-up.
+const RESTART_HOURS_MIN: usize = 3;
+/// An hour below this share of the lowest floor is a restart.
+const RESTART_SHARE: f32 = 0.5;
 
 /// Looks for a slow leak in one memory metric of one pod.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -88,8 +85,8 @@ pub struct Detector {
 }
 
 impl Detector {
-    /// A detector that has seen nothing; with the limit of the metric in its unit, if it has one. One that is no amount of
-    /// memory above 0 is none: some tell "unlimited" by a number that nothing reaches.
+    /// A new detector, with the metric's limit in its unit. A limit of 0 or less, or above [`MEMORY_MAX`], counts as none: some
+    /// sources report "unlimited" as a huge number.
     pub fn new(limit: Option<f64>) -> Self {
         Self {
             limit: limit.filter(|limit| is_limit(Some(*limit))),
@@ -102,8 +99,7 @@ impl Detector {
         }
     }
 
-    /// Takes a sample and says what is known now. What is no amount of memory, and what is not newer than the last
-    /// sample, changes nothing.
+    /// Adds a sample and returns the verdict. An invalid sample, or one that is not newer than the last, changes nothing.
     pub fn observe(&mut self, at: Timestamp, value: f64) -> Verdict {
         if (0.0..=MEMORY_MAX).contains(&value) && self.is_newer(at) {
             let value = value as f32;
@@ -115,7 +111,7 @@ impl Detector {
         self.verdict(self.last.map_or(at, |(last, _)| last))
     }
 
-    /// What is known at a moment.
+    /// The verdict at a time.
     pub fn verdict(&self, now: Timestamp) -> Verdict {
         let Some((last, observed)) = self.last else {
             return Verdict::TooLittleData {
@@ -134,34 +130,34 @@ impl Detector {
             };
         }
         let observed = f64::from(observed);
-        match self.leak(observed).or_else(|| self.soon(observed)) {
+        match self.leak(observed).or_else(|| self.imminent_leak(observed)) {
             Some(leak) => Verdict::Leak(leak),
             None => Verdict::Nothing,
         }
     }
 
-    /// The container started again: a new life with a new age. What was usual in the lives before stays known.
+    /// Records a container restart. The window starts over; the earlier trends are kept.
     pub fn restarted(&mut self) {
         self.collector.restart();
         self.window.clear();
         for track in [&mut self.middle, &mut self.floor] {
-            track.end_life();
+            track.restart();
         }
     }
 
-    /// How near it is to a leak: from 1 on all that is asked of a leak holds this hour, except that it lasts.
+    /// How close it is to a leak. From 1 on, this hour meets every condition except duration.
     pub fn strength(&self) -> f64 {
         f64::from(self.middle.strength.max(self.floor.strength))
     }
 
-    /// How fast it grows by its window, in its unit an hour; none while too little is known.
+    /// The growth per hour over the window, in the metric's unit; none while too little is known.
     pub fn pace(&self) -> Option<f64> {
         let is_known = self.window.len() >= HOURS_MIN as usize;
         let trend = is_known.then(|| Trend::fit(&points(&self.window, Sight::Middle)));
         trend.flatten().map(|trend| trend.slope)
     }
 
-    /// Whether a sample is newer than the last one; a clock that went back for good starts everything anew.
+    /// Whether a sample is newer than the last one. Resets the detector if the clock was set back for good.
     fn is_newer(&mut self, at: Timestamp) -> bool {
         let is_newer = self.last.is_none_or(|(last, _)| at > last);
         if is_newer {
@@ -176,9 +172,9 @@ impl Detector {
         true
     }
 
-    /// Takes an hour that is over.
+    /// Adds a closed hour.
     fn close(&mut self, closed: Closed) {
-        if self.is_another_life(&closed) {
+        if self.has_restarted(&closed) {
             let (at, value) = (self.last, closed.low);
             self.restarted();
             if let Some((at, sample)) = at {
@@ -190,9 +186,9 @@ impl Detector {
             });
             return;
         }
-        // A queue that grows by itself doubles, which would be more than it may take.
-        let room = (WINDOW_HOURS as usize + 1).saturating_sub(self.window.len());
-        self.window.reserve_exact(room);
+        // Reserve exactly: a queue that doubles would exceed the memory bound.
+        let spare = (WINDOW_HOURS as usize + 1).saturating_sub(self.window.len());
+        self.window.reserve_exact(spare);
         self.window.push_back(closed.hour);
         let first = closed.hour.number.saturating_sub(WINDOW_HOURS as i32 - 1);
         while let Some(old) = self.window.front().filter(|old| old.number < first) {
@@ -206,15 +202,15 @@ impl Detector {
             }
         } else {
             for track in [&mut self.middle, &mut self.floor] {
-                track.give_up();
+                track.reset();
             }
         }
     }
 
-    fn is_another_life(&self, closed: &Closed) -> bool {
-        let floors = self.window.iter().rev().take(LIFE_HOURS);
+    fn has_restarted(&self, closed: &Closed) -> bool {
+        let floors = self.window.iter().rev().take(RESTART_WINDOW_HOURS);
         let lowest = floors.map(|hour| hour.floor).fold(f32::INFINITY, f32::min);
-        self.window.len() >= LIFE_HOURS_LEAST && closed.high < LIFE_PART * lowest
+        self.window.len() >= RESTART_HOURS_MIN && closed.high < RESTART_SHARE * lowest
     }
 
     fn judge(&mut self, sight: Sight) {
@@ -234,15 +230,15 @@ impl Detector {
             Sight::Middle => &mut self.middle,
             Sight::Floor => &mut self.floor,
         };
-        let since = (!trend.stands_still(&points)).then_some(since);
-        let strength = track.ask(&trend, &points, is_near);
-        track.conclude(&trend, strength, since);
-        track.remember(hour, trend.slope);
+        let since = (!trend.has_plateaued(&points)).then_some(since);
+        let strength = track.strength_of(&trend, &points, is_near);
+        track.update(&trend, strength, since);
+        track.record_slope(hour, trend.slope);
     }
 
     fn exhaustion(&self, trend: &Trend) -> Option<Exhaustion> {
-        let room = (self.limit? - trend.level).max(0.0);
-        let hours = |slope: f64| (slope > 0.0).then(|| room / slope);
+        let headroom = (self.limit? - trend.level).max(0.0);
+        let hours = |slope: f64| (slope > 0.0).then(|| headroom / slope);
         Some(Exhaustion {
             hours: hours(trend.slope)?,
             latest_hours: hours(trend.slope_low),
@@ -250,17 +246,17 @@ impl Detector {
     }
 
     /// A leak that reaches its limit before a whole window shows it.
-    fn soon(&self, observed: f64) -> Option<Leak> {
+    fn imminent_leak(&self, observed: f64) -> Option<Leak> {
         self.limit?;
         let from = daily::rising(&self.window, self.middle.highest_before)?;
         let window: VecDeque<Hour> = self.window.iter().skip(from).copied().collect();
         let trend = Trend::fit(&points(&window, Sight::Middle))?;
-        let leak = self.along(&trend, &window, Sight::Middle, observed)?;
+        let leak = self.leak_from(&trend, &window, Sight::Middle, observed)?;
         let latest_hours = leak.exhaustion?.latest_hours?;
         (latest_hours <= NEAR_HOURS).then_some(leak)
     }
 
-    /// The leak, if it leaks, as it looks now.
+    /// The current leak, if any.
     fn leak(&self, observed: f64) -> Option<Leak> {
         let (sight, track, since) = [(Sight::Middle, &self.middle), (Sight::Floor, &self.floor)]
             .into_iter()
@@ -271,12 +267,12 @@ impl Detector {
         };
         Some(Leak {
             since,
-            ..self.along(&trend, &self.window, sight, observed)?
+            ..self.leak_from(&trend, &self.window, sight, observed)?
         })
     }
 
-    /// A leak along the trend of these hours.
-    fn along(
+    /// Describes a leak by the trend of these hours.
+    fn leak_from(
         &self,
         trend: &Trend,
         window: &VecDeque<Hour>,

@@ -1,18 +1,17 @@
-//! How much of the growth a few steps hold: a pool or a cache that allocates now and then, and stays as it is in between.
+//! Measures how much of the growth comes from a few steps, as when a pool or a cache allocates now and then.
 
 use super::trend::median;
 
-/// So many steps are few.
-const FEW: usize = 4;
+/// The number of steps counted.
+const STEPS: usize = 4;
 /// Hours before a step and after it whose medians are compared: one odd hour moves neither.
 const AROUND: usize = 3;
-/// Hours from the first to the last of them at most, so that one may be missing. Nobody knows how memory grew in a longer
-/// gap.
+/// The longest span of those hours, so one may be missing. Growth during a longer gap is unknown.
 const SPAN_HOURS: f64 = 6.0;
 
-/// The largest rises, less the deepest falls: noise and seasons fall as steeply as they rise, so that they cancel out. Where
-/// nothing falls, the smallest rises are added instead. That makes all of the growth if it came in a few steps, and two
-/// fifths if memory grew evenly for 56 hours.
+/// The largest rises minus the deepest falls. Noise and seasons fall as steeply as they rise, so they cancel out. If nothing
+/// falls, the smallest rises are added instead. The result is all of the growth if it came in a few steps, and two fifths if
+/// memory grew evenly for 56 hours.
 pub(super) fn growth(points: &[(f64, f64)]) -> f64 {
     let mut changes: Vec<(usize, f64)> = points
         .windows(2 * AROUND)
@@ -21,7 +20,7 @@ pub(super) fn growth(points: &[(f64, f64)]) -> f64 {
         .map(|(at, hours)| (at, level(&hours[AROUND..]) - level(&hours[..AROUND])))
         .collect();
     changes.sort_by(|(_, one), (_, other)| one.total_cmp(other));
-    first_few(changes.iter().rev()) + first_few(changes.iter())
+    sum_of_first(changes.iter().rev()) + sum_of_first(changes.iter())
 }
 
 fn level(hours: &[(f64, f64)]) -> f64 {
@@ -32,14 +31,14 @@ fn level(hours: &[(f64, f64)]) -> f64 {
     median(&mut values)
 }
 
-/// The sum of the first changes that are no part of one another.
-fn first_few<'a>(changes: impl Iterator<Item = &'a (usize, f64)>) -> f64 {
-    let mut taken: Vec<(usize, f64)> = Vec::with_capacity(FEW);
+/// The sum of the first changes that do not overlap.
+fn sum_of_first<'a>(changes: impl Iterator<Item = &'a (usize, f64)>) -> f64 {
+    let mut taken: Vec<(usize, f64)> = Vec::with_capacity(STEPS);
     for (at, change) in changes {
-        if taken.iter().all(|(it, _)| it.abs_diff(*at) >= AROUND) {
+        if taken.iter().all(|(other, _)| other.abs_diff(*at) >= AROUND) {
             taken.push((*at, *change));
         }
-        if taken.len() == FEW {
+        if taken.len() == STEPS {
             break;
         }
     }

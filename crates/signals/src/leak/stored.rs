@@ -1,7 +1,7 @@
-//! How a detector is stored, and what one that is read has to be: one that samples could have led to. Another one could
-//! grow without bound, or tell a leak from nothing.
+//! Encodes a detector, and validates a decoded one. A state that no samples lead to could grow without bound, or report a false
+//! leak.
 
-use super::hours::{Collector, Hour, hour_of, is_amount};
+use super::hours::{Collector, Hour, hour_of, is_valid_memory};
 use super::track::Track;
 use super::{Detector, MEMORY_MAX, OLD_SAMPLES_MAX};
 use crate::{Error, Stored};
@@ -9,7 +9,7 @@ use regraft_model::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
-/// Version of what is written. A newer one is refused.
+/// The format version. A newer one is refused.
 const FORMAT: u32 = 1;
 /// The longest window that a stored form may have: a week.
 pub(super) const WINDOW_HOURS_MAX: u32 = 168;
@@ -47,7 +47,7 @@ impl TryFrom<Form> for Detector {
 
     fn try_from(form: Form) -> Result<Self, Error> {
         Stored::LeakDetector.check_format(form.format, FORMAT)?;
-        if !form.is_sound() {
+        if !form.is_valid() {
             return Err(Stored::LeakDetector.broken("no samples lead to its numbers"));
         }
         Ok(Self {
@@ -63,18 +63,17 @@ impl TryFrom<Form> for Detector {
 }
 
 impl Form {
-    /// All that judging relies on, as samples lead to it: a window that ends, hours in order, amounts only, and nothing
-    /// that is newer than the newest sample. A trend is fitted to every pair of hours, so that a long window would take for
-    /// ever.
-    fn is_sound(&self) -> bool {
-        let is_sound = match self.last {
-            Some((at, value)) => is_amount(value) && self.is_sound_at(at),
+    /// Checks the invariants: a bounded window, ordered hours, valid values, and nothing newer than the newest sample. The fit
+    /// uses every pair of hours, so a long window would be very slow.
+    fn is_valid(&self) -> bool {
+        let is_valid = match self.last {
+            Some((at, value)) => is_valid_memory(value) && self.is_sound_at(at),
             None => self.is_empty(),
         };
-        is_sound && is_limit(self.limit) && self.old_samples < OLD_SAMPLES_MAX
+        is_valid && is_limit(self.limit) && self.old_samples < OLD_SAMPLES_MAX
     }
 
-    /// Whether it is the form of a detector that has seen nothing.
+    /// Whether it is the state of a new detector.
     fn is_empty(&self) -> bool {
         let is_new = |track: &Track| *track == Track::default();
         self.old_samples == 0
@@ -85,13 +84,13 @@ impl Form {
     }
 
     fn is_sound_at(&self, at: Timestamp) -> bool {
-        self.collector.is_sound(hour_of(at))
+        self.collector.is_valid(hour_of(at))
             && self.is_window_sound()
-            && self.middle.is_sound(at)
-            && self.floor.is_sound(at)
+            && self.middle.is_valid(at)
+            && self.floor.is_valid(at)
     }
 
-    /// Hours one after the other, all before the one that is collected, none older than a window.
+    /// The hours must be in order, before the open hour, and within one window.
     fn is_window_sound(&self) -> bool {
         let (Some(first), Some(last)) = (self.window.front(), self.window.back()) else {
             return true;
@@ -101,11 +100,11 @@ impl Form {
         numbers.is_sorted_by(|one, next| one < next)
             && last.number.abs_diff(first.number) < WINDOW_HOURS_MAX
             && self.collector.is_after(last.number)
-            && hours.all(|hour| is_amount(hour.middle) && is_amount(hour.floor))
+            && hours.all(|hour| is_valid_memory(hour.middle) && is_valid_memory(hour.floor))
     }
 }
 
-/// A limit that memory can have, or none; above what is memory at all there is none.
+/// Whether a limit is absent or valid.
 pub(super) fn is_limit(limit: Option<f64>) -> bool {
     limit.is_none_or(|limit| limit > 0.0 && limit <= MEMORY_MAX)
 }

@@ -1,6 +1,6 @@
 //! What counts as a leak. The same thresholds hold for all series; moving one by 30 % changes little.
 
-/// Hours of the trend's window. Each half is longer than a day, so no half is one flank of a daily season.
+/// Hours of the trend's window. Each half is longer than a day, so it covers a whole daily cycle.
 pub(super) const WINDOW_HOURS: u32 = 56;
 /// Hours of the window that must hold samples: three quarters.
 pub(super) const HOURS_MIN: u32 = 42;

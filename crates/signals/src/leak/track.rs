@@ -1,6 +1,6 @@
-//! What is remembered of one sight of memory, and whether it leaks by it.
+//! The history of one hourly series (medians or floors), and whether it shows a leak.
 
-use super::hours::{hour_of, is_amount};
+use super::hours::{hour_of, is_valid_memory};
 use super::steps;
 use super::thresholds::{
     EVENNESS, GROWTH_PER_DAY, GROWTH_TO_NOISE, LASTING_HOURS, TAU, TIMES_USUAL,
@@ -10,70 +10,69 @@ use regraft_model::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
-/// A trend of the past is written down every so many hours: over five days at each hour of the day once.
+/// A slope is recorded at this interval, which covers each hour of the day once in five days.
 const SLOPE_EVERY_HOURS: i32 = 5;
-/// Trends of the past that are kept for each sight: fifteen days, so that every day of the week is in it twice.
+/// Slopes kept for each series: fifteen days, so every weekday twice.
 const SLOPES: usize = 72;
-/// Trends of the past that there must be before one is called unusual: more than a day of them.
-const SLOPES_LEAST: usize = 6;
-/// Hours of this life that there must be before the window to call its end higher than ever: one day, so that its
-/// season is among them. With less, the warming up of a new pod would count.
-const HOURS_BEFORE_LEAST: u16 = 24;
-/// The share of earlier trends that is usual.
+/// Slopes needed before one can be unusual: more than a day of them.
+const SLOPES_MIN: usize = 6;
+/// Hours needed before the window for a level to be a new high: one whole daily cycle. With fewer, the warm-up of a new pod
+/// would count.
+const HOURS_BEFORE_MIN: u16 = 24;
+/// The quantile of earlier slopes that is usual.
 const USUAL_SHARE: f64 = 0.9;
 /// Hours whose median is the level at an end of the window.
 const LEVEL_HOURS: usize = 6;
-/// What a few steps may hold of a leak's growth. Of equal steps, it takes seven within the window to be a leak.
-const BY_STEPS_MOST: f64 = 0.6;
-/// Trends written down within the last half of the window; they may be of the leak that is asked about.
+/// The largest share of a leak's growth that a few steps may hold. A leak takes seven equal steps within the window.
+const STEP_SHARE_MAX: f64 = 0.6;
+/// Slopes recorded in the last half of the window. They may belong to the leak under test.
 const FRESH_SLOPES: usize = 6;
 
-/// What is remembered of one sight.
+/// The history of one hourly series.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Track {
-    /// Size of the trends of the past per hour, oldest first; the newest [`FRESH_SLOPES`] of them overlap with the window.
+    /// Earlier absolute slopes per hour, oldest first. The newest [`FRESH_SLOPES`] overlap the window.
     pub(super) slopes: VecDeque<f32>,
     last_slope: Option<i32>,
-    /// The highest hour of this life before the window.
+    /// The highest hour between the container's start and the window.
     pub(super) highest_before: f32,
-    /// Hours of this life before the window.
+    /// Hours between the container's start and the window.
     hours_before: u16,
-    /// Hours on end that it looked like a leak; while it is one, hours on end that it did not.
+    /// Consecutive hours that looked like a leak; during a leak, consecutive hours that did not.
     lasting: u8,
     /// Since when it leaks.
     pub(super) since: Option<Timestamp>,
     pub(super) strength: f32,
-    /// The trend of the last hour while it leaks, so that it is not fitted again with every sample. It follows from
-    /// the window.
+    /// During a leak, the cached trend of the last hour. It can be refitted from the window.
     #[serde(skip)]
     pub(super) trend: Option<Box<Trend>>,
 }
 
 impl Track {
-    /// Whether what was read back can be, whose newest sample is of this time.
-    pub(super) fn is_sound(&self, last: Timestamp) -> bool {
+    /// Whether the decoded state is valid for a newest sample at `last`.
+    pub(super) fn is_valid(&self, last: Timestamp) -> bool {
         let is_size = |number: f32| number.is_finite() && number >= 0.0;
         self.slopes.len() <= SLOPES
-            && self.slopes.iter().all(|it| is_size(*it))
-            && is_amount(self.highest_before)
+            && self.slopes.iter().all(|slope| is_size(*slope))
+            && is_valid_memory(self.highest_before)
             && is_size(self.strength)
             && self.last_slope.is_none_or(|hour| hour <= hour_of(last))
             && self.since.is_none_or(|since| since <= last)
     }
 
-    /// How far it is from a leak: the least of what was reached of each thing that is asked, 1 when all is reached.
-    pub(super) fn ask(&self, trend: &Trend, points: &[(f64, f64)], is_near: bool) -> f64 {
+    /// The lowest ratio of a measure to its threshold. From 1 on, all conditions hold.
+    pub(super) fn strength_of(&self, trend: &Trend, points: &[(f64, f64)], is_near: bool) -> f64 {
         let (first, newest) = ends(points);
         let is_new = self.is_higher_than_ever(newest);
-        // Where the interval of the pace holds 0, a few steps up may be all there is, unless each day grows alike.
-        let is_sure = trend.slope_low > 0.0 || trend.daily >= EVENNESS;
-        if trend.slope <= 0.0 || !is_sure || !(is_new || is_near) {
+        // If the slope's interval includes 0, the growth may be a few steps, unless each day grows alike.
+        let is_significant = trend.slope_low > 0.0 || trend.daily >= EVENNESS;
+        if trend.slope <= 0.0 || !is_significant || !(is_new || is_near) {
             return 0.0;
         }
-        let reached = |what: f64, asked: f64| if what > 0.0 { what / asked } else { 0.0 };
+        let ratio = |value: f64, required: f64| if value > 0.0 { value / required } else { 0.0 };
         let unusual = match self.usual() {
             _ if is_near => 1.0,
-            Some(usual) => reached(trend.slope / usual, TIMES_USUAL),
+            Some(usual) => ratio(trend.slope / usual, TIMES_USUAL),
             None => 0.0,
         };
         // Steps that go on for longer than a window are a leak.
@@ -86,26 +85,25 @@ impl Track {
         let growth_to_noise = (trend.rise / trend.noise).min(f64::from(f32::MAX));
         let start = (trend.level - trend.rise).abs().max(f64::MIN_POSITIVE);
         [
-            reached(trend.tau, TAU),
-            reached(growth_to_noise, GROWTH_TO_NOISE),
-            reached(trend.evenness, EVENNESS),
-            reached(trend.newest, EVENNESS),
-            reached(trend.slope * 24.0 / start, GROWTH_PER_DAY),
+            ratio(trend.tau, TAU),
+            ratio(growth_to_noise, GROWTH_TO_NOISE),
+            ratio(trend.evenness, EVENNESS),
+            ratio(trend.newest, EVENNESS),
+            ratio(trend.slope * 24.0 / start, GROWTH_PER_DAY),
             unusual,
-            reached(1.0 - by_steps, 1.0 - BY_STEPS_MOST),
+            ratio(1.0 - by_steps, 1.0 - STEP_SHARE_MAX),
         ]
         .into_iter()
         .fold(f64::from(f32::MAX), f64::min)
     }
 
-    /// Whether this life held less in every hour before the window.
+    /// Whether `level` is above every hour of this container before the window.
     fn is_higher_than_ever(&self, level: f64) -> bool {
-        self.hours_before >= HOURS_BEFORE_LEAST && level > f64::from(self.highest_before)
+        self.hours_before >= HOURS_BEFORE_MIN && level > f64::from(self.highest_before)
     }
 
-    /// Begins a leak after it lasted, ends it when it is over as long. `since` is when one that is told now
-    /// began; none while memory stands still.
-    pub(super) fn conclude(&mut self, trend: &Trend, strength: f64, since: Option<Timestamp>) {
+    /// Begins or ends a leak once the evidence has lasted. `since` is the start of a new leak; none while memory has plateaued.
+    pub(super) fn update(&mut self, trend: &Trend, strength: f64, since: Option<Timestamp>) {
         self.strength = strength as f32;
         let goes_on = trend.tau > TAU / 2.0 && trend.recent > 0.0 && trend.newest > EVENNESS / 2.0;
         let counts = match self.since {
@@ -125,8 +123,8 @@ impl Track {
         self.trend = self.since.map(|_| Box::new(*trend));
     }
 
-    /// Writes a trend down. Not while it leaks: that is not what is usual.
-    pub(super) fn remember(&mut self, hour: i32, slope: f64) {
+    /// Records a slope, except during a leak: a leak must not become usual.
+    pub(super) fn record_slope(&mut self, hour: i32, slope: f64) {
         let is_due = self
             .last_slope
             .is_none_or(|last| hour.saturating_sub(last) >= SLOPE_EVERY_HOURS);
@@ -141,11 +139,10 @@ impl Track {
         self.slopes.push_back(slope.abs() as f32);
     }
 
-    /// What nine in ten of the trends do not exceed that were seen before half of the window; none when there are too
-    /// few.
+    /// The 90th percentile of the slopes before the last half of the window; none if there are too few.
     pub(super) fn usual(&self) -> Option<f64> {
         let known = self.slopes.len().saturating_sub(FRESH_SLOPES);
-        if known < SLOPES_LEAST {
+        if known < SLOPES_MIN {
             return None;
         }
         let mut slopes: Vec<f32> = self.slopes.iter().take(known).copied().collect();
@@ -163,19 +160,19 @@ impl Track {
         self.hours_before = self.hours_before.saturating_add(1);
     }
 
-    /// Too little is known to go on with what was begun.
-    pub(super) fn give_up(&mut self) {
+    /// Drops the current finding when too little is known.
+    pub(super) fn reset(&mut self) {
         (self.lasting, self.since, self.strength) = (0, None, 0.0);
         self.trend = None;
     }
 
-    pub(super) fn end_life(&mut self) {
-        self.give_up();
+    pub(super) fn restart(&mut self) {
+        self.reset();
         (self.highest_before, self.hours_before) = (0.0, 0);
     }
 }
 
-/// What memory held in the first and in the newest hours of a window.
+/// The memory level in the first and in the newest hours of a window.
 fn ends(points: &[(f64, f64)]) -> (f64, f64) {
     let level = |points: &[(f64, f64)]| {
         let mut values: Vec<f64> = points.iter().map(|(_, y)| *y).collect();

@@ -1,13 +1,13 @@
-//! The line through a window of hours, and how sure it is.
+//! A robust line through a window of hours, with its confidence interval.
 
-/// A line through points, fitted so that up to 29 % of them may be anything (Theil 1950, Sen 1968).
+/// A line that tolerates up to 29 % outliers (Theil 1950, Sen 1968).
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Trend {
     /// Median of the slopes between all pairs, per hour.
     pub(super) slope: f64,
-    /// 95 % interval of the slope, widened for what neighbouring hours have in common.
+    /// The lower end of the slope's 95 % interval, widened for autocorrelation.
     pub(super) slope_low: f64,
-    /// The same.
+    /// The upper end.
     pub(super) slope_high: f64,
     /// Kendall's tau of value against time, -1 to 1.
     pub(super) tau: f64,
@@ -17,16 +17,16 @@ pub(super) struct Trend {
     pub(super) rise: f64,
     /// 1.4826 times the median distance from the line: a standard deviation, if the noise is normal.
     pub(super) noise: f64,
-    /// The lower of the slopes of both halves, as a part of `slope`; or the growth within the newest day as a part of the
-    /// most within a day, if that is less. What fills up grows less and less.
+    /// The lower slope of both halves, as a share of `slope`; or the newest day's growth as a share of the fastest day's, if
+    /// that is less. A cache that fills grows ever more slowly.
     pub(super) evenness: f64,
     /// The slope of the second half, as a part of `slope`.
     pub(super) recent: f64,
-    /// Growth within the newest day, as a part of what `slope` makes of it. It falls as soon as growth is over, while the
-    /// halves may look alike for another day.
+    /// The newest day's growth, as a share of what `slope` predicts. It falls as soon as growth ends, while the halves may look
+    /// alike for another day.
     pub(super) newest: f64,
-    /// The least that was grown within a day, as a part of the most. After some days of a leak it is near 1, whatever its season
-    /// does to the interval of the slope.
+    /// The slowest day's growth as a share of the fastest. After some days of a leak it is near 1, however much a season widens
+    /// the slope's interval.
     pub(super) daily: f64,
 }
 
@@ -35,15 +35,15 @@ const Z_95: f64 = 1.96;
 /// Standard deviation of a normal distribution in units of its median absolute deviation.
 const MAD_TO_SIGMA: f64 = 1.4826;
 const DAY_HOURS: f64 = 24.0;
-/// Hours whose growth within a day is told by their median.
+/// Day-over-day growth is the median of this many hours.
 const DAY_GROWTH_HOURS: usize = 6;
-/// Hours without growth after which memory stands still.
-const STILL_HOURS: usize = 8;
-/// The part of those hours' growth that has to be missing: noise hides some of it.
-const STILL_PART: f64 = 0.8;
+/// Hours without growth that make a plateau.
+const PLATEAU_HOURS: usize = 8;
+/// The share of those hours' expected growth that must be missing. Noise hides some of it.
+const PLATEAU_SHARE: f64 = 0.8;
 /// Hours whose median is compared for it.
-const STILL_LEVEL_HOURS: usize = 3;
-/// What is taken for the correlation of neighbours at most; beyond it an interval would say nothing.
+const PLATEAU_LEVEL_HOURS: usize = 3;
+/// The cap on the autocorrelation. Beyond it the interval is useless.
 const CORRELATION_MAX: f64 = 0.9;
 
 impl Trend {
@@ -56,7 +56,7 @@ impl Trend {
         slopes.sort_unstable_by(f64::total_cmp);
         let slope = middle_of(&slopes);
         let mut residuals: Vec<f64> = points.iter().map(|(x, y)| y - slope * x).collect();
-        let correlation = neighbour_correlation(&residuals);
+        let correlation = autocorrelation(&residuals);
         let offset = median(&mut residuals);
         for residual in &mut residuals {
             *residual = (*residual - offset).abs();
@@ -88,17 +88,17 @@ impl Trend {
         })
     }
 
-    /// Whether memory has stopped growing along this line. From then on, what it grew within a day becomes less by an hour's
-    /// growth each hour. No daily season is in that.
-    pub(super) fn stands_still(&self, points: &[(f64, f64)]) -> bool {
-        let mut growth = within_a_day(points);
-        let hours = STILL_HOURS + STILL_LEVEL_HOURS;
+    /// Whether memory has stopped following this line. On a plateau, day-over-day growth falls by one hour's growth each hour,
+    /// whatever the daily cycle.
+    pub(super) fn has_plateaued(&self, points: &[(f64, f64)]) -> bool {
+        let mut growth = day_over_day(points);
+        let hours = PLATEAU_HOURS + PLATEAU_LEVEL_HOURS;
         let Some(first) = growth.len().checked_sub(hours) else {
             return false;
         };
-        let newest = median(&mut growth[first + STILL_HOURS..]);
-        let before = median(&mut growth[first..first + STILL_LEVEL_HOURS]);
-        before - newest >= STILL_PART * STILL_HOURS as f64 * self.slope
+        let newest = median(&mut growth[first + PLATEAU_HOURS..]);
+        let before = median(&mut growth[first..first + PLATEAU_LEVEL_HOURS]);
+        before - newest >= PLATEAU_SHARE * PLATEAU_HOURS as f64 * self.slope
     }
 }
 
@@ -120,13 +120,12 @@ fn relative_slope(points: &[(f64, f64)], slope: f64) -> f64 {
     relative(median(&mut pair_slopes(points)), slope)
 }
 
-/// A part of a whole; 0 of what does not grow.
+/// `part / whole`; 0 unless `whole` is positive.
 fn relative(part: f64, whole: f64) -> f64 {
     if whole > 0.0 { part / whole } else { 0.0 }
 }
 
-/// By how much hours are above the same hour of the day before, so that no daily season is in it: medians over
-/// [`DAY_GROWTH_HOURS`].
+/// Day-over-day growth, which cancels the daily cycle: medians over [`DAY_GROWTH_HOURS`].
 #[derive(Clone, Copy)]
 struct DayGrowth {
     newest: f64,
@@ -137,7 +136,7 @@ struct DayGrowth {
 impl DayGrowth {
     /// None when the hours of the day before are missing.
     fn of(points: &[(f64, f64)]) -> Option<Self> {
-        let mut growth = within_a_day(points);
+        let mut growth = day_over_day(points);
         let medians: Vec<f64> = growth
             .rchunks_exact_mut(DAY_GROWTH_HOURS)
             .map(median)
@@ -152,7 +151,7 @@ impl DayGrowth {
 }
 
 /// By how much each hour is above the same hour of the day before, where that is known.
-fn within_a_day(points: &[(f64, f64)]) -> Vec<f64> {
+fn day_over_day(points: &[(f64, f64)]) -> Vec<f64> {
     let mut before = points.iter().peekable();
     let mut growth: Vec<f64> = Vec::with_capacity(points.len());
     for (x, y) in points {
@@ -164,25 +163,24 @@ fn within_a_day(points: &[(f64, f64)]) -> Vec<f64> {
     growth
 }
 
-/// Sen's interval: so many slopes in from both ends as the variance of Kendall's S allows (Hollander, Wolfe 1999,
-/// 9.3). The variance is multiplied by (1+r)/(1-r), as far fewer points than there are would be independent (Bayley,
-/// Hammersley 1946).
+/// Sen's confidence interval, from the variance of Kendall's S (Hollander, Wolfe 1999, 9.3). The variance is multiplied by
+/// (1+r)/(1-r), as autocorrelation lowers the effective sample size (Bayley, Hammersley 1946).
 fn interval(sorted: &[f64], points: usize, correlation: f64) -> (f64, f64) {
     let n = points as f64;
     let variance =
         n * (n - 1.0) * (2.0 * n + 5.0) / 18.0 * (1.0 + correlation) / (1.0 - correlation);
-    let reach = Z_95 * libm::sqrt(variance);
+    let half_width = Z_95 * libm::sqrt(variance);
     let last = sorted.len() - 1;
     let place = |place: f64| place.clamp(0.0, last as f64) as usize;
     let pairs = sorted.len() as f64;
     (
-        sorted[place((pairs - reach) / 2.0)],
-        sorted[place((pairs + reach) / 2.0)],
+        sorted[place((pairs - half_width) / 2.0)],
+        sorted[place((pairs + half_width) / 2.0)],
     )
 }
 
-/// Correlation of each point's distance with the next one's, 0 to [`CORRELATION_MAX`].
-fn neighbour_correlation(residuals: &[f64]) -> f64 {
+/// The lag-1 autocorrelation of the residuals, 0 to [`CORRELATION_MAX`].
+fn autocorrelation(residuals: &[f64]) -> f64 {
     let mean = residuals.iter().sum::<f64>() / residuals.len() as f64;
     let variance: f64 = residuals.iter().map(|r| (r - mean) * (r - mean)).sum();
     let shared: f64 = residuals
@@ -197,7 +195,7 @@ fn neighbour_correlation(residuals: &[f64]) -> f64 {
     }
 }
 
-/// The median; 0 of nothing. Leaves the values in another order.
+/// The median; 0 without values. Sorts the values.
 pub(super) fn median(values: &mut [f64]) -> f64 {
     values.sort_unstable_by(f64::total_cmp);
     middle_of(values)
@@ -255,7 +253,7 @@ mod tests {
     fn memory_stands_still_once_growth_was_over_for_some_hours() {
         let ended = |hours: usize| {
             let points = line(0.0, |hour| 2.0 * hour.min(59 - hours) as f64);
-            Trend::fit(&points).unwrap().stands_still(&points)
+            Trend::fit(&points).unwrap().has_plateaued(&points)
         };
         assert_eq!([0, 4, 12].map(ended), [false, false, true]);
     }

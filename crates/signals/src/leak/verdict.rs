@@ -1,50 +1,50 @@
-//! What is said about a series.
+//! The verdict on a memory series.
 
 use super::hours::HOUR_MS;
 use regraft_model::Timestamp;
 
-/// What is known after a sample, or at a moment.
+/// The verdict after a sample, or at a given time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Verdict {
-    /// Too little of this life was seen, or too much of the window is missing. Nothing is said from it.
+    /// The container is too young, or too much of the window is missing.
     TooLittleData {
         /// Hours of the window that hold samples.
         hours: u32,
         /// Hours that are needed.
         needed: u32,
     },
-    /// The newest sample is too old to say anything.
+    /// The newest sample is too old for a verdict.
     Stale {
         /// When the newest sample was taken.
         last: Timestamp,
     },
-    /// Enough was seen, and no leak.
+    /// There is enough data, and no leak.
     Nothing,
     /// It leaks.
     Leak(Leak),
 }
 
-/// What grows.
+/// The hourly series that grows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sight {
-    /// What is held in the middle of an hour.
+    /// The hourly median.
     Middle,
-    /// What remains when all that can be given back was given back: the floor of a garbage collector's sawtooth.
+    /// The memory left after garbage collection: the floor of the sawtooth.
     Floor,
 }
 
 /// A leak, with its evidence. Values in the metric's unit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Leak {
-    /// It grows since then at the latest.
+    /// The growth began at this time or earlier.
     pub since: Timestamp,
-    /// What the figures below are about.
+    /// The series that the figures below describe.
     pub sight: Sight,
     /// Growth an hour.
     pub slope: f64,
     /// 95 % interval of the growth an hour.
     pub slope_interval: (f64, f64),
-    /// Where the line stands at the end of the last hour.
+    /// The value of the line at the end of the last hour.
     pub level: f64,
     /// The newest sample.
     pub observed: f64,
@@ -52,10 +52,10 @@ pub struct Leak {
     pub exhaustion: Option<Exhaustion>,
 }
 
-/// How long it takes to a limit, if it goes on like that.
+/// The time until the limit, if the trend continues.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Exhaustion {
-    /// Hours from the last hour that was looked at; 0 when the line is over the limit already.
+    /// Hours from the last closed hour; 0 if the line is already over the limit.
     pub hours: f64,
     /// The same at the lower end of the slope's interval; none when growth may also be over.
     pub latest_hours: Option<f64>,

@@ -1,32 +1,32 @@
-//! When strangeness is told, and when it is over: one policy for everything.
+//! The alarm policy: when an episode begins, becomes an alarm, and ends.
 
 use super::settings::Limits;
 use serde::{Deserialize, Serialize};
 
-/// Samples whose mean surprise has to be above the limit: one alone, unless it is twice as surprising as it has to be, is
-/// often a scrape that went wrong.
+/// The mean surprise of this many samples must exceed the limit. A single outlier is often a bad scrape, so it takes twice the
+/// limit.
 const PERSISTENCE: usize = 2;
-/// Samples below the lower limit before an episode is over; what comes before that belongs to it.
+/// An episode ends after this many samples below the lower limit.
 const HOLD_OFF: u16 = 15;
 /// The lower limit, as a share of the one that begins an episode.
 const HYSTERESIS: f64 = 0.8;
-/// Samples after a gap that are no evidence: what just came back is often still starting.
+/// Samples ignored after a gap: a service that just came back is often still starting.
 pub(super) const SETTLING: u16 = 10;
 
-/// What became of a sample.
+/// The effect of a sample on the episode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Change {
-    /// No episode, or none any more.
+    /// No episode is open.
     Quiet,
     /// A suspicion begins with this sample.
     Suspicion,
     /// An alarm begins, or a suspicion becomes one.
     Alarm,
-    /// What was told goes on.
+    /// The open episode continues.
     GoesOn,
 }
 
-/// The open episode, and what it would take to open one.
+/// The open episode and the last surprises.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Policy {
     recent: [Option<f64>; PERSISTENCE],
@@ -36,18 +36,19 @@ pub(super) struct Policy {
 }
 
 impl Policy {
-    /// Takes in a surprise; none where a sample is no evidence.
+    /// Adds a surprise; none if the sample is no evidence.
     pub(super) fn step(&mut self, at_ms: i64, surprise: Option<f64>, limits: Limits) -> Change {
         self.recent.rotate_left(1);
         self.recent[PERSISTENCE - 1] = surprise;
         let exceeds = |limit: f64| self.mean().is_some_and(|mean| mean > limit);
-        // Without evidence an episode neither goes on nor ends sooner.
+        // A sample without evidence neither extends nor shortens an episode.
         let goes_on = self.since_ms.is_some() && exceeds(limits.suspicion * HYSTERESIS);
         let begins = self.since_ms.is_none() && exceeds(limits.suspicion);
         let rises = !self.is_alarm && exceeds(limits.alarm);
-        self.left = match goes_on || begins {
-            true => HOLD_OFF,
-            false => self.left.saturating_sub(1),
+        self.left = if goes_on || begins {
+            HOLD_OFF
+        } else {
+            self.left.saturating_sub(1)
         };
         if self.left == 0 {
             self.since_ms = None;
@@ -69,7 +70,7 @@ impl Policy {
         sum.map(|sum| sum / PERSISTENCE as f64)
     }
 
-    /// Since when an episode is open, milliseconds since 1970.
+    /// The start of the open episode, in milliseconds since 1970.
     pub(super) fn since_ms(&self) -> Option<i64> {
         self.since_ms
     }
@@ -79,10 +80,14 @@ impl Policy {
         self.is_alarm
     }
 
-    pub(super) fn is_sound(&self) -> bool {
+    pub(super) fn is_valid(&self) -> bool {
         self.left <= HOLD_OFF
             && (!self.is_alarm || self.since_ms.is_some())
             && self.since_ms.is_some() == (self.left > 0)
-            && self.recent.iter().flatten().all(|it| it.is_finite())
+            && self
+                .recent
+                .iter()
+                .flatten()
+                .all(|surprise| surprise.is_finite())
     }
 }

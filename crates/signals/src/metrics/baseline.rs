@@ -1,37 +1,36 @@
-//! What is normal for one metric of one service, in bounded bytes.
+//! The baseline of one metric of one service, in bounded memory.
 
-use super::bounds::{LEVEL_MAX, STARTED_MAX, VALUE_MAX, halved, is_size};
-use super::grain::Grain;
+use super::bounds::{ADOPTED_MAGNITUDE_MAX, LEVEL_MAX, VALUE_MAX, is_within, to_f32};
+use super::decay::{Decay, weight};
 use super::level::Level;
-use super::pace::{Pace, weight};
-use super::prior::{Own, Prior};
+use super::prior::{LocalStats, Prior};
 use super::scale::Scale;
 use super::season::{self, Season};
+use super::step_size::StepSize;
 use super::summary::Shape;
 use serde::{Deserialize, Serialize};
 
-/// Samples over which the two levels are taken: the last hour of a metric scraped each minute, and most of its day.
+/// The windows of the two levels, in samples: an hour and most of a day, at one scrape a minute.
 pub(super) const RECENT_SAMPLES: f64 = 60.0;
 pub(super) const USUAL_SAMPLES: f64 = 1000.0;
-/// Samples before a metric says anything.
+/// Samples needed before a metric is scored.
 pub(super) const SAMPLES_MIN: u32 = 100;
-/// Own samples before a metric can be compared with its peers.
-const OWN_MIN: u32 = 20;
-/// Own samples before a metric is told to others.
-const SHARED_MIN: u32 = 200;
-/// Least share of the magnitude that the season is taken to leave: at night a service does not tell how large it is.
+/// Local samples needed before a metric is compared with its peers.
+const LOCAL_SAMPLES_MIN: u32 = 20;
+/// Local samples needed before a metric is shared with other clusters.
+const SHARED_SAMPLES_MIN: u32 = 200;
+/// Lower bound for the seasonal level, as a share of the magnitude. Night samples say little about a service's size.
 const SEASON_LEAVES_MIN: f64 = 0.2;
-/// Share of the level below which a difference interests nobody.
+/// Differences below this share of the level do not matter.
 const NEGLIGIBLE: f64 = 0.05;
-/// Share of samples that differ from the one before, below which a metric's strangeness counts less: what hardly ever
-/// changes has no scale to be measured by.
+/// A metric scores less if fewer than this share of its samples change. A nearly constant metric has no reliable scale.
 const CHANGES_OFTEN: f64 = 0.003;
-/// Share of changes below which it says nothing at all.
+/// Below this share of changes, a metric is not scored.
 const CHANGES_MIN: f64 = 0.000_2;
-/// Units beyond which nothing is stranger: of a metric that is far from the only values it ever had.
+/// The cap on a scaled residual. A nearly constant metric that jumps can reach it.
 const UNITS_MAX: f64 = 1e9;
 
-/// What of a sample is looked at.
+/// The expectation that a sample is compared with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Feature {
     /// Its difference from the level of the last 60 samples or so.
@@ -44,7 +43,7 @@ pub enum Feature {
     Season,
 }
 
-/// All of them, in the order of [`Strangeness::features`].
+/// All of them, in the order of [`AnomalyScore::features`].
 pub(super) const FEATURES: [Feature; 4] = [
     Feature::Recent,
     Feature::Usual,
@@ -52,21 +51,21 @@ pub(super) const FEATURES: [Feature; 4] = [
     Feature::Season,
 ];
 
-/// How strange a sample of a metric is, in units of what is usual for it.
+/// The anomaly score of one sample of a metric, in units of its usual variation.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Strangeness {
+pub(super) struct AnomalyScore {
     /// Mean of the features, less for metrics that hardly ever change.
     pub(super) size: f64,
     /// Each feature's residual divided by its unit, with its sign.
     pub(super) features: [Option<f64>; FEATURES.len()],
 }
 
-/// Where a value would be no news, in the metric's unit.
+/// The normal range of a metric, in its unit.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Band {
     /// Its lower end: 99 of 100 values are between it and the upper one.
     pub low: f64,
-    /// What is expected.
+    /// The expected value.
     pub middle: f64,
     /// Its upper end.
     pub high: f64,
@@ -82,18 +81,18 @@ pub(super) struct Baseline {
     before: Option<f64>,
     magnitude: f64,
     changes: f64,
-    grain: Grain,
+    grain: StepSize,
     count: u32,
 }
 
-/// Whether a value can be one of a metric.
+/// Whether a value is finite and small enough for a metric.
 pub(super) fn is_number(value: f64) -> bool {
     value.abs() <= VALUE_MAX
 }
 
 impl Baseline {
-    /// How strange a number is; none while too little is known.
-    pub(super) fn judge(&self, at_ms: i64, value: f64) -> Option<Strangeness> {
+    /// Scores a value; none while too little is known.
+    pub(super) fn judge(&self, at_ms: i64, value: f64) -> Option<AnomalyScore> {
         if self.count < SAMPLES_MIN || self.changes < CHANGES_MIN {
             return None;
         }
@@ -111,16 +110,16 @@ impl Baseline {
             }
         }
         let often = (self.changes / CHANGES_OFTEN).min(1.0).sqrt();
-        (present > 0.0).then(|| Strangeness {
+        (present > 0.0).then(|| AnomalyScore {
             size: sum / present * often,
             features,
         })
     }
 
-    /// Takes in a number.
-    pub(super) fn learn(&mut self, at_ms: i64, value: f64, pace: &Pace) {
+    /// Updates the baseline with a value.
+    pub(super) fn learn(&mut self, at_ms: i64, value: f64, decay: &Decay) {
         self.count = self.count.saturating_add(1);
-        self.magnitude += weight(self.count, pace.day) * (value.abs() - self.magnitude);
+        self.magnitude += weight(self.count, decay.day) * (value.abs() - self.magnitude);
         if let Some(before) = self.before {
             self.grain.learn((value - before).abs());
         }
@@ -131,35 +130,35 @@ impl Baseline {
             .zip(&mut self.scales)
         {
             if let Some(residual) = residual {
-                scale.learn(residual.abs(), floor, pace);
+                scale.learn(residual.abs(), floor, decay);
             }
         }
         self.recent.learn(value, 1.0 / RECENT_SAMPLES, floor);
         self.usual.learn(value, 1.0 / USUAL_SAMPLES, floor);
         let left = self.scales[Feature::Season as usize].spread;
-        self.season.learn(at_ms, value, left, floor, pace);
+        self.season.learn(at_ms, value, left, floor, decay);
         let changed = f64::from(u8::from(self.before != Some(value)));
-        self.changes += weight(self.count, pace.history) * (changed - self.changes);
+        self.changes += weight(self.count, decay.history) * (changed - self.changes);
         self.before = Some(value);
     }
 
-    /// The sample before the next one is not its neighbour.
+    /// Records a gap: the next sample has no predecessor.
     pub(super) fn interrupt(&mut self) {
         self.before = None;
     }
 
-    /// Where a value at this time would be no news: around the season where there is one, else around the recent level.
+    /// The normal range at this time: around the season if there is one, else around the recent level.
     pub(super) fn expects(&self, at_ms: i64) -> Band {
         let (middle, feature) = match self.season.expects(at_ms) {
             Some(middle) => (middle, Feature::Season),
             None => (self.recent.centre, Feature::Recent),
         };
         let scale = &self.scales[feature as usize];
-        let away = scale.high.max(self.magnitude * NEGLIGIBLE);
+        let half_width = scale.high.max(self.magnitude * NEGLIGIBLE);
         Band {
-            low: middle - away,
+            low: middle - half_width,
             middle,
-            high: middle + away,
+            high: middle + half_width,
         }
     }
 
@@ -174,54 +173,59 @@ impl Baseline {
         self.before
     }
 
-    /// Samples taken in.
+    /// Samples learned.
     pub(super) fn count(&self) -> u32 {
         self.count
     }
 
-    /// What can be told to others; none while it is little, or where there is nothing to measure by.
+    /// The summary to share with other clusters; none with too few samples, or without a scale.
     pub(super) fn shape(&self) -> Option<Shape> {
-        if self.own() < SHARED_MIN || self.magnitude <= 0.0 || self.changes < CHANGES_MIN {
+        if self.local() < SHARED_SAMPLES_MIN || self.magnitude <= 0.0 || self.changes < CHANGES_MIN
+        {
             return None;
         }
-        let share = |number: f64| halved(number / self.magnitude);
+        let share = |number: f64| to_f32(number / self.magnitude);
         let [day, week] = self.season.shapes(self.magnitude);
         let level = self.season.level();
         let shape = Shape {
-            samples: self.own(),
-            log_magnitude: halved(libm::log(self.magnitude)),
-            changes: halved(self.changes),
+            samples: self.local(),
+            log_magnitude: to_f32(libm::log(self.magnitude)),
+            changes: to_f32(self.changes),
             level: share(level.centre),
             level_spread: share(level.spread),
-            scales: self.scales.each_ref().map(|it| it.shape(self.magnitude)),
+            scales: self
+                .scales
+                .each_ref()
+                .map(|scale| scale.shape(self.magnitude)),
             day,
             week,
         };
-        shape.is_sound().then_some(shape)
+        shape.is_valid().then_some(shape)
     }
 
-    /// What can be compared with peers; none while it is too little, when it is enough or was compared, and beyond
-    /// [`STARTED_MAX`].
-    pub(super) fn wants(&self) -> Option<Own> {
-        let few = OWN_MIN..SAMPLES_MIN;
-        let is_comparable = self.magnitude > 0.0 && self.magnitude <= STARTED_MAX;
-        let wants = few.contains(&self.count) && self.own() == self.count && is_comparable;
-        wants.then(|| Own {
+    /// The statistics to compare with peers. None with too few or enough samples, after adopting a prior, and beyond
+    /// [`ADOPTED_MAGNITUDE_MAX`].
+    pub(super) fn local_stats(&self) -> Option<LocalStats> {
+        let few = LOCAL_SAMPLES_MIN..SAMPLES_MIN;
+        let is_comparable = self.magnitude > 0.0 && self.magnitude <= ADOPTED_MAGNITUDE_MAX;
+        let wants = few.contains(&self.count) && self.local() == self.count && is_comparable;
+        wants.then(|| LocalStats {
             magnitude: self.magnitude,
             change: self.scales[Feature::Change as usize].spread,
         })
     }
 
-    /// Starts from what peers know, of which own samples keep their share. `at_ms` and `step_ms` say when those were.
-    pub(super) fn adopt(&mut self, prior: &Prior, at_ms: i64, step_ms: u32, pace: &Pace) {
+    /// Adopts the peers' prior; local samples keep their weight. `at_ms` and `step_ms` give the times of those samples.
+    pub(super) fn adopt(&mut self, prior: &Prior, at_ms: i64, step_ms: u32, decay: &Decay) {
         let before = |back: i64| at_ms.saturating_sub(back * i64::from(step_ms));
         let times = (0..i64::from(self.count)).map(before);
         let added: Vec<_> = times
             .filter_map(|at_ms| season::added(prior, at_ms))
             .collect();
-        let added = match added.is_empty() {
-            true => 0.0,
-            false => added.iter().sum::<f64>() / added.len() as f64,
+        let added = if added.is_empty() {
+            0.0
+        } else {
+            added.iter().sum::<f64>() / added.len() as f64
         };
         if added != 0.0 {
             self.magnitude /= (prior.level + added).abs().max(SEASON_LEAVES_MIN);
@@ -233,23 +237,23 @@ impl Baseline {
             *season_scale = Scale::of(&prior.season_scale, magnitude, prior.worth);
         }
         self.season
-            .adopt(prior, magnitude, added * magnitude, 1.0 / pace.day);
+            .adopt(prior, magnitude, added * magnitude, 1.0 / decay.day);
         let share = f64::from(prior.worth) / f64::from(prior.worth.saturating_add(self.count));
         self.changes += share * (prior.changes - self.changes);
         self.count = self.count.saturating_add(prior.worth);
     }
 
-    /// Whether what peers said weighs more than its own samples.
+    /// Whether the peers' prior outweighs the local samples.
     pub(super) fn leans_on_peers(&self) -> bool {
-        self.count - self.own().min(self.count) > self.own()
+        self.count - self.local().min(self.count) > self.local()
     }
 
-    /// Samples of its own, without what peers were worth.
-    fn own(&self) -> u32 {
+    /// Local samples, without the weight of the prior.
+    fn local(&self) -> u32 {
         self.recent.count
     }
 
-    /// Differences that interest nobody.
+    /// The size of a negligible difference.
     fn floor(&self) -> f64 {
         NEGLIGIBLE * self.magnitude + self.grain.floor(self.changes)
     }
@@ -265,18 +269,18 @@ impl Baseline {
         ]
     }
 
-    pub(super) fn is_sound(&self) -> bool {
-        self.recent.is_sound()
-            && self.usual.is_sound()
-            && self.season.is_sound()
-            && self.scales.iter().all(Scale::is_sound)
-            && self.grain.is_sound()
+    pub(super) fn is_valid(&self) -> bool {
+        self.recent.is_valid()
+            && self.usual.is_valid()
+            && self.season.is_valid()
+            && self.scales.iter().all(Scale::is_valid)
+            && self.grain.is_valid()
             && self.before.is_none_or(is_number)
-            && is_size(self.magnitude, LEVEL_MAX)
-            && is_size(self.changes, 1.0)
+            && is_within(self.magnitude, LEVEL_MAX)
+            && is_within(self.changes, 1.0)
     }
 
-    /// Bytes outside of this value itself.
+    /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
         self.season.heap_bytes()
     }

@@ -1,31 +1,30 @@
-//! Since when a metric has another level: for "since when" in evidence, and for "what changed at 14:02?".
+//! Change point detection: finds when a metric moved to another level.
 //!
-//! Guarantees: one change at most is told, the clearest; noise is told at most as often as [`Limits::level`] says; time
-//! and memory are bounded by [`WINDOW_MAX`]. Values that are no finite numbers are left out.
+//! Guarantees: it reports only the clearest change. The false positive rate is at most [`Limits::level`]. [`WINDOW_MAX`] bounds
+//! time and memory. Values that are not finite are ignored.
 //!
-//! Assumptions: samples are in the order of time. The series has no trend: a slow rise has a middle too, which would be
-//! told.
+//! Assumptions: samples are in time order. The series has no trend: a slow rise would be reported as a change at its middle.
 
-use super::compare::{Comparison, Difference, Limits, Tested, quartiles};
+use super::compare::{Comparison, Difference, Limits, RankTest, quartiles};
 use super::ranks::{Ranks, inflation};
 use regraft_model::Timestamp;
 
-/// Newest samples that are looked at: more than eight hours at a minute.
+/// The newest samples searched: more than eight hours at one a minute.
 pub const WINDOW_MAX: usize = 512;
 /// Values on each side of a change: fewer are an episode, not a level.
 pub const SIDE_MIN: usize = 8;
 
-/// What is said of a window.
+/// The result for a window.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Shift {
-    /// Nothing: there are too few values.
+    /// There are too few values.
     TooLittleData {
         /// Values in the window.
         have: usize,
-        /// Values it takes.
+        /// Values needed.
         need: usize,
     },
-    /// One level, as far as can be told.
+    /// No significant change.
     None,
     /// Two levels.
     Shifted(ChangePoint),
@@ -34,7 +33,7 @@ pub enum Shift {
 /// When the level changed, and how.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ChangePoint {
-    /// Index, in what was given, of the first value of the new level.
+    /// The input index of the first value of the new level.
     pub index: usize,
     /// Time of the last value of the old level.
     pub not_yet: Timestamp,
@@ -46,10 +45,9 @@ pub struct ChangePoint {
 
 /// Searches the newest [`WINDOW_MAX`] samples for the one moment at which the level changed.
 ///
-/// Two tests on ranks look for it: that of Pettitt (1979), which is strong in the middle of the window, and that of Mann
-/// and Whitney at every place, multiplied by their number (Bonferroni), which is strong at its ends, where most of what is
-/// asked for has just happened. The smaller probability counts, doubled. Both are upper bounds; they are corrected for
-/// equal values and for neighbours that resemble each other.
+/// It uses two rank tests. Pettitt's (1979) is strong in the middle of the window. Mann–Whitney at every split, with
+/// Bonferroni's correction, is strong at the ends, where recent changes lie. The smaller p-value counts, doubled. Both are
+/// upper bounds, corrected for ties and autocorrelation.
 #[must_use]
 pub fn find(samples: &[(Timestamp, f64)], limits: &Limits) -> Shift {
     let skipped = samples.len().saturating_sub(WINDOW_MAX);
@@ -64,7 +62,7 @@ pub fn find(samples: &[(Timestamp, f64)], limits: &Limits) -> Shift {
     if have < need {
         return Shift::TooLittleData { have, need };
     }
-    let values: Vec<f64> = window.iter().map(|it| it.1).collect();
+    let values: Vec<f64> = window.iter().map(|sample| sample.1).collect();
     let ranks = Ranks::new(&values);
     let peak = Peak::new(&ranks.of);
     let (before, after) = ranks.of.split_at(peak.place);
@@ -75,9 +73,9 @@ pub fn find(samples: &[(Timestamp, f64)], limits: &Limits) -> Shift {
         return Shift::None;
     }
     let probability = peak.probability(count, variance);
-    let place = settle(&values, peak.place);
+    let place = refine(&values, peak.place);
     let (before, after) = values.split_at(place);
-    let tested = Tested::of(before.to_vec(), after.to_vec());
+    let tested = RankTest::of(before.to_vec(), after.to_vec());
     match tested.judge(probability, limits) {
         Comparison::Different(difference) => {
             let (index, last) = (window[place].0, window[place - 1].0);
@@ -92,15 +90,15 @@ pub fn find(samples: &[(Timestamp, f64)], limits: &Limits) -> Shift {
     }
 }
 
-/// The place from which on values are nearer to the median of what follows than to that of what comes before: ranks do not
-/// know how far a value is from another, so that a few that happened to be high before a rise move their place.
-fn settle(values: &[f64], place: usize) -> usize {
+/// Moves the split to where values become nearer to the later median than to the earlier one. Ranks ignore distances, so a few
+/// high values before a rise can misplace it.
+fn refine(values: &[f64], place: usize) -> usize {
     let (before, after) = values.split_at(place);
     let (from, to) = (
         quartiles(&mut before.to_vec())[1],
         quartiles(&mut after.to_vec())[1],
     );
-    // Halves, whose difference is finite.
+    // Scaled down, so that the difference stays finite.
     let (middle, reach) = (from / 4.0 + to / 4.0, to / 4.0 - from / 4.0);
     if reach == 0.0 {
         return place;
@@ -116,15 +114,15 @@ fn settle(values: &[f64], place: usize) -> usize {
     settled
 }
 
-/// Where the level changed, if it did, and the statistics of the tests.
+/// The candidate change point and its test statistics.
 struct Peak {
-    /// Values before the change: the place at which the likelihood would have it, where the difference of ranks from what
-    /// they would be on one level is largest by its own deviation. (Where it is largest at all is too near to the middle.)
+    /// Values before the change: the split with the largest standardized rank-sum difference. The largest raw difference is
+    /// biased towards the middle.
     place: usize,
-    /// The largest difference at all.
+    /// The largest raw difference.
     height: f64,
-    /// The square of the difference at the place, by the sizes of both sides.
-    clear: f64,
+    /// The squared difference at the split, divided by the sizes of both sides.
+    standardized: f64,
 }
 
 impl Peak {
@@ -135,7 +133,7 @@ impl Peak {
             Self {
                 place: SIDE_MIN,
                 height: 0.0,
-                clear: 0.0,
+                standardized: 0.0,
             },
         );
         for (index, rank) in ranks.iter().enumerate() {
@@ -146,22 +144,22 @@ impl Peak {
             }
             let before = place as f64;
             let height = f64::abs(2.0 * sum - before * (count + 1.0));
-            let clear = height * height / (before * (count - before));
-            if clear > peak.clear {
-                (peak.place, peak.clear) = (place, clear);
+            let standardized = height * height / (before * (count - before));
+            if standardized > peak.standardized {
+                (peak.place, peak.standardized) = (place, standardized);
             }
             peak.height = peak.height.max(height);
         }
         peak
     }
 
-    /// Upper bound of the chance of such a peak on one level; `variance` is that of the ranks, 1 for independent ones
-    /// without ties.
+    /// An upper bound for the p-value of this peak. `variance` is that of the ranks: 1 if they are independent and have no
+    /// ties.
     fn probability(&self, count: f64, variance: f64) -> f64 {
         let square = self.height * self.height / variance;
         let pettitt = 2.0 * libm::exp(-6.0 * square / (count * count * (count + 1.0)));
         let places = count - 2.0 * SIDE_MIN as f64 + 1.0;
-        let deviations = (3.0 * self.clear / (count + 1.0) / variance).sqrt();
+        let deviations = (3.0 * self.standardized / (count + 1.0) / variance).sqrt();
         let everywhere = places * libm::erfc(deviations / std::f64::consts::SQRT_2);
         (2.0 * pettitt.min(everywhere)).min(1.0)
     }

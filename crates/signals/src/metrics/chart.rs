@@ -1,4 +1,4 @@
-//! A stretch of one metric as data for a picture: what was seen, what was expected, when somebody was told.
+//! The data for a chart of one metric: its values, its normal range, and the reported anomalies.
 
 use super::baseline::{Band, is_number};
 use super::cadence::{Arrival, Cadence};
@@ -6,14 +6,14 @@ use super::verdict::{Grade, Verdict};
 use regraft_model::Timestamp;
 use serde::Serialize;
 
-/// Most points: on a screen more cannot be told apart.
+/// The most points. A screen cannot resolve more.
 pub const CHART_POINTS_MAX: usize = 512;
-/// Most tellings: more would be a wall of lines.
+/// The most anomaly markers. More would hide the chart.
 pub const CHART_TOLD_MAX: usize = 64;
 /// Points that stand for a stretch: its lowest and its highest.
 const PAIR: usize = 2;
 
-/// What is drawn of one metric. Memory is bounded by [`CHART_POINTS_MAX`] and [`CHART_TOLD_MAX`], however much is pushed.
+/// The chart of one metric. [`CHART_POINTS_MAX`] and [`CHART_TOLD_MAX`] bound its memory.
 ///
 /// As JSON, with times in milliseconds since 1970 and values in the metric's unit:
 ///
@@ -38,7 +38,7 @@ pub struct Chart {
     /// Samples that the newest pair stands for so far.
     #[serde(skip)]
     newest: usize,
-    /// Whether there was a gap at points that were thinned out, and none was kept since.
+    /// Whether a dropped point followed a gap, and no point was kept since.
     #[serde(skip)]
     was_gap: bool,
 }
@@ -49,21 +49,21 @@ pub struct Chart {
 pub struct Point {
     /// When.
     pub at: Timestamp,
-    /// What was seen.
+    /// The measured value.
     pub value: f64,
-    /// Where it would have been no news; none while too little was known.
+    /// The normal range; none while too little was known.
     pub band: Option<Band>,
-    /// Whether nothing came for longer than a few steps before it, so that no line leads to it. The first point has one.
+    /// Whether a gap precedes it, so that no line leads to it. True for the first point.
     pub after_gap: bool,
 }
 
-/// Somebody was told.
+/// A reported anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Told {
     /// When.
     pub at: Timestamp,
-    /// How strong it was. A suspicion that rises to an alarm is told twice.
+    /// Its grade. A suspicion that becomes an alarm is reported twice.
     pub grade: Grade,
 }
 
@@ -82,11 +82,11 @@ impl Chart {
         }
     }
 
-    /// Adds a sample of the metric: its time, its value, its [band](super::Watch::band) before it was learned, and what
-    /// was said of the service then.
+    /// Adds a sample of the metric: its time, its value, its [band](super::Watch::band) before it was learned, and the
+    /// service's verdict.
     ///
-    /// When it is full, pairs of points stand for longer stretches, by their lowest and their highest value. A value that
-    /// is no number is left out, a doubled or late sample too. A clock that was set back begins the chart anew.
+    /// A full chart downsamples: each stretch keeps its lowest and highest value. NaN, duplicate and late samples are ignored.
+    /// A clock that was set back clears the chart.
     pub fn push(&mut self, at: Timestamp, value: f64, band: Option<Band>, verdict: &Verdict) {
         if is_number(value) {
             match self.cadence.arrive(at.0) {
@@ -108,23 +108,23 @@ impl Chart {
             });
         }
         if let Some(grade) = verdict.told() {
-            self.tell(Told { at, grade });
+            self.add_marker(Told { at, grade });
         }
     }
 
-    /// What it is about.
+    /// The title.
     #[must_use]
     pub fn title(&self) -> &str {
         &self.title
     }
 
-    /// What is drawn, in the order of time.
+    /// The points in time order.
     #[must_use]
     pub fn points(&self) -> &[Point] {
         &self.points
     }
 
-    /// When somebody was told, in the order of time: the newest, and the oldest suspicions go first.
+    /// The newest reported anomalies in time order. The oldest suspicions are dropped first.
     #[must_use]
     pub fn told(&self) -> &[Told] {
         &self.told
@@ -133,7 +133,7 @@ impl Chart {
     fn add(&mut self, point: Point) {
         let begins = self.newest == 0 || self.newest == self.stretch;
         if begins && self.points.len() == CHART_POINTS_MAX {
-            self.thin();
+            self.downsample();
         }
         match self.newest {
             newest if newest == 0 || newest == self.stretch => {
@@ -154,8 +154,8 @@ impl Chart {
         }
     }
 
-    /// Leaves half of the points: of two pairs one.
-    fn thin(&mut self) {
+    /// Halves the points: two pairs become one.
+    fn downsample(&mut self) {
         let mut was_gap = false;
         let kept = self
             .points
@@ -169,24 +169,23 @@ impl Chart {
         self.newest = self.stretch;
     }
 
-    fn tell(&mut self, told: Told) {
+    fn add_marker(&mut self, told: Told) {
         if self.told.len() == CHART_TOLD_MAX {
-            let mut grades = self.told.iter().map(|it| it.grade);
-            let oldest = grades.position(|it| it == Grade::Suspicion);
+            let mut grades = self.told.iter().map(|told| told.grade);
+            let oldest = grades.position(|grade| grade == Grade::Suspicion);
             self.told.remove(oldest.unwrap_or(0));
         }
         self.told.push(told);
     }
 }
 
-/// The lowest and the highest point of a stretch in the order of time. A gap before one that is left out is one before the
-/// next that is kept.
+/// The lowest and the highest point of a stretch, in time order. A gap before a dropped point moves to the next kept one.
 fn extremes(stretch: &[Point], was_gap: &mut bool) -> [Option<Point>; PAIR] {
     let by_value = |one: &usize, other: &usize| {
-        let [one, other] = [*one, *other].map(|it| stretch[it].value);
+        let [one, other] = [*one, *other].map(|index| stretch[index].value);
         one.total_cmp(&other)
     };
-    // Of equal ones the first is the lowest and the last the highest, so that two are two.
+    // Among equal values the first is the lowest and the last the highest, so the two points differ.
     let lowest = (0..stretch.len()).min_by(by_value);
     let highest = (0..stretch.len()).max_by(by_value);
     let mut kept = [None; PAIR];

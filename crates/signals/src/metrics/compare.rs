@@ -1,24 +1,22 @@
-//! Whether a metric differs between two groups: the pods of a new ReplicaSet and of the old one, a canary and what is
-//! stable.
+//! Tests whether a metric differs between two groups, such as the pods of a new and an old ReplicaSet, or canary and stable.
 //!
-//! Guarantees: what differs only by chance is called different at most as often as [`Limits::level`] says, over all the
-//! metrics of one call together; what differs by nothing that matters is not called different however sure it is. The
-//! same samples give the same answer on every platform. Values that are no finite numbers are left out.
+//! Guarantees: the false positive rate is at most [`Limits::level`], over all metrics of one call. A negligible difference is
+//! never reported, however significant. The same samples give the same result on every platform. Values that are not finite are
+//! ignored.
 //!
-//! Assumptions: the values of a group are in the order of time. Neighbours may resemble each other, which is taken into
-//! account; beyond that both groups are samples of something that stays as it is.
+//! Assumptions: the values of a group are in time order. Both groups are stationary; autocorrelation is corrected for.
 
 use super::ranks::{Ranks, inflation};
 
-/// Values of a group below which nothing is said: with fewer, even groups that do not overlap could be chance.
+/// The fewest values of a group. With fewer, even groups that do not overlap could be chance.
 pub const VALUES_MIN: usize = 8;
-/// Newest values of a group that are looked at: eight hours at ten seconds; more make no verdict better.
+/// The newest values used of a group: eight hours at ten seconds. More do not improve the verdict.
 pub const VALUES_MAX: usize = 2880;
 
-/// What it takes to be called different.
+/// The thresholds for a difference.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Limits {
-    /// Chance, between 0 and 1, that anything is called different where nothing is.
+    /// The significance level: the chance of a false positive, between 0 and 1.
     pub level: f64,
     /// Smallest effect, between 0 and 1: see [`Difference::effect`].
     pub effect_min: f64,
@@ -27,8 +25,8 @@ pub struct Limits {
 }
 
 impl Default for Limits {
-    /// One false difference in a hundred comparisons; an effect that is not small (Romano et al. 2006 call less than
-    /// 0.33 small); a twentieth, as for what a watch calls negligible.
+    /// One false positive in a hundred comparisons; an effect of 0.33 (Romano et al. 2006 call less than that small); a shift
+    /// of 5 %, below which a watch ignores differences too.
     fn default() -> Self {
         Self {
             level: 0.01,
@@ -43,23 +41,23 @@ impl Default for Limits {
 pub struct Difference {
     /// Cliff's delta (1993), from -1 to 1: by how much more often a new value is above an old one than below it.
     pub effect: f64,
-    /// Chance of a difference as clear as this where there is none, already multiplied for the number of metrics.
+    /// The p-value, corrected for the number of metrics.
     pub probability: f64,
     /// Medians of the old and the new group, in the metric's unit.
     pub medians: [f64; 2],
 }
 
-/// What is said of two groups.
+/// The result for two groups.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Comparison {
-    /// Nothing: one of them is too small.
+    /// One group is too small.
     TooLittleData {
         /// Values of the old and the new group.
         have: [usize; 2],
         /// Values that each of them needs.
         need: usize,
     },
-    /// They do not differ, or not so that it matters.
+    /// The difference is insignificant or negligible.
     NoDifference(Difference),
     /// They differ.
     Different(Difference),
@@ -78,16 +76,19 @@ pub struct Groups<'a> {
 /// continuity.
 #[must_use]
 pub fn one(groups: Groups<'_>, limits: &Limits) -> Comparison {
-    match Tested::new(groups) {
+    match RankTest::new(groups) {
         Ok(tested) => tested.judge(tested.probability, limits),
         Err(too_little) => too_little,
     }
 }
 
-/// Compares several metrics at once, with Holm's correction (1979): the answers in the order of the metrics.
+/// Compares several metrics with Holm's correction (1979). The results are in the order of the metrics.
 #[must_use]
 pub fn several(metrics: &[Groups<'_>], limits: &Limits) -> Vec<Comparison> {
-    let tested: Vec<_> = metrics.iter().map(|groups| Tested::new(*groups)).collect();
+    let tested: Vec<_> = metrics
+        .iter()
+        .map(|groups| RankTest::new(*groups))
+        .collect();
     let mut by_probability: Vec<(usize, f64)> = tested
         .iter()
         .enumerate()
@@ -101,7 +102,7 @@ pub fn several(metrics: &[Groups<'_>], limits: &Limits) -> Vec<Comparison> {
         largest = largest.max((count - before) as f64 * probability).min(1.0);
         adjusted[index] = largest;
     }
-    let judge = |(tested, probability): (Result<Tested, Comparison>, f64)| match tested {
+    let judge = |(tested, probability): (Result<RankTest, Comparison>, f64)| match tested {
         Ok(tested) => tested.judge(probability, limits),
         Err(too_little) => too_little,
     };
@@ -119,21 +120,21 @@ impl Comparison {
     }
 }
 
-/// Two groups and what the test makes of them.
-pub(super) struct Tested {
+/// The Mann–Whitney test of two groups.
+pub(super) struct RankTest {
     pub(super) effect: f64,
     probability: f64,
     quartiles: [[f64; 3]; 2],
 }
 
-impl Tested {
+impl RankTest {
     fn new(groups: Groups<'_>) -> Result<Self, Comparison> {
         let newest = |values: &[f64]| {
             let mut newest: Vec<f64> = values
                 .iter()
                 .rev()
                 .copied()
-                .filter(|it| it.is_finite())
+                .filter(|value| value.is_finite())
                 .take(VALUES_MAX)
                 .collect();
             newest.reverse();
@@ -148,7 +149,7 @@ impl Tested {
         Ok(Self::of(old, new))
     }
 
-    /// Of finite values in both.
+    /// Both groups must hold only finite values.
     pub(super) fn of(mut old: Vec<f64>, mut new: Vec<f64>) -> Self {
         let (olds, news) = (old.len() as f64, new.len() as f64);
         let both = olds + news;
@@ -161,9 +162,10 @@ impl Tested {
         let distance = ((above - pairs / 2.0).abs() - 0.5).max(0.0);
         let variance = pairs / 12.0 * (both + 1.0 - ranks.ties / (both * (both - 1.0)));
         let variance = variance * inflation([old_ranks, new_ranks]);
-        let probability = match variance > 0.0 {
-            true => libm::erfc(distance / variance.sqrt() / std::f64::consts::SQRT_2),
-            false => 1.0,
+        let probability = if variance > 0.0 {
+            libm::erfc(distance / variance.sqrt() / std::f64::consts::SQRT_2)
+        } else {
+            1.0
         };
         Self {
             effect: 2.0 * above / pairs - 1.0,
@@ -172,28 +174,29 @@ impl Tested {
         }
     }
 
-    /// With the probability that counts.
+    /// Decides with the corrected p-value.
     pub(super) fn judge(&self, probability: f64, limits: &Limits) -> Comparison {
         let difference = Difference {
             effect: self.effect,
             probability,
-            medians: self.quartiles.map(|it| it[1]),
+            medians: self.quartiles.map(|quartiles| quartiles[1]),
         };
         let matters = self.effect.abs() >= limits.effect_min && self.shift() >= limits.shift_min;
-        match probability <= limits.level && matters {
-            true => Comparison::Different(difference),
-            false => Comparison::NoDifference(difference),
+        if probability <= limits.level && matters {
+            Comparison::Different(difference)
+        } else {
+            Comparison::NoDifference(difference)
         }
     }
 
-    /// Largest difference of a quartile, as a share of the largest one. (A metric that is mostly 0, like errors, differs
-    /// in no median.)
+    /// The largest difference of a quartile, as a share of the largest quartile. Medians would miss a metric that is mostly 0,
+    /// such as errors.
     fn shift(&self) -> f64 {
         let [old, new] = self.quartiles;
         let size = old
             .iter()
             .chain(&new)
-            .fold(0.0, |size, it| it.abs().max(size));
+            .fold(0.0, |size, quartile| quartile.abs().max(size));
         // Each divided first: the difference of two large numbers may be infinite.
         let share = |value: f64| value / f64::max(size, f64::MIN_POSITIVE);
         let shifts = old

@@ -1,14 +1,14 @@
-//! An isolation forest for one service, for people who know that method: `contamination` of the samples are strange.
+//! An isolation forest for one service, for teams that prefer this method. It flags the `contamination` share of samples.
 //!
 //! ```text
 //! samples ──> steps of five minutes ──> 14 days of them ──> once a day: a forest
 //!                       └─> against the last hour, and the same time yesterday ──> score ──> verdict
 //! ```
 //!
-//! Levels say little to a forest, since services grow and have days: it looks at differences. Expected flow:
-//! [`ForestWatch::observe`] beside [`Watch::observe`](super::Watch::observe), with the same values. Guarantees: the same samples
-//! give the same verdicts; stored, it takes at most [`FOREST_BYTES_MAX`] for eight metrics, and some ten times that in memory.
-//! Assumptions: few services ask for it, as it takes many times what a [`Watch`](super::Watch) does.
+//! The features are differences, because levels change with growth and the time of day. Expected flow: call
+//! [`ForestWatch::observe`] beside [`Watch::observe`](super::Watch::observe), with the same values. Guarantees: the same
+//! samples give the same verdicts. Eight metrics take at most [`FOREST_BYTES_MAX`] stored, and about ten times that in memory.
+//! Assumptions: few services use it, as it costs far more than a [`Watch`](super::Watch).
 
 use super::alarm::{Change, Policy};
 use super::baseline::is_number;
@@ -23,22 +23,22 @@ use regraft_model::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
-/// Most bytes of what a forest of eight metrics grows from.
+/// The most bytes of training data for a forest of eight metrics.
 pub const FOREST_BYTES_MAX: usize = 256 * 1024;
-/// Share of the steps that is taken for strange.
+/// The share of steps that counts as anomalous.
 const CONTAMINATION: f64 = 0.05;
 /// The same samples give the same forest.
 const SEED: u64 = 14;
 const STEP_MS: i64 = 300_000;
 const DAY: usize = 288;
 const DAYS: usize = 14;
-/// Steps that say what was a short time ago: an hour.
+/// Steps in the recent mean: an hour.
 const RECENT: usize = 12;
-/// Steps without which a forest would know one day only.
-const KNOWN_MIN: usize = 2 * DAY;
-/// Share of a metric's usual size below which a difference is none.
+/// Steps needed for the first forest. With fewer it would train on less than a day.
+const STEPS_MIN: usize = 2 * DAY;
+/// Differences below this share of a metric's usual size are negligible.
 const FLOOR: f64 = 0.05;
-/// What each metric is compared with.
+/// Features per metric: against the last hour, and against yesterday.
 const COMPARISONS: usize = 2;
 /// Metrics named as evidence.
 const EVIDENCE_MAX: usize = 3;
@@ -52,24 +52,24 @@ struct Step {
     values: Box<[f32]>,
 }
 
-/// What a forest says of the metrics of one service.
+/// Judges the metrics of one service with an isolation forest.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ForestWatch {
-    /// Steps that are over, oldest first.
+    /// Closed steps, oldest first.
     steps: VecDeque<Step>,
-    /// The one that runs.
+    /// The current step.
     open: Option<Step>,
-    /// It takes ten times the room of the steps, from which it grows again.
+    /// Not stored: it is ten times the size of the steps, and is refitted from them.
     #[serde(skip)]
-    grown: Option<Grown>,
+    grown: Option<Fitted>,
     policy: Policy,
-    verdict: Option<Told>,
+    verdict: Option<StepScore>,
 }
 
-/// A forest, and how strange the steps were that it was grown on.
+/// A forest and the scores of its training steps.
 #[derive(Clone, Debug, PartialEq)]
-struct Grown {
-    /// The step after which it was grown.
+struct Fitted {
+    /// The step after which it was fitted.
     at: i64,
     /// The usual size of each metric then.
     sizes: Vec<f64>,
@@ -78,22 +78,22 @@ struct Grown {
     scores: Box<[f32]>,
 }
 
-/// What was said of the last step.
+/// The result for the last step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Told {
+struct StepScore {
     surprise: f64,
-    /// Shares of the metrics in it, by index, greatest first; empty where it is usual.
+    /// Each metric's contribution, by index, largest first; empty for a normal step.
     metrics: Vec<(usize, f32)>,
 }
 
 impl ForestWatch {
-    /// One that knows nothing.
+    /// An untrained forest.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Takes in the values of one moment, in the order of the watch's names, and says what the last step that is over was like.
+    /// Adds one scrape, in the order of the watch's names. Returns the verdict on the last closed step.
     pub fn observe(
         &mut self,
         at: Timestamp,
@@ -103,9 +103,9 @@ impl ForestWatch {
     ) -> Verdict {
         let number = at.0.div_euclid(STEP_MS);
         let is_over = self.open.as_ref().is_some_and(|open| open.number < number);
-        let mut is_news = false;
+        let mut begins = false;
         if let Some(step) = self.open.take_if(|_| is_over) {
-            is_news = self.close(at, step, learning);
+            begins = self.close(at, step, learning);
         }
         let open = self.open.get_or_insert_with(|| Step {
             number,
@@ -113,17 +113,17 @@ impl ForestWatch {
             values: vec![f32::NAN; watch.names().len()].into(),
         });
         open.add(values);
-        self.say(at, is_news, watch)
+        self.current_verdict(at, begins, watch)
     }
 
-    /// Judges a step, then learns it; says whether an episode begins with it.
+    /// Judges a step, then learns it. Returns whether it begins an episode.
     fn close(&mut self, at: Timestamp, step: Step, learning: Learning) -> bool {
         self.verdict = self.grown.as_ref().map(|grown| {
-            let row = self.compared(self.steps.len(), &step, &grown.sizes);
+            let row = self.features(self.steps.len(), &step, &grown.sizes);
             grown.judge(&row)
         });
         let limits = settings().limits(1.0);
-        let surprise = self.verdict.as_ref().map(|told| told.surprise);
+        let surprise = self.verdict.as_ref().map(|score| score.surprise);
         let change = self.policy.step(at.0, surprise, limits);
         if learning == Learning::On {
             let is_due = self
@@ -131,7 +131,7 @@ impl ForestWatch {
                 .as_ref()
                 .is_none_or(|grown| step.number - grown.at >= DAY as i64);
             let (last, metrics) = (step.number, step.values.len());
-            // A clock that was set back begins anew.
+            // Start over if the clock was set back.
             if self.steps.back().is_some_and(|known| known.number >= last) {
                 *self = Self::new();
             }
@@ -139,28 +139,28 @@ impl ForestWatch {
                 self.steps.pop_front();
             }
             self.steps.push_back(step);
-            if is_due && self.steps.len() >= KNOWN_MIN {
-                self.grown = self.grow(last, metrics);
+            if is_due && self.steps.len() >= STEPS_MIN {
+                self.grown = self.fit(last, metrics);
             }
         }
         matches!(change, Change::Suspicion | Change::Alarm)
     }
 
-    fn grow(&self, at: i64, metrics: usize) -> Option<Grown> {
+    fn fit(&self, at: i64, metrics: usize) -> Option<Fitted> {
         let sizes = self.sizes(metrics);
         // The first day has no yesterday.
-        let compared = (DAY..self.steps.len())
-            .flat_map(|index| self.compared(index, &self.steps[index], &sizes));
+        let features = (DAY..self.steps.len())
+            .flat_map(|index| self.features(index, &self.steps[index], &sizes));
         let rows = Array2::from_shape_vec(
             (self.steps.len() - DAY, metrics * COMPARISONS),
-            compared.collect::<Vec<f32>>(),
+            features.collect::<Vec<f32>>(),
         );
         let rows = rows.ok()?;
         let params = IsolationForest::params().seed(SEED);
         let forest = params.fit(&DatasetBase::from(rows.view())).ok()?;
         let mut scores = forest.scores(&rows).ok()?.to_vec();
         scores.sort_unstable_by(f32::total_cmp);
-        Some(Grown {
+        Some(Fitted {
             at,
             sizes,
             forest,
@@ -177,8 +177,8 @@ impl ForestWatch {
         (0..metrics).map(size).collect()
     }
 
-    /// How each metric of a step, the one at this place, differs from the last hour and from yesterday.
-    fn compared(&self, index: usize, step: &Step, sizes: &[f64]) -> Vec<f32> {
+    /// How each metric of the step at `index` differs from the last hour and from yesterday.
+    fn features(&self, index: usize, step: &Step, sizes: &[f64]) -> Vec<f32> {
         let before = |from: usize, to: usize, metric: usize| {
             let steps = self.steps.range(from..to.min(self.steps.len()));
             mean(steps.map(|step| f64::from(step.values[metric])))
@@ -191,26 +191,26 @@ impl ForestWatch {
                 .checked_sub(DAY)
                 .and_then(|then| before(then.saturating_sub(1), then + 2, metric));
             for usual in [recent, yesterday] {
-                let away = usual.map(|usual| {
+                let difference = usual.map(|usual| {
                     (value - usual) / (usual.abs() + FLOOR * size).max(f64::MIN_POSITIVE)
                 });
-                row.push(away.unwrap_or(f64::NAN) as f32);
+                row.push(difference.unwrap_or(f64::NAN) as f32);
             }
         }
         row
     }
 
-    fn say(&self, at: Timestamp, is_news: bool, watch: &Watch) -> Verdict {
-        let Some(told) = &self.verdict else {
+    fn current_verdict(&self, at: Timestamp, begins: bool, watch: &Watch) -> Verdict {
+        let Some(score) = &self.verdict else {
             let have = self.steps.len() as u32;
-            let need = KNOWN_MIN as u32;
+            let need = STEPS_MIN as u32;
             return Verdict::Unknown(Unknown::TooLittleData { have, need });
         };
-        let surprise = self.policy.mean().unwrap_or(told.surprise);
+        let surprise = self.policy.mean().unwrap_or(score.surprise);
         let Some(since) = self.policy.since_ms() else {
             return Verdict::Usual { surprise };
         };
-        let evidence = told.metrics.iter().filter_map(|(index, strangeness)| {
+        let evidence = score.metrics.iter().filter_map(|(index, strangeness)| {
             let open = self.steps.back()?;
             let band = watch.band(*index, at)?;
             Some(MetricEvidence {
@@ -223,7 +223,7 @@ impl ForestWatch {
             })
         });
         Verdict::Strange(Box::new(Anomaly {
-            episode: if is_news {
+            episode: if begins {
                 Episode::Begins
             } else {
                 Episode::GoesOn
@@ -255,17 +255,19 @@ impl Step {
     }
 }
 
-impl Grown {
-    fn judge(&self, row: &[f32]) -> Told {
-        let Ok(why) = self.forest.explain(row) else {
-            return Told {
+impl Fitted {
+    fn judge(&self, row: &[f32]) -> StepScore {
+        let Ok(explanation) = self.forest.explain(row) else {
+            return StepScore {
                 surprise: 0.0,
                 metrics: Vec::new(),
             };
         };
-        let usual = self.scores.partition_point(|score| *score < why.score);
-        let as_strange = (self.scores.len() - usual + 1) as f64;
-        let shares = why.columns.chunks(COMPARISONS);
+        let usual = self
+            .scores
+            .partition_point(|score| *score < explanation.score);
+        let as_anomalous = (self.scores.len() - usual + 1) as f64;
+        let shares = explanation.columns.chunks(COMPARISONS);
         let mut metrics: Vec<(usize, f32)> = shares
             .map(|shares| shares.iter().sum())
             .enumerate()
@@ -273,8 +275,8 @@ impl Grown {
             .collect();
         metrics.sort_by(|one, other| other.1.total_cmp(&one.1));
         metrics.truncate(EVIDENCE_MAX);
-        Told {
-            surprise: -libm::log(as_strange / (self.scores.len() + 1) as f64),
+        StepScore {
+            surprise: -libm::log(as_anomalous / (self.scores.len() + 1) as f64),
             metrics,
         }
     }

@@ -1,15 +1,15 @@
 //! A running level that outliers hardly move.
 
-use super::bounds::{LEVEL_MAX, RESIDUAL_MAX, is_size};
-use super::pace::weight;
+use super::bounds::{LEVEL_MAX, RESIDUAL_MAX, is_within};
+use super::decay::weight;
 use serde::{Deserialize, Serialize};
 
 /// A sample counts as at most so many mean deviations away.
 pub(super) const CLIP: f64 = 6.0;
-/// Samples before outliers can be told.
+/// Samples needed before outliers are clipped.
 const CLIPPED_FROM: u32 = 10;
 
-/// Exponentially forgetting mean and mean deviation, both clipped.
+/// An exponentially weighted mean and mean deviation, both clipped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Level {
     pub(super) centre: f64,
@@ -18,22 +18,23 @@ pub(super) struct Level {
 }
 
 impl Level {
-    /// Takes in a value, with the weight of one sample. Within `floor` nothing is an outlier: what never moved has no
-    /// deviation to tell one by.
+    /// Learns a value with the weight `share`. A value within `floor` is never an outlier, because a constant metric has no
+    /// deviation.
     pub(super) fn learn(&mut self, value: f64, share: f64, floor: f64) {
         self.count = self.count.saturating_add(1);
-        let away = value - self.centre;
-        let limit = match self.count < CLIPPED_FROM {
-            true => f64::MAX,
-            false => CLIP * self.spread + floor,
+        let deviation = value - self.centre;
+        let limit = if self.count < CLIPPED_FROM {
+            f64::MAX
+        } else {
+            CLIP * self.spread + floor
         };
-        self.centre += weight(self.count, share) * away.clamp(-limit, limit);
-        // The spread is kept for twice as long, so that it does not follow what it has to judge.
+        self.centre += weight(self.count, share) * deviation.clamp(-limit, limit);
+        // The spread adapts half as fast, so that it does not follow the values that it judges.
         let spread_weight = weight(self.count, share / 2.0);
-        self.spread += spread_weight * (away.abs().min(limit) - self.spread);
+        self.spread += spread_weight * (deviation.abs().min(limit) - self.spread);
     }
 
-    pub(super) fn is_sound(&self) -> bool {
-        self.centre.abs() <= LEVEL_MAX && is_size(self.spread, RESIDUAL_MAX)
+    pub(super) fn is_valid(&self) -> bool {
+        self.centre.abs() <= LEVEL_MAX && is_within(self.spread, RESIDUAL_MAX)
     }
 }

@@ -1,16 +1,16 @@
-//! What is normal for the metrics of a service, and when it is not.
+//! Anomaly detection for the metrics of a service.
 //!
 //! ```text
-//! values of one moment ─> Baseline of each metric ─ residuals in its own units ─> strangeness of each
-//!                          levels, season, scales                                     │ mean of the strangest quarter
+//! values of one moment ─> Baseline of each metric ─ residuals in its own units ─> anomaly score of each
+//!                          levels, season, scales                                     │ mean of the highest quarter
 //!                                                                                     ▼
-//! Verdict + evidence <─ alarm policy <─ surprise: how rare is that? <─ Tail: distribution of the service's strangeness
-//!  suspicion, or alarm       └─ no alarm of what recurs each day, nor soon after a rollout
+//! Verdict + evidence <─ alarm policy <─ surprise: how rare is that? <─ Tail: distribution of the service's score
+//!  suspicion, or alarm       └─ no alarm for a daily recurrence, or soon after a rollout
 //!
 //! compare: old against new         change_point: since when
 //! ```
 //!
-//! One pass, nothing after the sample, bounded memory; the threshold comes from how many false alarms are bearable.
+//! It makes one pass in bounded memory, and uses no later samples. The acceptable false alarm rate sets the threshold.
 
 mod alarm;
 mod baseline;
@@ -19,10 +19,9 @@ mod cadence;
 pub mod change_point;
 mod chart;
 pub mod compare;
+mod decay;
 mod forest;
-mod grain;
 mod level;
-mod pace;
 mod period;
 mod prior;
 mod ranks;
@@ -30,6 +29,7 @@ mod recurrence;
 mod scale;
 mod season;
 mod settings;
+mod step_size;
 mod stored;
 mod summary;
 mod tail;

@@ -1,43 +1,43 @@
-//! What a metric is taken to be like while it has few samples of its own: the merged view of its peers.
+//! The prior for a metric with few local samples, merged from its peers in other clusters.
 //!
-//! A peer weighs by its evidence and by how similar it is. All together are worth a bounded number of samples, fewer where
-//! they are less similar, so that own data soon weigh more.
+//! A peer's weight follows its sample count and its similarity. The prior counts as a bounded number of samples, fewer for
+//! dissimilar peers, so local data soon outweigh it.
 
 use super::baseline::Feature;
 use super::summary::{ProfileShape, Shape, TailShape};
 
-/// Samples beyond which more of them make a peer no better.
+/// More samples than this add no weight to a peer.
 const EVIDENCE_MAX: u32 = 10_000;
-/// Samples that all peers of a metric are worth.
+/// The most samples that a metric's prior counts as.
 const WORTH_MAX: f64 = 300.0;
-/// Samples that all peers of a service are worth in the distribution of its strangeness.
+/// The most samples that the peers count as in a service's score histogram.
 const TAIL_WORTH_MAX: f64 = 1000.0;
-/// Ratio of the magnitudes at which a peer is half as similar: services of a tenth of the size are served by other means.
+/// The ratio of magnitudes that halves a peer's similarity. A service of a tenth of the size is run differently.
 const MAGNITUDE_HALF: f64 = 10.0;
 /// Ratio of the relative sizes of changes at which a peer is half as similar.
 const CHANGES_HALF: f64 = 3.0;
-/// Share of the magnitude below which sizes of changes are not told apart.
+/// Changes below this share of the magnitude count as equal.
 const CHANGES_FLOOR: f64 = 0.05;
 
-/// What few own samples say of a metric.
+/// Statistics of a metric's first local samples.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Own {
+pub(super) struct LocalStats {
     /// Mean size, above 0.
     pub(super) magnitude: f64,
-    /// Mean size of the differences between neighbours.
+    /// Mean size of the differences between consecutive samples.
     pub(super) change: f64,
 }
 
-/// What peers say of a metric, in units of its magnitude.
+/// The prior of a metric, in units of its magnitude.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Prior {
-    /// Samples that it is worth, at least 1.
+    /// Its weight in samples; at least 1.
     pub(super) worth: u32,
     pub(super) changes: f64,
     pub(super) level: f64,
     pub(super) level_spread: f64,
-    /// How large the residuals are that the season leaves: the one scale that few own samples say nothing of. The others
-    /// are learned from them sooner than a peer's are unlearned.
+    /// The scale of the seasonal residuals, which a few local samples cannot estimate. The other scales are learned locally
+    /// faster than a wrong prior would fade.
     pub(super) season_scale: PriorScale,
     pub(super) day: Option<PriorProfile>,
     pub(super) week: Option<PriorProfile>,
@@ -60,8 +60,11 @@ pub(super) struct PriorProfile {
 }
 
 impl Prior {
-    /// The merged view; none when nobody is of any worth. The order of the peers decides nothing but the last digits.
-    pub(super) fn merge<'a>(own: Own, peers: impl Iterator<Item = &'a Shape>) -> Option<Self> {
+    /// Merges the peers; none if they have no weight. Their order affects only rounding.
+    pub(super) fn merge<'a>(
+        own: LocalStats,
+        peers: impl Iterator<Item = &'a Shape>,
+    ) -> Option<Self> {
         let peers: Vec<_> = peers
             .map(|shape| {
                 let evidence = f64::from(shape.samples.min(EVIDENCE_MAX));
@@ -77,25 +80,31 @@ impl Prior {
         let mean = |of: &dyn Fn(&Shape) -> f32| {
             let sum: f64 = peers
                 .iter()
-                .map(|(_, weight, it)| weight * f64::from(of(it)))
+                .map(|(_, weight, shape)| weight * f64::from(of(shape)))
                 .sum();
             sum / total
         };
-        let left = |shape: &Shape| shape.scales[Feature::Season as usize];
+        let residuals = |shape: &Shape| shape.scales[Feature::Season as usize];
         let season_scale = PriorScale {
-            spread: mean(&|it| left(it).spread),
-            square: mean(&|it| left(it).root * left(it).root),
-            high: mean(&|it| left(it).high),
+            spread: mean(&|shape| residuals(shape).spread),
+            square: mean(&|shape| residuals(shape).root * residuals(shape).root),
+            high: mean(&|shape| residuals(shape).high),
         };
         let weighted = || peers.iter().map(|(_, weight, shape)| (*weight, *shape));
         Some(Self {
             worth: worth as u32,
-            changes: mean(&|it| it.changes),
-            level: mean(&|it| it.level),
-            level_spread: mean(&|it| it.level_spread),
+            changes: mean(&|shape| shape.changes),
+            level: mean(&|shape| shape.level),
+            level_spread: mean(&|shape| shape.level_spread),
             season_scale,
-            day: PriorProfile::merge(total, weighted().map(|(weight, it)| (weight, &it.day))),
-            week: PriorProfile::merge(total, weighted().map(|(weight, it)| (weight, &it.week))),
+            day: PriorProfile::merge(
+                total,
+                weighted().map(|(weight, shape)| (weight, &shape.day)),
+            ),
+            week: PriorProfile::merge(
+                total,
+                weighted().map(|(weight, shape)| (weight, &shape.week)),
+            ),
         })
     }
 }
@@ -132,7 +141,7 @@ impl PriorProfile {
     }
 }
 
-/// The merged distribution of strangeness as shares, and how many samples it is worth.
+/// The merged score histogram as shares, and its weight in samples.
 pub(super) fn merge_tails<'a>(
     peers: impl Iterator<Item = &'a TailShape>,
 ) -> Option<(Vec<f64>, f64)> {
@@ -151,8 +160,8 @@ pub(super) fn merge_tails<'a>(
     Some((shares, total.min(TAIL_WORTH_MAX)))
 }
 
-/// From 0 to 1: a metric of the same size that changes as much.
-fn similarity(own: Own, peer: &Shape) -> f64 {
+/// From 0 to 1, where 1 is a metric of the same size and variation.
+fn similarity(own: LocalStats, peer: &Shape) -> f64 {
     let size = libm::log(own.magnitude) - f64::from(peer.log_magnitude);
     let peer_change = f64::from(peer.scales[Feature::Change as usize].spread);
     let change = libm::log(own.change / own.magnitude + CHANGES_FLOOR)

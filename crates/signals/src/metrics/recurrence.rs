@@ -1,4 +1,4 @@
-//! What is strange at the same time of most days: a job, a backup, a report. It is worth a look once, not a call each night.
+//! Anomalies that recur at the same time on most days, such as a backup job. They must not page somebody every night.
 
 use super::period::{DAY_MS, bucket};
 use serde::{Deserialize, Serialize};
@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 const SLOTS: usize = 72;
 /// Days before today that are remembered.
 const DAYS: usize = 4;
-/// On so many of them something has to have been as strange: once is chance.
-const OFTEN: usize = 2;
+/// An anomaly recurs if this many of those days had it. Once is chance.
+const RECURRING_DAYS_MIN: usize = 2;
 /// Surprises are kept in quarters.
 const STEPS: f64 = 4.0;
 
@@ -31,8 +31,8 @@ impl Default for Recurrence {
 }
 
 impl Recurrence {
-    /// How surprising it got at this time of the day, give or take a slot, on the strangest of the last days; none unless it
-    /// got above `limit` on several of them. Infinite beyond what is kept.
+    /// The highest surprise of the last days at this time of day, give or take a slot. None unless it exceeded `limit` on
+    /// several days. Infinite if the stored value is saturated.
     pub(super) fn expects(&self, at_ms: i64, limit: f64) -> Option<f64> {
         let slot = bucket(at_ms, DAY_MS, SLOTS);
         let around = [slot + SLOTS - 1, slot, slot + 1].map(|slot| slot % SLOTS);
@@ -40,7 +40,7 @@ impl Recurrence {
         let mut before = [0; DAYS];
         for (back, highest) in (1..).zip(&mut before) {
             let of_day = day.saturating_sub(back);
-            // Days that this does not reach back to, or not up to yet, have no row.
+            // Days outside the ring have no row.
             if of_day <= self.today && self.today.saturating_sub(of_day) <= DAYS as i64 {
                 let row = row(of_day);
                 *highest = around
@@ -55,16 +55,17 @@ impl Recurrence {
             u8::MAX => f64::INFINITY,
             quarters => f64::from(quarters) / STEPS,
         };
-        let recurs = surprise(before[DAYS - OFTEN]) > limit;
+        let recurs = surprise(before[DAYS - RECURRING_DAYS_MIN]) > limit;
         recurs.then(|| surprise(before[DAYS - 1]))
     }
 
-    /// Takes in a surprise. After a clock that was set back by a day or more it begins anew.
+    /// Records a surprise. Starts over if the clock was set back to an earlier day.
     pub(super) fn learn(&mut self, at_ms: i64, surprise: f64) {
         let day = at_ms.div_euclid(DAY_MS);
-        let passed = match day < self.today {
-            true => DAYS as i64 + 1,
-            false => day.saturating_sub(self.today).min(DAYS as i64 + 1),
+        let passed = if day < self.today {
+            DAYS as i64 + 1
+        } else {
+            day.saturating_sub(self.today).min(DAYS as i64 + 1)
         };
         for back in 0..passed {
             let row = row(day.saturating_sub(back));
@@ -76,11 +77,11 @@ impl Recurrence {
         *highest = quarters.max(*highest);
     }
 
-    pub(super) fn is_sound(&self) -> bool {
+    pub(super) fn is_valid(&self) -> bool {
         self.highest.len() == (DAYS + 1) * SLOTS
     }
 
-    /// Bytes outside of this value itself.
+    /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
         size_of_val(&*self.highest)
     }

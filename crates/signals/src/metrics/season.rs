@@ -1,8 +1,8 @@
-//! Seasons that are discovered: a day and a week, used once they explain enough of what they would be used for.
+//! Daily and weekly seasonality. A season is used once it explains enough of the variation.
 
-use super::bounds::{RESIDUAL_MAX, halved, is_size};
+use super::bounds::{RESIDUAL_MAX, is_within, to_f32};
+use super::decay::{Decay, weight};
 use super::level::{CLIP, Level};
-use super::pace::{Pace, weight};
 use super::period::{DAY_MS, WEEK_MS, bucket};
 use super::prior::{Prior, PriorProfile};
 use super::summary::ProfileShape;
@@ -10,15 +10,15 @@ use serde::{Deserialize, Serialize};
 
 pub(super) const DAY_BUCKETS: usize = 288;
 pub(super) const WEEK_BUCKETS: usize = 168;
-/// Rounds before a bucket says anything: one round is one opinion.
+/// Rounds (days or weeks) needed before a bucket is used. One round may be an exception.
 const ROUNDS_MIN: u8 = 2;
 /// Least weight of the newest round in a bucket.
 const ROUND_SHARE: f64 = 0.2;
 /// A season counts once it leaves less than this share of the residuals' mean size.
 const FOUND_BELOW: f64 = 0.5;
-/// It is given up once it leaves more than this share: one odd day, a holiday, is when it is needed most.
+/// It is dropped once it leaves more than this share. The margin keeps one holiday from ending it.
 const LOST_ABOVE: f64 = 0.8;
-/// Samples before outliers are clipped where a season is compared with none.
+/// Samples needed before outliers are clipped in the measure of a season's fit.
 const CLIPPED_FROM: u32 = 600;
 /// Where outliers are clipped there, in mean sizes.
 const COMPARED_CLIP: f64 = 4.0;
@@ -34,7 +34,7 @@ struct Round {
     mean: f64,
 }
 
-/// What usually is at each time of a period, as a difference from the level.
+/// The usual offset from the level at each time of a period.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Profile {
     period_ms: i64,
@@ -67,23 +67,24 @@ impl Profile {
         bucket(at_ms, self.period_ms, self.buckets.len())
     }
 
-    /// What the profile says of this time; none before the bucket has seen enough rounds.
-    fn says(&self, at_ms: i64) -> Option<f64> {
+    /// The offset at this time; none before the bucket has seen enough rounds.
+    fn offset(&self, at_ms: i64) -> Option<f64> {
         let bucket = self.bucket(at_ms);
         (self.rounds[bucket] >= ROUNDS_MIN).then(|| f64::from(self.buckets[bucket]))
     }
 
-    /// Takes in a difference from the level, of which the part beyond `limit` is left out.
-    fn learn(&mut self, at_ms: i64, away: f64, limit: f64, pace: &Pace) {
-        if let Some(said) = self.says(at_ms) {
+    /// Learns a deviation from the level. A bucket's update is clipped to `limit`.
+    fn learn(&mut self, at_ms: i64, deviation: f64, limit: f64, decay: &Decay) {
+        if let Some(offset) = self.offset(at_ms) {
             self.compared = self.compared.saturating_add(1);
-            let clip = match self.compared < CLIPPED_FROM {
-                true => f64::MAX,
-                false => COMPARED_CLIP * self.without,
+            let clip = if self.compared < CLIPPED_FROM {
+                f64::MAX
+            } else {
+                COMPARED_CLIP * self.without
             };
-            let share = weight(self.compared, pace.season);
-            self.without += share * (away.abs().min(clip) - self.without);
-            self.with += share * ((away - said).abs().min(clip) - self.with);
+            let share = weight(self.compared, decay.season);
+            self.without += share * (deviation.abs().min(clip) - self.without);
+            self.with += share * ((deviation - offset).abs().min(clip) - self.with);
             let most = if self.counts { LOST_ABOVE } else { FOUND_BELOW };
             self.counts = self.with < most * self.without;
         }
@@ -98,10 +99,10 @@ impl Profile {
             };
         }
         self.newest.samples = self.newest.samples.saturating_add(1);
-        self.newest.mean += (away - self.newest.mean) / f64::from(self.newest.samples);
+        self.newest.mean += (deviation - self.newest.mean) / f64::from(self.newest.samples);
     }
 
-    /// A round is one opinion however many samples it has, and says nothing before it is over.
+    /// A round counts once, however many samples it has, and only when it is over.
     fn close_round(&mut self, limit: f64) {
         let Some(bucket) = usize::try_from(self.newest.bucket)
             .ok()
@@ -116,13 +117,13 @@ impl Profile {
         self.rounds[bucket] = self.rounds[bucket].saturating_add(1);
         let share = weight(u32::from(self.rounds[bucket]), ROUND_SHARE);
         let before = f64::from(self.buckets[bucket]);
-        let moved = halved(before + share * (self.newest.mean - before).clamp(-limit, limit));
+        let moved = to_f32(before + share * (self.newest.mean - before).clamp(-limit, limit));
         self.buckets[bucket] = moved.clamp(f32::MIN, f32::MAX);
     }
 
     /// In units of `magnitude`; none while it is not used.
     fn shape(&self, magnitude: f64) -> Option<ProfileShape> {
-        let share = |number: f64| halved(number / magnitude);
+        let share = |number: f64| to_f32(number / magnitude);
         let buckets = self.buckets.iter().zip(&self.rounds);
         let known = |(bucket, rounds): (&f32, &u8)| {
             (*rounds >= ROUNDS_MIN).then(|| share(f64::from(*bucket)))
@@ -132,7 +133,7 @@ impl Profile {
             .then(|| ProfileShape::new(share(self.without), share(self.with), &buckets))
     }
 
-    /// Starts from what peers know: each of their buckets is worth as many rounds as it takes to say something.
+    /// Adopts the peers' prior. Each of its buckets counts as just enough rounds to be used.
     fn adopt(&mut self, prior: &PriorProfile, magnitude: f64, worth: u32) {
         self.without = prior.without * magnitude;
         self.with = prior.with * magnitude;
@@ -141,21 +142,21 @@ impl Profile {
         let own = self.buckets.iter_mut().zip(&mut self.rounds);
         for ((bucket, rounds), prior) in own.zip(&prior.buckets) {
             if let Some(prior) = prior {
-                *bucket = halved(prior * magnitude).clamp(f32::MIN, f32::MAX);
+                *bucket = to_f32(prior * magnitude).clamp(f32::MIN, f32::MAX);
                 *rounds = ROUNDS_MIN;
             }
         }
     }
 
-    fn is_sound(&self, period_ms: i64, buckets: usize) -> bool {
+    fn is_valid(&self, period_ms: i64, buckets: usize) -> bool {
         self.period_ms == period_ms
             && self.buckets.len() == buckets
             && self.rounds.len() == buckets
-            && self.buckets.iter().all(|it| it.is_finite())
+            && self.buckets.iter().all(|bucket| bucket.is_finite())
             && (self.newest.bucket as usize) < buckets
             && self.newest.mean.abs() <= RESIDUAL_MAX
-            && is_size(self.without, RESIDUAL_MAX)
-            && is_size(self.with, RESIDUAL_MAX)
+            && is_within(self.without, RESIDUAL_MAX)
+            && is_within(self.with, RESIDUAL_MAX)
     }
 
     fn heap_bytes(&self) -> usize {
@@ -182,10 +183,10 @@ impl Default for Season {
 }
 
 impl Season {
-    /// What the season makes of this time; none while there is no season.
+    /// The expected value at this time; none while there is no season.
     pub(super) fn expects(&self, at_ms: i64) -> Option<f64> {
-        let day = self.day.says(at_ms).filter(|_| self.day.counts);
-        let week = self.week.says(at_ms).filter(|_| self.week.counts);
+        let day = self.day.offset(at_ms).filter(|_| self.day.counts);
+        let week = self.week.offset(at_ms).filter(|_| self.week.counts);
         match (day, week) {
             (None, None) => None,
             (day, week) => {
@@ -194,18 +195,18 @@ impl Season {
         }
     }
 
-    /// Takes in a value. `usual` is the usual size of what the season leaves.
-    pub(super) fn learn(&mut self, at_ms: i64, value: f64, usual: f64, floor: f64, pace: &Pace) {
-        self.level.learn(value, pace.day, floor);
-        let away = value - self.level.centre;
+    /// Learns a value. `usual` is the usual size of the seasonal residual.
+    pub(super) fn learn(&mut self, at_ms: i64, value: f64, usual: f64, floor: f64, decay: &Decay) {
+        self.level.learn(value, decay.day, floor);
+        let deviation = value - self.level.centre;
         let limit = CLIP * usual.max(SPREAD_SHARE * self.level.spread) + floor;
-        // The week explains what the day leaves, where there is a day.
-        let left = match self.day.says(at_ms).filter(|_| self.day.counts) {
-            Some(day) => away - day,
-            None => away,
+        // The weekly profile fits the residual of the daily one, if that is in use.
+        let residual = match self.day.offset(at_ms).filter(|_| self.day.counts) {
+            Some(day) => deviation - day,
+            None => deviation,
         };
-        self.day.learn(at_ms, away, limit, pace);
-        self.week.learn(at_ms, left, limit, pace);
+        self.day.learn(at_ms, deviation, limit, decay);
+        self.week.learn(at_ms, residual, limit, decay);
     }
 
     /// Mean of the last day or so, without outliers.
@@ -218,8 +219,8 @@ impl Season {
         [self.day.shape(magnitude), self.week.shape(magnitude)]
     }
 
-    /// Starts from what peers know. `added` is what they say that the season added to the level so far, on average;
-    /// `samples_a_day` is how much the level is worth: it must not follow the day that it is known to have.
+    /// Adopts the peers' prior. `added` is its mean seasonal offset over the local samples. The level gets the weight of
+    /// `samples_a_day`, so that it does not follow the daily cycle.
     pub(super) fn adopt(&mut self, prior: &Prior, magnitude: f64, added: f64, samples_a_day: f64) {
         if let Some(day) = &prior.day {
             self.day.adopt(day, magnitude, prior.worth);
@@ -236,13 +237,13 @@ impl Season {
         }
     }
 
-    pub(super) fn is_sound(&self) -> bool {
-        self.level.is_sound()
-            && self.day.is_sound(DAY_MS, DAY_BUCKETS)
-            && self.week.is_sound(WEEK_MS, WEEK_BUCKETS)
+    pub(super) fn is_valid(&self) -> bool {
+        self.level.is_valid()
+            && self.day.is_valid(DAY_MS, DAY_BUCKETS)
+            && self.week.is_valid(WEEK_MS, WEEK_BUCKETS)
     }
 
-    /// Bytes outside of this value itself.
+    /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
         self.day.heap_bytes() + self.week.heap_bytes()
     }
@@ -250,16 +251,19 @@ impl Season {
 
 impl PriorProfile {
     /// What it adds to the level at a time.
-    fn says(&self, at_ms: i64, period_ms: i64) -> Option<f64> {
+    fn offset(&self, at_ms: i64, period_ms: i64) -> Option<f64> {
         let bucket = bucket(at_ms, period_ms, self.buckets.len());
         self.buckets.get(bucket).copied().flatten()
     }
 }
 
-/// What peers say that the season adds to the level at a time, in units of the magnitude; none where they say nothing.
+/// The prior's seasonal offset at a time, in units of the magnitude; none if it has none.
 pub(super) fn added(prior: &Prior, at_ms: i64) -> Option<f64> {
-    let day = prior.day.as_ref().and_then(|it| it.says(at_ms, DAY_MS));
-    let week = prior.week.as_ref().and_then(|it| it.says(at_ms, WEEK_MS));
+    let day = prior.day.as_ref().and_then(|day| day.offset(at_ms, DAY_MS));
+    let week = prior
+        .week
+        .as_ref()
+        .and_then(|week| week.offset(at_ms, WEEK_MS));
     match (day, week) {
         (None, None) => None,
         (day, week) => Some(day.unwrap_or_default() + week.unwrap_or_default()),

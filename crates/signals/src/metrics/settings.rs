@@ -1,42 +1,42 @@
-//! What can be set about watching metrics.
+//! The settings of anomaly detection.
 
 use serde::{Deserialize, Serialize};
 
-/// Samples that are still worth a half after this time: two weeks hold every weekday twice.
+/// The half-life of samples: two weeks hold every weekday twice.
 const HISTORY_DAYS: f64 = 14.0;
-/// A person is called in vain at most this often.
+/// The acceptable rate of false pages.
 const FALSE_ALARMS_A_MONTH: f64 = 1.0;
-/// Share of an alarm's surprise that is suspicious. An alarm has to be right alone, so it comes late or never for what is
-/// just strange; a suspicion is one piece of evidence among others, and may be wrong some ten times as often.
+/// A suspicion's limit, as a share of an alarm's. An alarm must be right on its own, so it comes late or never for a mild
+/// anomaly. A suspicion is one piece of evidence among others, and may be wrong about ten times as often.
 const SUSPICIOUS: f64 = 0.72;
 
-/// Surprises (minus the natural logarithm of a probability) above which something is told.
+/// The limits on the surprise (minus the natural logarithm of a probability).
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Limits {
-    /// As a suspicion.
+    /// For a suspicion.
     pub(crate) suspicion: f64,
-    /// As an alarm; never lower.
+    /// For an alarm; never lower.
     pub(crate) alarm: f64,
 }
 
-/// When something is so strange that it is told.
+/// The threshold for reporting an anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Threshold {
-    /// How many false alarms are bearable for a service in 30 days; above 0. Suspicions are more frequent.
+    /// The acceptable false alarms of a service in 30 days; above 0. Suspicions are more frequent.
     FalseAlarmsAMonth(f64),
     /// The share of samples that is taken for anomalous, between 0 and 1. Known from other tools; one of 0.05 makes every
     /// twentieth sample an alarm, whatever it is. Suspicions and alarms are then the same.
     Contamination(f64),
 }
 
-/// What can be set about watching metrics. The defaults are meant to be left alone.
+/// The settings of anomaly detection. The defaults suit most services.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Settings {
-    /// When something is told.
+    /// When to report an anomaly.
     pub threshold: Threshold,
-    /// After how many days a sample counts a half of a new one; above 0.
+    /// The half-life of samples in days; above 0.
     pub history_days: f64,
 }
 
@@ -50,7 +50,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// What is wrong with them, if anything.
+    /// The validation error, if any.
     pub(crate) fn problem(&self) -> Option<&'static str> {
         let threshold = match self.threshold {
             Threshold::FalseAlarmsAMonth(alarms) => alarms.is_finite() && alarms > 0.0,

@@ -1,22 +1,21 @@
-//! How a watch is stored, and what one that is read has to be.
+//! Encodes a watch, and validates a decoded one.
 //!
-//! Expected flow: [`Watch::to_bytes`] now and then, [`Watch::from_bytes`] after a restart, and on with the samples.
+//! Expected flow: call [`Watch::to_bytes`] periodically, and [`Watch::from_bytes`] after a restart.
 //!
-//! Guarantees: a watch that was stored and read back says and stores from then on what it would have without that. Bytes
-//! that were cut off or changed are refused, or are those of a watch that samples could have led to; reading them never
-//! panics and takes memory in proportion to their number. That a sound number became another sound one is not noticed:
-//! whatever keeps the bytes has to check that it gives back what it was given.
+//! Guarantees: a restored watch behaves exactly like the original. Truncated or changed bytes are refused, unless samples could
+//! have led to the same state. Decoding never panics, and its memory is proportional to the input. There is no checksum: the
+//! storage must detect a valid number that changed into another.
 
-use super::baseline::{Baseline, Strangeness};
-use super::pace::Pace;
+use super::baseline::{AnomalyScore, Baseline};
+use super::decay::Decay;
 use super::watch::Watch;
 use crate::{Error, Stored};
 
-/// Version of what is written, the first byte of it. A newer one is refused.
+/// The format version, stored as the first byte. A newer one is refused.
 pub const FORMAT: u8 = 1;
 
 impl Watch {
-    /// Everything it knows: [`FORMAT`], then its fields as postcard writes them.
+    /// Encodes the whole state: [`FORMAT`], then the fields in postcard.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(self.size_bytes());
@@ -25,7 +24,7 @@ impl Watch {
             .expect("a vector takes every byte, and every length is known")
     }
 
-    /// What [`Self::to_bytes`] has written.
+    /// Decodes the output of [`Self::to_bytes`].
     ///
     /// # Errors
     /// [`Error::NewerFormat`]; [`Error::Stored`] for bytes that no watch has written.
@@ -38,14 +37,14 @@ impl Watch {
         if !after.is_empty() {
             return Err(corrupt("bytes follow its end"));
         }
-        if !watch.is_sound() {
+        if !watch.is_valid() {
             return Err(corrupt("no samples lead to its numbers"));
         }
-        watch.pace = Pace::new(watch.cadence.step_ms(), watch.settings.history_days);
+        watch.pace = Decay::new(watch.cadence.step_ms(), watch.settings.history_days);
         Ok(watch)
     }
 
-    /// Bytes it takes in memory, with everything it owns; without what an allocator adds.
+    /// Its size in memory, including the heap, without allocator overhead.
     #[must_use]
     pub fn size_bytes(&self) -> usize {
         let names: usize = self.names.iter().map(String::capacity).sum();
@@ -57,6 +56,6 @@ impl Watch {
             + baselines
             + self.tail.heap_bytes()
             + self.recurrence.heap_bytes()
-            + self.strange.capacity() * size_of::<(usize, Strangeness)>()
+            + self.strange.capacity() * size_of::<(usize, AnomalyScore)>()
     }
 }

@@ -1,16 +1,15 @@
-//! What one cluster knows of a service, as bytes that another cluster can start from.
+//! The baselines of a service in one cluster, encoded so that another cluster can start from them.
 //!
-//! Metrics are in units of their own magnitude, so that they fit a cluster of another size; what a pod carries is the same
-//! everywhere. One entry a metric, one for the service as a whole, one for what its pods carried, each at most
-//! [`ENTRY_BYTES_MAX`]:
+//! Metrics are in units of their own magnitude, so they fit a cluster of another size. The peak load per pod is the same
+//! everywhere. There is one entry per metric, one for the service, and one for the peak load, each at most [`ENTRY_BYTES_MAX`]:
 //!
 //! ```text
 //! format, kind | samples, ln magnitude, changes, level, its spread | 4 x scale | day? | week? | FNV-1a   a metric
-//! format, kind | samples | shares of the bins of strangeness                                  | FNV-1a   the service
+//! format, kind | samples | shares of the bins of the anomaly score                            | FNV-1a   the service
 //! format, kind | samples | days x (number, requests, processors)                              | FNV-1a   its pods
 //! ```
 //!
-//! Numbers are little-endian. Bytes that were read are written again as the same bytes.
+//! Numbers are little-endian. Decoding and encoding again gives the same bytes.
 
 use super::baseline::FEATURES;
 use super::tail::BINS;
@@ -23,45 +22,45 @@ pub const SUMMARY_FORMAT: u8 = 1;
 pub const ENTRY_BYTES_MAX: usize = 4096;
 /// Name of the entry of the service as a whole; a metric of this name is not shared.
 pub const SERVICE_ENTRY: &str = "*";
-/// Name of the entry of what one pod carried; a metric of this name is not shared.
+/// Name of the entry for the peak load per pod; a metric of this name is not shared.
 pub const CARRIED_ENTRY: &str = "*carried";
-/// Most days of an entry of what a pod carried: two weeks, and the day that it is.
+/// The most days in the peak load entry: two weeks and today.
 pub(crate) const CARRIED_DAYS_MAX: usize = 15;
 
 const METRIC: u8 = 1;
 const SERVICE: u8 = 2;
 const CARRIED: u8 = 3;
-/// Beyond this nothing is what one pod carries: requests a second, or processors.
+/// The largest valid load of one pod, in requests a second or CPU cores.
 const CARRIED_MAX: f32 = 1e9;
-/// Beyond this a size is no size of the metric: a metric's residuals are about as large as itself, rarely ten times.
+/// The largest valid relative size. A metric's residuals are about as large as the metric, rarely ten times larger.
 const RELATIVE_MAX: f32 = 1000.0;
-/// Beyond this a logarithm of a magnitude is none: values are at most 1e150.
+/// The largest valid logarithm of a magnitude: values are at most 1e150.
 const LOG_MAGNITUDE_MAX: f32 = 746.0;
-/// A bucket that nothing is known of.
+/// Marks a bucket without data.
 const UNKNOWN: i16 = i16::MIN;
 /// By how much the shares of the bins may miss 1, for rounding.
 const SHARES_SLACK: f32 = 0.01;
 
-/// What one cluster knows of a service.
+/// The baselines of a service in one cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Summary {
     pub(super) tail: Option<TailShape>,
     pub(super) metrics: BTreeMap<String, Shape>,
-    /// What its pods carried; a watch alone does not know it.
+    /// The peak load per pod. The monitor adds it; a watch does not know it.
     pub(crate) carried: Option<CarriedShape>,
 }
 
-/// What a metric is like, in units of its magnitude.
+/// The baseline of a metric, in units of its magnitude.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Shape {
-    /// Own samples behind it: what peers said is no evidence.
+    /// Its local samples. An adopted prior does not count.
     pub(super) samples: u32,
     pub(super) log_magnitude: f32,
     /// Share of samples that differ from the one before.
     pub(super) changes: f32,
     pub(super) level: f32,
     pub(super) level_spread: f32,
-    /// All of them, also those that are not started from: a later version may have a use for what this one told.
+    /// All scales, including those that no prior uses: a later version may need them.
     pub(super) scales: [ScaleShape; FEATURES.len()],
     pub(super) day: Option<ProfileShape>,
     pub(super) week: Option<ProfileShape>,
@@ -85,7 +84,7 @@ pub(super) struct ProfileShape {
     steps: Vec<i16>,
 }
 
-/// How strange the service usually is.
+/// The histogram of the service's anomaly score.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct TailShape {
     pub(super) samples: u32,
@@ -93,7 +92,7 @@ pub(super) struct TailShape {
     pub(super) shares: Vec<f32>,
 }
 
-/// What one pod carried at most, day by day.
+/// The daily peak load per pod.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct CarriedShape {
     /// Samples behind it.
@@ -102,18 +101,18 @@ pub(crate) struct CarriedShape {
     pub(crate) days: Vec<CarriedDay>,
 }
 
-/// What one pod carried at most on one day.
+/// The peak load per pod on one day.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct CarriedDay {
     /// Days since 1970.
     pub(crate) number: i32,
     /// Requests a second.
     pub(crate) requests: f32,
-    /// Processors; 0 where nobody measured them.
+    /// CPU cores; 0 if not measured.
     pub(crate) cpu: f32,
 }
 
-/// Whether a name stands for something else than a metric.
+/// Whether a name is reserved for an entry that is no metric.
 pub(super) fn is_reserved(name: &str) -> bool {
     [SERVICE_ENTRY, CARRIED_ENTRY].contains(&name)
 }
@@ -122,11 +121,14 @@ impl Summary {
     /// Its entries by name, as bytes to be stored. None when too little is known.
     #[must_use]
     pub fn entries(&self) -> Vec<(&str, Vec<u8>)> {
-        let tail = self.tail.iter().map(|it| (SERVICE_ENTRY, it.encode()));
-        let carried = self.carried.iter().map(|it| (CARRIED_ENTRY, it.encode()));
+        let tail = self.tail.iter().map(|tail| (SERVICE_ENTRY, tail.encode()));
+        let carried = self
+            .carried
+            .iter()
+            .map(|carried| (CARRIED_ENTRY, carried.encode()));
         let metrics = self.metrics.iter();
         tail.chain(carried)
-            .chain(metrics.map(|(name, it)| (name.as_str(), it.encode())))
+            .chain(metrics.map(|(name, shape)| (name.as_str(), shape.encode())))
             .collect()
     }
 
@@ -134,13 +136,13 @@ impl Summary {
     #[must_use]
     pub fn samples(&self, name: &str) -> Option<u32> {
         match name {
-            SERVICE_ENTRY => self.tail.as_ref().map(|it| it.samples),
-            CARRIED_ENTRY => self.carried.as_ref().map(|it| it.samples),
-            _ => self.metrics.get(name).map(|it| it.samples),
+            SERVICE_ENTRY => self.tail.as_ref().map(|tail| tail.samples),
+            CARRIED_ENTRY => self.carried.as_ref().map(|carried| carried.samples),
+            _ => self.metrics.get(name).map(|shape| shape.samples),
         }
     }
 
-    /// Reads entries. One that cannot be read is left out and named, and hinders no other.
+    /// Decodes entries. An invalid entry is skipped and returned with its error.
     #[must_use]
     pub fn read<'a>(
         entries: impl IntoIterator<Item = (&'a str, &'a [u8])>,
@@ -148,10 +150,12 @@ impl Summary {
         let (mut summary, mut problems) = (Self::default(), Vec::new());
         for (name, bytes) in entries {
             let taken = match name {
-                SERVICE_ENTRY => TailShape::decode(bytes).map(|it| summary.tail = Some(it)),
-                CARRIED_ENTRY => CarriedShape::decode(bytes).map(|it| summary.carried = Some(it)),
-                _ => Shape::decode(bytes).map(|it| {
-                    summary.metrics.insert(name.to_owned(), it);
+                SERVICE_ENTRY => TailShape::decode(bytes).map(|tail| summary.tail = Some(tail)),
+                CARRIED_ENTRY => {
+                    CarriedShape::decode(bytes).map(|carried| summary.carried = Some(carried))
+                }
+                _ => Shape::decode(bytes).map(|shape| {
+                    summary.metrics.insert(name.to_owned(), shape);
                 }),
             };
             if let Err(problem) = taken {
@@ -173,7 +177,7 @@ impl Shape {
             self.level_spread,
         ];
         let scales = self.scales.iter();
-        let scales = scales.flat_map(|it| [it.spread, it.root, it.high]);
+        let scales = scales.flat_map(|scale| [scale.spread, scale.root, scale.high]);
         for number in head.into_iter().chain(scales) {
             bytes.extend(number.to_le_bytes());
         }
@@ -183,7 +187,7 @@ impl Shape {
                 profile.encode(&mut bytes);
             }
         }
-        sealed(bytes)
+        with_checksum(bytes)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, Error> {
@@ -209,38 +213,42 @@ impl Shape {
             week: ProfileShape::decode(&mut reader, super::season::WEEK_BUCKETS)?,
         };
         reader.close()?;
-        match shape.is_sound() {
-            true => Ok(shape),
-            false => Err(Stored::Summary.broken("a number that cannot be")),
+        if shape.is_valid() {
+            Ok(shape)
+        } else {
+            Err(Stored::Summary.broken("a number that cannot be"))
         }
     }
 
-    pub(super) fn is_sound(&self) -> bool {
+    pub(super) fn is_valid(&self) -> bool {
         let scales = self.scales.iter();
-        let mut sizes = scales.flat_map(|it| [it.spread, it.root, it.high]);
+        let mut sizes = scales.flat_map(|scale| [scale.spread, scale.root, scale.high]);
         self.log_magnitude.abs() <= LOG_MAGNITUDE_MAX
             && (0.0..=1.0).contains(&self.changes)
             && self.level.abs() <= RELATIVE_MAX
-            && is_size(self.level_spread)
-            && sizes.all(is_size)
+            && is_relative_size(self.level_spread)
+            && sizes.all(is_relative_size)
             && [&self.day, &self.week]
                 .into_iter()
                 .flatten()
-                .all(ProfileShape::is_sound)
+                .all(ProfileShape::is_valid)
     }
 }
 
 impl ProfileShape {
     /// From what each bucket adds to the level; none where nothing is known.
     pub(super) fn new(without: f32, with: f32, buckets: &[Option<f32>]) -> Self {
-        let sizes = buckets.iter().flatten().map(|it| it.abs());
+        let sizes = buckets.iter().flatten().map(|bucket| bucket.abs());
         let unit = sizes.fold(0.0, f32::max) / f32::from(i16::MAX);
         let step = |bucket: f32| {
             let steps = if unit > 0.0 { bucket / unit } else { 0.0 };
             let steps = steps.round() as i16;
             steps.max(-i16::MAX)
         };
-        let steps = buckets.iter().map(|it| it.map_or(UNKNOWN, step)).collect();
+        let steps = buckets
+            .iter()
+            .map(|bucket| bucket.map_or(UNKNOWN, step))
+            .collect();
         Self {
             without,
             with,
@@ -252,7 +260,7 @@ impl ProfileShape {
     /// What each bucket adds to the level.
     pub(super) fn buckets(&self) -> impl Iterator<Item = Option<f32>> {
         let steps = self.steps.iter();
-        steps.map(|it| (*it != UNKNOWN).then(|| f32::from(*it) * self.unit))
+        steps.map(|step| (*step != UNKNOWN).then(|| f32::from(*step) * self.unit))
     }
 
     fn encode(&self, bytes: &mut Vec<u8>) {
@@ -280,10 +288,10 @@ impl ProfileShape {
         }))
     }
 
-    fn is_sound(&self) -> bool {
+    fn is_valid(&self) -> bool {
         [self.without, self.with, self.unit * f32::from(i16::MAX)]
             .into_iter()
-            .all(is_size)
+            .all(is_relative_size)
     }
 }
 
@@ -294,7 +302,7 @@ impl TailShape {
         for share in &self.shares {
             bytes.extend(share.to_le_bytes());
         }
-        sealed(bytes)
+        with_checksum(bytes)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, Error> {
@@ -303,11 +311,12 @@ impl TailShape {
         let shares: Result<Vec<_>, _> = (0..BINS).map(|_| reader.f32()).collect();
         let shares = shares?;
         reader.close()?;
-        let is_share = shares.iter().all(|it| (0.0..=1.0).contains(it));
+        let is_share = shares.iter().all(|share| (0.0..=1.0).contains(share));
         let sum: f32 = shares.iter().sum();
-        match is_share && (sum - 1.0).abs() <= SHARES_SLACK {
-            true => Ok(Self { samples, shares }),
-            false => Err(Stored::Summary.broken("shares that are none of a whole")),
+        if is_share && (sum - 1.0).abs() <= SHARES_SLACK {
+            Ok(Self { samples, shares })
+        } else {
+            Err(Stored::Summary.broken("shares that are none of a whole"))
         }
     }
 }
@@ -321,7 +330,7 @@ impl CarriedShape {
             bytes.extend(day.requests.to_le_bytes());
             bytes.extend(day.cpu.to_le_bytes());
         }
-        sealed(bytes)
+        with_checksum(bytes)
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, Error> {
@@ -336,20 +345,21 @@ impl CarriedShape {
             });
         }
         reader.close()?;
-        let in_order = days.windows(2).all(|it| it[0].number < it[1].number);
-        let mut loads = days.iter().flat_map(|it| [it.requests, it.cpu]);
-        match in_order && loads.all(|it| (0.0..=CARRIED_MAX).contains(&it)) {
-            true => Ok(Self { samples, days }),
-            false => Err(Stored::Summary.broken("days that no pod had")),
+        let in_order = days.windows(2).all(|pair| pair[0].number < pair[1].number);
+        let mut loads = days.iter().flat_map(|day| [day.requests, day.cpu]);
+        if in_order && loads.all(|load| (0.0..=CARRIED_MAX).contains(&load)) {
+            Ok(Self { samples, days })
+        } else {
+            Err(Stored::Summary.broken("days that no pod had"))
         }
     }
 }
 
-/// Takes an entry apart.
+/// Reads the fields of an entry.
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
-    /// Looks at the format before anything else: a newer one may lie in any other way.
+    /// Checks the format first: a newer one may have any layout.
     fn open(bytes: &'a [u8], kind: u8) -> Result<Self, Error> {
         let format = bytes
             .first()
@@ -358,10 +368,10 @@ impl<'a> Reader<'a> {
         if bytes.len() > ENTRY_BYTES_MAX {
             return Err(Stored::Summary.broken("more bytes than an entry may have"));
         }
-        let (content, seal) = bytes
+        let (content, checksum) = bytes
             .split_last_chunk()
             .ok_or(Stored::Summary.broken("it is cut off"))?;
-        if fnv(content) != u64::from_le_bytes(*seal) {
+        if fnv(content) != u64::from_le_bytes(*checksum) {
             return Err(Stored::Summary.broken("its check sum is another"));
         }
         match content.get(1) {
@@ -396,24 +406,25 @@ impl<'a> Reader<'a> {
     }
 
     fn close(self) -> Result<(), Error> {
-        match self.0.is_empty() {
-            true => Ok(()),
-            false => Err(Stored::Summary.broken("bytes that belong to nothing")),
+        if self.0.is_empty() {
+            Ok(())
+        } else {
+            Err(Stored::Summary.broken("bytes that belong to nothing"))
         }
     }
 }
 
-fn is_size(number: f32) -> bool {
+fn is_relative_size(number: f32) -> bool {
     (0.0..=RELATIVE_MAX).contains(&number)
 }
 
-fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
-    let seal = fnv(&bytes);
-    bytes.extend(seal.to_le_bytes());
+fn with_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
+    let checksum = fnv(&bytes);
+    bytes.extend(checksum.to_le_bytes());
     bytes
 }
 
-/// FNV-1a (Fowler, Noll, Vo): tells every change of one byte, which is all that is asked of it here.
+/// FNV-1a (Fowler, Noll, Vo). It detects every change of one byte, which is enough here.
 fn fnv(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)

@@ -1,34 +1,34 @@
-//! How rare a strangeness is: a forgetting histogram with a power law beyond what it has seen often.
+//! The tail probability of an anomaly score: a decaying histogram, extended by a power law.
 
-use super::bounds::{halved, is_size};
-use super::pace::Pace;
+use super::bounds::{is_within, to_f32};
+use super::decay::Decay;
 use super::summary::TailShape;
 use serde::{Deserialize, Serialize};
 
 /// Bins for each doubling: the error of a quantile is at most 6 %.
 const BINS_PER_OCTAVE: f64 = 6.0;
-/// Smallest size that is told apart: 2^-6 units.
+/// The smallest score resolved: 2^-6 units.
 const OCTAVE_MIN: f64 = -6.0;
 pub(super) const BINS: usize = 96;
 /// Share of the samples beyond which the histogram is too thin, and the power law begins.
 const RARE: f64 = 0.07;
 /// Where excesses are censored, in natural logarithms: anomalies that were learned must not make the tail heavy.
 const CENSORED_FROM: f64 = 2.0;
-/// What is believed of the tail before there are data: its index, and how many samples that opinion is worth.
+/// The prior for the tail: its index, and its weight in samples.
 const PRIOR: (f64, f64) = (3.0, 10.0);
 const INDEX_RANGE: (f64, f64) = (0.5, 8.0);
-/// Samples between two looks at the rare part.
+/// Samples between two fits of the tail.
 const REFRESHED_EVERY: u8 = 32;
-/// Where weights begin anew, before they get too large to add up.
+/// Weights are rescaled at this size, before their sums lose precision.
 const WEIGHT_MAX: f64 = 1e6;
-/// More than all samples can weigh together: those of a whole history at a millisecond each.
+/// An upper bound for the total weight: a whole history at one sample a millisecond.
 const TOTAL_MAX: f64 = 1e18;
-/// By how much the bins may be more than the total, which is rounded more finely.
+/// The factor by which the `f32` bins may exceed the `f64` total through rounding.
 const ROUNDED: f64 = 4.0;
-/// Largest surprise of the histogram's own part.
+/// The smallest probability read from the histogram.
 const BODY_MIN: f64 = 1e-6;
 
-/// Sizes seen, newer ones weigh more.
+/// A histogram of scores in which newer ones weigh more.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Tail {
     bins: Box<[f32]>,
@@ -77,21 +77,21 @@ impl Tail {
         self.index * excess - libm::log(self.rare_share.max(BODY_MIN))
     }
 
-    /// By how much the surprise grows when something rare becomes so many times as large.
+    /// The increase in surprise when a score in the tail is multiplied by `times`.
     pub(super) fn surprise_of_times(&self, times: f64) -> f64 {
         self.index * libm::log(times)
     }
 
-    /// Takes in a size; `share` is how much of a sample it counts for.
-    pub(super) fn learn(&mut self, size: f64, share: f64, pace: &Pace) {
-        self.weight *= pace.tail_growth;
+    /// Learns a score with the weight of `share` samples.
+    pub(super) fn learn(&mut self, size: f64, share: f64, decay: &Decay) {
+        self.weight *= decay.tail_growth;
         let bin = (place(size) as usize).min(BINS - 1);
-        let added = halved(self.weight * share);
+        let added = to_f32(self.weight * share);
         self.bins[bin] += added;
         self.total += f64::from(added);
         self.until_refresh = self.until_refresh.saturating_sub(1);
         if self.weight > WEIGHT_MAX {
-            let shrink = halved(1.0 / self.weight);
+            let shrink = to_f32(1.0 / self.weight);
             self.bins.iter_mut().for_each(|bin| *bin *= shrink);
             self.total = self.bins.iter().map(|bin| f64::from(*bin)).sum();
             self.weight = 1.0;
@@ -100,17 +100,17 @@ impl Tail {
 
     /// As shares; none while nothing was seen.
     pub(super) fn shape(&self, samples: u32) -> Option<TailShape> {
-        let share = |bin: &f32| halved(f64::from(*bin) / self.total);
+        let share = |bin: &f32| to_f32(f64::from(*bin) / self.total);
         (self.total > 0.0).then(|| TailShape {
             samples,
             shares: self.bins.iter().map(share).collect(),
         })
     }
 
-    /// Adds what peers have seen, as so many samples.
+    /// Adds the peers' histogram with the weight of `worth` samples.
     pub(super) fn adopt(&mut self, shares: &[f64], worth: f64) {
         for (bin, share) in self.bins.iter_mut().zip(shares) {
-            let added = halved(share * worth * self.weight);
+            let added = to_f32(share * worth * self.weight);
             *bin += added;
             self.total += f64::from(added);
         }
@@ -139,18 +139,18 @@ impl Tail {
         self.rare_share = rare / self.total.max(f64::MIN_POSITIVE);
     }
 
-    pub(super) fn is_sound(&self) -> bool {
+    pub(super) fn is_valid(&self) -> bool {
         self.bins.len() == BINS
             && usize::from(self.rare_bin) <= BINS
             && self.until_refresh <= REFRESHED_EVERY
             && self
                 .bins
                 .iter()
-                .all(|bin| is_size(f64::from(*bin), TOTAL_MAX))
-            && is_size(self.total, TOTAL_MAX)
+                .all(|bin| is_within(f64::from(*bin), TOTAL_MAX))
+            && is_within(self.total, TOTAL_MAX)
             && (1.0..=WEIGHT_MAX).contains(&self.weight)
             && self.bins.iter().map(|bin| f64::from(*bin)).sum::<f64>() <= ROUNDED * self.total
-            && is_size(self.rare_share, ROUNDED)
+            && is_within(self.rare_share, ROUNDED)
             && (INDEX_RANGE.0..=INDEX_RANGE.1).contains(&self.index)
     }
 

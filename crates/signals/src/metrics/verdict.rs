@@ -1,36 +1,36 @@
-//! What is said of a sample, and what supports it.
+//! The verdict on a sample, and its evidence.
 
 use super::baseline::{Band, Feature, RECENT_SAMPLES, USUAL_SAMPLES};
 use regraft_model::Timestamp;
 use std::fmt;
 
-/// Features of a metric that its line names: the others say the same, less clearly.
+/// Features shown for each metric. The others add little.
 const FEATURES_SHOWN: usize = 2;
-/// Surprise beyond which odds are not told apart: one in half a thousand million.
+/// Displayed odds are capped at this surprise: one in 500 million.
 const SURPRISE_SHOWN: f64 = 20.0;
 
-/// What is said of a service at a moment.
+/// The verdict on a service at one time.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Verdict {
-    /// Nothing can be said, and why: this is neither healthy nor sick.
+    /// No verdict is possible: the service is neither healthy nor unhealthy.
     Unknown(Unknown),
-    /// Nothing strange.
+    /// Normal.
     Usual {
-        /// Minus the natural logarithm of how often it is as strange as this.
+        /// Minus the natural logarithm of the probability of a score this high.
         surprise: f64,
     },
-    /// Strange enough to be told.
+    /// Anomalous enough to report.
     Strange(Box<Anomaly>),
 }
 
-/// Why nothing can be said.
+/// Why no verdict is possible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unknown {
     /// Fewer samples than a baseline needs.
     TooLittleData {
         /// Samples so far.
         have: u32,
-        /// Samples it takes.
+        /// Samples needed.
         need: u32,
     },
     /// Samples have just come back after a gap.
@@ -38,15 +38,15 @@ pub enum Unknown {
         /// Samples until there is a verdict again.
         settling: u32,
     },
-    /// A sample that is doubled, or older than the newest one. It was left out.
+    /// The sample is a duplicate or older than the newest one, and was ignored.
     OutOfOrder,
     /// No metric has a number at this time.
     NoNumbers,
-    /// Every metric has hardly ever changed, so that nothing says how much it may.
+    /// Every metric is nearly constant, so none has a scale.
     NeverChanged,
 }
 
-/// Whether an anomaly is news.
+/// Whether an anomaly is new.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Episode {
     /// It begins with this sample.
@@ -57,61 +57,60 @@ pub enum Episode {
     GoesOn,
 }
 
-/// What an anomaly is good for.
+/// The severity of an anomaly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Grade {
-    /// Evidence among others, too weak to call anybody.
+    /// Supporting evidence, too weak to page anybody.
     Suspicion,
-    /// So rare that it may stand alone. An episode stays one.
+    /// Rare enough to page somebody. The episode stays an alarm until it ends.
     Alarm,
 }
 
 /// What keeps a suspicion from becoming an alarm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restraint {
-    /// It was as strange at this time on other days.
+    /// It was as anomalous at this time on other days.
     Recurs,
     /// The service was rolled out a short time ago: its new pods are compared with the old ones instead.
     RolledOut,
 }
 
-/// Something strange, with its evidence.
+/// An anomaly with its evidence.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Anomaly {
-    /// Whether it is news.
+    /// Whether it is new.
     pub episode: Episode,
-    /// What it is good for.
+    /// Its severity.
     pub grade: Grade,
-    /// What keeps it from being an alarm, where it would be rare enough; none for an alarm.
+    /// Why it is no alarm although it is rare enough; none for an alarm.
     pub restraint: Option<Restraint>,
     /// Since when.
     pub since: Timestamp,
-    /// When it was looked at.
+    /// The time of the sample.
     pub at: Timestamp,
-    /// Minus the natural logarithm of how often the last samples are as strange as they are.
+    /// The mean surprise of the last samples: minus the natural logarithm of their probability.
     pub surprise: f64,
     /// The surprise it takes for an alarm.
     pub threshold: f64,
-    /// The strangest metrics, strangest first.
+    /// The most anomalous metrics, highest score first.
     pub metrics: Vec<MetricEvidence>,
 }
 
-/// What one metric says.
+/// The evidence from one metric.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MetricEvidence {
     /// Name.
     pub metric: String,
-    /// What was seen, in the metric's unit.
+    /// The value, in the metric's unit.
     pub observed: f64,
-    /// What was seen before that, in the metric's unit; none after a gap. It takes two samples to be told, and the first may
-    /// be the stranger one.
+    /// The previous value; none after a gap. A report rests on two samples, and the first may be the more anomalous.
     pub before: Option<f64>,
-    /// Where it would have been no news.
+    /// The normal range.
     pub band: Band,
-    /// How far out, in units of what is usual for this metric.
+    /// The anomaly score, in units of this metric's usual variation.
     pub strangeness: f64,
-    /// What of it is strange, strangest first, with the sign of the difference.
+    /// The signed score of each feature, largest first.
     pub features: Vec<(Feature, f64)>,
 }
 
@@ -222,7 +221,7 @@ impl fmt::Display for MetricEvidence {
     }
 }
 
-/// One in how many.
+/// Formats the N of "one in N".
 fn odds(surprise: f64) -> String {
     let odds = libm::exp(surprise.clamp(0.0, SURPRISE_SHOWN));
     let round = |to: f64| libm::round(odds / to) * to;
@@ -234,7 +233,7 @@ fn odds(surprise: f64) -> String {
     }
 }
 
-/// Four digits of a number.
+/// Formats a number with four significant digits.
 #[must_use]
 pub fn figure(value: f64) -> String {
     if value == 0.0 {
@@ -246,8 +245,9 @@ pub fn figure(value: f64) -> String {
     }
     let digits = (3.0 - magnitude.floor()).clamp(0.0, 6.0) as usize;
     let text = format!("{value:.digits$}");
-    match text.contains('.') {
-        true => text.trim_end_matches('0').trim_end_matches('.').to_owned(),
-        false => text,
+    if text.contains('.') {
+        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    } else {
+        text
     }
 }

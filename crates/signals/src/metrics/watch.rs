@@ -2,15 +2,14 @@
 //!
 //! Expected flow: [`Watch::observe`] for each scrape, in the order of time, with one value for each metric.
 //!
-//! Guarantees: a verdict uses nothing after its sample; the same samples give the same bytes and verdicts on every
-//! platform, also when it was stored and read back in between; memory is bounded by [`BYTES_PER_METRIC_MAX`] and
-//! [`METRICS_MAX`]. No input makes it panic, and none of these makes a verdict: a value that is no finite number (taken for
-//! missing), a doubled or late sample, the samples after a gap, a metric that never changes.
+//! Guarantees: a verdict uses no later samples. The same samples give the same bytes and verdicts on every platform, even
+//! across a restore. [`BYTES_PER_METRIC_MAX`] and [`METRICS_MAX`] bound memory. No input panics. These give no verdict: values
+//! that are not finite, duplicate or late samples, the samples after a gap, and constant metrics.
 
 use super::alarm::{Change, Policy, SETTLING};
-use super::baseline::{Band, Baseline, FEATURES, SAMPLES_MIN, Strangeness, is_number};
+use super::baseline::{AnomalyScore, Band, Baseline, FEATURES, SAMPLES_MIN, is_number};
 use super::cadence::{Arrival, Cadence};
-use super::pace::Pace;
+use super::decay::Decay;
 use super::prior::{Prior, merge_tails};
 use super::recurrence::Recurrence;
 use super::settings::{Limits, Settings};
@@ -28,31 +27,30 @@ pub const METRICS_MAX: usize = 256;
 pub const NAME_BYTES_MAX: usize = 128;
 /// Most bytes of one metric, in memory and stored: a service's bytes divided by its metrics.
 pub const BYTES_PER_METRIC_MAX: usize = 4096;
-/// Rows after the first ones before their joint strangeness has a distribution.
+/// Scored rows needed before the service's score has a distribution.
 const ROWS_MIN: u32 = 100;
-/// Share of the metrics whose mean is the strangeness of the service: one alone is often noise, and a fault shows in
-/// several.
-const STRANGEST: f64 = 0.25;
-/// What a sample counts for in the distribution when it is itself told of: it has to be learned for the threshold to
-/// follow a service that changed for good, but slowly.
-const TOLD_SHARE: f64 = 0.3;
-/// What follows a rollout for so long is explained by it: pods start, caches fill, levels are others.
+/// The service's score is the mean of this share of its highest metric scores. One metric alone is often noise, and a fault
+/// shows in several.
+const TOP_SHARE: f64 = 0.25;
+/// The weight of an anomalous sample in the histogram. The threshold must follow a lasting change, but slowly.
+const ANOMALY_WEIGHT: f64 = 0.3;
+/// A rollout explains anomalies for this long: pods start, caches fill and levels shift.
 const ROLLOUT_MS: i64 = 30 * 60 * 1000;
-/// What recurs each day is an alarm again once it is so many times as strange as on the strangest of these days: jobs vary.
-const WORSE: f64 = 2.0;
+/// A daily anomaly is an alarm again at this multiple of its highest recent score. Jobs vary.
+const RECURRENCE_RATIO: f64 = 2.0;
 /// Metrics named as evidence.
 const EVIDENCE_MAX: usize = 5;
 
 /// Whether a sample is learned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Learning {
-    /// As always.
+    /// The sample updates the baselines.
     On,
-    /// An incident is open: what is seen now must not become normal.
+    /// An incident is open: its samples must not become normal.
     Frozen,
 }
 
-/// What is normal for one service, and whether it is.
+/// The baselines and the anomaly detector of one service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Watch {
     pub(super) settings: Settings,
@@ -61,7 +59,7 @@ pub struct Watch {
     pub(super) cadence: Cadence,
     /// Follows from the settings and the cadence.
     #[serde(skip)]
-    pub(super) pace: Pace,
+    pub(super) pace: Decay,
     pub(super) tail: Tail,
     rows: u32,
     settling: u16,
@@ -71,11 +69,11 @@ pub struct Watch {
     learned_ms: Option<i64>,
     /// Empty between samples.
     #[serde(skip)]
-    pub(super) strange: Vec<(usize, Strangeness)>,
+    pub(super) strange: Vec<(usize, AnomalyScore)>,
 }
 
 impl Watch {
-    /// A watch that knows nothing, for metrics with these names.
+    /// A new watch for metrics with these names.
     ///
     /// # Errors
     /// [`Error::Settings`], [`Error::Metrics`] for none or more than [`METRICS_MAX`], [`Error::Name`] for one longer than
@@ -90,14 +88,14 @@ impl Watch {
         if let Some(name) = names.iter().find(|name| name.len() > NAME_BYTES_MAX) {
             return Err(Error::Name(name.len()));
         }
-        if let Some(name) = doubled(&names) {
+        if let Some(name) = duplicate(&names) {
             return Err(Error::SameName(name.to_owned()));
         }
         names.iter_mut().for_each(String::shrink_to_fit);
         names.shrink_to_fit();
         let cadence = Cadence::default();
         Ok(Self {
-            pace: Pace::new(cadence.step_ms(), settings.history_days),
+            pace: Decay::new(cadence.step_ms(), settings.history_days),
             settings,
             baselines: vec![Baseline::default(); names.len()],
             names,
@@ -125,9 +123,9 @@ impl Watch {
             Arrival::Next => {}
         }
         self.pace = self.pace.at(self.cadence.step_ms());
-        let numbers = self.judge_each(at.0, values);
-        let verdict = match self.strangeness() {
-            None => self.without_strangeness(at, numbers),
+        let numbers = self.score_each(at.0, values);
+        let verdict = match self.score() {
+            None => self.without_score(at, numbers),
             Some(size) => self.judge(at, values, size, learning),
         };
         if learning == Learning::On {
@@ -143,14 +141,14 @@ impl Watch {
         verdict
     }
 
-    /// That the service's pods are being exchanged at this time: a deploy, a restart. What follows soon is no alarm; a
-    /// rollout that makes things worse shows in a [comparison](super::compare) of new pods with old ones.
+    /// Records a rollout or restart at this time. Anomalies soon after it are no alarms. A bad rollout shows in a
+    /// [comparison](super::compare) of new pods with old ones.
     pub fn rolled_out(&mut self, at: Timestamp) {
         self.rolled_out_ms = Some(at.0);
     }
 
-    /// What other clusters can start from, without metrics that too little is known of. It changes with what is learned
-    /// only: not while learning is frozen.
+    /// The baselines to share with other clusters, without metrics that have too few samples. It does not change while learning
+    /// is frozen.
     #[must_use]
     pub fn summary(&self) -> Summary {
         let metrics = self.names.iter().zip(&self.baselines);
@@ -166,9 +164,8 @@ impl Watch {
         }
     }
 
-    /// Time of the newest sample that was learned, and so the version of [`Self::summary`]; none before the first one. It
-    /// stands still with the summary: while learning is frozen, and at samples without a number or too late to be used.
-    /// After a clock that was set back it goes back too: a time that was wrong does not stay.
+    /// The time of the newest learned sample, which versions [`Self::summary`]; none before the first. Frozen, empty and late
+    /// samples do not advance it. It follows a clock that was set back, so a wrong time does not persist.
     #[must_use]
     pub fn learned_until(&self) -> Option<Timestamp> {
         self.learned_ms.map(Timestamp)
@@ -183,18 +180,19 @@ impl Watch {
     /// Whether [`Self::start_from`] would make use of peers now: it has a few samples of its own, and not many.
     #[must_use]
     pub fn wants_peers(&self) -> bool {
-        self.baselines.iter().any(|it| it.wants().is_some())
+        self.baselines
+            .iter()
+            .any(|baseline| baseline.local_stats().is_some())
     }
 
-    /// Whether what peers said of a metric still weighs more than its own samples.
+    /// Whether the peers' prior still outweighs the local samples of any metric.
     #[must_use]
     pub fn leans_on_peers(&self) -> bool {
         self.baselines.iter().any(Baseline::leans_on_peers)
     }
 
-    /// Starts from what other clusters know of the same service, given in the order of their names. Every metric that wants
-    /// peers takes the merged view of those that know it, once; own samples soon weigh more than that. Returns how many
-    /// metrics did.
+    /// Starts from the summaries of the same service in other clusters, ordered by cluster name. Each metric that wants peers
+    /// adopts their merged prior once; local samples soon outweigh it. Returns how many metrics did.
     pub fn start_from(&mut self, peers: &[Summary]) -> usize {
         let Some(at_ms) = self.cadence.last_ms() else {
             return 0;
@@ -203,7 +201,9 @@ impl Watch {
         let mut started = 0;
         for (name, baseline) in self.names.iter().zip(&mut self.baselines) {
             let known = peers.iter().filter_map(|peer| peer.metrics.get(name));
-            let prior = baseline.wants().and_then(|own| Prior::merge(own, known));
+            let prior = baseline
+                .local_stats()
+                .and_then(|own| Prior::merge(own, known));
             if let Some(prior) = prior {
                 baseline.adopt(&prior, at_ms, step_ms, &self.pace);
                 started += 1;
@@ -212,15 +212,16 @@ impl Watch {
         if started == 0 || self.rows > 0 {
             return started;
         }
-        if let Some((shares, worth)) = merge_tails(peers.iter().filter_map(|it| it.tail.as_ref())) {
+        if let Some((shares, worth)) =
+            merge_tails(peers.iter().filter_map(|peer| peer.tail.as_ref()))
+        {
             self.tail.adopt(&shares, worth);
             self.rows = ROWS_MIN.min(worth as u32);
         }
         started
     }
 
-    /// Where a value of a metric would be no news at this time; none while too little is known of it, or for an index
-    /// beyond the names.
+    /// The normal range of a metric at this time; none while too little is known, or for an index out of range.
     #[must_use]
     pub fn band(&self, metric: usize, at: Timestamp) -> Option<Band> {
         let baseline = self.baselines.get(metric)?;
@@ -233,25 +234,26 @@ impl Watch {
         &self.names
     }
 
-    /// Whether one that was read back can be: what cannot be reached by any samples would lead to numbers that are none.
-    pub(super) fn is_sound(&self) -> bool {
+    /// Whether the decoded state is valid. A state that no samples lead to could produce NaN.
+    pub(super) fn is_valid(&self) -> bool {
         let names = &self.names;
         self.settings.problem().is_none()
             && (1..=METRICS_MAX).contains(&names.len())
             && names.iter().all(|name| name.len() <= NAME_BYTES_MAX)
-            && doubled(names).is_none()
+            && duplicate(names).is_none()
             && self.baselines.len() == names.len()
-            && self.baselines.iter().all(Baseline::is_sound)
-            && self.learned_ms.is_some() == self.baselines.iter().any(|it| it.count() > 0)
-            && self.cadence.is_sound()
-            && self.tail.is_sound()
+            && self.baselines.iter().all(Baseline::is_valid)
+            && self.learned_ms.is_some()
+                == self.baselines.iter().any(|baseline| baseline.count() > 0)
+            && self.cadence.is_valid()
+            && self.tail.is_valid()
             && self.settling <= SETTLING
-            && self.policy.is_sound()
-            && self.recurrence.is_sound()
+            && self.policy.is_valid()
+            && self.recurrence.is_valid()
     }
 
-    /// Notes how strange each metric is; tells whether any has a number.
-    fn judge_each(&mut self, at_ms: i64, values: &[f64]) -> Numbers {
+    /// Scores each metric. Returns whether any has a value.
+    fn score_each(&mut self, at_ms: i64, values: &[f64]) -> Numbers {
         self.strange.reserve_exact(self.baselines.len());
         let mut numbers = Numbers::None;
         for (index, (baseline, value)) in self.baselines.iter().zip(values).enumerate() {
@@ -259,33 +261,33 @@ impl Watch {
                 continue;
             }
             numbers = Numbers::Some;
-            let strangeness = baseline.judge(at_ms, *value);
-            self.strange.extend(strangeness.map(|it| (index, it)));
+            let score = baseline.judge(at_ms, *value);
+            self.strange.extend(score.map(|score| (index, score)));
         }
         numbers
     }
 
-    /// How many of the metrics are its strangest.
-    fn counted(&self) -> usize {
-        ((self.strange.len() as f64 * STRANGEST).ceil() as usize).max(1)
+    /// How many of the highest scores count.
+    fn top_count(&self) -> usize {
+        ((self.strange.len() as f64 * TOP_SHARE).ceil() as usize).max(1)
     }
 
-    /// The mean of the strangest metrics, which are sorted for it; none when no metric says anything.
-    fn strangeness(&mut self) -> Option<f64> {
-        let by_size = |one: &(usize, Strangeness), other: &(usize, Strangeness)| {
+    /// Sorts the highest scores and returns their mean; none if no metric has a score.
+    fn score(&mut self) -> Option<f64> {
+        let by_size = |one: &(usize, AnomalyScore), other: &(usize, AnomalyScore)| {
             let sizes = other.1.size.total_cmp(&one.1.size);
             sizes.then(one.0.cmp(&other.0))
         };
-        let counted = self.counted();
-        if counted < self.strange.len() {
-            self.strange.select_nth_unstable_by(counted - 1, by_size);
+        let top_count = self.top_count();
+        if top_count < self.strange.len() {
+            self.strange.select_nth_unstable_by(top_count - 1, by_size);
         }
-        let strangest = self.strange.get_mut(..counted)?;
-        strangest.sort_unstable_by(by_size);
-        Some(strangest.iter().map(|(_, it)| it.size).sum::<f64>() / counted as f64)
+        let highest = self.strange.get_mut(..top_count)?;
+        highest.sort_unstable_by(by_size);
+        Some(highest.iter().map(|(_, score)| score.size).sum::<f64>() / top_count as f64)
     }
 
-    fn without_strangeness(&mut self, at: Timestamp, numbers: Numbers) -> Verdict {
+    fn without_score(&mut self, at: Timestamp, numbers: Numbers) -> Verdict {
         self.policy.step(at.0, None, self.limits());
         let have = self.baselines.iter().map(Baseline::count).max();
         let have = have.unwrap_or_default();
@@ -300,14 +302,11 @@ impl Watch {
     fn judge(&mut self, at: Timestamp, values: &[f64], size: f64, learning: Learning) -> Verdict {
         let limits = self.limits();
         let known = self.rows >= ROWS_MIN;
-        let evident = known && self.settling == 0;
-        let surprise = match known {
-            true => self.tail.surprise(size),
-            false => 0.0,
-        };
+        let is_evidence = known && self.settling == 0;
+        let surprise = if known { self.tail.surprise(size) } else { 0.0 };
         if learning == Learning::On && self.settling == 0 {
             let share = if surprise > limits.suspicion {
-                TOLD_SHARE
+                ANOMALY_WEIGHT
             } else {
                 1.0
             };
@@ -315,38 +314,39 @@ impl Watch {
             self.rows = self.rows.saturating_add(1);
         }
         let restrained = self.restrained(at.0, limits);
-        let was_told = self.policy.since_ms().is_some();
+        let was_open = self.policy.since_ms().is_some();
         let change = self
             .policy
-            .step(at.0, evident.then_some(surprise), restrained.limits);
-        if learning == Learning::On && evident {
+            .step(at.0, is_evidence.then_some(surprise), restrained.limits);
+        if learning == Learning::On && is_evidence {
             self.recurrence.learn(at.0, surprise);
         }
         if !known {
             let (have, need) = (SAMPLES_MIN + self.rows, SAMPLES_MIN + ROWS_MIN);
             return Verdict::Unknown(Unknown::TooLittleData { have, need });
         }
-        if !evident {
+        if !is_evidence {
             let settling = u32::from(self.settling);
             return Verdict::Unknown(Unknown::Gap { settling });
         }
         let episode = match change {
             Change::Quiet => return Verdict::Usual { surprise },
             Change::Suspicion => Episode::Begins,
-            Change::Alarm if was_told => Episode::Rises,
+            Change::Alarm if was_open => Episode::Rises,
             Change::Alarm => Episode::Begins,
             Change::GoesOn => Episode::GoesOn,
         };
         let mean = self.policy.mean().unwrap_or(surprise);
-        let grade = match self.policy.is_alarm() {
-            true => Grade::Alarm,
-            false => Grade::Suspicion,
+        let grade = if self.policy.is_alarm() {
+            Grade::Alarm
+        } else {
+            Grade::Suspicion
         };
-        let would_be = grade == Grade::Suspicion && mean > limits.alarm;
+        let is_restrained = grade == Grade::Suspicion && mean > limits.alarm;
         Verdict::Strange(Box::new(Anomaly {
             episode,
             grade,
-            restraint: restrained.why.filter(|_| would_be),
+            restraint: restrained.why.filter(|_| is_restrained),
             since: Timestamp(self.policy.since_ms().unwrap_or(at.0)),
             at,
             surprise: mean,
@@ -359,10 +359,12 @@ impl Watch {
         self.settings.limits(self.pace.samples_a_month())
     }
 
-    /// What it takes at this time, where an alarm would be a call for what everybody knows.
+    /// The limits at this time. A rollout or a daily recurrence raises the alarm limit.
     fn restrained(&self, at_ms: i64, limits: Limits) -> Restrained {
-        let since_rollout = self.rolled_out_ms.map(|it| at_ms.saturating_sub(it));
-        if since_rollout.is_some_and(|it| (0..ROLLOUT_MS).contains(&it)) {
+        let since_rollout = self
+            .rolled_out_ms
+            .map(|rollout_ms| at_ms.saturating_sub(rollout_ms));
+        if since_rollout.is_some_and(|elapsed_ms| (0..ROLLOUT_MS).contains(&elapsed_ms)) {
             return Restrained {
                 limits: Limits {
                     alarm: f64::INFINITY,
@@ -372,7 +374,7 @@ impl Watch {
             };
         }
         let recurs = self.recurrence.expects(at_ms, limits.suspicion);
-        let worse = recurs.map(|usual| usual + self.tail.surprise_of_times(WORSE));
+        let worse = recurs.map(|usual| usual + self.tail.surprise_of_times(RECURRENCE_RATIO));
         Restrained {
             limits: Limits {
                 alarm: worse.unwrap_or_default().max(limits.alarm),
@@ -382,15 +384,15 @@ impl Watch {
         }
     }
 
-    /// The strangest metrics, as [`Self::strangeness`] has sorted them.
+    /// The most anomalous metrics, as [`Self::score`] has sorted them.
     fn evidence(&self, at_ms: i64, values: &[f64]) -> Vec<MetricEvidence> {
-        let strangest = self.strange.iter().take(self.counted().min(EVIDENCE_MAX));
-        strangest
-            .map(|(index, strangeness)| {
+        let highest = self.strange.iter().take(self.top_count().min(EVIDENCE_MAX));
+        highest
+            .map(|(index, score)| {
                 let baseline = &self.baselines[*index];
                 let mut features: Vec<_> = FEATURES
                     .into_iter()
-                    .zip(strangeness.features)
+                    .zip(score.features)
                     .filter_map(|(feature, size)| Some((feature, size?)))
                     .collect();
                 features.sort_by(|one, other| other.1.abs().total_cmp(&one.1.abs()));
@@ -399,7 +401,7 @@ impl Watch {
                     observed: values[*index],
                     before: baseline.before(),
                     band: baseline.expects(at_ms),
-                    strangeness: strangeness.size,
+                    strangeness: score.size,
                     features,
                 }
             })
@@ -407,7 +409,7 @@ impl Watch {
     }
 }
 
-/// Limits that what is known of the time has raised, and by what.
+/// Raised limits, with the reason.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Restrained {
     limits: Limits,
@@ -422,7 +424,7 @@ enum Numbers {
 }
 
 /// A name that two metrics have.
-fn doubled(names: &[String]) -> Option<&str> {
+fn duplicate(names: &[String]) -> Option<&str> {
     let mut known = BTreeSet::new();
     let mut names = names.iter().map(String::as_str);
     names.find(|name| !known.insert(*name))

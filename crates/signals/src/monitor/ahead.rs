@@ -1,15 +1,15 @@
-//! Whether a workload has enough pods for the load that comes.
+//! Decides whether a workload has enough pods for its forecast load.
 //!
 //! ```text
-//! requests ── mean of each step ──> Forecaster ── by what a pod carried ──> Coming: pods for the next minutes, and for the wave
-//!   more than there are at least ──> LoadAhead      no more than a person asked for ──> AheadOver, or the end of a surge
+//! requests ── mean of each step ──> Forecaster ── peak load per pod ──> Demand: pods for the next minutes, and for the wave
+//!   above the minimum replicas ──> LoadAhead      within the original minimum ──> AheadOver, or the end of a surge
 //! ```
 //!
-//! One commit raises the fewest pods for a whole wave of load, and another one gives them back once it is over: between two
-//! humps of a day nothing changes. Without a forecast nothing is said.
+//! One commit raises the minimum replicas for a whole wave of load, and another restores them afterwards. Nothing changes
+//! between two peaks of one day. Without a forecast there is no signal.
 
-use super::carried::{Carried, Most};
-use super::load::{BEGINS, Load, NEGLIGIBLE, REQUESTS_MIN};
+use super::load::{LOAD_TOLERANCE, Load, REQUESTS_MIN, SURGE_RATIO};
+use super::peak_load::{PeakLoad, PeakLoadHistory};
 use super::rows::Row;
 use super::{Monitor, Point, Scaler, Workload, is_fresh};
 use crate::forecast::{Forecast, Forecaster, ScaleHint, Withheld, scale_hint};
@@ -18,38 +18,38 @@ use regraft_model::measure::Metric;
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{ObjectKey, Signal, SignalClass};
 
-/// Pods are there for nine of ten loads that may come soon.
-const LEVEL: f64 = 0.9;
-/// One of two is higher.
-const LIKELY: f64 = 0.5;
-/// From the first request of a morning to the highest load of the day.
+/// The pods cover this quantile of the near forecast.
+const UPPER_QUANTILE: f64 = 0.9;
+/// The quantile used for hours ahead.
+const MEDIAN: f64 = 0.5;
+/// The length of a wave: from the first request of a morning to the day's peak.
 const WAVE: Seconds = Seconds(12 * 3600);
-/// Pods stay where they are needed again within this time: a commit each way for a lunch break helps nobody.
-const REST: Seconds = Seconds(4 * 3600);
-/// How many times as much as the pods that are there carry makes a wave: less than that comes and goes.
-const WAVE_MIN: f64 = 1.1;
-/// How many times as many pods as regraft gave are worth another commit.
-const AGAIN: f64 = 1.25;
-/// Steps without a value after which what was said does not hold.
+/// Pods stay if they are needed again within this time. A lunch break is not worth two commits.
+const HOLD_FOR: Seconds = Seconds(4 * 3600);
+/// A wave is at least this multiple of the current pods' capacity. Smaller excesses pass quickly.
+const WAVE_RATIO_MIN: f64 = 1.1;
+/// After a raise, another commit takes this multiple of the current pods.
+const RAISE_AGAIN_RATIO: f64 = 1.25;
+/// A gap of more steps than this clears the signals.
 const GAP_STEPS: u64 = 2;
 
-/// The fewest pods of a workload, where they are to follow the load that is expected.
+/// The minimum replicas of a workload that scales with its forecast load.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Floor {
-    /// How long before the load they are to be there; 0 while its past is read.
+    /// The lead time for new pods; 0 while the history is read.
     pub ahead: Seconds,
     /// Time between two values of the forecast.
     pub step: Seconds,
-    /// The fewest pods that Git asks for.
+    /// The minimum replicas in Git.
     pub replicas: u32,
-    /// Those that a person asked for, where regraft has raised them since.
+    /// The original minimum, if regraft has raised it.
     pub raised_from: Option<u32>,
-    /// The most that they may become.
+    /// The upper bound for the minimum.
     pub most: u32,
 }
 
 impl Floor {
-    /// The same before anything of today was known.
+    /// The floor to use for historical samples.
     pub(super) fn before(&self) -> Self {
         Self {
             ahead: Seconds(0),
@@ -59,15 +59,15 @@ impl Floor {
     }
 }
 
-/// What is known of the load that comes, and said about it.
+/// The load forecast of a workload, and its signals.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ahead {
-    /// Some 60 KiB, for those who ask only.
+    /// About 60 KiB, so only workloads with a floor have it.
     requests: Option<Box<Requests>>,
-    coming: Option<Coming>,
-    more: Option<Signal>,
+    demand: Option<Demand>,
+    scale_up: Option<Signal>,
     over: Option<Signal>,
-    /// Whether the load that is there or comes needs pods that regraft gave.
+    /// Whether the current or forecast load needs the pods that regraft added.
     is_needed: bool,
 }
 
@@ -76,21 +76,21 @@ pub(super) struct Ahead {
 struct Requests {
     forecaster: Forecaster,
     step: Seconds,
-    /// The step that is not over: its number, its newest moment, the sum of its values and how many there are.
+    /// The open step: its number, its newest sample time, and the sum and count of its values.
     number: i64,
     last: Timestamp,
     sum: f64,
     count: f64,
 }
 
-/// The pods that the load needs that comes.
+/// The pods that the forecast load needs.
 #[derive(Clone, Debug)]
-struct Coming {
-    /// Within the time that was asked for.
+struct Demand {
+    /// The pods needed within the lead time.
     soon: u32,
     /// The highest load until the wave is over.
     peak: ScaleHint,
-    /// The highest load that is likely within [`REST`].
+    /// The highest median load within [`HOLD_FOR`].
     later: f64,
     /// Requests a second at the time of the peak, on the days before.
     before: String,
@@ -98,34 +98,34 @@ struct Coming {
 
 impl Ahead {
     pub(super) fn signals(&self) -> impl Iterator<Item = &Signal> {
-        self.more.iter().chain(&self.over)
+        self.scale_up.iter().chain(&self.over)
     }
 
-    /// Puts in where requests are expected after the newest one, as far as there is a forecast: what is usual knows no trend.
-    pub(super) fn foretell(&self, points: &mut [Point]) {
+    /// Replaces the band of future points with the forecast, if there is one. The baseline knows no trend.
+    pub(super) fn fill_forecast(&self, points: &mut [Point]) {
         let known = self.requests.as_ref();
         let Some(forecast) = known.and_then(|known| known.forecast(known.last).ok()) else {
             return;
         };
-        for point in points.iter_mut().filter(|it| it.at > forecast.origin) {
+        for point in points.iter_mut().filter(|point| point.at > forecast.origin) {
             let next = forecast.steps.partition_point(|step| step.at < point.at);
             if let Some(step) = forecast.steps.get(next) {
                 point.usual = Some(Band {
-                    low: step.quantile(1.0 - LEVEL).max(0.0),
+                    low: step.quantile(1.0 - UPPER_QUANTILE).max(0.0),
                     middle: step.point,
-                    high: step.quantile(LEVEL),
+                    high: step.quantile(UPPER_QUANTILE),
                 });
             }
         }
     }
 
-    /// Learns the newest requests. What it says of the end of a load counts only where no more is expected.
+    /// Learns the newest request rate. Clears the end of a surge in `load` while more load is expected.
     pub(super) fn take(
         &mut self,
         key: &ObjectKey,
         at: Timestamp,
         row: &Row,
-        carried: &Carried,
+        carried: &PeakLoadHistory,
         workload: &Workload,
         load: &mut Load,
     ) {
@@ -135,8 +135,8 @@ impl Ahead {
         };
         let last = self.requests.as_ref().map(|known| known.last);
         if last.is_some_and(|last| !is_fresh(last, at, Seconds(GAP_STEPS * floor.step.0))) {
-            // Nothing lasts while nobody looks.
-            (self.more, self.over) = (None, None);
+            // Signals do not survive a gap.
+            (self.scale_up, self.over) = (None, None);
         }
         let (requests, most) = (row.number(Metric::Requests), carried.most());
         if let Some(requests) = requests
@@ -144,16 +144,16 @@ impl Ahead {
         {
             let known = self.requests.as_ref().filter(|_| floor.ahead.0 > 0);
             let known = known.zip(most);
-            self.coming = known.and_then(|(known, most)| known.coming(at, floor, most));
+            self.demand = known.and_then(|(known, most)| known.demand(at, floor, most));
         }
         let can_help = workload.scaler != Scaler::Other && floor.ahead.0 > 0;
-        let (Some(requests), Some(most), Some(coming), true) =
-            (requests, most, &self.coming, can_help)
+        let (Some(requests), Some(most), Some(demand), true) =
+            (requests, most, &self.demand, can_help)
         else {
-            (self.more, self.over, self.is_needed) = (None, None, false);
+            (self.scale_up, self.over, self.is_needed) = (None, None, false);
             return;
         };
-        let seen = Seen {
+        let snapshot = Snapshot {
             key,
             at,
             requests,
@@ -161,22 +161,28 @@ impl Ahead {
             most,
             floor,
             scaler: &workload.scaler,
-            coming,
+            demand,
         };
-        self.more = seen.more(self.more.take());
-        self.is_needed = floor.raised_from.is_some_and(|asked| seen.needs(asked));
+        self.scale_up = snapshot.scale_up(self.scale_up.take());
+        self.is_needed = floor
+            .raised_from
+            .is_some_and(|original| snapshot.needs(original));
         if self.is_needed {
-            load.goes_on();
+            load.cancel_end();
         }
         self.over = match workload.scaler.autoscaler() {
-            Some(_) if !self.is_needed => seen.over(self.over.take()),
+            Some(_) if !self.is_needed => snapshot.over(self.over.take()),
             _ => None,
         };
     }
 
-    /// Takes a value; whether a step is complete.
+    /// Adds a value. Returns whether it completed a step.
     fn learn(&mut self, at: Timestamp, value: f64, step: Seconds) -> bool {
-        if self.requests.as_ref().is_some_and(|it| it.step != step) {
+        if self
+            .requests
+            .as_ref()
+            .is_some_and(|requests| requests.step != step)
+        {
             self.requests = None;
         }
         let known = match &mut self.requests {
@@ -214,18 +220,18 @@ impl Requests {
         is_complete
     }
 
-    fn coming(&self, now: Timestamp, floor: &Floor, most: Most) -> Option<Coming> {
+    fn demand(&self, now: Timestamp, floor: &Floor, most: PeakLoad) -> Option<Demand> {
         let forecast = self.forecast(now).ok()?;
         let steps = |time: Seconds| time.0.div_ceil(self.step.0) as usize;
-        let each = NEGLIGIBLE * most.requests;
+        let each = LOAD_TOLERANCE * most.requests;
         let hint = |time: Seconds, level| scale_hint(&forecast, steps(time), level, each);
-        let soon = hint(floor.ahead, LEVEL)?;
-        // Hours ahead, what may come at worst is a multiple of what comes.
-        let wave = hint(WAVE, LIKELY)?;
+        let soon = hint(floor.ahead, UPPER_QUANTILE)?;
+        // Hours ahead, the upper quantile is a multiple of the real load.
+        let wave = hint(WAVE, MEDIAN)?;
         let peak = if soon.load > wave.load { soon } else { wave };
-        Some(Coming {
+        Some(Demand {
             soon: soon.replicas,
-            later: hint(REST, LIKELY)?.load,
+            later: hint(HOLD_FOR, MEDIAN)?.load,
             before: self.before(peak.at),
             peak,
         })
@@ -236,8 +242,8 @@ impl Requests {
         self.forecaster.forecast(now, steps as usize)
     }
 
-    /// What came at this time on the days of the last week that are like it, for people: `, after 180 to 240 at that time on
-    /// the last 5 weekdays`.
+    /// Describes the load at this time on similar days of the last week: `, after 180 to 240 at that time on the last 5
+    /// weekdays`.
     fn before(&self, at: Timestamp) -> String {
         let days = self.forecaster.days_before(at).into_iter();
         let alike = days.filter(|(day, _)| day.is_weekend() == at.is_weekend());
@@ -258,50 +264,53 @@ impl Requests {
     }
 }
 
-/// The load of a workload at one moment, and what comes.
-struct Seen<'a> {
+/// The current and forecast load of a workload.
+struct Snapshot<'a> {
     key: &'a ObjectKey,
     at: Timestamp,
     /// Requests a second.
     requests: f64,
     pods: u32,
-    most: Most,
+    most: PeakLoad,
     floor: &'a Floor,
     scaler: &'a Scaler,
-    coming: &'a Coming,
+    demand: &'a Demand,
 }
 
-impl Seen<'_> {
-    /// What to say of load that needs more pods than there are at least, with what was said of it before.
-    fn more(&self, known: Option<Signal>) -> Option<Signal> {
-        let Self { floor, coming, .. } = self;
-        let there = match self.scaler {
-            // What an autoscaler runs already is there, whatever its minimum is.
+impl Snapshot<'_> {
+    /// The signal for load that needs more than the minimum replicas. `known` is the previous signal.
+    fn scale_up(&self, known: Option<Signal>) -> Option<Signal> {
+        let Self { floor, demand, .. } = self;
+        let current = match self.scaler {
+            // The autoscaler's running pods count, whatever its minimum is.
             Scaler::Autoscaler { .. } => floor.replicas.max(self.pods),
             Scaler::Git | Scaler::Other => floor.replicas,
         };
         let enough = match (&known, floor.raised_from) {
             (Some(_), _) => f64::from(floor.replicas),
-            (None, Some(_)) => f64::from(there) * AGAIN,
-            (None, None) => f64::from(there),
+            (None, Some(_)) => f64::from(current) * RAISE_AGAIN_RATIO,
+            (None, None) => f64::from(current),
         };
-        let needed = coming.soon.max(coming.peak.replicas).min(floor.most);
-        let is_load = coming.peak.load >= REQUESTS_MIN;
+        let needed = demand.soon.max(demand.peak.replicas).min(floor.most);
+        let is_load = demand.peak.load >= REQUESTS_MIN;
         // A short burst, or a load that barely needs another pod, is no wave: it would be over in an hour.
-        let likely = coming.later / (NEGLIGIBLE * self.most.requests);
-        let is_wave = known.is_some() || likely > WAVE_MIN * enough;
-        let is_soon = f64::from(coming.soon) > enough;
+        let likely = demand.later / (LOAD_TOLERANCE * self.most.requests);
+        let is_wave = known.is_some() || likely > WAVE_RATIO_MIN * enough;
+        let is_soon = f64::from(demand.soon) > enough;
         if !(is_load && is_wave && is_soon) || needed <= floor.replicas {
             return None;
         }
-        if known.as_ref().is_some_and(|it| needed <= it.replicas) {
+        if known
+            .as_ref()
+            .is_some_and(|signal| needed <= signal.replicas)
+        {
             return known;
         }
         let evidence = format!(
             "{} requests a second are expected at {} UTC{}; a pod carried {} at most in {}",
-            round(coming.peak.load),
-            &coming.peak.at.to_rfc3339()[11..16],
-            coming.before,
+            round(demand.peak.load),
+            &demand.peak.at.to_rfc3339()[11..16],
+            demand.before,
             round(self.most.requests),
             self.most.span(),
         );
@@ -309,27 +318,27 @@ impl Seen<'_> {
         Some(self.signal(SignalClass::LoadAhead, since, needed, evidence))
     }
 
-    /// Whether the load that is there or comes needs pods that regraft gave.
-    fn needs(&self, asked: u32) -> bool {
+    /// Whether the current or forecast load needs the pods that regraft added.
+    fn needs(&self, original: u32) -> bool {
         let enough = match self.scaler {
-            // It runs what the load needs by itself: when most of them are idle, the wave is over.
-            Scaler::Autoscaler { .. } => asked.max(self.floor.replicas / 2),
-            Scaler::Git | Scaler::Other => asked,
+            // The autoscaler follows the load by itself. The wave is over when most pods are idle.
+            Scaler::Autoscaler { .. } => original.max(self.floor.replicas / 2),
+            Scaler::Git | Scaler::Other => original,
         };
-        let carried = f64::from(enough) * NEGLIGIBLE * self.most.requests;
-        self.coming.soon > enough || self.requests > carried || self.coming.later > carried
+        let carried = f64::from(enough) * LOAD_TOLERANCE * self.most.requests;
+        self.demand.soon > enough || self.requests > carried || self.demand.later > carried
     }
 
-    /// What to say of the end of a wave, with what was said of it before.
+    /// The signal for the end of a wave. `known` is the previous signal.
     fn over(&self, known: Option<Signal>) -> Option<Signal> {
         let from = self.floor.raised_from?;
         if known.as_ref().is_some_and(|known| known.replicas == from) {
             return known;
         }
         let evidence = format!(
-            "{} requests a second, and no more than {} are expected in the next {REST}; a pod carried {} at most in {}",
+            "{} requests a second, and no more than {} are expected in the next {HOLD_FOR}; a pod carried {} at most in {}",
             round(self.requests),
-            round(self.coming.later.max(self.requests)),
+            round(self.demand.later.max(self.requests)),
             round(self.most.requests),
             self.most.span(),
         );
@@ -349,15 +358,15 @@ impl Seen<'_> {
 }
 
 impl Monitor {
-    /// The most requests a second that one of a workload's pods carried, as far as that is known.
+    /// The peak requests a second that one pod of a workload has served, if known.
     #[must_use]
     pub fn carried(&self, workload: &ObjectKey) -> Option<f64> {
         let most = self.services.get(workload)?.carried.most()?;
         Some(most.requests)
     }
 
-    /// Whether the load that is there would be a surge for so many pods, or pods are needed that regraft gave ahead of the load
-    /// that comes; not where nobody can tell.
+    /// Whether the current load would be a surge for `left` pods, or the forecast needs the pods that regraft added. False
+    /// without fresh metrics.
     #[must_use]
     pub fn needs_pods(
         &self,
@@ -366,31 +375,32 @@ impl Monitor {
         now: Timestamp,
         patience: Seconds,
     ) -> bool {
-        let service = self.services.get(workload).filter(|it| it.is_live);
-        let Some((service, (at, row, _))) = service.and_then(|it| Some((it, it.last.as_ref()?)))
+        let service = self.live(workload);
+        let Some((service, (at, row, _))) =
+            service.and_then(|service| Some((service, service.last.as_ref()?)))
         else {
             return false;
         };
         let known = row.number(Metric::Requests).zip(service.carried.most());
         let is_surge = known.zip(left).is_some_and(|((requests, most), left)| {
-            requests >= REQUESTS_MIN && requests > f64::from(left) * BEGINS * most.requests
+            requests >= REQUESTS_MIN && requests > f64::from(left) * SURGE_RATIO * most.requests
         });
         is_fresh(*at, now, patience) && (is_surge || service.ahead.is_needed)
     }
 
-    /// Why nobody can tell what load a workload gets; none where somebody can.
+    /// The reason why a workload has no load forecast; none if it has one.
     #[must_use]
     pub fn no_forecast(&self, workload: &ObjectKey, now: Timestamp) -> Option<&'static str> {
-        let service = self.services.get(workload).filter(|it| it.is_live);
-        let requests = service.and_then(|it| it.ahead.requests.as_ref());
-        match requests.map(|it| it.forecast(now)) {
+        let service = self.live(workload);
+        let requests = service.and_then(|service| service.ahead.requests.as_ref());
+        match requests.map(|requests| requests.forecast(now)) {
             None => Some("no requests are measured"),
             Some(Err(Withheld::TooLittle { .. })) => {
                 Some("its requests are known for too few days")
             }
             Some(Err(Withheld::Stale { .. })) => Some("its metrics are old"),
             Some(Err(Withheld::Gap { .. })) => Some("its metrics came back a moment ago"),
-            Some(Ok(_)) if service.is_some_and(|it| it.carried.most().is_none()) => {
+            Some(Ok(_)) if service.is_some_and(|service| service.carried.most().is_none()) => {
                 Some("too few days show what a pod can carry")
             }
             Some(Ok(_)) => None,
@@ -398,7 +408,7 @@ impl Monitor {
     }
 }
 
-/// A rate as people say it.
+/// Rounds a rate for display.
 fn round(rate: f64) -> String {
     match rate {
         10.0.. => figure(rate.round()),

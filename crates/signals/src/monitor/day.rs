@@ -1,6 +1,6 @@
-//! The highest figures of a workload in each hour of the last day: the baseline of its latency, and what it usually needs.
+//! The hourly highs of a workload over the last day: its latency baseline and its usual resource usage.
 //!
-//! Guarantees: the newest hours are no part of the baseline, so a fault that creeps in does not carry its baseline along.
+//! Guarantees: the baseline excludes the newest hours, so a gradual fault does not raise its own baseline.
 
 use super::load::REQUESTS_MIN;
 use super::rows::Row;
@@ -11,16 +11,16 @@ use std::collections::VecDeque;
 
 pub(super) const HOUR_MS: i64 = 3_600_000;
 /// Hours from the oldest figure to the newest before there is a baseline.
-const DAY: i64 = 24;
+const DAY_HOURS: i64 = 24;
 /// The newest hours, which the baseline leaves out.
-const RECENT: i64 = 4;
-/// Older hours say nothing of today.
-const FORGOTTEN: i64 = 3 * DAY;
+const RECENT_HOURS: i64 = 4;
+/// Older hours are dropped.
+const MAX_AGE_HOURS: i64 = 3 * DAY_HOURS;
 
-/// How a workload runs. A figure that nobody measures is NaN, so no comparison with it holds.
+/// The key figures of a workload. An unmeasured figure is NaN, so every comparison with it is false.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Figures {
-    /// Seconds within which 95 of 100 requests are answered.
+    /// The 95th percentile of latency.
     pub latency_s: f32,
     /// Share of the requests that fail.
     pub errors: f32,
@@ -28,22 +28,22 @@ pub struct Figures {
     pub requests: f32,
     /// The same for each pod.
     pub requests_each: f32,
-    /// Processors in use, all pods together.
+    /// CPU cores in use, all pods together.
     pub cpu: f32,
     /// The same for each pod.
     pub cpu_each: f32,
-    /// Share of the time in which the CPU limit holds the pods back.
+    /// Share of the time in which the pods are throttled.
     pub throttling: f32,
     /// Memory of the largest pod.
     pub memory_bytes: f32,
 }
 
-/// What one pod needed over at least a day.
+/// The resource usage of one pod over at least a day.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Usage {
-    /// Processors: the median of the hourly highs.
+    /// CPU cores: the median of the hourly highs.
     pub cpu: f64,
-    /// The most memory.
+    /// The peak memory.
     pub memory_bytes: f64,
 }
 
@@ -60,12 +60,15 @@ impl Figures {
     pub(super) fn of(row: &Row) -> Self {
         let value = |metric| row.number(metric).unwrap_or(f64::NAN) as f32;
         let (requests, cpu) = (value(Metric::Requests), value(Metric::Cpu));
-        let pods = Some(value(Metric::Pods)).filter(|it| *it >= 1.0);
+        let pods = Some(value(Metric::Pods)).filter(|pods| *pods >= 1.0);
         let pods = pods.unwrap_or(f32::NAN);
-        // With fewer requests, a percentile or a share is chance.
-        let counted = |figure| match f64::from(requests) >= REQUESTS_MIN {
-            true => figure,
-            false => f32::NAN,
+        // With fewer requests, a percentile or an error rate is noise.
+        let counted = |figure| {
+            if f64::from(requests) >= REQUESTS_MIN {
+                figure
+            } else {
+                f32::NAN
+            }
         };
         Self {
             latency_s: counted(value(Metric::Latency)),
@@ -81,19 +84,19 @@ impl Figures {
 
     /// These figures, scaled up to a higher load on each pod.
     pub(super) fn at_load(self, requests_each: f32) -> Self {
-        let times = Some(requests_each / self.requests_each).filter(|it| it.is_finite());
-        let times = times.unwrap_or(1.0).max(1.0);
+        let ratio = Some(requests_each / self.requests_each).filter(|ratio| ratio.is_finite());
+        let ratio = ratio.unwrap_or(1.0).max(1.0);
         Self {
-            latency_s: times * self.latency_s,
-            requests: times * self.requests,
-            requests_each: times * self.requests_each,
-            cpu: times * self.cpu,
-            cpu_each: times * self.cpu_each,
+            latency_s: ratio * self.latency_s,
+            requests: ratio * self.requests,
+            requests_each: ratio * self.requests_each,
+            cpu: ratio * self.cpu,
+            cpu_each: ratio * self.cpu_each,
             ..self
         }
     }
 
-    fn each(self, other: Self, choose: fn(f32, f32) -> f32) -> Self {
+    fn combine(self, other: Self, choose: fn(f32, f32) -> f32) -> Self {
         Self {
             latency_s: choose(self.latency_s, other.latency_s),
             errors: choose(self.errors, other.errors),
@@ -117,24 +120,25 @@ impl Day {
         let Some(last) = self.last.replace(figures) else {
             return;
         };
-        let (number, lasted) = (at.0.div_euclid(HOUR_MS), figures.each(last, f32::min));
+        let (number, sustained) = (at.0.div_euclid(HOUR_MS), figures.combine(last, f32::min));
         if let Some((_, known)) = self.hours.back_mut().filter(|(last, _)| *last >= number) {
-            *known = known.each(lasted, f32::max);
+            *known = known.combine(sustained, f32::max);
             return;
         }
-        self.hours.retain(|(hour, _)| number - hour <= FORGOTTEN);
-        if self.hours.len() as i64 >= DAY + RECENT {
+        self.hours
+            .retain(|(hour, _)| number - hour <= MAX_AGE_HOURS);
+        if self.hours.len() as i64 >= DAY_HOURS + RECENT_HOURS {
             self.hours.pop_front();
         }
-        self.hours.push_back((number, lasted));
+        self.hours.push_back((number, sustained));
         let earlier = self
             .hours
             .iter()
-            .filter(|(hour, _)| number - hour >= RECENT);
+            .filter(|(hour, _)| number - hour >= RECENT_HOURS);
         let highest = earlier
-            .map(|(_, it)| *it)
-            .reduce(|one, other| one.each(other, f32::max));
-        self.baseline = highest.filter(|_| self.is_whole());
+            .map(|(_, figures)| *figures)
+            .reduce(|one, other| one.combine(other, f32::max));
+        self.baseline = highest.filter(|_| self.is_complete());
     }
 
     pub(super) fn usage(&self) -> Option<Usage> {
@@ -142,21 +146,23 @@ impl Day {
             let hours = self
                 .hours
                 .iter()
-                .map(|(hour, it)| (Timestamp(hour * HOUR_MS), f64::from(figure(it))));
-            let known: Vec<_> = hours.filter(|(_, it)| it.is_finite()).collect();
-            (known.len() as i64 > DAY).then_some(known)
+                .map(|(hour, figures)| (Timestamp(hour * HOUR_MS), f64::from(figure(figures))));
+            let known: Vec<_> = hours.filter(|(_, value)| value.is_finite()).collect();
+            (known.len() as i64 > DAY_HOURS).then_some(known)
         };
-        let memory = of(|it| it.memory_bytes)?.into_iter().map(|(_, it)| it);
+        let memory = of(|hour| hour.memory_bytes)?
+            .into_iter()
+            .map(|(_, bytes)| bytes);
         Some(Usage {
-            cpu: median(&of(|it| it.cpu_each)?),
+            cpu: median(&of(|hour| hour.cpu_each)?),
             memory_bytes: memory.reduce(f64::max)?,
         })
     }
 
     /// Whether a day has passed, and at least half of its hours are known.
-    fn is_whole(&self) -> bool {
+    fn is_complete(&self) -> bool {
         let ends = self.hours.front().zip(self.hours.back());
-        ends.is_some_and(|(first, last)| last.0 - first.0 >= DAY)
-            && self.hours.len() as i64 >= DAY / 2
+        ends.is_some_and(|(first, last)| last.0 - first.0 >= DAY_HOURS)
+            && self.hours.len() as i64 >= DAY_HOURS / 2
     }
 }

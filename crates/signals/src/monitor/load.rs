@@ -1,11 +1,11 @@
-//! Whether a workload has enough pods for its load.
+//! Detects load surges: a workload has too few pods for its load.
 //!
-//! More pods help when each gets more requests than any pod carried before, and works harder for them. A pod at its CPU limit
-//! cannot show how much more it gets. A pod that works harder for the same requests has another fault, which more pods would
-//! hide; so has one that fails most of them. Who runs fewer pods under the same load wants that. An autoscaler brings more by
-//! itself, up to its maximum: until then nothing is said, but what its pods get while they are too few is no usual load.
+//! More pods help when each gets more requests than its known peak, and uses more CPU for them. A throttled pod cannot show its
+//! full demand. More CPU for the same requests is another fault, which scaling would hide; so is a majority of failed requests.
+//! A manual scale-down is not a surge. An autoscaler adds pods by itself, so there is no signal until it reaches its maximum.
+//! The load per pod still stays out of the baseline while it catches up.
 
-use super::carried::{Carried, Most};
+use super::peak_load::{PeakLoad, PeakLoadHistory};
 use super::rows::Row;
 use super::{Scaler, Workload};
 use crate::metrics::figure;
@@ -14,76 +14,77 @@ use regraft_model::text::counted;
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{ObjectKey, Signal, SignalClass};
 
-/// How many times what pods carried before makes a surge, and down to what it lasts.
-pub(super) const BEGINS: f64 = 2.0;
-const LASTS: f64 = 1.5;
-/// The same for the processors they use, and for those of pods that can use no more.
-const BUSIER: f64 = 1.2;
-const AT_LIMIT: f64 = 0.95;
-/// The same for all pods together, where somebody chose how many there are.
-const RISEN: f64 = 1.1;
-/// Pods are at their CPU limit from this part of the time on that they are held back, and down to that.
-const HELD_BACK: f64 = 0.25;
-const LASTS_HELD_BACK: f64 = 0.12;
-/// Where they usually are not, less makes a surge.
-const BEGINS_FULL: f64 = 1.1;
-/// A load below this needs no second pod, whatever was usual; requests a second.
+/// A surge begins at this multiple of the peak load per pod, and ends at that one.
+pub(super) const SURGE_RATIO: f64 = 2.0;
+const SURGE_END_RATIO: f64 = 1.5;
+/// The required multiple of the peak CPU per pod, and the same for throttled pods.
+const CPU_RATIO: f64 = 1.2;
+const THROTTLED_CPU_RATIO: f64 = 0.95;
+/// The required multiple of the usual total load. It rules out a manual scale-down.
+const TOTAL_LOAD_RATIO: f64 = 1.1;
+/// Pods count as throttled from this share of the time, and until it falls below that one.
+const THROTTLED_SHARE: f64 = 0.25;
+const THROTTLED_END_SHARE: f64 = 0.12;
+/// A lower ratio begins a surge if the pods are unusually throttled.
+const THROTTLED_SURGE_RATIO: f64 = 1.1;
+/// Fewer requests a second never need a second pod, whatever the baseline.
 pub(super) const REQUESTS_MIN: f64 = 1.0;
-/// Nor does one that leaves each pod almost idle; processors.
+/// Nor does a load that uses fewer CPU cores per pod than this.
 const CPU_MIN: f64 = 0.05;
-/// Above this share of failures nobody is served by more pods: what they depend on is away, and everybody tries again.
-const FAILING: f64 = 0.5;
-/// While a surge is so young, that shows.
-const BEGINNING: Seconds = Seconds(300);
-/// An autoscaler that has brought too few pods after this time will not bring more.
-const SERVED_WITHIN: Seconds = Seconds(600);
-/// A load that lasts for longer is what is usual: people live with it.
-const NEWS_FOR: Seconds = Seconds(24 * 3600);
-/// By how much more than the most it carried a pod may get: smaller differences interest nobody.
-pub(super) const NEGLIGIBLE: f64 = 1.05;
-/// More replicas than this are no answer to a surge, but a mistake.
+/// Above this error rate more pods do not help: a dependency is down, and clients retry.
+const ERROR_RATE_MAX: f64 = 0.5;
+/// The error rate can rule out a surge only for this long after its start.
+const ONSET: Seconds = Seconds(300);
+/// An autoscaler that has added too few pods after this time will not add more.
+const AUTOSCALER_TIMEOUT: Seconds = Seconds(600);
+/// A load that lasts longer becomes the baseline: the team has accepted it.
+const NORMAL_AFTER: Seconds = Seconds(24 * 3600);
+/// A pod may get this multiple of its peak load. Smaller differences do not matter.
+pub(super) const LOAD_TOLERANCE: f64 = 1.05;
+/// A larger replica count is a mistake.
 const REPLICAS_MAX: f64 = 100_000.0;
 
-/// What is said about the load of a workload.
+/// The load signals of a workload.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Load {
     surge: Option<Signal>,
     over: Option<Signal>,
-    /// An autoscaler is bringing pods for the surge.
-    is_served: bool,
+    /// An autoscaler is adding pods for the surge.
+    is_autoscaling: bool,
 }
 
 impl Load {
     pub(super) fn signals(&self) -> impl Iterator<Item = &Signal> {
-        let surge = self.surge.iter().filter(|_| !self.is_served);
+        let surge = self.surge.iter().filter(|_| !self.is_autoscaling);
         surge.chain(&self.over)
     }
 
-    /// Whether what is measured at this moment is no usual load.
+    /// Whether a sample at this time belongs to a surge, and must stay out of the baselines.
     pub(super) fn is_surge(&self, at: Timestamp) -> bool {
         let surge = self.surge.as_ref();
-        surge.is_some_and(|surge| at <= surge.since.plus(NEWS_FOR))
+        surge.is_some_and(|surge| at <= surge.since.plus(NORMAL_AFTER))
     }
 
     pub(super) fn surge_since(&self) -> Option<Timestamp> {
         self.surge.as_ref().map(|surge| surge.since)
     }
 
-    /// Whether a surge explains the strain of this moment, and regraft or an autoscaler answers it.
-    pub(super) fn answers_for(&self, at: Timestamp) -> bool {
-        let is_answered = |since: Timestamp| !self.is_served || at <= since.plus(SERVED_WITHIN);
-        self.surge_since().is_some_and(is_answered)
+    /// Whether a surge explains the current strain, and regraft or an autoscaler handles it.
+    pub(super) fn explains_strain(&self, at: Timestamp) -> bool {
+        let is_handled =
+            |since: Timestamp| !self.is_autoscaling || at <= since.plus(AUTOSCALER_TIMEOUT);
+        self.surge_since().is_some_and(is_handled)
     }
 
-    /// Since when a surge lasts holds; the pods that it needs now are found anew.
-    pub(super) fn forget_need(&mut self) {
+    /// Keeps the start of a surge, but has the next sample recompute its replicas.
+    pub(super) fn reset_replicas(&mut self) {
         if let Some(surge) = &mut self.surge {
             surge.replicas = 0;
         }
     }
 
-    /// More load is expected, so nothing of it is over.
-    pub(super) fn goes_on(&mut self) {
+    /// Withdraws the end of a surge, because more load is expected.
+    pub(super) fn cancel_end(&mut self) {
         self.over = None;
     }
 
@@ -92,7 +93,7 @@ impl Load {
         key: &ObjectKey,
         at: Timestamp,
         row: &Row,
-        (carried, usually_held_back): (&Carried, f64),
+        (carried, usual_throttling): (&PeakLoadHistory, f64),
         workload: &Workload,
     ) {
         let (requests, most) = (row.number(Metric::Requests), carried.most());
@@ -101,92 +102,94 @@ impl Load {
             *self = Self::default();
             return;
         };
-        let is_served = matches!(
+        let is_autoscaling = matches!(
             workload.scaler,
             Scaler::Autoscaler {
                 is_at_maximum: false,
                 ..
             }
         );
-        if is_served != self.is_served {
-            (self.surge, self.is_served) = (None, is_served);
+        if is_autoscaling != self.is_autoscaling {
+            (self.surge, self.is_autoscaling) = (None, is_autoscaling);
         }
-        // Pods that are on their way, or away for a moment, are no reason for more.
-        let there = if is_served { 0 } else { workload.replicas };
+        // Pods that are starting or briefly missing are no reason to add more.
+        let desired = if is_autoscaling { 0 } else { workload.replicas };
         let measured = row.number(Metric::Pods).unwrap_or_default();
-        let seen = Seen {
+        let snapshot = Snapshot {
             key,
             at,
             requests,
             errors: row.number(Metric::Errors).unwrap_or_default(),
             cpu: row.number(Metric::Cpu),
-            held_back: row.number(Metric::Throttling).unwrap_or_default(),
-            usually_held_back,
+            throttling: row.number(Metric::Throttling).unwrap_or_default(),
+            usual_throttling,
             usual: carried.load(),
-            pods: measured.max(f64::from(there)).max(1.0),
+            pods: measured.max(f64::from(desired)).max(1.0),
             most,
             workload,
         };
-        self.surge = seen.surge(self.surge.take());
-        self.over = seen.end(self.over.take());
+        self.surge = snapshot.surge(self.surge.take());
+        self.over = snapshot.end(self.over.take());
     }
 }
 
 /// The load of a workload at one moment.
-struct Seen<'a> {
+struct Snapshot<'a> {
     key: &'a ObjectKey,
     at: Timestamp,
     /// Requests a second.
     requests: f64,
-    /// Of which fail.
+    /// Failed requests a second.
     errors: f64,
-    /// Processors in use, where somebody measures them.
+    /// CPU cores in use, if measured.
     cpu: Option<f64>,
-    /// Share of the time in which pods are held back at their CPU limit.
-    held_back: f64,
-    usually_held_back: f64,
+    /// Share of the time in which the pods are throttled.
+    throttling: f64,
+    usual_throttling: f64,
     pods: f64,
-    /// Requests a second of all pods that are usual, where that is known.
+    /// The usual requests a second of all pods, if known.
     usual: Option<f64>,
-    most: Most,
+    most: PeakLoad,
     workload: &'a Workload,
 }
 
-impl Seen<'_> {
-    /// What to say of a surge, with what was said of it before.
+impl Snapshot<'_> {
+    /// The signal for a surge. `known` is the previous signal.
     fn surge(&self, known: Option<Signal>) -> Option<Signal> {
         let class = match &self.workload.scaler {
             Scaler::Git => SignalClass::Surge,
             Scaler::Autoscaler { .. } => SignalClass::AtMaximum,
             Scaler::Other => return None,
         };
-        // What lasted before this member started needs its pods found anew, whoever decides about them.
+        // A surge from before this member started continues under any scaler, with recomputed replicas.
         let known = known.filter(|known| known.class == class || known.replicas == 0);
-        let is_full = match known {
-            Some(_) => self.held_back >= LASTS_HELD_BACK.max(self.usually_held_back / 2.0),
-            None => self.held_back >= HELD_BACK.max(self.usually_held_back),
+        let is_throttled = match known {
+            Some(_) => self.throttling >= THROTTLED_END_SHARE.max(self.usual_throttling / 2.0),
+            None => self.throttling >= THROTTLED_SHARE.max(self.usual_throttling),
         };
-        let times = match known {
-            // Of a few days only, nobody knows whether it is more than each week.
-            _ if is_full && self.most.is_week() => BEGINS_FULL,
-            Some(_) => LASTS,
-            None => BEGINS,
+        let ratio = match known {
+            // With less than a week of history, this could be a weekly peak.
+            _ if is_throttled && self.most.is_week() => THROTTLED_SURGE_RATIO,
+            Some(_) => SURGE_END_RATIO,
+            None => SURGE_RATIO,
         };
-        let each = self.requests / self.pods;
-        let is_more = each > times * self.most.requests
-            && self.usual.is_none_or(|usual| self.requests > RISEN * usual);
-        // Pods that drown fail as well, but later.
+        let per_pod = self.requests / self.pods;
+        let is_more = per_pod > ratio * self.most.requests
+            && self
+                .usual
+                .is_none_or(|usual| self.requests > TOTAL_LOAD_RATIO * usual);
+        // Overloaded pods fail requests too, but later.
         let is_new = known
             .as_ref()
-            .is_none_or(|it| self.at < it.since.plus(BEGINNING));
-        let is_failing = is_new && self.errors > FAILING * self.requests;
-        if self.is_small() || !is_more || is_failing || !self.is_busier(is_full) {
+            .is_none_or(|signal| self.at < signal.since.plus(ONSET));
+        let is_failing = is_new && self.errors > ERROR_RATE_MAX * self.requests;
+        if self.is_small() || !is_more || is_failing || !self.is_busier(is_throttled) {
             return None;
         }
-        let mut needed = self.requests / (NEGLIGIBLE * self.most.requests);
-        if is_full {
-            // What is held back cannot be seen.
-            needed = needed.max(self.pods * (1.0 / (1.0 - self.held_back)).min(2.0));
+        let mut needed = self.requests / (LOAD_TOLERANCE * self.most.requests);
+        if is_throttled {
+            // Throttling hides part of the demand.
+            needed = needed.max(self.pods * (1.0 / (1.0 - self.throttling)).min(2.0));
         }
         let needed = needed.ceil().min(REPLICAS_MAX);
         if known
@@ -198,16 +201,17 @@ impl Seen<'_> {
         let evidence = format!(
             "{} requests a second, {} for each of {}; no pod carried more than {} in {}{}",
             figure(self.requests),
-            figure(each),
-            self.pods_in_words(),
+            figure(per_pod),
+            self.describe_pods(),
             figure(self.most.requests),
             self.most.span(),
-            match is_full {
-                true => format!(
+            if is_throttled {
+                format!(
                     "; they are held back at their CPU limit {:.0}% of the time",
-                    100.0 * self.held_back
-                ),
-                false => String::new(),
+                    100.0 * self.throttling
+                )
+            } else {
+                String::new()
             },
         );
         let since = known.map_or(self.at, |known| known.since);
@@ -220,26 +224,27 @@ impl Seen<'_> {
         self.requests < REQUESTS_MIN || is_idle
     }
 
-    fn is_busier(&self, is_full: bool) -> bool {
-        let times = match is_full || self.held_back >= HELD_BACK {
-            true => AT_LIMIT,
-            false => BUSIER,
+    fn is_busier(&self, is_throttled: bool) -> bool {
+        let ratio = if is_throttled || self.throttling >= THROTTLED_SHARE {
+            THROTTLED_CPU_RATIO
+        } else {
+            CPU_RATIO
         };
         match self.cpu {
-            Some(cpu) if self.most.cpu > 0.0 => cpu / self.pods > times * self.most.cpu,
+            Some(cpu) if self.most.cpu > 0.0 => cpu / self.pods > ratio * self.most.cpu,
             _ => true,
         }
     }
 
-    /// What to say of the end of a surge that regraft scaled the workload for, with what was said of it before.
+    /// The signal for the end of a surge that regraft scaled for. `known` is the previous signal.
     fn end(&self, known: Option<Signal>) -> Option<Signal> {
         let from = self.workload.raised_from?;
-        let fits = |used: f64, carried: f64| used <= NEGLIGIBLE * carried * f64::from(from);
-        let is_calm = match self.cpu {
+        let fits = |used: f64, carried: f64| used <= LOAD_TOLERANCE * carried * f64::from(from);
+        let cpu_fits = match self.cpu {
             Some(cpu) if self.most.cpu > 0.0 => fits(cpu, self.most.cpu),
             _ => true,
         };
-        if !is_calm || !fits(self.requests, self.most.requests) {
+        if !cpu_fits || !fits(self.requests, self.most.requests) {
             return None;
         }
         if known.as_ref().is_some_and(|known| known.replicas == from) {
@@ -265,10 +270,10 @@ impl Seen<'_> {
         Signal::of_load(self.key, autoscaler, class, since, replicas, evidence)
     }
 
-    fn pods_in_words(&self) -> String {
+    fn describe_pods(&self) -> String {
         let pods = counted(self.pods as usize, "pod");
         match self.workload.scaler.autoscaler() {
-            Some(it) => format!("{pods}, the most that {} {} allows", it.kind, it.name),
+            Some(key) => format!("{pods}, the most that {} {} allows", key.kind, key.name),
             None => pods,
         }
     }

@@ -1,24 +1,24 @@
-//! Whether the memory of a workload grows towards its limit, and whether that came with a version.
+//! Detects a leak that nears a workload's memory limit, and the version that introduced it.
 
 use super::is_fresh;
-use super::newest::Newest;
+use super::newest::NewestVersion;
 use crate::leak::{Detector, Leak, Verdict};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{Cause, Clue, ObjectKey, Ratio, Signal, SignalClass};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
-/// A limit that is further away than this interests nobody yet.
+/// A leak is reported only if it reaches the limit within this time.
 const SOON_HOURS: f64 = 72.0;
-/// Hours that have to be alike for memory to be flat: one that fills up between two kills is not.
+/// Memory is flat if this many hours are alike. Memory that fills up between two OOM kills is not.
 const FLAT_HOURS: usize = 24;
-/// By how much they may differ, and how many of them may do as they like.
-const FLAT: f32 = 1.3;
+/// The largest ratio between those hours, and the outliers ignored at each end.
+const FLAT_RATIO: f32 = 1.3;
 const OUTLIERS: usize = 2;
-/// How long what is known of a version holds while its containers are killed.
-const CALM_FOR: Seconds = Seconds(24 * 3600);
-/// Where less than this part is left of what a leak held, its pods started anew: nobody has to restart them.
-const FREED: f64 = 0.5;
+/// How long a version still counts as leak-free while its containers are OOM-killed.
+const LEAK_FREE_FOR: Seconds = Seconds(24 * 3600);
+/// Below this share of the leak's level, the pods have restarted and need no other restart.
+const FREED_BELOW: f64 = 0.5;
 /// A leak that was not seen for so long is over.
 const OVER_HOURS: f64 = 3.0;
 pub(super) const HOUR_MS: f64 = 3_600_000.0;
@@ -28,39 +28,39 @@ pub(super) const HOUR_MS: f64 = 3_600_000.0;
 pub(super) struct Memory {
     detector: Detector,
     leak: Option<Signal>,
-    /// When `leak` was told: once an hour is often enough.
-    told_at: Timestamp,
-    /// The share that it held then.
-    told: f64,
+    /// When `leak` was last updated; once an hour is enough.
+    reported_at: Timestamp,
+    /// The share at that time.
+    reported_share: f64,
     is_flat: bool,
-    /// When it was last known that this version does not leak.
-    calm_at: Option<Timestamp>,
+    /// When this version was last known to be leak-free.
+    leak_free_at: Option<Timestamp>,
     /// When it was measured last, and the share.
     last: Option<(Timestamp, f64)>,
     /// The newest share of each of the last hours.
     hours: VecDeque<(i64, f32)>,
-    /// The newest version that came while enough was known of the one before.
-    newest: Option<Newest>,
+    /// The newest version whose predecessor has a known growth rate.
+    newest: Option<NewestVersion>,
 }
 
-/// What of it takes days to learn.
+/// The state to persist: it takes days to learn.
 #[derive(Serialize, Deserialize)]
-pub(super) struct MemoryKept {
+pub(super) struct StoredMemory {
     detector: Detector,
     hours: VecDeque<(i64, f32)>,
-    newest: Option<Newest>,
+    newest: Option<NewestVersion>,
 }
 
 impl Memory {
-    pub(super) fn kept(&self) -> MemoryKept {
-        MemoryKept {
+    pub(super) fn to_stored(&self) -> StoredMemory {
+        StoredMemory {
             detector: self.detector.clone(),
             hours: self.hours.clone(),
             newest: self.newest.clone(),
         }
     }
 
-    pub(super) fn from_kept(kept: MemoryKept) -> Self {
+    pub(super) fn from_stored(kept: StoredMemory) -> Self {
         Self {
             detector: kept.detector,
             hours: kept.hours,
@@ -73,10 +73,10 @@ impl Memory {
         Self {
             detector: Detector::new(Some(1.0)),
             leak: None,
-            told_at: Timestamp(0),
-            told: 0.0,
+            reported_at: Timestamp(0),
+            reported_share: 0.0,
             is_flat: false,
-            calm_at: None,
+            leak_free_at: None,
             last: None,
             hours: VecDeque::new(),
             newest: None,
@@ -93,7 +93,7 @@ impl Memory {
         let leak = self.leak.as_ref();
         let holds = self
             .last
-            .is_some_and(|(_, share)| share >= FREED * self.told);
+            .is_some_and(|(_, share)| share >= FREED_BELOW * self.reported_share);
         leak.filter(|_| holds && self.is_known(now, patience))
     }
 
@@ -102,11 +102,11 @@ impl Memory {
         self.is_flat && self.is_even() && self.is_known(now, patience)
     }
 
-    /// Whether it was known within the last day that this version does not leak. A container that was killed since begins with
-    /// little, and says nothing of that for a while.
-    pub(super) fn is_calm(&self, now: Timestamp, patience: Seconds) -> bool {
-        let calm_at = self.calm_at;
-        let is_recent = calm_at.is_some_and(|at| is_fresh(at, now, CALM_FOR));
+    /// Whether this version was leak-free within the last day. After an OOM kill, a container starts low and gives no verdict
+    /// for a while.
+    pub(super) fn is_leak_free(&self, now: Timestamp, patience: Seconds) -> bool {
+        let leak_free_at = self.leak_free_at;
+        let is_recent = leak_free_at.is_some_and(|at| is_fresh(at, now, LEAK_FREE_FOR));
         is_recent && self.is_known(now, patience)
     }
 
@@ -116,28 +116,28 @@ impl Memory {
         let highest = shares.len().checked_sub(1 + OUTLIERS);
         let lowest = shares.get(OUTLIERS);
         let ends = highest.and_then(|at| shares.get(at)).zip(lowest);
-        ends.is_some_and(|(high, low)| *high <= FLAT * low)
+        ends.is_some_and(|(high, low)| *high <= FLAT_RATIO * low)
     }
 
-    /// New pods of a version begin with little.
+    /// Records a rollout: new pods start with little memory.
     pub(super) fn restarted(&mut self, at: Timestamp, version: &str) {
         let pace = self.detector.pace();
         match pace.filter(|_| self.leak.is_none()) {
-            Some(pace) => self.newest = Some(Newest::after(pace, at, version)),
-            // It grew already, or nobody knows: what grows from now on may have come with either version.
-            None => self.newest.iter_mut().for_each(Newest::replaced),
+            Some(pace) => self.newest = Some(NewestVersion::after(pace, at, version)),
+            // Memory already grew, or its rate is unknown. Either version may cause the growth from now on.
+            None => self.newest.iter_mut().for_each(NewestVersion::replaced),
         }
         self.detector.restarted();
-        (self.leak, self.is_flat, self.calm_at) = (None, false, None);
+        (self.leak, self.is_flat, self.leak_free_at) = (None, false, None);
     }
 
     pub(super) fn take(&mut self, key: &ObjectKey, at: Timestamp, share: f64) {
         let verdict = self.detector.observe(at, share);
         self.is_flat = verdict == Verdict::Nothing;
-        self.calm_at = match verdict {
+        self.leak_free_at = match verdict {
             Verdict::Nothing => Some(at),
             Verdict::Leak(_) => None,
-            _ => self.calm_at,
+            _ => self.leak_free_at,
         };
         self.last = Some((at, share));
         let hour = at.0.div_euclid(HOUR_MS as i64);
@@ -153,23 +153,33 @@ impl Memory {
                 self.hours.push_back((hour, share as f32));
             }
         }
-        let told = at.0.abs_diff(self.told_at.0) as f64 / HOUR_MS;
+        let hours_since_report = at.0.abs_diff(self.reported_at.0) as f64 / HOUR_MS;
         let Verdict::Leak(leak) = verdict else {
-            self.leak = self.leak.take().filter(|_| told < OVER_HOURS);
+            self.leak = self.leak.take().filter(|_| hours_since_report < OVER_HOURS);
             return;
         };
-        // What the kernel has just freed is told again once it grows.
-        let is_full = share >= FREED * leak.level;
-        if is_full && (self.leak.is_none() || told >= 1.0) {
-            let newest = self.newest.as_ref().filter(|it| it.brought(at, &leak));
+        // After an OOM kill, the leak is reported again once memory grows.
+        let is_full = share >= FREED_BELOW * leak.level;
+        if is_full && (self.leak.is_none() || hours_since_report >= 1.0) {
+            let newest = self
+                .newest
+                .as_ref()
+                .filter(|newest| newest.introduced(at, &leak));
             self.leak = signal(key, at, &leak, newest);
-            (self.told_at, self.told) = (at, share);
+            (self.reported_at, self.reported_share) = (at, share);
         }
     }
 }
 
-fn signal(key: &ObjectKey, at: Timestamp, leak: &Leak, newest: Option<&Newest>) -> Option<Signal> {
-    let exhaustion = leak.exhaustion.filter(|it| it.hours <= SOON_HOURS)?;
+fn signal(
+    key: &ObjectKey,
+    at: Timestamp,
+    leak: &Leak,
+    newest: Option<&NewestVersion>,
+) -> Option<Signal> {
+    let exhaustion = leak
+        .exhaustion
+        .filter(|exhaustion| exhaustion.hours <= SOON_HOURS)?;
     let limit_at = Timestamp(at.0.saturating_add((exhaustion.hours * HOUR_MS) as i64));
     let before = newest.map(|newest| {
         let version = &newest.version;
@@ -184,7 +194,7 @@ fn signal(key: &ObjectKey, at: Timestamp, leak: &Leak, newest: Option<&Newest>) 
     );
     Some(Signal {
         limit_at: Some(limit_at),
-        // It counts as full: regraft acts only when that is near.
+        // Full severity: regraft acts only when the limit is near.
         severity: Some(Ratio::ONE),
         clues: vec![
             Clue::of(
@@ -195,7 +205,7 @@ fn signal(key: &ObjectKey, at: Timestamp, leak: &Leak, newest: Option<&Newest>) 
             ),
             Clue::against(Cause::MemoryLimit, 95, "a higher limit would fill up too"),
         ],
-        rolled_out_at: newest.and_then(Newest::rolled_out_at),
+        rolled_out_at: newest.and_then(NewestVersion::rolled_out_at),
         ..Signal::new(key, SignalClass::Leak, leak.since, evidence)
     })
 }

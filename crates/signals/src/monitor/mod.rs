@@ -2,37 +2,36 @@
 //!
 //! ```text
 //! series, by controller of the pods ── rows ──> one row for each workload and moment
-//!   ──> metrics::Watch   what is usual
-//!   ──> Carried          how many requests a pod can take
+//!   ──> metrics::Watch   baselines
+//!   ──> PeakLoadHistory  how many requests a pod can serve
 //!   ──> Load             ──> signals: Surge, AtMaximum, SurgeOver
 //!   ──> Ahead            ──> signals: LoadAhead, AheadOver
-//!   ──> Answers          ──> Worse: what a new version does to errors and latency
+//!   ──> Regression       ──> Worse: a new version's errors and latency
 //!   ──> Memory           ──> signal: Leak
-//!   ──> Strained         ──> Strain: slow answers, full memory, usage
+//!   ──> StrainTracker    ──> Strain: high latency, memory pressure, usage
 //! ```
 //!
-//! Expected flow: history first, then what is new, both with [`Monitor::take`]; [`Moment::Early`] if the history is late.
-//! Now and then others are told what
-//! [`Monitor::summary`] makes of it; while [`Monitor::wants_peers`], what they told goes to [`Monitor::start_from`].
-//! Guarantees: nothing is said about a workload whose metrics are old. Nothing is said of its load or of a new version without
-//! requests, nor before two days of them are known, here or elsewhere. Assumptions: series of one answer have the same moments.
+//! Expected flow: pass the history, then new samples, to [`Monitor::take`]; use [`Moment::Early`] if the history is late. Share
+//! [`Monitor::summary`] with other clusters periodically. While [`Monitor::wants_peers`], pass their summaries to
+//! [`Monitor::start_from`]. Guarantees: stale metrics give no signal. Surges and regressions need two days of request rates,
+//! from this cluster or another. Assumptions: the series of one query result share their timestamps.
 
 mod ahead;
-mod answers;
-mod around;
-mod carried;
-mod closely;
+mod custom;
 mod day;
-mod filling;
-mod kept;
+mod latency;
 mod load;
 mod memory;
+mod memory_pressure;
 mod newest;
-mod own;
+mod peak_load;
+mod pods;
 mod recent;
+mod regression;
+mod root_cause;
 mod rows;
 mod service;
-mod slow;
+mod stored;
 mod strain;
 mod trail;
 mod versions;
@@ -43,26 +42,26 @@ mod tests;
 
 use crate::metrics::{Anomaly, Band, Grade, Summary, Verdict};
 pub use ahead::Floor;
-pub use answers::Worse;
-pub use closely::{CloseLook, PodLook};
+pub use custom::OwnReading;
 pub use day::{Figures, Usage};
-pub use filling::Fullness;
-pub use own::OwnReading;
+pub use latency::Slowness;
+pub use memory_pressure::Fullness;
+pub use pods::{CloseLook, PodLook};
 pub use recent::Point;
 use regraft_model::measure::{Metric, Series};
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{ObjectKey, Signal};
+pub use regression::Worse;
 pub use rows::TOLD_APART;
 use rows::{by_workload, rows};
 use service::Service;
-pub use slow::Slowness;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 pub use strain::{Others, Strain, Thresholds};
 pub use trail::Rise;
 pub use workload::{Scaler, Workload};
 
-/// What a watch follows: all but the number of pods, which people and autoscalers choose.
+/// The metrics with a baseline. The pod count has none: people and autoscalers choose it.
 const WATCHED: [Metric; 6] = [
     Metric::Requests,
     Metric::Errors,
@@ -72,13 +71,13 @@ const WATCHED: [Metric; 6] = [
     Metric::Throttling,
 ];
 
-/// A workload without metrics for longer than this is taken for one that has none.
+/// After this long without metrics, a workload counts as unmonitored.
 const LOST_FOR: Seconds = Seconds(3600);
 
-/// When values are from.
+/// Whether samples are historical or live.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Moment {
-    /// Long ago: they are learned, and nothing is said about them.
+    /// History: the monitor learns it and reports nothing.
     Past,
     /// Now, while the history is still incomplete. The monitor judges with what it knows so far, and goes on learning the
     /// history. The first values of [`Self::Now`] put that history to use.
@@ -96,31 +95,30 @@ pub struct Monitor {
     others: Others,
 }
 
-/// What is known of a workload's metrics.
+/// The newest metrics of a workload.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reading {
     /// When they were measured last.
     pub at: Timestamp,
-    /// Each with its value, and where that would be no news, once enough is known of it.
+    /// Each metric with its value and, once learned, its normal range.
     pub metrics: Vec<(Metric, f64, Option<Band>)>,
-    /// What is said of all of them together.
+    /// The verdict on all metrics together.
     pub verdict: Verdict,
-    /// Whose experience says what is usual.
+    /// The source of the baselines.
     pub experience: Experience,
 }
 
-/// Whose experience says what is usual for a workload.
+/// The source of a workload's baselines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Experience {
-    /// That of its own cluster.
+    /// Its own cluster.
     Own,
-    /// Mostly that of other clusters: it is new here.
+    /// Mostly other clusters: the workload is new here.
     Peers,
 }
 
 impl Monitor {
-    /// Learns and judges values. Those of other workloads than these are left out, and what was known of others is
-    /// forgotten. Nothing lasts over a gap longer than `patience`.
+    /// Learns and judges samples. Ignores and forgets all workloads but these. No signal survives a gap longer than `patience`.
     pub fn take(
         &mut self,
         series: &[Series],
@@ -142,7 +140,13 @@ impl Monitor {
                 service.take(key, at, &pods, moment, workload);
             }
         }
-        self.look_around(patience);
+        self.update_others(patience);
+    }
+
+    /// The service of a workload whose history is complete.
+    fn live(&self, workload: &ObjectKey) -> Option<&Service> {
+        let service = self.services.get(workload)?;
+        service.is_live.then_some(service)
     }
 
     /// The service that takes a workload's values of this moment.
@@ -162,8 +166,8 @@ impl Monitor {
         service
     }
 
-    /// What the metrics of a workload say, with the moment of the newest ones; none where nobody can tell, as without new ones
-    /// for so long.
+    /// The signals of a workload, with the time of its newest sample. None if too little is known, or the metrics are older
+    /// than `patience`.
     #[must_use]
     pub fn signals(
         &self,
@@ -181,15 +185,15 @@ impl Monitor {
         (is_new && (is_known || leak.is_some())).then(|| (*at, all()))
     }
 
-    /// How a workload answers worse since a new version came, whether that is still seen or not; nothing where it does not.
+    /// The regression of a workload since its last rollout, if any. Its samples may be stale.
     #[must_use]
     pub fn worse(&self, workload: &ObjectKey) -> Option<&Worse> {
-        let service = self.services.get(workload).filter(|it| it.is_live)?;
-        service.answers.worse()
+        let service = self.live(workload)?;
+        service.regression.worse()
     }
 
-    /// Whether a workload whose containers are killed for their memory needs more of it, and does not leak. One that is killed
-    /// soon after its start needs it for its load; of others, only memory that is the same at all hours says so.
+    /// Whether an OOM-killed workload needs more memory and does not leak. If the kill came soon after the start (`is_soon`), a
+    /// recent leak-free verdict is enough. Otherwise memory must be flat over the day.
     #[must_use]
     pub fn needs_memory(
         &self,
@@ -198,28 +202,34 @@ impl Monitor {
         now: Timestamp,
         patience: Seconds,
     ) -> bool {
-        let service = self.services.get(workload).filter(|it| it.is_live);
-        service.is_some_and(|it| match is_soon {
-            true => it.memory.is_calm(now, patience),
-            false => it.memory.is_flat(now, patience),
+        let service = self.live(workload);
+        service.is_some_and(|service| {
+            if is_soon {
+                service.memory.is_leak_free(now, patience)
+            } else {
+                service.memory.is_flat(now, patience)
+            }
         })
     }
 
     /// Whether a workload's memory is measured now.
     #[must_use]
     pub fn knows_memory(&self, workload: &ObjectKey, now: Timestamp, patience: Seconds) -> bool {
-        let service = self.services.get(workload).filter(|it| it.is_live);
-        service.is_some_and(|it| it.memory.is_known(now, patience))
+        let service = self.live(workload);
+        service.is_some_and(|service| service.memory.is_known(now, patience))
     }
 
-    /// Whether nobody can tell any more what a workload's metrics say, though somebody could a while ago.
+    /// Whether a workload's metrics have recently gone stale.
     #[must_use]
     pub fn has_lost(&self, workload: &ObjectKey, now: Timestamp, patience: Seconds) -> bool {
-        let told_at = self.services.get(workload).and_then(|it| it.told_at);
-        told_at.is_some_and(|at| !is_fresh(at, now, patience) && is_fresh(at, now, LOST_FOR))
+        let load_seen_at = self
+            .services
+            .get(workload)
+            .and_then(|service| service.load_seen_at);
+        load_seen_at.is_some_and(|at| !is_fresh(at, now, patience) && is_fresh(at, now, LOST_FOR))
     }
 
-    /// What was measured last of a workload, and what is usual.
+    /// The newest metrics of a workload, with their baselines.
     #[must_use]
     pub fn reading(&self, workload: &ObjectKey) -> Option<Reading> {
         let service = self.services.get(workload)?;
@@ -236,14 +246,15 @@ impl Monitor {
             at: *at,
             metrics: metrics.collect(),
             verdict: verdict.clone(),
-            experience: match service.has_peers && service.watch.leans_on_peers() {
-                true => Experience::Peers,
-                false => Experience::Own,
+            experience: if service.has_peers && service.watch.leans_on_peers() {
+                Experience::Peers
+            } else {
+                Experience::Own
             },
         })
     }
 
-    /// The workloads whose metrics are so rare that somebody should look, with what is said of them.
+    /// The workloads with an alarm, each with its anomaly.
     pub fn alarms(&self) -> impl Iterator<Item = (&ObjectKey, &Anomaly)> {
         let live = self.services.iter().filter(|(_, service)| service.is_live);
         live.filter_map(|(key, service)| match &service.last {
@@ -254,7 +265,7 @@ impl Monitor {
         })
     }
 
-    /// Why regraft would notice no surge of a workload, though something of it is measured.
+    /// The reason why regraft would miss a surge of a workload that has some metrics.
     #[must_use]
     pub fn misses_surges(&self, workload: &ObjectKey) -> Option<&'static str> {
         let service = self.services.get(workload)?;
@@ -266,25 +277,27 @@ impl Monitor {
         }
     }
 
-    /// Each metric of a workload over the last hours, and what is expected of it in the next ones.
+    /// Each metric of a workload over the last hours, and its expected range in the next ones.
     #[must_use]
     pub fn course(&self, workload: &ObjectKey) -> Vec<(Metric, Vec<Point>)> {
         let Some(service) = self.services.get(workload) else {
             return Vec::new();
         };
         let mut course = service.recent.course(&service.watch);
-        let requests = course.iter_mut().find(|(it, _)| *it == Metric::Requests);
+        let requests = course
+            .iter_mut()
+            .find(|(metric, _)| *metric == Metric::Requests);
         if let Some((_, points)) = requests {
-            service.ahead.foretell(points);
+            service.ahead.fill_forecast(points);
         }
         course
     }
 
-    /// What others can start from, with the time of the newest sample behind it; none before enough is known, and while
-    /// history is read.
+    /// The baselines to share with other clusters, with the time of their newest sample. None until enough is known, and while
+    /// the history is read.
     #[must_use]
     pub fn summary(&self, workload: &ObjectKey) -> Option<(Timestamp, Summary)> {
-        let service = self.services.get(workload).filter(|it| it.is_live)?;
+        let service = self.live(workload)?;
         let mut summary = service.watch.summary();
         if summary == Summary::default() {
             return None;
@@ -293,11 +306,11 @@ impl Monitor {
         Some((service.watch.learned_until()?, summary))
     }
 
-    /// Whether a workload is so new here that what others know helps.
+    /// Whether a workload is so new here that the baselines of other clusters help.
     #[must_use]
     pub fn wants_peers(&self, workload: &ObjectKey) -> bool {
-        let service = self.services.get(workload).filter(|it| it.is_live);
-        service.is_some_and(|it| it.watch.wants_peers() || it.carried.wants_peers())
+        let service = self.live(workload);
+        service.is_some_and(|service| service.watch.wants_peers() || service.carried.wants_peers())
     }
 
     /// Whether anything is known of a workload.
@@ -306,7 +319,7 @@ impl Monitor {
         self.services.contains_key(workload)
     }
 
-    /// Starts from what this cluster told before, and where that says nothing, from what others did.
+    /// Starts from this cluster's earlier summary, and fills its gaps from other clusters.
     pub fn start_from(&mut self, workload: &ObjectKey, own: &Summary, peers: &[Summary]) {
         let Some(service) = self.services.get_mut(workload) else {
             return;
@@ -314,19 +327,19 @@ impl Monitor {
         service.watch.start_from(std::slice::from_ref(own));
         own.carried
             .iter()
-            .for_each(|told| service.carried.restore(told));
+            .for_each(|shared| service.carried.restore(shared));
         service.has_peers |= service.watch.start_from(peers) > 0;
-        let carried = peers.iter().filter_map(|it| it.carried.as_ref());
+        let carried = peers.iter().filter_map(|peer| peer.carried.as_ref());
         service.carried.start_from(carried);
     }
 }
 
-/// Whether a moment is near another one. What a clock says that was set since is as far away as what is old.
+/// Whether `at` is within `patience` of `now`. A future time, after a clock change, is stale too.
 fn is_fresh(at: Timestamp, now: Timestamp, patience: Seconds) -> bool {
     now.0.abs_diff(at.0) <= patience.0.saturating_mul(1000)
 }
 
-/// Whether somebody should look.
-fn is_strange(verdict: &Verdict) -> bool {
+/// Whether the verdict is an alarm.
+fn is_alarm(verdict: &Verdict) -> bool {
     matches!(verdict, Verdict::Strange(anomaly) if anomaly.grade == Grade::Alarm)
 }

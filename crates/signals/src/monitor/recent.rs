@@ -1,20 +1,20 @@
-//! The last hours of a workload, for people who look at them.
+//! The last hours of a workload's metrics, for charts.
 
 use super::rows::Row;
-use super::{WATCHED, is_strange};
+use super::{WATCHED, is_alarm};
 use crate::metrics::{Band, Verdict, Watch};
 use regraft_model::measure::Metric;
 use regraft_model::time::Timestamp;
 use std::collections::VecDeque;
 
-/// Time for which one value is kept: the highest.
+/// Each step keeps its highest value.
 const STEP_MS: i64 = 300_000;
 /// Steps that are kept: twelve hours.
-const KEPT: usize = 144;
-/// Steps ahead for which it is told what is expected: two hours.
-const AHEAD: i64 = 24;
+const STEPS_MAX: usize = 144;
+/// Future steps that show the expected range: two hours.
+const STEPS_AHEAD: i64 = 24;
 
-/// What was measured in the last hours.
+/// The samples of the last hours.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recent(VecDeque<Step>);
 
@@ -22,7 +22,7 @@ pub(super) struct Recent(VecDeque<Step>);
 pub(super) struct Step {
     /// Steps since 1970.
     pub(super) number: i64,
-    /// The highest values; NaN where nobody measured any.
+    /// The highest values; NaN if not measured.
     pub(super) values: [f32; WATCHED.len()],
     is_strange: bool,
 }
@@ -32,11 +32,11 @@ pub(super) struct Step {
 pub struct Point {
     /// The moment.
     pub at: Timestamp,
-    /// The highest value around it; none where nobody measured it, and ahead.
+    /// The highest value of its step; none if not measured, or in the future.
     pub value: Option<f64>,
-    /// Where it usually is at that time; none while too little is known.
+    /// The normal range at that time; none while too little is known.
     pub usual: Option<Band>,
-    /// Whether the metrics together were strange.
+    /// Whether the workload had an alarm.
     pub is_strange: bool,
 }
 
@@ -63,22 +63,22 @@ impl Recent {
                 for (known, value) in last.values.iter_mut().zip(values) {
                     *known = known.max(value);
                 }
-                last.is_strange |= is_strange(verdict);
+                last.is_strange |= is_alarm(verdict);
             }
             _ => {
-                if self.0.len() == KEPT {
+                if self.0.len() == STEPS_MAX {
                     self.0.pop_front();
                 }
                 self.0.push_back(Step {
                     number,
                     values,
-                    is_strange: is_strange(verdict),
+                    is_strange: is_alarm(verdict),
                 });
             }
         }
     }
 
-    /// Each metric over the last hours, and what is expected of it in the next ones.
+    /// Each metric over the last hours, and its expected range in the next ones.
     pub(super) fn course(&self, watch: &Watch) -> Vec<(Metric, Vec<Point>)> {
         let last = self.0.back().map_or(0, |step| step.number);
         let of = |(index, metric): (usize, &Metric)| {
@@ -93,12 +93,12 @@ impl Recent {
             };
             let known = self.0.iter();
             let known = known.map(|step| point(step.number, step.values[index], step.is_strange));
-            let ahead = (1..=AHEAD).map(|step| point(last + step, f32::NAN, false));
+            let ahead = (1..=STEPS_AHEAD).map(|step| point(last + step, f32::NAN, false));
             let points: Vec<Point> = known.chain(ahead).collect();
             (*metric, points)
         };
         let all = WATCHED.iter().enumerate().map(of);
-        let is_measured = |points: &[Point]| points.iter().any(|it| it.value.is_some());
+        let is_measured = |points: &[Point]| points.iter().any(|point| point.value.is_some());
         all.filter(|(_, points)| is_measured(points)).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! Series of pods to rows of workloads.
+//! Groups the series of pods into rows of workloads.
 
 use regraft_model::ObjectKey;
 use regraft_model::measure::{Metric, Series};
@@ -9,17 +9,17 @@ use std::collections::BTreeMap;
 /// The letters and digits in the names that a Deployment gives its ReplicaSets.
 const HASH: &[u8] = b"bcdfghjklmnpqrstvwxz2456789";
 
-/// Fewest of them: real ones are the digits of a number of 32 bits, and `db` in `web-db` is a name.
+/// The shortest hash. A real one encodes 32 bits; `db` in `web-db` is part of a name.
 const HASH_MIN: usize = 5;
 
-/// Longest name of a Deployment whose pods tell their version by their names: Kubernetes cuts the hash of longer ones.
+/// The longest Deployment name whose pod names still show the version. Kubernetes truncates the hash of longer ones.
 pub const TOLD_APART: usize = 46;
 
 /// The values of one moment, by metric.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Row([Option<f64>; Metric::ALL.len()]);
 
-/// What was measured of one workload at one moment, by the controller of its pods.
+/// The samples of one workload at one time, by the controller of its pods.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pods<'s>(Vec<(&'s str, Row)>);
 
@@ -31,7 +31,7 @@ impl Row {
         self.0[metric as usize]
     }
 
-    /// Puts in what the pods of one controller had.
+    /// Adds the value of one controller's pods.
     fn add(&mut self, metric: Metric, value: f64) {
         let known = &mut self.0[metric as usize];
         *known = Some(match (metric, *known) {
@@ -52,7 +52,7 @@ impl<'s> Pods<'s> {
             [(_, only)] => *only,
             several => several.iter().fold(Row::EMPTY, |mut all, (_, row)| {
                 for (metric, value) in Metric::ALL.iter().zip(row.0) {
-                    value.into_iter().for_each(|it| all.add(*metric, it));
+                    value.into_iter().for_each(|value| all.add(*metric, value));
                 }
                 all
             }),
@@ -60,7 +60,7 @@ impl<'s> Pods<'s> {
     }
 
     /// All pods but those of one controller; none where there are no others.
-    pub(super) fn apart_from(&self, controller: &str) -> Option<Row> {
+    pub(super) fn except(&self, controller: &str) -> Option<Row> {
         let others = self.0.iter().filter(|(name, _)| *name != controller);
         let others = Self(others.copied().collect());
         (!others.0.is_empty()).then(|| others.all())
@@ -107,10 +107,10 @@ pub(super) fn by_workload<'a, 's, M>(
         let deployment = || {
             let named = controller.rsplit_once('-');
             let named = named.filter(|(_, hash)| {
-                hash.len() >= HASH_MIN && hash.bytes().all(|it| HASH.contains(&it))
+                hash.len() >= HASH_MIN && hash.bytes().all(|byte| HASH.contains(&byte))
             });
             let found = named.and_then(|(name, _)| owners.get(&(namespace, name, true)));
-            // Kubernetes cuts the names of pods: where a Deployment has a long one, the hash is lost.
+            // Kubernetes truncates pod names, so a long Deployment name loses the hash.
             let whole = || owners.get(&(namespace, controller, true));
             found.or_else(|| whole().filter(|_| controller.len() > TOLD_APART))
         };
@@ -121,8 +121,8 @@ pub(super) fn by_workload<'a, 's, M>(
     found
 }
 
-/// What these series say at each moment, without values that are no numbers. It takes far more room than they do, so it is made
-/// for one workload at a time.
+/// The finite values of these series, by time. The result is far larger than the series, so callers build it for one workload
+/// at a time.
 pub(super) fn rows<'s>(series: &[&'s Series]) -> BTreeMap<Timestamp, Pods<'s>> {
     let mut found: BTreeMap<Timestamp, Pods<'s>> = BTreeMap::new();
     for one in series {

@@ -1,13 +1,13 @@
-//! Strain that no release explains: slow answers and full memory. The monitor gives the figures; its caller knows the pods
-//! and the playbook, and makes signals of them.
+//! Strain that no release explains: high latency and memory pressure. The monitor gives the figures. Its caller knows the pods
+//! and the playbook, and turns them into signals.
 //!
-//! Guarantees: old figures are not given. A surge, a version that answers worse and pods that warm up are no slowness.
+//! Guarantees: stale figures are withheld. Surges, regressions and warm-ups do not count as slowness.
 
-use super::closely::CloseLook;
 use super::day::{Day, Figures, Usage};
-use super::filling::{Filling, Fullness, GROWS_OVER};
+use super::latency::{LatencyTracker, Slowness};
+use super::memory_pressure::{Fullness, GROWTH_SAMPLES_MIN, MemoryPressure};
+use super::pods::CloseLook;
 use super::rows::{Row, by_workload};
-use super::slow::{Slow, Slowness};
 use super::{Monitor, Service, Workload, is_fresh};
 use crate::metrics::Learning;
 use regraft_model::measure::{Metric, Sample, Series};
@@ -18,13 +18,13 @@ use regraft_model::{ObjectKey, Ratio};
 const WARM_UP: u8 = 10;
 /// Most workloads that are named as troubled, and as busy.
 const MAX_NAMED: usize = 64;
-/// A workload is busy from this multiple of its baseline on, if each pod also uses so many processors.
-const BUSY_TIMES: f32 = 2.0;
+/// A workload is busy from this multiple of its baseline CPU, if each pod also uses this many cores.
+const BUSY_RATIO: f32 = 2.0;
 const BUSY_CPU: f32 = 0.5;
-/// Requests within this multiple of the baseline are as usual, and CPU within that one: each added pod uses some.
-const AS_USUAL: f32 = 1.05;
-const CPU_AS_USUAL: f32 = 1.2;
-/// The load from before a strain stays the measure for so long. The baseline learns the higher load within hours.
+/// Requests and CPU within these multiples of the baseline are normal. Each added pod uses some CPU.
+const REQUESTS_TOLERANCE: f32 = 1.05;
+const CPU_TOLERANCE: f32 = 1.2;
+/// The load from before a strain stays the reference for this long. The baseline learns the higher load within hours.
 const REMEMBERED_FOR: Seconds = Seconds(7 * 24 * 3600);
 
 /// The lowest severities that the playbook has a rule for.
@@ -52,13 +52,13 @@ pub struct Strain<'a> {
     pub is_measured: bool,
     /// The share of its limit that the fullest container holds, while too few readings have come to show growth.
     pub unjudged_share: Option<f64>,
-    /// Whether regraft can tell how fast it answers; not while new pods may only be warming up.
+    /// Whether its latency is known; false while new pods may only be warming up.
     pub knows_latency: bool,
-    /// Its slow answers.
+    /// Its high latency.
     pub slowness: Option<&'a Slowness>,
     /// Its full or growing memory.
     pub fullness: Option<&'a Fullness>,
-    /// Its single pods.
+    /// Its per-pod samples.
     pub close: Option<&'a CloseLook>,
     /// Since when it has neither strain nor unusual load.
     pub eased_since: Option<Timestamp>,
@@ -73,20 +73,20 @@ pub struct Others {
     pub busy: Vec<ObjectKey>,
 }
 
-/// What a service knows of its strain.
+/// The strain state of one workload.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Strained {
+pub(super) struct StrainTracker {
     day: Day,
-    slow: Slow,
-    filling: Filling,
+    slow: LatencyTracker,
+    memory_pressure: MemoryPressure,
     close: Option<Box<CloseLook>>,
     /// Values until the newest pods have warmed up.
     warming_up: u8,
     rolled_out_at: Timestamp,
-    /// Whether the answers have been slow since then.
+    /// Whether latency has been high since the rollout.
     is_slow_since_rollout: bool,
     is_busy: bool,
-    /// Readings since the history, or since a gap; at most [`GROWS_OVER`].
+    /// Readings since the history, or since a gap; at most [`GROWTH_SAMPLES_MIN`].
     readings: usize,
     /// The baseline from before the load strained the workload, and when that began.
     before: Option<(Timestamp, Figures)>,
@@ -99,25 +99,29 @@ impl Monitor {
     pub fn strain(&self, workload: &ObjectKey, now: Timestamp, patience: Seconds) -> Strain<'_> {
         let is_new = |at: Timestamp| is_fresh(at, now, patience);
         let service = self.services.get(workload);
-        let Some(service) =
-            service.filter(|it| it.is_live && it.last.as_ref().is_some_and(|it| is_new(it.0)))
-        else {
+        let Some(service) = service.filter(|service| {
+            service.is_live && service.last.as_ref().is_some_and(|(at, ..)| is_new(*at))
+        }) else {
             return Strain::default();
         };
         let strained = &service.strained;
-        let is_young = strained.readings < GROWS_OVER;
+        let is_young = strained.readings < GROWTH_SAMPLES_MIN;
         Strain {
             is_measured: true,
-            unjudged_share: strained.filling.share().filter(|_| is_young),
+            unjudged_share: strained.memory_pressure.share().filter(|_| is_young),
             knows_latency: strained.slow.judged_at.is_some_and(is_new)
                 && (strained.slow.slowness.is_some() || !strained.is_slow_since_rollout),
-            slowness: strained.slow.slowness.as_ref().filter(|it| is_new(it.at)),
+            slowness: strained
+                .slow
+                .slowness
+                .as_ref()
+                .filter(|slowness| is_new(slowness.at)),
             fullness: strained
-                .filling
+                .memory_pressure
                 .fullness
                 .as_ref()
-                .filter(|it| is_new(it.at)),
-            close: strained.close.as_deref().filter(|it| is_new(it.at)),
+                .filter(|fullness| is_new(fullness.at)),
+            close: strained.close.as_deref().filter(|close| is_new(close.at)),
             eased_since: strained.eased_since,
         }
     }
@@ -125,7 +129,7 @@ impl Monitor {
     /// What one pod of a workload needs; none before a day is known, and without new metrics.
     #[must_use]
     pub fn usage(&self, workload: &ObjectKey, now: Timestamp, patience: Seconds) -> Option<Usage> {
-        let service = self.services.get(workload).filter(|it| it.is_live)?;
+        let service = self.live(workload)?;
         let (at, ..) = service.last.as_ref()?;
         is_fresh(*at, now, patience).then(|| service.strained.day.usage())?
     }
@@ -161,30 +165,31 @@ impl Monitor {
             match found.get(key) {
                 None => *close = None,
                 Some(own) => {
-                    let own: Vec<&Sample> = own.iter().map(|it| it.metric).collect();
+                    let own: Vec<&Sample> = own.iter().map(|series| series.metric).collect();
                     close.get_or_insert_default().take(at, &own);
                 }
             }
         }
     }
 
-    /// Names the workloads that stand out, once for each reading.
-    pub(super) fn look_around(&mut self, patience: Seconds) {
-        let measured_at = |it: &Service| it.last.as_ref().map(|(at, ..)| *at);
+    /// Lists the troubled and busy workloads, once for each reading.
+    pub(super) fn update_others(&mut self, patience: Seconds) {
+        let measured_at = |service: &Service| service.last.as_ref().map(|(at, ..)| *at);
         let newest = self
             .services
             .values()
             .filter_map(measured_at)
             .max()
             .unwrap_or_default();
-        let is_new =
-            |it: &Service| measured_at(it).is_some_and(|at| is_fresh(at, newest, patience));
+        let is_new = |service: &Service| {
+            measured_at(service).is_some_and(|at| is_fresh(at, newest, patience))
+        };
         let mut others = Others::default();
-        for (key, service) in self.services.iter().filter(|(_, it)| is_new(it)) {
-            let Strained { slow, is_busy, .. } = &service.strained;
-            let worse = service.answers.worse().map(|it| it.since);
+        for (key, service) in self.services.iter().filter(|(_, service)| is_new(service)) {
+            let StrainTracker { slow, is_busy, .. } = &service.strained;
+            let worse = service.regression.worse().map(|worse| worse.since);
             let since = [
-                slow.slowness.map(|it| it.since),
+                slow.slowness.map(|slowness| slowness.since),
                 slow.failing_since,
                 worse,
                 service.load.surge_since(),
@@ -194,7 +199,7 @@ impl Monitor {
                     .into_iter()
                     .flatten()
                     .min()
-                    .map(|it| (it, key.clone())),
+                    .map(|since| (since, key.clone())),
             );
             others.busy.extend(is_busy.then(|| key.clone()));
         }
@@ -205,88 +210,105 @@ impl Monitor {
     }
 }
 
-impl Strained {
+impl StrainTracker {
     pub(super) fn rolled_out(&mut self, at: Timestamp) {
         (self.warming_up, self.rolled_out_at) = (WARM_UP, at);
-        self.filling.rolled_out(at);
+        self.memory_pressure.rolled_out(at);
     }
 
-    /// Nothing lasts over a gap or a load test.
+    /// Clears the findings after a gap or a load test.
     pub(super) fn forget(&mut self) {
-        (self.slow, self.eased_since) = (Slow::default(), None);
-        (self.filling.fullness, self.readings) = (None, 0);
+        (self.slow, self.eased_since) = (LatencyTracker::default(), None);
+        (self.memory_pressure.fullness, self.readings) = (None, 0);
     }
 
-    pub(super) fn is_news(&self, at: Timestamp) -> bool {
-        self.slow.is_news(at)
+    pub(super) fn freezes_baselines(&self, at: Timestamp) -> bool {
+        self.slow.freezes_baselines(at)
     }
 
-    /// Whether the load is still above that from before a strain. Giving pods back would bring the strain back then.
-    fn load_goes_on(&mut self, at: Timestamp, now: Figures) -> bool {
-        let is_loaded = self.filling.fullness.is_some_and(|it| it.load.is_some());
+    /// Whether the load is still above its level before a strain. Scaling down would then bring the strain back.
+    fn load_persists(&mut self, at: Timestamp, now: Figures) -> bool {
+        let is_loaded = self
+            .memory_pressure
+            .fullness
+            .is_some_and(|fullness| fullness.load.is_some());
         let of_memory = self.day.baseline().filter(|_| is_loaded);
-        let strained = self.slow.slowness.map(|it| it.baseline).or(of_memory);
+        let strained = self
+            .slow
+            .slowness
+            .map(|slowness| slowness.baseline)
+            .or(of_memory);
         let known = self
             .before
             .filter(|(since, _)| is_fresh(*since, at, REMEMBERED_FOR));
-        self.before = known.or(strained.map(|it| (at, it)));
+        self.before = known.or(strained.map(|figures| (at, figures)));
         self.before.is_some_and(|(_, before)| {
-            now.requests > AS_USUAL * before.requests || now.cpu > CPU_AS_USUAL * before.cpu
+            now.requests > REQUESTS_TOLERANCE * before.requests
+                || now.cpu > CPU_TOLERANCE * before.cpu
         })
     }
 }
 
 impl Service {
     pub(super) fn judge_strain(&mut self, at: Timestamp, row: &Row, workload: &Workload) {
-        let (is_surge, is_worse) = (self.load.answers_for(at), self.answers.worse().is_some());
-        let (it, now, thresholds) = (&mut self.strained, Figures::of(row), workload.thresholds);
-        let baseline = it.day.baseline();
+        let (is_surge, is_worse) = (
+            self.load.explains_strain(at),
+            self.regression.worse().is_some(),
+        );
+        let (tracker, now, thresholds) =
+            (&mut self.strained, Figures::of(row), workload.thresholds);
+        let baseline = tracker.day.baseline();
         // A Monday has more load than the Sunday before it, and is slower.
         let carried = self.carried.most().map_or(0.0, |most| most.requests as f32);
         let expected = baseline.map(|usual| usual.at_load(now.requests_each.min(carried)));
-        it.slow.judge(at, now, expected, thresholds.latency.into());
-        it.readings = (it.readings + usize::from(self.is_live)).min(GROWS_OVER);
-        let is_warming_up = it.warming_up > 0;
-        it.warming_up = it.warming_up.saturating_sub(1);
+        tracker
+            .slow
+            .judge(at, now, expected, thresholds.latency.into());
+        tracker.readings = (tracker.readings + usize::from(self.is_live)).min(GROWTH_SAMPLES_MIN);
+        let is_warming_up = tracker.warming_up > 0;
+        tracker.warming_up = tracker.warming_up.saturating_sub(1);
         let is_of_rollout =
-            |slow: &Slowness| slow.since >= it.rolled_out_at && (is_warming_up || is_worse);
-        let (slowness, was_slow) = (it.slow.slowness, it.is_slow_since_rollout);
+            |slow: &Slowness| slow.since >= tracker.rolled_out_at && (is_warming_up || is_worse);
+        let (slowness, was_slow) = (tracker.slow.slowness, tracker.is_slow_since_rollout);
         let came_with_rollout = slowness.is_some_and(|slow| was_slow || is_of_rollout(&slow));
         let slowness = slowness.filter(|slow| !is_surge && !is_of_rollout(slow));
-        it.slow.slowness = slowness.map(|slow| Slowness {
+        tracker.slow.slowness = slowness.map(|slow| Slowness {
             came_with_rollout,
             ..slow
         });
-        it.is_slow_since_rollout = came_with_rollout;
+        tracker.is_slow_since_rollout = came_with_rollout;
         if let Some(share) = row.number(Metric::MemoryShare) {
-            it.filling
+            tracker
+                .memory_pressure
                 .take(at, share, now, baseline, thresholds.memory.into());
         }
         // More pods are on their way already.
-        it.filling
+        tracker
+            .memory_pressure
             .fullness
             .take_if(|full| is_surge && full.load.is_some());
-        let is_full = it
-            .filling
+        let is_full = tracker
+            .memory_pressure
             .fullness
             .is_some_and(|full| full.high_since.is_some() && full.is_unusual());
         if is_full && workload.learning == Learning::Frozen {
-            it.filling.cut();
+            tracker.memory_pressure.exclude_hour();
         }
-        it.is_busy =
-            baseline.is_some_and(|usual| now.cpu_each >= BUSY_CPU.max(BUSY_TIMES * usual.cpu_each));
-        let load_goes_on = it.load_goes_on(at, now);
-        if load_goes_on {
-            self.load.goes_on();
+        tracker.is_busy =
+            baseline.is_some_and(|usual| now.cpu_each >= BUSY_CPU.max(BUSY_RATIO * usual.cpu_each));
+        let load_persists = tracker.load_persists(at, now);
+        if load_persists {
+            self.load.cancel_end();
         }
         let is_eased = !is_full
-            && !load_goes_on
-            && it.slow.slowness.is_none()
-            && baseline.is_some_and(|usual| now.requests <= AS_USUAL * usual.requests);
-        it.eased_since = is_eased.then(|| it.eased_since.unwrap_or(at));
-        let is_fault = is_worse || is_warming_up || it.is_news(at) || self.load.is_surge(at);
+            && !load_persists
+            && tracker.slow.slowness.is_none()
+            && baseline.is_some_and(|usual| now.requests <= REQUESTS_TOLERANCE * usual.requests);
+        tracker.eased_since = is_eased.then(|| tracker.eased_since.unwrap_or(at));
+        let is_fault =
+            is_worse || is_warming_up || tracker.freezes_baselines(at) || self.load.is_surge(at);
         if workload.learning == Learning::On && !is_fault {
-            it.day.learn(at, now);
+            tracker.day.learn(at, now);
         }
     }
 }

@@ -4,8 +4,8 @@ use regraft_model::time::{Seconds, Timestamp};
 use std::collections::VecDeque;
 
 /// Values that a trail keeps: about an hour at the default interval.
-const KEPT: usize = 64;
-/// A trail begins anew after a longer gap. History comes in steps of five minutes.
+const VALUES_MAX: usize = 64;
+/// A longer gap resets the trail. History comes in steps of five minutes.
 const GAP: Seconds = Seconds(900);
 /// Each quarter has to add this part of the whole rise; an even rise gives a third. A step gives one of them nothing.
 const QUARTER_MIN: f64 = 0.15;
@@ -34,7 +34,7 @@ impl Trail {
         if self.0.back().is_some_and(|(last, _)| at > last.plus(GAP)) {
             self.0.clear();
         }
-        if self.0.len() == KEPT {
+        if self.0.len() == VALUES_MAX {
             self.0.pop_front();
         }
         self.0.push_back((at, value as f32));
@@ -71,13 +71,14 @@ pub(super) fn rise(points: &[(Timestamp, f64)], fewest: usize, gain: f64) -> Opt
             .max(points.len() % 4)..]
     };
     // A short stretch of a curve looks straight, so twice the stretch must not level off.
-    let mut rises = quarters
-        .filter_map(|it| rise_over(newest(it), gain).filter(|_| !levels_off(newest(2 * it))));
+    let mut rises = quarters.filter_map(|quarter| {
+        rise_over(newest(quarter), gain).filter(|_| !levels_off(newest(2 * quarter)))
+    });
     let longest = rises.next()?;
     // A rise that has just begun, or speeds up, is steeper at its end.
     let pace_per_s = rises
         .next_back()
-        .map_or(0.0, |it| it.pace_per_s)
+        .map_or(0.0, |rise| rise.pace_per_s)
         .max(longest.pace_per_s);
     Some(Rise {
         pace_per_s,
@@ -90,7 +91,7 @@ fn levels_off(points: &[(Timestamp, f64)]) -> bool {
     let levels: Vec<f64> = points.chunks(points.len() / 4).map(median).collect();
     levels
         .windows(3)
-        .all(|it| it[2] - it[1] < SLOWS_DOWN * (it[1] - it[0]))
+        .all(|level| level[2] - level[1] < SLOWS_DOWN * (level[1] - level[0]))
 }
 
 fn rise_over(points: &[(Timestamp, f64)], gain: f64) -> Option<Rise> {
@@ -99,7 +100,7 @@ fn rise_over(points: &[(Timestamp, f64)], gain: f64) -> Option<Rise> {
     let whole = levels[3] - levels[0];
     let is_steady = levels
         .windows(2)
-        .all(|it| it[1] - it[0] >= QUARTER_MIN * whole);
+        .all(|level| level[1] - level[0] >= QUARTER_MIN * whole);
     // The newest value alone shows a rise that has just ended.
     let (until, newest) = *points.last()?;
     let goes_on = levels[3] - levels[2] >= KEEPS_PACE * whole / 3.0 && newest >= levels[3];
@@ -111,7 +112,7 @@ fn rise_over(points: &[(Timestamp, f64)], gain: f64) -> Option<Rise> {
     })
 }
 
-/// The middle value; NaN of none.
+/// The median; NaN without values.
 pub(super) fn median(points: &[(Timestamp, f64)]) -> f64 {
     let mut values: Vec<f64> = points.iter().map(|(_, value)| *value).collect();
     values.sort_unstable_by(f64::total_cmp);

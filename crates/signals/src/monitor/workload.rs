@@ -1,4 +1,4 @@
-//! The facts about a workload that its metrics do not tell.
+//! The facts about a workload that its metrics do not show.
 
 use super::{Floor, Thresholds};
 use crate::metrics::Learning;
@@ -6,32 +6,32 @@ use regraft_model::ObjectKey;
 use regraft_model::config::Detector;
 use regraft_model::time::Timestamp;
 
-/// What is to be known of a workload beside its metrics.
+/// The configuration and state of a workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Workload {
-    /// The replicas it is to have; where an autoscaler decides, at most.
+    /// The desired replicas; with an autoscaler, the maximum.
     pub replicas: u32,
-    /// The replicas that a person asked for, where regraft has raised them since.
+    /// The original replicas, if regraft has raised them.
     pub raised_from: Option<u32>,
-    /// Who decides how many pods it has.
+    /// The owner of its replica count.
     pub scaler: Scaler,
-    /// The fewest pods it has, where they are to follow the load that is expected.
+    /// Its minimum replicas, if they follow the load forecast.
     pub floor: Option<Floor>,
-    /// Digest of what it is to run, where its pods do not tell their version by the name of their controller; else empty.
+    /// The digest of its desired version, if the controller's name does not show the version; else empty.
     pub version: String,
-    /// Since when it is to run that; none where nobody knows.
+    /// When that version became the desired one, if known.
     pub version_since: Option<Timestamp>,
-    /// Whether what is seen now is usual.
+    /// Whether current samples update the baselines.
     pub learning: Learning,
-    /// Whether somebody tests it under load: then nothing is learned, and nothing is said.
+    /// Whether a load test runs. The monitor then learns and reports nothing.
     pub is_tested: bool,
-    /// Who says which metrics are strange.
+    /// The anomaly detector to use.
     pub detector: Detector,
-    /// From where on its latency and its memory are strain.
+    /// The latency and memory thresholds for strain.
     pub thresholds: Thresholds,
 }
 
-/// Who decides how many pods a workload has.
+/// The owner of a workload's replica count.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Scaler {
     /// Git.
@@ -43,7 +43,7 @@ pub enum Scaler {
         /// Whether only the maximum keeps it from running more pods.
         is_at_maximum: bool,
     },
-    /// Something else, or an autoscaler that nobody can see.
+    /// Another controller, or an autoscaler that regraft cannot see.
     Other,
 }
 
@@ -58,7 +58,7 @@ impl Scaler {
 }
 
 impl Workload {
-    /// The same before anything of today was known: its pods are those that were measured.
+    /// The workload to use for historical samples. Only measured pods count.
     pub(super) fn before(&self) -> Self {
         Self {
             replicas: 0,

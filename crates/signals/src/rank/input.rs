@@ -1,18 +1,18 @@
-//! What a ranking is made from.
+//! The input of a ranking.
 
-/// Two windows of everything that is measured, and what is known besides.
+/// A normal and an anomalous window of all metrics, with their context.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Input {
-    /// When the normal samples were taken, seconds since 1970, in any order. Samples right before the incident tell
-    /// drift from onset; without times the whole window counts alike.
+    /// The times of the normal samples in seconds since 1970, in any order. Samples right before the incident distinguish drift
+    /// from onset; without times the whole window counts alike.
     pub normal_times_s: Vec<i64>,
     /// When the anomalous samples were taken, seconds since 1970, ascending.
     pub anomalous_times_s: Vec<i64>,
     /// The services that may be to blame.
     pub services: Vec<Service>,
-    /// Who calls whom; cycles and names of others do no harm.
+    /// The call graph. Cycles and unknown names do no harm.
     pub calls: Vec<Call>,
-    /// What was changed not long ago.
+    /// Recent changes.
     pub changes: Vec<RecentChange>,
     /// Where the failure was noticed.
     pub symptom: Option<Symptom>,
@@ -21,19 +21,19 @@ pub struct Input {
 /// A service, or one of its replicas.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Service {
-    /// Unique in the input; a doubled name is ranked twice.
+    /// Unique in the input; a duplicate is ranked twice.
     pub name: String,
-    /// What it is a replica of. Calls and changes may name this instead.
+    /// The workload that it is a replica of. Calls and changes may name this instead.
     pub workload: Option<String>,
-    /// What is measured of it.
+    /// Its metrics.
     pub metrics: Vec<Metric>,
 }
 
 /// Samples of one metric; counters as rates. NaN and infinities are missing samples.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metric {
-    /// As the monitoring calls it. Its words (latency, error, cpu, ...) tell what the metric means; metrics of the same
-    /// name are compared between services.
+    /// Its name in the monitoring system. Its words (latency, error, cpu, ...) decide its kind. Metrics of the same name are
+    /// compared between services.
     pub name: String,
     /// One sample for each of [`Input::normal_times_s`].
     pub normal: Vec<f64>,
@@ -41,19 +41,19 @@ pub struct Metric {
     pub anomalous: Vec<f64>,
 }
 
-/// A service asks another.
+/// A call from one service to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
-    /// Name or workload of who asks.
+    /// The caller's name or workload.
     pub caller: String,
-    /// Name or workload of who answers.
+    /// The callee's name or workload.
     pub callee: String,
 }
 
-/// Something was changed.
+/// A change to a service.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RecentChange {
-    /// Name or workload of what was changed.
+    /// The changed service's name or workload.
     pub service: String,
     /// Seconds from the change to the start of the anomalous window; negative when it came later.
     pub ago_s: f64,

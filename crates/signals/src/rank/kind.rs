@@ -1,33 +1,32 @@
-//! What a metric means, by the words of its name.
+//! Classifies a metric by the words of its name.
 
-/// What a metric is about.
+/// The kind of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    /// How long its answers take.
+    /// The latency of its responses.
     Latency,
-    /// How long it waits for answers of others.
+    /// The latency of its calls to others.
     ClientLatency,
-    /// Answers that fail; also the share that does not succeed.
+    /// Failed requests, or the complement of a success rate.
     Failure,
     /// Processor time.
     Cpu,
     /// Memory.
     Memory,
-    /// Packets sent for each one received. Where packets are delayed or lost more of them go out for the same work:
-    /// repeated ones, and acknowledgements on their own.
+    /// Packets sent per packet received. Delay and loss raise it, through retransmissions and separate acknowledgements.
     PacketRatio,
     /// Bytes and packets.
     Network,
     /// Disks, files and calls of the kernel.
     Io,
-    /// How much is asked of it.
+    /// The request rate.
     Traffic,
     /// Anything else.
     Other,
 }
 
 impl Kind {
-    /// Each, in the order of its number.
+    /// All kinds, in the order of their discriminants.
     pub(super) const ALL: [Self; 10] = [
         Self::Latency,
         Self::ClientLatency,
@@ -60,12 +59,12 @@ impl Kind {
     }
 }
 
-/// What the words of a name say.
+/// The meaning of a metric's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Meaning {
     /// A value as it is.
     Plain(Kind),
-    /// A share that succeeds, of 1 or of 100.
+    /// A success rate, out of 1 or 100.
     Success,
 }
 

@@ -1,11 +1,11 @@
-//! Which service an incident comes from, by its metrics, the calls between services, and recent changes.
+//! Ranks the likely root causes of an incident, by metrics, the calls between services, and recent changes.
 //!
 //! ```text
 //! Input { windows, calls, changes, symptom }
 //!   ── samples ─> which samples of the anomalous window carry the incident
-//!   ── shift ──> how far each metric moved in these: beyond its unrest, since it began, unlike in other services
-//!   ── weigh ──> strength for each kind (latency, cpu, ...): the logarithm, so that one wild metric is not all
-//!   ── spread ─> handed along the calls to who explains it
+//!   ── shift ──> how far each metric moved in these: beyond its noise, since it began, unlike in other services
+//!   ── weigh ──> strength for each kind (latency, cpu, ...): the logarithm, so that no single metric dominates
+//!   ── spread ─> moved along the calls to the service that explains it
 //!   ──> Ranking { verdict, suspects with evidence for and against }
 //! ```
 //!
@@ -37,36 +37,36 @@ const USUAL_SHIFT: f64 = 1.5;
 const STEADY_SAMPLES: f64 = 4.0;
 /// A shift beyond this counts no more: cpu that rises a thousandfold is no surer a cause than cpu that rises fiftyfold.
 const FULL_SHIFT: f64 = 50.0;
-/// Weight of what moves the good way: latency that falls may be work that is no longer done.
-const RELIEF: f64 = 0.3;
-/// Weight of what follows the load.
-const LOAD: f64 = 0.5;
-/// By how much a change at this moment raises a score. A change alone accuses nobody.
-const CHANGED: f64 = 0.5;
-/// Time that halves what a change raises, in seconds.
+/// The weight of an improvement. Falling latency may mean that work is no longer done.
+const IMPROVEMENT_WEIGHT: f64 = 0.3;
+/// The weight of metrics that follow the load.
+const LOAD_WEIGHT: f64 = 0.5;
+/// The share by which a change right before the incident raises a score. A change alone makes no suspect.
+const CHANGE_BOOST: f64 = 0.5;
+/// The half-life of that boost in seconds.
 const CHANGE_HALF_S: f64 = 1800.0;
-/// Changes before this are not told, in seconds.
+/// Changes older than this many seconds are ignored.
 const CHANGE_OLD_S: f64 = 6.0 * 3600.0;
 /// Least score that names a cause: one kind at twice the usual shift (its logarithm).
-const NEEDED: f64 = core::f64::consts::LN_2;
+const SCORE_MIN: f64 = core::f64::consts::LN_2;
 /// Lead over the second, as a share of the first, below which they count as equal.
 const LEAD: f64 = 0.01;
-/// Most metrics told for and against a suspect.
-const TOLD: usize = 3;
+/// The most metrics listed for and against a suspect.
+const EVIDENCE_MAX: usize = 3;
 
 /// Ranks all services, the likeliest cause first; equals by name.
 #[must_use]
 pub fn rank(input: &Input) -> Ranking {
     let windows = Windows::of(input);
     let ranking = rank_by(input, &windows.shifts(input));
-    let is_silent = matches!(
+    let is_inconclusive = matches!(
         ranking.verdict,
         Verdict::Unknown {
             why: Why::NothingStandsOut { .. }
         }
     );
-    // What most samples are without may still be in some.
-    let repeated = is_silent.then(|| windows.repeated_shifts()).flatten();
+    // A fault may show in only a few samples.
+    let repeated = is_inconclusive.then(|| windows.repeated_shifts()).flatten();
     let repeated = repeated.map(|shifts| rank_by(input, &shifts));
     match repeated {
         Some(repeated) if repeated.verdict == Verdict::Named => repeated,
@@ -100,12 +100,12 @@ fn weigh(shift: &Shift) -> f64 {
     let usual = USUAL_SHIFT * fewer.max(1.0).sqrt();
     let times = (shift.own.abs() / usual).clamp(1.0, FULL_SHIFT / USUAL_SHIFT);
     let relief = if shift.own < 0.0 && shift.kind.hurts_rising() && shift.kind != Kind::Cpu {
-        RELIEF
+        IMPROVEMENT_WEIGHT
     } else {
         1.0
     };
     let load = if counts_as(shift).follows_load() {
-        LOAD
+        LOAD_WEIGHT
     } else {
         1.0
     };
@@ -148,7 +148,7 @@ fn suspect(
         .filter(|ago_s| (-CHANGE_OLD_S..=CHANGE_OLD_S).contains(ago_s))
         .min_by(f64::total_cmp);
     let raised = match changed_ago_s {
-        Some(ago_s) if ago_s >= 0.0 => CHANGED * libm::exp2(-ago_s / CHANGE_HALF_S),
+        Some(ago_s) if ago_s >= 0.0 => CHANGE_BOOST * libm::exp2(-ago_s / CHANGE_HALF_S),
         _ => 0.0,
     };
     let mut own: Vec<&(f64, &Shift)> = weighed
@@ -173,14 +173,17 @@ fn suspect(
             .filter_map(|(other, _)| name(other))
             .collect(),
         changed_ago_s: changed_ago_s.filter(|&ago_s| ago_s >= 0.0),
-        against: explained.into_iter().chain(excuses(&own)).collect(),
+        against: explained
+            .into_iter()
+            .chain(counter_evidence(&own))
+            .collect(),
     })
 }
 
 fn evidence(own: &[&(f64, &Shift)]) -> Vec<Evidence> {
     own.iter()
         .filter(|(strength, _)| *strength > 0.0)
-        .take(TOLD)
+        .take(EVIDENCE_MAX)
         .map(|(strength, shift)| Evidence {
             metric: shift.metric.clone(),
             kind: shift.kind,
@@ -193,21 +196,21 @@ fn evidence(own: &[&(f64, &Shift)]) -> Vec<Evidence> {
         .collect()
 }
 
-/// Metrics that would be evidence, had they not been so before or moved everywhere.
-fn excuses(own: &[&(f64, &Shift)]) -> Vec<Against> {
+/// Metrics that moved, but did so before the incident or in most services.
+fn counter_evidence(own: &[&(f64, &Shift)]) -> Vec<Against> {
     own.iter()
         .filter(|(strength, _)| *strength <= 0.0)
         .filter_map(|(_, shift)| {
             let metric = shift.metric.clone();
-            let was_so = shift.raw.abs() > 2.0 * USUAL_SHIFT && shift.fresh.abs() <= USUAL_SHIFT;
+            let predates = shift.raw.abs() > 2.0 * USUAL_SHIFT && shift.fresh.abs() <= USUAL_SHIFT;
             let common = shift.fresh.abs() > 2.0 * USUAL_SHIFT;
-            if was_so && shift.reading != Reading::PerReceived {
+            if predates && shift.reading != Reading::PerReceived {
                 Some(Against::WasSoBefore { metric })
             } else {
                 common.then_some(Against::HappensToMost { metric })
             }
         })
-        .take(TOLD)
+        .take(EVIDENCE_MAX)
         .collect()
 }
 
@@ -218,10 +221,10 @@ fn unknown(shifts: &[Shift], suspects: &[Suspect]) -> Option<Why> {
         });
     }
     let first = suspects.first().map_or(0.0, |suspect| suspect.score);
-    if first < NEEDED {
+    if first < SCORE_MIN {
         return Some(Why::NothingStandsOut {
             score: first,
-            needed: NEEDED,
+            needed: SCORE_MIN,
         });
     }
     let second = suspects.get(1).map_or(0.0, |suspect| suspect.score);

@@ -1,4 +1,4 @@
-//! What a ranking says.
+//! The result of a ranking.
 
 use super::kind::Kind;
 
@@ -47,7 +47,7 @@ pub enum Why {
     },
 }
 
-/// A service and what is held against it.
+/// A service with the evidence for and against it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Suspect {
     /// [`super::Service::name`].
@@ -55,13 +55,13 @@ pub struct Suspect {
     /// Sum of the strengths, its own and those that it explains; 0 without evidence. Only fit for comparing within a
     /// ranking.
     pub score: f64,
-    /// Metrics that speak for it, strongest first.
+    /// Metrics that point to it, strongest first.
     pub evidence: Vec<Evidence>,
-    /// Services whose evidence was put down to it.
+    /// Services whose evidence it explains.
     pub explains: Vec<String>,
     /// Seconds since it was changed, if it was not long before.
     pub changed_ago_s: Option<f64>,
-    /// What speaks for its innocence.
+    /// The evidence that it is not the cause.
     pub against: Vec<Against>,
 }
 
@@ -70,7 +70,7 @@ pub struct Suspect {
 pub struct Evidence {
     /// [`super::Metric::name`].
     pub metric: String,
-    /// What it is taken to mean.
+    /// Its kind.
     pub kind: Kind,
     /// How its figures are to be read.
     pub reading: Reading,
@@ -78,9 +78,9 @@ pub struct Evidence {
     pub normal: f64,
     /// Median of the anomalous window, of those samples that belong to the incident.
     pub anomalous: f64,
-    /// The difference in units of the metric's unrest, less what was so before and what happened to most services.
+    /// The difference in units of the metric's normal variation, minus earlier drift and the shift that most services share.
     pub shift: f64,
-    /// What it counts: 0 for what is usual, growing with the logarithm of the shift.
+    /// Its weight: 0 for a usual shift, growing with the logarithm of the shift.
     pub strength: f64,
 }
 
@@ -91,28 +91,28 @@ pub enum Reading {
     Value,
     /// The share that does not succeed, 0 to 1.
     FailingShare,
-    /// For each of the same that is received.
+    /// Packets sent per packet received.
     PerReceived,
 }
 
 /// A reason to look elsewhere.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Against {
-    /// Another service shows why.
+    /// Another service explains its evidence.
     Explained {
-        /// Who.
+        /// That service.
         by: String,
         /// Which part of the evidence, 0 to 1.
         share: f64,
     },
     /// A metric was like this right before the incident.
     WasSoBefore {
-        /// Which.
+        /// The metric's name.
         metric: String,
     },
     /// A metric moved likewise in most services.
     HappensToMost {
-        /// Which.
+        /// The metric's name.
         metric: String,
     },
 }

@@ -1,4 +1,4 @@
-//! How far each metric moved between the windows, in units of its own unrest.
+//! How far each metric moved between the windows, in units of its normal variation.
 
 use super::input::{Input, Metric, Service};
 use super::kind::{Kind, Meaning, meaning, received};
@@ -6,30 +6,30 @@ use super::report::Reading;
 use super::samples;
 use std::collections::BTreeMap;
 
-/// Fewest normal samples that say what is usual.
+/// The fewest normal samples for a baseline.
 pub(super) const NORMAL_SAMPLES: usize = 5;
 /// Beyond this a sample counts as missing: its square would not be finite.
-const LARGEST: f64 = 1e150;
-/// Least unit of a shift, as a share of what is usual: smaller changes matter to nobody.
-const LEAST_SHARE: f64 = 0.05;
-/// Least unit of a shift, as a share of what is usual for this metric elsewhere: a service that hardly does anything
-/// makes large changes of nothing.
-const LEAST_SHARE_OF_TYPICAL: f64 = 0.05;
+const VALUE_MAX: f64 = 1e150;
+/// The least unit of a shift, as a share of the normal value. Smaller changes do not matter.
+const SCALE_SHARE_MIN: f64 = 0.05;
+/// The least unit of a shift, as a share of this metric's value in other services. A nearly idle service has large relative
+/// changes that mean nothing.
+const TYPICAL_SHARE_MIN: f64 = 0.05;
 /// Least unit of a shift of a share of failures: one in 500. People notice one in a hundred at the front door.
-const LEAST_FAILING: f64 = 0.002;
+const FAILURE_SCALE_MIN: f64 = 0.002;
 /// Least unit of a shift of whole numbers: one more or less happens to any count.
 const QUANTUM: f64 = 1.0;
 /// Least error of a mean of ratios, as a share of it.
-const LEAST_RATIO_ERROR: f64 = 0.01;
+const RATIO_ERROR_MIN: f64 = 0.01;
 /// Shift for each unit of Student's t. With some six anomalous samples t = 3 is a shift of about 1.5.
 const SHIFT_PER_T: f64 = 0.5;
-/// What a shift is cut to.
-const LARGEST_SHIFT: f64 = 1e6;
-/// Fewest samples of time right before the incident that are looked at, in steps.
+/// The cap on a shift.
+const SHIFT_MAX: f64 = 1e6;
+/// The shortest span examined right before the incident, in steps.
 const STEPS_BEFORE: f64 = 4.0;
-/// Fewest samples right before the incident that say whether it was so already.
+/// The fewest samples right before the incident that show an earlier shift.
 const SAMPLES_BEFORE: usize = 2;
-/// Fewest services with a metric that tell what happens to all.
+/// The fewest services with a metric that show a common shift.
 const PEERS: usize = 4;
 
 /// One metric of one service.
@@ -48,9 +48,9 @@ pub(super) struct Shift {
     pub(super) samples: usize,
     /// Against the normal window alone.
     pub(super) raw: f64,
-    /// Without what was so right before.
+    /// Without the shift right before the incident.
     pub(super) fresh: f64,
-    /// Also without what happened to most services.
+    /// Also without the shift that most services share.
     pub(super) own: f64,
 }
 
@@ -63,7 +63,7 @@ pub(super) struct Series {
     pub(super) anomalous: Vec<f64>,
 }
 
-/// What a metric was in the normal window.
+/// The statistics of a metric in the normal window.
 pub(super) struct Usual {
     pub(super) median: f64,
     mean: f64,
@@ -97,9 +97,9 @@ impl Windows {
         }
     }
 
-    /// The shifts of all metrics with enough samples, in the samples that the symptom tells; in all, when it tells none.
+    /// The shifts of all metrics with enough samples, in the samples that the symptom selects, or else in all.
     pub(super) fn shifts(&self, input: &Input) -> Vec<Shift> {
-        let during = samples::told(input, &self.series);
+        let during = samples::by_symptom(input, &self.series);
         self.during(during.unwrap_or_else(|| vec![true; self.anomalous]))
     }
 
@@ -114,7 +114,7 @@ impl Windows {
         let mut shifts: Vec<Shift> = all
             .filter_map(|(series, usual)| shift(series, usual.as_ref()?, &during, &self.before))
             .collect();
-        take_out_common(&mut shifts);
+        subtract_common(&mut shifts);
         shifts
     }
 }
@@ -149,7 +149,7 @@ fn clean(samples: &[f64]) -> Vec<f64> {
     samples
         .iter()
         .map(|&sample| {
-            if sample.abs() <= LARGEST {
+            if sample.abs() <= VALUE_MAX {
                 sample
             } else {
                 f64::NAN
@@ -158,8 +158,7 @@ fn clean(samples: &[f64]) -> Vec<f64> {
         .collect()
 }
 
-/// Turns a share that succeeds into the share that fails: from 100 % a fall to 98 % is small, from 0 % a rise to 2 % is
-/// not.
+/// Turns a success rate into a failure rate: a fall from 100 % to 98 % is small, but a rise from 0 % to 2 % is not.
 fn failing(series: &mut Series) {
     let both = || series.normal.iter().chain(&series.anomalous);
     let whole = if both().any(|&share| share > 1.5) {
@@ -233,12 +232,12 @@ fn usual(series: &Series, typical: &BTreeMap<(&str, Reading), f64>) -> Option<Us
     let whole = samples.iter().all(|sample| sample.fract() == 0.0);
     let median = median(samples)?;
     let least = match series.reading {
-        Reading::FailingShare => LEAST_FAILING,
+        Reading::FailingShare => FAILURE_SCALE_MIN,
         Reading::Value | Reading::PerReceived => {
             let elsewhere = typical.get(&(series.metric.as_str(), series.reading));
             let quantum = if whole { QUANTUM } else { 0.0 };
-            (LEAST_SHARE * median.abs())
-                .max(LEAST_SHARE_OF_TYPICAL * elsewhere.copied().unwrap_or(0.0))
+            (SCALE_SHARE_MIN * median.abs())
+                .max(TYPICAL_SHARE_MIN * elsewhere.copied().unwrap_or(0.0))
                 .max(quantum)
         }
     };
@@ -275,11 +274,11 @@ fn shift(series: &Series, usual: &Usual, during: &[bool], before: &[bool]) -> Op
     let anomalous = median(inside.clone())?;
     let raw = bounded((anomalous - usual.median) / usual.scale);
     let fresh = if series.reading == Reading::PerReceived {
-        // Slight but steady: the mean is what tells, and it needs all samples.
+        // This shift is slight but steady, so it takes the mean of all samples.
         let count = count(inside.len());
         let mean = inside.iter().map(|sample| sample / count).sum::<f64>();
         let error = usual.deviation * (1.0 / count + 1.0 / usual.samples).sqrt();
-        let error = error.max(LEAST_RATIO_ERROR * usual.mean.abs());
+        let error = error.max(RATIO_ERROR_MIN * usual.mean.abs());
         bounded((mean - usual.mean) / error.max(f64::MIN_POSITIVE) * SHIFT_PER_T)
     } else {
         let mut earlier = present(&chosen(&series.normal, before));
@@ -306,9 +305,9 @@ fn shift(series: &Series, usual: &Usual, during: &[bool], before: &[bool]) -> Op
     })
 }
 
-/// Takes the median shift of a metric across services out of each: more or less work for most is load, not cause. Slow
-/// and failing answers stay: they reach most services from a single one, and the calls tell from which.
-fn take_out_common(shifts: &mut [Shift]) {
+/// Subtracts a metric's median shift across services: a change of work in most services is load, not a cause. Latency and
+/// failures stay, because they spread from one service to most, and the calls show from which.
+fn subtract_common(shifts: &mut [Shift]) {
     let moves_with_load = |kind: Kind| kind.follows_load() || kind == Kind::Cpu;
     let mut of: BTreeMap<(&str, Reading), Vec<f64>> = BTreeMap::new();
     for shift in shifts.iter().filter(|one| moves_with_load(one.kind)) {
@@ -332,7 +331,7 @@ fn take_out_common(shifts: &mut [Shift]) {
     }
 }
 
-/// The one nearer to zero; zero when they point apart.
+/// The one nearer to zero; zero if their signs differ.
 fn lesser(one: f64, other: f64) -> f64 {
     if one * other <= 0.0 {
         0.0
@@ -347,7 +346,7 @@ pub(super) fn bounded(shift: f64) -> f64 {
     if shift.is_nan() {
         0.0
     } else {
-        shift.clamp(-LARGEST_SHIFT, LARGEST_SHIFT)
+        shift.clamp(-SHIFT_MAX, SHIFT_MAX)
     }
 }
 

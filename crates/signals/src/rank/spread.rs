@@ -1,31 +1,31 @@
-//! Hands evidence along the calls to who explains it.
+//! Moves evidence along the calls to the service that explains it.
 //!
-//! Slow and failing answers come from the callee: a service keeps of its latency and failures what no callee shows
-//! likewise. Waiting for answers points at everybody who is asked. Changed load comes from the caller.
+//! Latency and failures come from the callee: a service keeps only the part that no callee shows too. Client latency points at
+//! every callee. A change of load comes from the caller.
 
 use super::input::Input;
 use super::kind::Kind;
 use std::collections::BTreeSet;
 
-/// Most steps that latency and failures travel; what is on its way then stays where it is. Longer chains of calls than
-/// this are rare, and a cycle must end.
+/// The most hops that latency and failures travel; the remainder stays where it is. Longer call chains are rare, and a cycle
+/// must end.
 const STEPS: usize = 8;
 
 /// For each kind (by [`Kind::ALL`]) the strength of the evidence of one service.
 pub(super) type Strengths = [f64; Kind::ALL.len()];
 
-/// Who asks and who answers, by index of the service.
+/// The call graph, by index of the service.
 pub(super) struct Graph {
     callees: Vec<BTreeSet<usize>>,
     callers: Vec<BTreeSet<usize>>,
 }
 
-/// What became of a service's evidence.
+/// A service's evidence after propagation.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Outcome {
-    /// What it is left with, what it was handed included.
+    /// The evidence that it kept or received.
     pub(super) score: f64,
-    /// Who explains most of its evidence, and the share that was handed on.
+    /// The service that explains most of its evidence, and the share that moved on.
     pub(super) explained: Option<(usize, f64)>,
 }
 
@@ -57,7 +57,7 @@ impl Graph {
     }
 }
 
-/// The evidence of all services after it was handed on.
+/// The evidence of all services after propagation.
 pub(super) fn spread(strengths: &[Strengths], graph: &Graph) -> Vec<Outcome> {
     let mut outcomes = vec![Outcome::default(); strengths.len()];
     for (outcome, strengths) in outcomes.iter_mut().zip(strengths) {
@@ -131,8 +131,8 @@ fn load(strengths: &[Strengths], graph: &Graph, outcomes: &mut [Outcome]) {
     }
 }
 
-/// Waiting goes to every callee in full: more callers that wait make a callee likelier. A callee that waits itself is
-/// excused by as much.
+/// Client latency goes to every callee in full: more waiting callers make a callee likelier. A callee's own client latency is
+/// subtracted.
 fn waiting(strengths: &[Strengths], graph: &Graph, outcomes: &mut [Outcome]) {
     let waits = |service: usize| strengths[service][Kind::ClientLatency as usize];
     for (service, callers) in graph.callers.iter().enumerate() {

@@ -36,7 +36,7 @@ fn check(spoil: impl Fn(&mut Rows, &mut Noise), expected: impl Fn(&str) -> bool)
         spoil(&mut rows, &mut Noise::new(seed + 1000));
         let mut watch = watch(METRICS);
         let said = letters(&observe_all(&mut watch, &rows));
-        assert!(watch.is_sound());
+        assert!(watch.is_valid());
         assert!(!said.contains(['B', 's']), "an alarm, seed {seed}: {said}");
         assert!(expected(&said), "seed {seed}: {said}");
     }
@@ -166,7 +166,7 @@ fn times_at_the_ends_of_time_are_times() {
     let times = [i64::MIN, i64::MAX, i64::MAX, i64::MIN, 0, i64::MAX];
     for at in times.into_iter().cycle().take(1000) {
         watch.observe(Timestamp(at), &[at as f64], Learning::On);
-        assert!(watch.is_sound());
+        assert!(watch.is_valid());
     }
 }
 
@@ -301,7 +301,7 @@ proptest! {
             let verdict = watch.observe(Timestamp(at), values, learning);
             prop_assert!(is_finite(&verdict), "{verdict:?}");
             prop_assert!(!verdict.to_string().is_empty());
-            prop_assert!(watch.is_sound(), "{watch:?}");
+            prop_assert!(watch.is_valid(), "{watch:?}");
         }
     }
 }

@@ -161,14 +161,14 @@ proptest! {
             watch.observe(at, &values, Learning::On);
         }
         watch.start_from(&peers);
-        prop_assert!(watch.is_sound(), "{:?}", watch);
+        prop_assert!(watch.is_valid(), "{:?}", watch);
         let mut read = stored(&watch);
         for at in own..own + 150 {
             let (at, values) = row(at);
             let said = watch.observe(at, &values, Learning::On);
             prop_assert_eq!(&read.observe(at, &values, Learning::On), &said);
             prop_assert!(is_finite(&said), "{:?}", said);
-            prop_assert!(watch.is_sound(), "{:?}", watch);
+            prop_assert!(watch.is_valid(), "{:?}", watch);
         }
         prop_assert_eq!(stored(&watch).to_bytes(), read.to_bytes());
         let summary = watch.summary();

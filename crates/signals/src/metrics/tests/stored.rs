@@ -21,7 +21,7 @@ fn check_refused_or_sound(bytes: &[u8]) {
     let Ok(mut watch) = Watch::from_bytes(bytes) else {
         return;
     };
-    assert!(watch.is_sound());
+    assert!(watch.is_valid());
     let mut noise = Noise::new(2);
     let now = watch.cadence.last_ms().unwrap_or_default();
     for index in 1..=150 {
@@ -29,7 +29,7 @@ fn check_refused_or_sound(bytes: &[u8]) {
         let row: Vec<f64> = (0..4).map(|_| noise.around_100()).collect();
         watch.observe(at, &row, Learning::On);
     }
-    assert!(watch.is_sound(), "{watch:?}");
+    assert!(watch.is_valid(), "{watch:?}");
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! Workloads with a day and a night, and what happens to them.
 
 mod ahead;
-mod answers;
-mod around;
-mod kept;
+mod custom;
 mod memory;
-mod own;
+mod regression;
+mod root_cause;
+mod stored;
 
 use super::*;
 use crate::metrics::Learning;

@@ -1,15 +1,15 @@
-//! The single pods of a suspect workload. These samples come more often than the others, and teach no baseline.
+//! Samples the individual pods of a suspect workload. These samples are more frequent, and update no baseline.
 
-use super::filling::{FALL, GAIN_MIN, GROWS_OVER};
+use super::memory_pressure::{GAIN_MIN, GROWTH_SAMPLES_MIN, RESTART_DROP};
 use super::trail::{Rise, Trail};
 use regraft_model::measure::{Gauge, Sample};
 use regraft_model::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// Most pods of one workload that are followed. Of more, none is: a part would mislead.
+/// A workload with more pods than this is not sampled: a subset would mislead.
 const MAX_PODS: usize = 256;
 
-/// The newest close look at a workload.
+/// The newest per-pod samples of a workload.
 #[derive(Clone, Debug, Default)]
 pub struct CloseLook {
     /// When it was taken.
@@ -18,10 +18,10 @@ pub struct CloseLook {
     pub pods: BTreeMap<String, PodLook>,
 }
 
-/// The same at one pod.
+/// The newest samples of one pod.
 #[derive(Clone, Debug, Default)]
 pub struct PodLook {
-    /// Seconds within which it answered 95 of 100 requests.
+    /// The 95th percentile of its latency.
     pub latency_s: Option<f64>,
     /// Its fullest container, with the share of its memory limit.
     pub fullest: Option<(String, f64)>,
@@ -36,7 +36,7 @@ impl PodLook {
     /// Whether its memory was followed for long enough to show growth.
     #[must_use]
     pub fn is_followed(&self) -> bool {
-        self.shares.spread(2 * GROWS_OVER).is_some()
+        self.shares.spread(2 * GROWTH_SAMPLES_MIN).is_some()
     }
 }
 
@@ -48,7 +48,7 @@ impl CloseLook {
             let pod = self.pods.entry(sample.name.clone()).or_default();
             let highest = match sample.gauge {
                 Gauge::Latency => {
-                    // The first source knows best.
+                    // The first source takes precedence.
                     pod.latency_s.get_or_insert(sample.value);
                     continue;
                 }
@@ -56,7 +56,10 @@ impl CloseLook {
                 Gauge::Throttling => &mut pod.throttled,
                 Gauge::VolumeUsed | Gauge::VolumeExpected | Gauge::ClockOffset => continue,
             };
-            if highest.as_ref().is_none_or(|(_, it)| *it < sample.value) {
+            if highest
+                .as_ref()
+                .is_none_or(|(_, value)| *value < sample.value)
+            {
                 *highest = Some((sample.container.clone(), sample.value));
             }
         }
@@ -67,15 +70,18 @@ impl CloseLook {
             let Some((_, share)) = pod.fullest else {
                 continue;
             };
-            let has_fallen = |it: &Trail| {
-                it.points()
+            let has_fallen = |trail: &Trail| {
+                trail
+                    .points()
                     .next_back()
-                    .is_some_and(|(_, last)| share < last - FALL)
+                    .is_some_and(|(_, last)| share < last - RESTART_DROP)
             };
-            let earlier = known.remove(name).map(|it| it.shares);
-            pod.shares = earlier.filter(|it| !has_fallen(it)).unwrap_or_default();
+            let earlier = known.remove(name).map(|pod| pod.shares);
+            pod.shares = earlier
+                .filter(|trail| !has_fallen(trail))
+                .unwrap_or_default();
             pod.shares.push(at, share);
-            pod.growth = pod.shares.rise(2 * GROWS_OVER, GAIN_MIN);
+            pod.growth = pod.shares.rise(2 * GROWTH_SAMPLES_MIN, GAIN_MIN);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! How much a pod of a workload can take, by what pods of it took: here, and in other clusters while little is known here.
+//! Estimates a pod's capacity from its peak load: in this cluster, and in others while the local history is short.
 
 use super::rows::Row;
 use crate::metrics::{CARRIED_DAYS_MAX, CarriedDay, CarriedShape};
@@ -11,60 +11,60 @@ use std::collections::VecDeque;
 const DAY_MS: i64 = 24 * 3600 * 1000;
 /// Days that are remembered: every weekday twice.
 const DAYS: usize = 14;
-/// Days before the newest one that say what is usual: the first may have begun in the evening, and be no day at all.
+/// Past days needed for a baseline. The first may be partial.
 const DAYS_MIN: usize = 2;
-/// Own days that make those of other clusters superfluous: every weekday once.
+/// With this many local days, other clusters no longer count: every weekday once.
 const DAYS_ENOUGH: usize = 7;
-/// Values in a row that have to reach a load: a spike in one of them was carried by nobody.
+/// Consecutive samples that must reach a load. One spike proves no capacity.
 const IN_A_ROW: usize = 3;
-/// Own values before what other clusters say is taken: by then it shows what pods carry here.
-const OWN_MIN: u32 = 20;
+/// Local samples needed before adopting other clusters' peaks. By then the local load per pod is known.
+const LOCAL_SAMPLES_MIN: u32 = 20;
 
 const _: () = assert!(DAYS < CARRIED_DAYS_MAX);
 
-/// The most that a pod carried on each of the last days.
+/// The peak load per pod on each of the last days.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Carried {
+pub(super) struct PeakLoadHistory {
     days: VecDeque<Day>,
     last: VecDeque<[f64; 3]>,
     samples: u32,
-    /// What pods carried in other clusters.
-    elsewhere: Option<Most>,
+    /// The peak in other clusters.
+    elsewhere: Option<PeakLoad>,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 struct Day {
     number: i64,
-    /// Requests a second and processors, each for one pod.
+    /// Requests a second and CPU cores, per pod.
     most: [f64; 2],
-    /// Requests a second of all pods; 0 where another cluster or member told of the day.
+    /// Requests a second of all pods; 0 if the day came from another cluster or member.
     load: f64,
-    /// Whether a surge came: its way up and down are not usual.
+    /// Whether the day had a surge. Its ramps are not normal load.
     is_surge: bool,
 }
 
-/// What one pod carried at most.
+/// The peak load of one pod.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Most {
+pub(super) struct PeakLoad {
     /// Requests a second.
     pub(super) requests: f64,
-    /// Processors; 0 where nobody measured them.
+    /// CPU cores; 0 if not measured.
     pub(super) cpu: f64,
-    /// Over so many days.
+    /// The days that the peak covers.
     days: usize,
     place: Place,
 }
 
-/// Where pods carried it.
+/// Where the peak was measured.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 enum Place {
     Here,
     Elsewhere,
 }
 
-impl Carried {
-    /// Learns what each pod carries. Where regraft chose how many there are, by what pods carried before, that is no news.
-    pub(super) fn learn(&mut self, at: Timestamp, row: &Row, is_chosen: bool) {
+impl PeakLoadHistory {
+    /// Learns the load per pod. If regraft chose the replicas from the known peak, the sample cannot raise that peak.
+    pub(super) fn learn(&mut self, at: Timestamp, row: &Row, is_scaled_by_regraft: bool) {
         let pods = row.number(Metric::Pods).unwrap_or_default();
         let Some(requests) = row.number(Metric::Requests).filter(|_| pods >= 1.0) else {
             self.last.clear();
@@ -91,19 +91,19 @@ impl Carried {
             });
         }
         if let Some(day) = self.days.back_mut() {
-            let held = |index: usize| {
-                let held = self.last.iter().map(|values| values[index]);
-                held.fold(f64::INFINITY, f64::min)
+            let sustained = |index: usize| {
+                let sustained = self.last.iter().map(|values| values[index]);
+                sustained.fold(f64::INFINITY, f64::min)
             };
-            day.raise([held(0), held(1)], held(2));
-            if is_chosen || day.is_surge {
+            day.raise([sustained(0), sustained(1)], sustained(2));
+            if is_scaled_by_regraft || day.is_surge {
                 day.limit(usual, load);
             }
         }
     }
 
-    /// A surge came today: what pods get on its way up and down is not usual.
-    pub(super) fn surges(&mut self) {
+    /// Marks today as a surge day, so that its ramps do not raise the peak.
+    pub(super) fn mark_surge(&mut self) {
         let (usual, load) = (self.most(), self.load());
         if let Some(day) = self.days.back_mut() {
             day.is_surge = true;
@@ -111,17 +111,17 @@ impl Carried {
         }
     }
 
-    /// What is usual: own days, and until there are enough of them also what other clusters told. Of each, the most that any
-    /// pod carried: where pods can take more, there is less reason for more of them.
-    pub(super) fn most(&self) -> Option<Most> {
-        let own = most_of(&self.days);
+    /// The highest peak of the local days and, until there are enough of them, of other clusters. The highest is the cautious
+    /// choice: a higher capacity gives less reason to scale.
+    pub(super) fn most(&self) -> Option<PeakLoad> {
+        let own = peak_of_past_days(&self.days);
         let is_young = own.is_none_or(|own| own.days < DAYS_ENOUGH);
         let elsewhere = self.elsewhere.filter(|_| is_young);
-        own.into_iter().chain(elsewhere).reduce(Most::or_more)
+        own.into_iter().chain(elsewhere).reduce(PeakLoad::max)
     }
 
-    /// The most requests a second of all pods on the days before the newest one, but for one exception; none while too little
-    /// is known here. Who runs fewer pods under the same load has decided that each may carry more.
+    /// The second highest daily peak of total requests a second, without the newest day; none while the local history is short.
+    /// It keeps a manual scale-down from looking like a surge.
     pub(super) fn load(&self) -> Option<f64> {
         let before = self.days.iter().rev().skip(1).map(|day| day.load);
         let mut loads: Vec<f64> = before.filter(|load| *load > 0.0).collect();
@@ -129,46 +129,52 @@ impl Carried {
         loads.get(1).copied()
     }
 
-    /// Whether [`Self::start_from`] would make use of what other clusters know.
+    /// Whether [`Self::start_from`] would use the peaks of other clusters.
     pub(super) fn wants_peers(&self) -> bool {
-        self.samples >= OWN_MIN && self.elsewhere.is_none() && most_of(&self.days).is_none()
+        self.samples >= LOCAL_SAMPLES_MIN
+            && self.elsewhere.is_none()
+            && peak_of_past_days(&self.days).is_none()
     }
 
-    /// Takes what pods carry in other clusters for usual. What they carry here already is usual as well.
+    /// Adopts the peak of other clusters, or the local peak so far if that is higher.
     pub(super) fn start_from<'a>(&mut self, peers: impl Iterator<Item = &'a CarriedShape>) {
         if !self.wants_peers() {
             return;
         }
-        let told = peers.filter_map(|shape| most_of(&days_of(shape)));
-        let here = most_on(self.days.iter());
-        self.elsewhere = told
-            .reduce(Most::or_more)
-            .map(|told| Most {
+        let shared = peers.filter_map(|shape| peak_of_past_days(&days_of(shape)));
+        let here = peak_of(self.days.iter());
+        self.elsewhere = shared
+            .reduce(PeakLoad::max)
+            .map(|shared| PeakLoad {
                 place: Place::Elsewhere,
-                ..told
+                ..shared
             })
-            .map(|told| here.map_or(told, |here| told.or_more(here)));
+            .map(|shared| here.map_or(shared, |here| shared.max(here)));
     }
 
-    /// Takes back what this cluster told before.
-    pub(super) fn restore(&mut self, told: &CarriedShape) {
+    /// Restores the days that this cluster shared earlier.
+    pub(super) fn restore(&mut self, shared: &CarriedShape) {
         let Some(newest) = self.days.back().map(|day| day.number) else {
             return;
         };
-        for day in days_of(told) {
+        for day in days_of(shared) {
             if !(0..=DAYS as i64).contains(&(newest - day.number)) {
                 continue;
             }
-            match self.days.iter_mut().find(|it| it.number == day.number) {
+            match self
+                .days
+                .iter_mut()
+                .find(|known| known.number == day.number)
+            {
                 Some(known) => known.raise(day.most, day.load),
                 None => self.days.push_back(day),
             }
         }
         self.days.make_contiguous().sort_by_key(|day| day.number);
-        self.samples = self.samples.max(told.samples);
+        self.samples = self.samples.max(shared.samples);
     }
 
-    /// What other clusters can start from: own days alone.
+    /// The days to share with other clusters: only local ones.
     pub(super) fn shape(&self) -> Option<CarriedShape> {
         let day = |day: &Day| {
             Some(CarriedDay {
@@ -193,8 +199,8 @@ impl Day {
         self.load = self.load.max(load);
     }
 
-    /// Keeps it within what was usual before.
-    fn limit(&mut self, usual: Option<Most>, load: Option<f64>) {
+    /// Caps the day at the previous peaks.
+    fn limit(&mut self, usual: Option<PeakLoad>, load: Option<f64>) {
         if let Some(usual) = usual {
             self.most = [
                 self.most[0].min(usual.requests),
@@ -205,13 +211,13 @@ impl Day {
     }
 }
 
-impl Most {
+impl PeakLoad {
     /// Whether every weekday is known.
     pub(super) fn is_week(&self) -> bool {
         self.days >= DAYS_ENOUGH
     }
 
-    /// How long and where, for people.
+    /// Describes how long and where the peak was measured.
     pub(super) fn span(&self) -> String {
         let days = counted(self.days, "day");
         match self.place {
@@ -221,7 +227,7 @@ impl Most {
     }
 
     /// The greater one of each figure.
-    fn or_more(self, other: Self) -> Self {
+    fn max(self, other: Self) -> Self {
         let more = if other.requests > self.requests {
             other
         } else {
@@ -234,20 +240,20 @@ impl Most {
     }
 }
 
-/// The most of all days but the newest: load that rises slowly must not become what is usual while it does.
-fn most_of(days: &VecDeque<Day>) -> Option<Most> {
+/// The peak of all days but the newest. A slowly rising load must not raise its own baseline.
+fn peak_of_past_days(days: &VecDeque<Day>) -> Option<PeakLoad> {
     let known = days.len().checked_sub(1)?;
     (known >= DAYS_MIN)
-        .then(|| most_on(days.iter().take(known)))
+        .then(|| peak_of(days.iter().take(known)))
         .flatten()
 }
 
-fn most_on<'a>(days: impl ExactSizeIterator<Item = &'a Day>) -> Option<Most> {
+fn peak_of<'a>(days: impl ExactSizeIterator<Item = &'a Day>) -> Option<PeakLoad> {
     let count = days.len();
     let [requests, cpu] = days.fold([0.0_f64; 2], |[requests, cpu], day| {
         [requests.max(day.most[0]), cpu.max(day.most[1])]
     });
-    (requests > 0.0).then_some(Most {
+    (requests > 0.0).then_some(PeakLoad {
         requests,
         cpu,
         days: count,

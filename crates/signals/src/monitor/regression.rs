@@ -1,14 +1,14 @@
-//! Whether a new version of a workload answers worse than the one before it.
+//! Detects a regression: a new version has more errors or higher latency than the previous one.
 //!
-//! Its pods have to answer much worse than the workload ever did on the day before, and right after earlier rollouts, under
-//! a load that pods carried before. What is worse already before a version comes, or begins long after, is not its fault.
+//! Its pods must be much worse than the worst of the previous day and of earlier warm-ups, under a load that pods have served
+//! before. A problem that predates the version, or begins long after it, is no regression.
 //!
 //! ```text
-//! a new controller has pods ──> Trial: what was the worst until now
-//!    ── each moment: its pods, or all pods once it is gone ──> Worse
+//! a new controller has pods ──> Trial: records the worst figures so far
+//!    ── each sample: its pods, or all pods once it is gone ──> Worse
 //! ```
 
-use super::carried::Most;
+use super::peak_load::PeakLoad;
 use super::rows::{Pods, Row};
 use crate::metrics::figure;
 use regraft_model::FailureClass;
@@ -17,41 +17,41 @@ use regraft_model::time::{Seconds, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
-/// How long a new version is compared with the one before it. What begins later has another cause.
+/// How long a new version is compared with the previous one. A later problem has another cause.
 const TRIAL: Seconds = Seconds(3600);
-/// How long a version may stay worse until that is what is usual: people live with it.
-const LASTS_MAX: Seconds = Seconds(24 * 3600);
-/// Pods warm up in this time; what earlier versions showed then is no news.
+/// A regression that lasts longer than this becomes the baseline: the team has accepted it.
+const REGRESSION_MAX: Seconds = Seconds(24 * 3600);
+/// Pods warm up in this time. Figures that earlier versions showed during warm-up are normal.
 const WARM_UP: Seconds = Seconds(900);
 const HOUR_MS: i64 = 3_600_000;
-/// Hours that say what is usual: a day, and the one that runs.
+/// Hours in the baseline: a day, plus the current hour.
 const HOURS: usize = 25;
-/// Moments that have to be known of the version before.
-const KNOWN_MIN: u32 = 10;
-/// Values in a row that have to reach a figure: a spike in one of them is chance. Rates take as long to forget.
+/// Samples needed of the previous version.
+const SAMPLES_MIN: u32 = 10;
+/// Consecutive samples that must reach a figure; one spike is noise. Rates span as many samples.
 const IN_A_ROW: usize = 3;
 
-/// Requests a second below which a share of them is chance.
+/// Below this many requests a second, an error rate is noise.
 const REQUESTS_MIN: f64 = 1.0;
-/// Share of requests that fail for it to matter, and how many times the worst before.
+/// The least error rate of a regression, and the least multiple of the previous worst.
 const ERRORS_MIN: f64 = 0.05;
-const ERRORS_TIMES: f64 = 4.0;
-/// Seconds by which answers come later for it to matter, and how many times the worst before.
-const LATER_MIN: f64 = 0.05;
-const LATENCY_TIMES: f64 = 2.0;
-/// It lasts until this part of what makes it.
-const LASTS: f64 = 0.75;
-/// A figure that falls below this part of its peak gets better by itself, as when pods warm up.
-const GETS_BETTER: f64 = 0.75;
+const ERRORS_RATIO: f64 = 4.0;
+/// The least latency increase of a regression, and the least multiple of the previous worst.
+const LATENCY_INCREASE_MIN_S: f64 = 0.05;
+const LATENCY_RATIO: f64 = 2.0;
+/// A regression lasts down to this share of its threshold.
+const HYSTERESIS: f64 = 0.75;
+/// A figure below this share of its peak is recovering by itself, as during warm-up.
+const RECOVERING_BELOW: f64 = 0.75;
 /// Load for each pod above this multiple of what pods carried may explain it.
 const LOAD_MAX: f64 = 1.5;
 
-/// How a workload answers requests.
+/// The error rate and latency of a workload.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Figures {
     /// Share of requests that fail.
     errors: f64,
-    /// Seconds within which 95 of 100 requests are answered; 0 where nobody measures them.
+    /// The 95th percentile in seconds; 0 if not measured.
     latency: f64,
 }
 
@@ -71,7 +71,7 @@ impl Figures {
         }
     }
 
-    fn each(self, other: Self, choose: impl Fn(f64, f64) -> f64) -> Self {
+    fn combine(self, other: Self, choose: impl Fn(f64, f64) -> f64) -> Self {
         Self {
             errors: choose(self.errors, other.errors),
             latency: choose(self.latency, other.latency),
@@ -79,70 +79,70 @@ impl Figures {
     }
 }
 
-/// A new version, or all pods after it was taken back, that answer worse than before.
+/// A regression in the pods of a new version, or in all pods after its rollback.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Worse {
-    /// How.
+    /// The kind of failure.
     pub class: FailureClass,
-    /// For how long the version answered well before that.
+    /// How long the version was healthy before the regression.
     pub well_for: Seconds,
-    /// Whether it is known how earlier versions answered while their pods warmed up.
+    /// Whether the warm-up figures of earlier versions are known.
     pub is_start_known: bool,
-    /// Since when.
+    /// When the regression began.
     pub since: Timestamp,
     /// When it was seen last.
     pub at: Timestamp,
-    /// What was measured, and what it was before, for people.
+    /// The current and previous figures, as text.
     pub evidence: String,
 }
 
-/// How a workload answers, and how it did.
+/// The regression detector of one workload.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Answers {
-    usual: Usual,
+pub(super) struct Regression {
+    baseline: Baseline,
     last: VecDeque<Figures>,
     trial: Option<Trial>,
 }
 
-/// How it did.
+/// The figures of earlier versions.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Usual {
-    /// The worst that lasted in each hour of the last day.
+pub(super) struct Baseline {
+    /// The worst sustained figures in each hour of the last day.
     hours: VecDeque<(i64, Figures)>,
     known: u32,
-    /// The worst that lasted while earlier versions warmed up.
+    /// The worst sustained figures during earlier warm-ups.
     warming_up: Figures,
 }
 
-/// A version that is compared with what was before.
+/// A new version under comparison with the baseline.
 #[derive(Clone, Debug)]
 struct Trial {
     /// The controller of its pods.
     version: String,
     since: Timestamp,
     before: Figures,
-    /// When its pods answered first, and when they were worse first.
-    answers_since: Option<Timestamp>,
+    /// When its pods first served requests, and when they first regressed.
+    serving_since: Option<Timestamp>,
     worse_since: Option<Timestamp>,
-    /// Whether its pods run; else it was taken back.
+    /// Whether its pods run; false after a rollback.
     runs: bool,
-    /// Moments until rates say nothing any more of pods that are gone.
-    settles: usize,
+    /// Samples until the rates no longer include removed pods.
+    settling: usize,
     warming_up: Figures,
     worse: Option<Worse>,
-    /// The highest figure of what is worse.
+    /// The highest figure of the regression.
     peak: f64,
 }
 
-impl Answers {
-    /// What takes a day to learn.
-    pub(super) fn kept(&self) -> Usual {
-        self.usual.clone()
+impl Regression {
+    /// The state to persist: it takes a day to learn.
+    pub(super) fn to_stored(&self) -> Baseline {
+        self.baseline.clone()
     }
 
-    pub(super) fn from_kept(usual: Usual) -> Self {
+    pub(super) fn from_stored(baseline: Baseline) -> Self {
         Self {
-            usual,
+            baseline,
             ..Self::default()
         }
     }
@@ -151,34 +151,34 @@ impl Answers {
         self.trial.as_ref()?.worse.as_ref()
     }
 
-    /// A new version came. One that follows a bad one is compared with what was before that.
-    pub(super) fn begin(&mut self, at: Timestamp, version: String, settles: bool) {
+    /// Starts the trial of a new version. The successor of a bad version inherits that version's baseline.
+    pub(super) fn begin(&mut self, at: Timestamp, version: String, settling: bool) {
         let known = self.trial.take().filter(|trial| trial.worse.is_some());
         let before = match known {
             Some(trial) => Some(trial.before),
-            None => self.usual.of_day(),
+            None => self.baseline.of_day(),
         };
         self.last.clear();
         self.trial = before.map(|before| Trial {
             version,
             since: at,
             before,
-            answers_since: None,
+            serving_since: None,
             worse_since: None,
             runs: true,
-            settles: if settles { IN_A_ROW } else { 0 },
+            settling: if settling { IN_A_ROW } else { 0 },
             warming_up: Figures::default(),
             worse: None,
             peak: 0.0,
         });
     }
 
-    pub(super) fn take(&mut self, at: Timestamp, pods: &Pods<'_>, most: Option<Most>) {
+    pub(super) fn take(&mut self, at: Timestamp, pods: &Pods<'_>, most: Option<PeakLoad>) {
         self.end_trial(at);
         let all = pods.all();
         let figures = Figures::of(&all);
         if let Some(trial) = &mut self.trial {
-            trial.judge(at, pods, &all, most, self.usual.warming_up);
+            trial.judge(at, pods, &all, most, self.baseline.warming_up);
         }
         let Some(figures) = figures else {
             self.last.clear();
@@ -192,23 +192,23 @@ impl Answers {
             return;
         }
         let last = self.last.iter().copied();
-        let lasted = last.reduce(|one, other| one.each(other, f64::min));
-        let lasted = lasted.unwrap_or_default();
-        self.usual.known = self.usual.known.saturating_add(1);
+        let sustained = last.reduce(|one, other| one.combine(other, f64::min));
+        let sustained = sustained.unwrap_or_default();
+        self.baseline.known = self.baseline.known.saturating_add(1);
         match &mut self.trial {
-            // What is worse only then counts as well: it is how pods of this workload start.
+            // A regression during warm-up is recorded too: it may be how this workload starts.
             Some(trial) if at < trial.since.plus(WARM_UP) => {
-                trial.warming_up = trial.warming_up.each(lasted, f64::max);
+                trial.warming_up = trial.warming_up.combine(sustained, f64::max);
             }
             Some(trial) if trial.worse.is_some() => {}
-            _ => self.usual.learn(at, lasted),
+            _ => self.baseline.learn(at, sustained),
         }
     }
 
     fn end_trial(&mut self, at: Timestamp) {
         let is_over = |trial: &Trial| {
             let lasts = match trial.worse {
-                Some(_) => LASTS_MAX,
+                Some(_) => REGRESSION_MAX,
                 None => TRIAL,
             };
             at > trial.since.plus(lasts)
@@ -217,37 +217,41 @@ impl Answers {
             && trial.runs
             && trial.worse.is_none()
         {
-            let known = &mut self.usual.warming_up;
-            *known = known.each(trial.warming_up, f64::max);
+            let known = &mut self.baseline.warming_up;
+            *known = known.combine(trial.warming_up, f64::max);
         }
     }
 }
 
-impl Usual {
-    fn learn(&mut self, at: Timestamp, lasted: Figures) {
+impl Baseline {
+    fn learn(&mut self, at: Timestamp, sustained: Figures) {
         let number = at.0.div_euclid(HOUR_MS);
-        // What was kept over a restart is read again.
-        let known = self.hours.iter_mut().rev().find(|(it, _)| *it == number);
+        // After a restart, stored hours are read again.
+        let known = self
+            .hours
+            .iter_mut()
+            .rev()
+            .find(|(hour, _)| *hour == number);
         if let Some((_, worst)) = known {
-            *worst = worst.each(lasted, f64::max);
+            *worst = worst.combine(sustained, f64::max);
         } else if self.hours.back().is_none_or(|(last, _)| *last < number) {
-            self.hours.push_back((number, lasted));
+            self.hours.push_back((number, sustained));
             if self.hours.len() > HOURS {
                 self.hours.pop_front();
             }
         }
     }
 
-    /// The worst that lasted within the last day.
+    /// The worst sustained figures of the last day.
     fn of_day(&self) -> Option<Figures> {
         let newest = self.hours.back()?.0;
-        // Who began to look a moment ago does not know the day before.
+        // The baseline needs a full day.
         let is_day = newest - self.hours.front()?.0 >= HOURS as i64 - 1;
         let day = self.hours.iter();
         let day = day.filter(|(number, _)| newest - number < HOURS as i64);
         let worst = day.map(|(_, worst)| *worst);
-        let worst = worst.reduce(|one, other| one.each(other, f64::max));
-        worst.filter(|_| is_day && self.known >= KNOWN_MIN)
+        let worst = worst.reduce(|one, other| one.combine(other, f64::max));
+        worst.filter(|_| is_day && self.known >= SAMPLES_MIN)
     }
 }
 
@@ -257,34 +261,33 @@ impl Trial {
         at: Timestamp,
         pods: &Pods<'_>,
         all: &Row,
-        most: Option<Most>,
+        most: Option<PeakLoad>,
         warming_up: Figures,
     ) {
         let own = pods.of(&self.version);
         if own.is_some() != self.runs {
-            (self.runs, self.settles, self.worse) = (own.is_some(), IN_A_ROW, None);
+            (self.runs, self.settling, self.worse) = (own.is_some(), IN_A_ROW, None);
         }
-        if self.settles > 0 {
-            self.settles -= 1;
+        if self.settling > 0 {
+            self.settling -= 1;
             return;
         }
         let row = own.unwrap_or(all);
-        // What the old pods show as well, at the same moment, is no fault of the new ones.
-        let others = pods
-            .apart_from(&self.version)
-            .and_then(|it| Figures::of(&it));
+        // A problem that the old pods share is no regression.
+        let others = pods.except(&self.version).and_then(|row| Figures::of(&row));
         let others = others.filter(|_| own.is_some()).unwrap_or_default();
         let (Some(now), Some(most)) = (Figures::of(row), most) else {
             return;
         };
-        let answers_since = *self.answers_since.get_or_insert(at);
+        let serving_since = *self.serving_since.get_or_insert(at);
         let count = row.number(Metric::Pods).unwrap_or(1.0).max(1.0);
         let requests = row.number(Metric::Requests).unwrap_or_default();
-        let before = self.before.each(warming_up, f64::max);
-        let before = before.each(others, f64::max);
-        let class = match requests / count <= LOAD_MAX * most.requests {
-            true => self.class(now, before),
-            false => None,
+        let before = self.before.combine(warming_up, f64::max);
+        let before = before.combine(others, f64::max);
+        let class = if requests / count <= LOAD_MAX * most.requests {
+            self.class(now, before)
+        } else {
+            None
         };
         let Some(class) = class else {
             self.worse = None;
@@ -293,13 +296,14 @@ impl Trial {
         let worse_since = *self.worse_since.get_or_insert(at);
         let figure = now.of_class(class);
         let known = self.worse.take();
-        let known = known.filter(|known| known.class == class && figure >= GETS_BETTER * self.peak);
+        let known =
+            known.filter(|known| known.class == class && figure >= RECOVERING_BELOW * self.peak);
         self.peak = known.as_ref().map_or(figure, |_| figure.max(self.peak));
         self.worse = Some(match known {
             Some(known) => Worse { at, ..known },
             None => Worse {
                 class,
-                well_for: Seconds(worse_since.millis_since(answers_since).unsigned_abs() / 1000),
+                well_for: Seconds(worse_since.millis_since(serving_since).unsigned_abs() / 1000),
                 is_start_known: warming_up.latency > 0.0,
                 since: at,
                 at,
@@ -310,22 +314,29 @@ impl Trial {
 
     fn class(&self, now: Figures, before: Figures) -> Option<FailureClass> {
         let known = self.worse.as_ref().map(|worse| worse.class);
-        let part = |class| if known == Some(class) { LASTS } else { 1.0 };
+        let part = |class| {
+            if known == Some(class) {
+                HYSTERESIS
+            } else {
+                1.0
+            }
+        };
         let errors = part(FailureClass::HighErrorRate);
-        if now.errors >= errors * ERRORS_MIN.max(ERRORS_TIMES * before.errors) {
+        if now.errors >= errors * ERRORS_MIN.max(ERRORS_RATIO * before.errors) {
             return Some(FailureClass::HighErrorRate);
         }
         let latency = part(FailureClass::HighLatency);
         let is_slow = before.latency > 0.0
-            && now.latency >= latency * LATENCY_TIMES * before.latency
-            && now.latency >= before.latency + latency * LATER_MIN;
+            && now.latency >= latency * LATENCY_RATIO * before.latency
+            && now.latency >= before.latency + latency * LATENCY_INCREASE_MIN_S;
         is_slow.then_some(FailureClass::HighLatency)
     }
 
     fn evidence(&self, class: FailureClass, now: Figures, before: Figures) -> String {
-        let whose = match self.runs {
-            true => format!("in pods of {}", self.version),
-            false => format!("although the pods of {} are gone", self.version),
+        let whose = if self.runs {
+            format!("in pods of {}", self.version)
+        } else {
+            format!("although the pods of {} are gone", self.version)
         };
         match class {
             FailureClass::HighErrorRate => format!(

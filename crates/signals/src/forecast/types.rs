@@ -1,33 +1,33 @@
-//! What a forecaster is told and answers.
+//! The results of a forecaster.
 
 use regraft_model::Timestamp;
 
-/// Levels whose bounds are watched. Those between are interpolated.
+/// The quantiles that are tracked. Those between are interpolated.
 pub const LEVELS: [f64; 9] = [0.01, 0.05, 0.1, 0.25, 0.5, 0.75, 0.9, 0.95, 0.99];
 
-/// What became of a sample.
+/// What the forecaster did with a sample.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Observed {
-    /// It was learned from.
+    /// It was learned.
     Learned,
-    /// It was learned from, and so many steps before it were missing and were filled in.
+    /// It was learned, and this many missing steps before it were imputed.
     AfterGap(usize),
-    /// It is no number, infinite, or too large for one: as if it had not come.
+    /// It is NaN, infinite or too large, and was ignored.
     Unusable,
     /// Its step has a value already: the first one stands.
     Repeated,
-    /// It is older than the newest, or more than a week newer: it is left out. Many such in a row begin the series anew.
+    /// It is older than the newest, or more than a week newer, and was ignored. Many in a row restart the series.
     Misplaced,
-    /// It began the series, or began it anew after the clock went back or more than a week was missing.
+    /// It began the series, or restarted it after the clock went back or more than a week was missing.
     Began,
 }
 
 /// Why there is no forecast.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Withheld {
-    /// So far only this many steps ahead can be told; further forecasts have not yet been checked often enough.
+    /// Too few forecasts that far ahead have been checked against real values.
     TooLittle {
-        /// Steps ahead that can be told.
+        /// Steps ahead that can be forecast.
         ready: usize,
     },
     /// No sample came for too long.
@@ -37,12 +37,12 @@ pub enum Withheld {
     },
     /// Too few samples have come since a gap: so many more are needed.
     Gap {
-        /// Samples to come.
+        /// Samples still needed.
         missing: usize,
     },
 }
 
-/// What comes, step by step.
+/// A forecast, step by step.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Forecast {
     /// Time of the newest sample it knows.
@@ -51,20 +51,19 @@ pub struct Forecast {
     pub steps: Vec<Ahead>,
 }
 
-/// What is expected at one time.
+/// The forecast for one time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Ahead {
     /// When.
     pub at: Timestamp,
-    /// The value that is passed as often as not: what errs least in absolute terms.
+    /// The median, which minimizes the absolute error.
     pub point: f64,
-    /// The value that a share of [`LEVELS`] stays below, in the unit of the series, never falling.
+    /// The quantiles at [`LEVELS`], in the unit of the series, in ascending order.
     pub bounds: [f64; LEVELS.len()],
 }
 
 impl Ahead {
-    /// The value that this share (0 to 1) of outcomes stays below; beyond the outermost [`LEVELS`] theirs, as no more is
-    /// known. NaN is taken for one half.
+    /// The quantile at `level` (0 to 1), clamped to the outermost [`LEVELS`]. NaN counts as one half.
     #[must_use]
     pub fn quantile(&self, level: f64) -> f64 {
         let level = if level.is_nan() { 0.5 } else { level };

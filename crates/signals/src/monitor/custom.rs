@@ -1,4 +1,4 @@
-//! What people measure beside what regraft knows: it is judged by itself, and only where it hurts.
+//! Custom metrics from the user's queries. They have their own watch, and count only in the harmful direction.
 
 use super::rows::by_workload;
 use super::{Monitor, Service, Workload, is_fresh};
@@ -11,37 +11,37 @@ use regraft_model::time::{Seconds, Timestamp};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The metrics of a person's own, of one workload.
+/// The custom metrics of one workload.
 #[derive(Clone, Debug)]
-pub(super) struct Own {
+pub(super) struct CustomMetrics {
     queries: Vec<OwnQuery>,
     watch: Watch,
     last: Option<(Timestamp, Vec<f64>)>,
-    is_strange: bool,
+    is_anomalous: bool,
 }
 
-/// What of them takes hours to learn.
+/// The state to persist: it takes hours to learn.
 #[derive(Serialize, Deserialize)]
-pub(super) struct OwnKept {
+pub(super) struct StoredCustomMetrics {
     queries: Vec<OwnQuery>,
     watch: Vec<u8>,
 }
 
-/// The newest value of a metric of a person's own.
+/// The newest value of a custom metric.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OwnReading {
     /// Its name.
     pub name: String,
-    /// The value of the pod that is worst off.
+    /// The value of the worst pod.
     pub value: f64,
-    /// Where that would be no news; none while too little is known.
+    /// The normal range; none while too little is known.
     pub usual: Option<Band>,
-    /// Whether it is strange, and hurts.
+    /// Whether it is anomalous in the harmful direction.
     pub hurts: bool,
 }
 
 impl Monitor {
-    /// Learns and judges what these queries gave. Values of workloads that are not followed are left out.
+    /// Learns and judges the results of these queries. Ignores workloads that the monitor does not follow.
     pub fn take_own(
         &mut self,
         queries: &[OwnQuery],
@@ -55,7 +55,7 @@ impl Monitor {
             };
             // Another query under the same name is another metric.
             let known = service.own.take().filter(|own| own.queries == queries);
-            let Some(mut own) = known.or_else(|| Own::new(queries)) else {
+            let Some(mut own) = known.or_else(|| CustomMetrics::new(queries)) else {
                 continue;
             };
             own.take(&series, workload.learning);
@@ -63,44 +63,44 @@ impl Monitor {
         }
     }
 
-    /// The metrics of a person's own, as they are now.
+    /// The current custom metrics of a workload.
     #[must_use]
     pub fn own(&self, workload: &ObjectKey, now: Timestamp, patience: Seconds) -> Vec<OwnReading> {
         let service: Option<&Service> = self.services.get(workload);
-        let own = service.and_then(|it| it.own.as_deref());
-        let last = own.and_then(|it| it.last.as_ref());
+        let own = service.and_then(|service| service.own.as_deref());
+        let last = own.and_then(|own| own.last.as_ref());
         let is_new = last.is_some_and(|(at, _)| is_fresh(*at, now, patience));
         own.filter(|_| is_new)
-            .map(Own::readings)
+            .map(CustomMetrics::readings)
             .unwrap_or_default()
     }
 }
 
-impl Own {
+impl CustomMetrics {
     fn new(queries: &[OwnQuery]) -> Option<Box<Self>> {
-        let names = queries.iter().map(|it| it.name.clone());
+        let names = queries.iter().map(|query| query.name.clone());
         let watch = Watch::new(Settings::default(), names.collect()).ok()?;
         Some(Box::new(Self {
             queries: queries.to_vec(),
             watch,
             last: None,
-            is_strange: false,
+            is_anomalous: false,
         }))
     }
 
-    pub(super) fn kept(&self) -> OwnKept {
-        OwnKept {
+    pub(super) fn to_stored(&self) -> StoredCustomMetrics {
+        StoredCustomMetrics {
             queries: self.queries.clone(),
             watch: self.watch.to_bytes(),
         }
     }
 
-    pub(super) fn from_kept(kept: OwnKept) -> Result<Self, Error> {
+    pub(super) fn from_stored(kept: StoredCustomMetrics) -> Result<Self, Error> {
         Ok(Self {
             queries: kept.queries,
             watch: Watch::from_bytes(&kept.watch)?,
             last: None,
-            is_strange: false,
+            is_anomalous: false,
         })
     }
 
@@ -108,7 +108,7 @@ impl Own {
         let mut rows: BTreeMap<Timestamp, Vec<f64>> = BTreeMap::new();
         for one in series {
             let mut queries = self.queries.iter();
-            let Some(index) = queries.position(|it| it.name == one.metric) else {
+            let Some(index) = queries.position(|query| query.name == one.metric) else {
                 continue;
             };
             let worse = match self.queries[index].hurts {
@@ -118,14 +118,14 @@ impl Own {
             for (at, value) in &one.values {
                 let row = rows.entry(*at);
                 let row = row.or_insert_with(|| vec![f64::NAN; self.queries.len()]);
-                // What is no number gives way.
+                // `max` and `min` ignore NaN.
                 row[index] = worse(row[index], *value);
             }
         }
         for (at, row) in rows {
             if self.last.as_ref().is_none_or(|(last, _)| at > *last) {
                 let verdict = self.watch.observe(at, &row, learning);
-                self.is_strange = matches!(verdict, Verdict::Strange(_));
+                self.is_anomalous = matches!(verdict, Verdict::Strange(_));
                 self.last = Some((at, row));
             }
         }
@@ -147,7 +147,7 @@ impl Own {
                 name: query.name.clone(),
                 value: *value,
                 usual,
-                hurts: self.is_strange && is_beyond,
+                hurts: self.is_anomalous && is_beyond,
             }
         };
         measured.map(reading).collect()

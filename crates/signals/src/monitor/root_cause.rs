@@ -1,4 +1,4 @@
-//! What else moved in a cluster when something began to fail.
+//! Looks for the root cause of a failure in the metrics of the other workloads.
 
 use super::recent::Step;
 use super::{Monitor, Service, WATCHED};
@@ -11,29 +11,41 @@ use std::collections::BTreeSet;
 const MIB: f64 = 1024.0 * 1024.0;
 
 impl Monitor {
-    /// What the metrics of all workloads say of the cause of a failure that began at this moment, for people; nothing where
-    /// they name none, or where the failing workloads themselves stand out.
+    /// Describes the likeliest cause of a failure that started at `began`. None if the metrics name no cause, or name one of
+    /// the failing workloads.
     #[must_use]
     pub fn cause(&self, began: Timestamp, failing: &BTreeSet<&ObjectKey>) -> Option<String> {
-        let ranking = rank(&self.around(began));
-        let is_failing = |suspect: &Suspect| failing.iter().any(|it| named(it) == suspect.service);
+        let ranking = rank(&self.ranking_input(began));
+        let is_failing = |suspect: &Suspect| {
+            failing
+                .iter()
+                .any(|key| qualified_name(key) == suspect.service)
+        };
         let first = ranking.suspects.first();
-        let first = first.filter(|it| ranking.verdict == Verdict::Named && !is_failing(it))?;
-        let moved = first.evidence.first().map(moved).unwrap_or_default();
+        let first =
+            first.filter(|suspect| ranking.verdict == Verdict::Named && !is_failing(suspect))?;
+        let moved = first
+            .evidence
+            .first()
+            .map(describe_shift)
+            .unwrap_or_default();
         Some(format!(
             "by its metrics, the likeliest cause is the workload {}{moved}",
             first.service
         ))
     }
 
-    /// The last hours of all workloads, apart by the moment when something began.
-    fn around(&self, began: Timestamp) -> Input {
-        let steps = self.services.values().flat_map(|it| it.recent.steps());
+    /// The last hours of all workloads, split at `began`.
+    fn ranking_input(&self, began: Timestamp) -> Input {
+        let steps = self
+            .services
+            .values()
+            .flat_map(|service| service.recent.steps());
         let numbers: BTreeSet<i64> = steps.map(|step| step.number).collect();
         let numbers: Vec<i64> = numbers.into_iter().collect();
         let first = numbers.partition_point(|number| *number < Step::number_of(began));
         let of = |(key, service): (&ObjectKey, &Service)| rank::Service {
-            name: named(key),
+            name: qualified_name(key),
             workload: None,
             metrics: metrics(service, &numbers, first),
         };
@@ -49,7 +61,7 @@ impl Monitor {
     }
 }
 
-/// The metrics of one workload at these steps, apart at the `first` one that counts as anomalous.
+/// The metrics of one workload at these steps, split at the `first` anomalous one.
 fn metrics(service: &Service, numbers: &[i64], first: usize) -> Vec<rank::Metric> {
     let mut values = vec![vec![f64::NAN; numbers.len()]; WATCHED.len()];
     for step in service.recent.steps() {
@@ -70,16 +82,16 @@ fn metrics(service: &Service, numbers: &[i64], first: usize) -> Vec<rank::Metric
     metrics.collect()
 }
 
-fn moved(evidence: &Evidence) -> String {
-    let (one, unit) = match evidence.metric.as_str() {
+fn describe_shift(evidence: &Evidence) -> String {
+    let (divisor, unit) = match evidence.metric.as_str() {
         "latency" => (1.0, "s"),
         "memory" => (MIB, "Mi"),
         "requests" | "errors" => (1.0, "/s"),
         _ => (1.0, ""),
     };
     let (from, to) = (
-        figure(evidence.normal / one),
-        figure(evidence.anomalous / one),
+        figure(evidence.normal / divisor),
+        figure(evidence.anomalous / divisor),
     );
     format!(
         ": its {} went from {from}{unit} to {to}{unit}",
@@ -87,6 +99,6 @@ fn moved(evidence: &Evidence) -> String {
     )
 }
 
-fn named(key: &ObjectKey) -> String {
+fn qualified_name(key: &ObjectKey) -> String {
     format!("{}/{}", key.namespace, key.name)
 }

@@ -1,22 +1,21 @@
-//! How fast things are forgotten: times as shares of one sample.
+//! Decay rates: converts time spans to the weight of one sample.
 
 use super::period::DAY_MS;
 use serde::{Deserialize, Serialize};
 
-/// Half-life of the tail of strangeness, days: long enough for its rare part, short enough to follow a service that
-/// becomes noisier.
+/// Half-life of the score histogram in days: long enough for its tail, short enough to follow a service that becomes noisier.
 const TAIL_DAYS: f64 = 4.0;
-/// Time over which seasons are compared with what they would explain, days.
+/// The days over which a season's fit is measured.
 const SEASON_DAYS: f64 = 5.0;
 
-/// What one sample weighs, for a given step.
+/// The weights of one sample at a given scrape interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Pace {
+pub(crate) struct Decay {
     step_ms: u32,
     history_days: f64,
-    /// Weight of one sample in what is kept over the whole history.
+    /// The weight in means over the whole history.
     pub(crate) history: f64,
-    /// Weight of one sample in what is kept for a day.
+    /// The weight in means over a day.
     pub(crate) day: f64,
     /// Weight of one sample when seasons are compared.
     pub(crate) season: f64,
@@ -24,14 +23,14 @@ pub(crate) struct Pace {
     pub(crate) tail_growth: f64,
 }
 
-impl Default for Pace {
-    /// Of what is not known yet: to be replaced by [`Self::new`].
+impl Default for Decay {
+    /// A placeholder, to be replaced by [`Self::new`].
     fn default() -> Self {
         Self::new(0, 0.0)
     }
 }
 
-impl Pace {
+impl Decay {
     pub(crate) fn new(step_ms: u32, history_days: f64) -> Self {
         let steps_a_day = DAY_MS as f64 / f64::from(step_ms.max(1));
         let share = |half_life_days: f64| {
@@ -47,11 +46,12 @@ impl Pace {
         }
     }
 
-    /// The pace for a step; this one while the step is the same.
+    /// The weights for a step; unchanged if the step is the same.
     pub(crate) fn at(self, step_ms: u32) -> Self {
-        match step_ms == self.step_ms {
-            true => self,
-            false => Self::new(step_ms, self.history_days),
+        if step_ms == self.step_ms {
+            self
+        } else {
+            Self::new(step_ms, self.history_days)
         }
     }
 
@@ -61,7 +61,7 @@ impl Pace {
     }
 }
 
-/// Weight of the newest of so many samples in a mean that forgets by `share`: the plain mean while that forgets faster.
+/// The weight of the newest of `count` samples in a moving average: `1 / count`, but at least `share`.
 pub(crate) fn weight(count: u32, share: f64) -> f64 {
     (1.0 / f64::from(count.max(1))).max(share)
 }
