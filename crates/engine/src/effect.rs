@@ -193,6 +193,8 @@ pub enum Level {
     Info,
     /// May need a person's attention.
     Warning,
-    /// Needs a person's attention.
+    /// Needs a person's attention. The replicated state shows its cause, so the leader notifies people.
     Page,
+    /// Needs a person's attention, and only this member knows of it.
+    Fault,
 }

@@ -82,7 +82,7 @@ pub const DRILL_TRAILER: &str = "Regraft-Drill";
 /// stops before its work is reassigned.
 pub const CONFIRMED_MS: i64 = 3000;
 /// Time after which an unanswered effect is requested again.
-const ASK_AGAIN_MS: i64 = 15_000;
+const REQUEST_TIMEOUT_MS: i64 = 15_000;
 /// Pause before a failed read is retried.
 const READ_RETRY_MS: i64 = 2000;
 

@@ -2,7 +2,7 @@
 
 use crate::proposal::Proposals;
 use crate::queue::WorkQueue;
-use crate::{ASK_AGAIN_MS, Effect, Intent, Level};
+use crate::{Effect, Intent, Level, REQUEST_TIMEOUT_MS};
 use regraft_model::{InvariantId, Timestamp};
 use regraft_state::command::Command;
 use std::collections::BTreeMap;
@@ -53,7 +53,7 @@ impl Outbox {
             return false;
         }
         self.in_flight
-            .insert(request, Timestamp(now.0 + ASK_AGAIN_MS));
+            .insert(request, Timestamp(now.0 + REQUEST_TIMEOUT_MS));
         true
     }
 

@@ -29,7 +29,7 @@ pub use error::Error;
 pub use hours::{Hours, HoursError};
 pub use message::{Links, Message, Words};
 pub use pace::Pacer;
-pub use pages::{Fault, is_in_the_state};
+pub use pages::Fault;
 pub use plan::{Due, Planner, Style, Tidying};
 pub use record::{Change, Claim, Record, Status};
 pub use route::{Route, Topic};

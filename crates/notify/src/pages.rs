@@ -8,11 +8,9 @@ use crate::subject::{About, Kind, Known, Standing, Subject, Turn};
 use regraft_api::Severity;
 use regraft_model::config::Mode;
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::incident::{OutcomeKind, Phase};
 use regraft_model::text::quoted;
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{SyncReason, TargetKey};
-use regraft_state::command::RejectionReason;
 use regraft_state::view::View;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,8 +19,6 @@ use std::collections::{BTreeMap, BTreeSet};
 const KEY_CHARS_MAX: usize = 160;
 /// The kinds that follow from statuses.
 const OF_TARGETS: [Kind; 3] = [Kind::ClusterChanged, Kind::HookFailed, Kind::HeldFailure];
-/// The first word of the engine's page for an incident that stays open.
-const BLOCKED: &str = "Blocked";
 
 /// A page of one member, such as a command that is too large.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,22 +53,6 @@ impl Fault {
     pub fn subject(&self) -> Subject {
         page(Kind::MemberFault, self.key.clone(), self.words.clone())
     }
-}
-
-/// Whether [`crate::subjects`] finds a page of the engine by itself: of an incident, a target or a changed cluster.
-#[must_use]
-pub fn is_in_the_state(subject: &str, message: &str) -> bool {
-    let is_target = subject.contains('@') && !subject.contains('/');
-    let words = [
-        OutcomeKind::Escalated.as_str(),
-        Phase::Proposed.as_str(),
-        BLOCKED,
-        RejectionReason::ClusterChanged.as_str(),
-    ];
-    is_target
-        || message
-            .split_once(':')
-            .is_some_and(|(word, _)| words.contains(&word))
 }
 
 /// One page for each changed cluster, and one for each application with a failed hook or a held failure.

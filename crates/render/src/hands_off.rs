@@ -1,7 +1,7 @@
 //! The parts that an Application tells regraft to ignore: drift, fields of other writers, files, and waves and hooks.
 
-use crate::fields::{Fields, Reader, excerpt};
 use crate::excludes::Excludes;
+use crate::fields::{Fields, Reader, excerpt};
 use crate::spec;
 use crate::yaml::{Content, Position};
 use regraft_model::config::{Difference, HandsOff};

@@ -3,12 +3,12 @@
 use crate::build_method::{BUILT_MARK, method_of};
 use crate::duplicates::drop_disputed;
 use crate::encrypted::withhold;
+use crate::excludes::Excludes;
 use crate::fields::{Reader, excerpt, one};
 use crate::files::{Files, Found, files, is_hidden};
 use crate::foreign::{is_foreign, is_lfs_pointer, may_be_manifest};
 use crate::generated::maker;
 use crate::kubernetes;
-use crate::excludes::Excludes;
 use crate::list::ItemType;
 use crate::object::{check, foreign_tool, not_plain};
 use crate::order::{check_marks, name_hook, split_namesakes};

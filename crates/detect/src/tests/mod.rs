@@ -3,5 +3,4 @@
 mod change;
 mod dwell;
 mod symptom;
-mod words;
 mod world;

@@ -135,7 +135,11 @@ pub fn compare_in_waves(
     }
     let unfinished = awaited.map(|step| step.unfinished(waves.blocked_by(step, &steps), later));
     let mut paths = BTreeMap::from_iter(comparison.out_of_sync);
-    let written = waves.changes.staged.iter().map(|staged| staged.object.key());
+    let written = waves
+        .changes
+        .staged
+        .iter()
+        .map(|staged| staged.object.key());
     comparison.out_of_sync = written
         .map(|key| paths.remove_entry(&key).unwrap_or((key, vec![])))
         .collect();

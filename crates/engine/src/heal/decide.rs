@@ -252,7 +252,7 @@ impl Remediation {
         let range = Some((from.clone(), to.clone()));
         if self.history_request != range || now >= self.history_retry_at {
             self.history_request = range;
-            self.history_retry_at = Timestamp(now.0 + crate::ASK_AGAIN_MS);
+            self.history_retry_at = Timestamp(now.0 + crate::REQUEST_TIMEOUT_MS);
             step.out.push(Effect::History {
                 incident: incident.id.clone(),
                 repository: incident.repository.clone(),

@@ -49,7 +49,7 @@ use veto::detect_vetoes;
 /// Pause before retrying a request that was refused, or whose outcome is unknown.
 const RETRY_MS: i64 = 1000;
 /// A commit request times out after this.
-const COMMIT_TIMEOUT_MS: i64 = crate::ASK_AGAIN_MS * 4;
+const COMMIT_TIMEOUT_MS: i64 = crate::REQUEST_TIMEOUT_MS * 4;
 /// Pause before a waiting decision is retried although nothing changed.
 const DECIDE_AGAIN_MS: i64 = 5000;
 

@@ -156,7 +156,7 @@ impl Engine {
                 self.refused(now, &intent, &rejection);
             }
             Some((intent, Refused::Invalid(reason))) => {
-                self.out.log(Level::Page, &intent.to_string(), reason);
+                self.out.log(Level::Fault, &intent.to_string(), reason);
             }
             None => {}
         }
@@ -189,5 +189,5 @@ fn needs_resync(key: &str) -> bool {
 
 fn unreadable_state(error: &UnreadableRecord, out: &mut Outbox) {
     let message = format!("{error}; this member is older than what the others wrote: upgrade it");
-    out.log(Level::Page, "state", message);
+    out.log(Level::Fault, "state", message);
 }

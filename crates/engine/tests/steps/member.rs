@@ -31,7 +31,7 @@ fn a_command_that_can_never_be_applied_is_told_and_not_proposed_again_at_once() 
     world.state.refusal = Some(ProposeOutcome::Invalid("2 MiB, limit 1 MiB".to_owned()));
     let effects = world.wait(1);
     let told = effects.iter().any(|effect| {
-        matches!(effect, Effect::Say { level: Level::Page, message, .. } if message.contains("2 MiB"))
+        matches!(effect, Effect::Say { level: Level::Fault, message, .. } if message.contains("2 MiB"))
     });
     assert!(told, "{effects:?}");
     for _ in 0..30 {

@@ -177,7 +177,7 @@ impl Runner {
                 subject,
                 message,
             } => {
-                if level == Level::Page {
+                if level == Level::Fault {
                     self.faults.report(&subject, &message);
                 }
                 let told = self
@@ -226,7 +226,7 @@ fn say(level: Level, subject: &str, message: &str) {
         Level::Info => tracing::info!(target: "regraft", subject, "{message}"),
         Level::Warning => tracing::warn!(target: "regraft", subject, "{message}"),
         // What to do depends on the words; the page of the manual tells it for each.
-        Level::Page => tracing::error!(
+        Level::Page | Level::Fault => tracing::error!(
             target: PAGE,
             subject,
             next = "see \"What pages a person\" in docs/run/troubleshooting.md",

@@ -10,7 +10,7 @@ use regraft_model::finding::SyncState;
 use regraft_model::incident::OutcomeKind::{Escalated, Verified};
 use regraft_model::{Health, Mode, Trouble};
 use regraft_notify::Style::{self, Alerts, Feed, Pager};
-use regraft_notify::{Hours, Turn, is_in_the_state};
+use regraft_notify::{Hours, Turn};
 
 pub(crate) const NOTHING: [&str; 0] = [];
 pub(crate) const PAGE: [&str; 1] = ["escalated critical firing"];
@@ -91,7 +91,6 @@ fn a_storm_pages_until_the_repair_goes_on() {
             .why
             .ends_with("regraft waits for the end of a storm")
     );
-    assert!(is_in_the_state("shop-1", "Blocked: the repair waits"));
 }
 
 #[test]
@@ -316,28 +315,6 @@ fn a_failure_under_a_held_commit_pages_after_the_confirmation_time() {
     assert_eq!(pager.hear(&world), NOTHING);
     world.pass(10 * MINUTE_MS);
     assert_eq!(pager.hear(&world), PAGE);
-}
-
-#[test]
-fn only_pages_that_the_state_does_not_show_are_faults_of_a_member() {
-    for (subject, message, expected) in [
-        ("shop-1", "Escalated: no commit to blame", true),
-        ("shop-1", "Proposed: rollback of 1 file", true),
-        ("cluster/east", "ClusterChanged: east had another UID", true),
-        ("shop@east", "the hook failed", true),
-        (
-            "report/shop@east",
-            "a command of 9 bytes is too large",
-            false,
-        ),
-        (
-            "state",
-            "this member is older than what the others wrote",
-            false,
-        ),
-    ] {
-        assert_eq!(is_in_the_state(subject, message), expected, "{message}");
-    }
 }
 
 #[test]

@@ -229,7 +229,7 @@ impl Fleet {
                 return vec![Event::Acted(self.site(&cluster).act(now, *request))];
             }
             Effect::Say {
-                level: Level::Page,
+                level: Level::Page | Level::Fault,
                 message,
                 ..
             } => self.pages.push(message),

@@ -102,7 +102,7 @@ impl World {
     fn perform(&mut self, effect: &Effect) -> Vec<Event> {
         match effect {
             Effect::Say {
-                level: Level::Page,
+                level: Level::Page | Level::Fault,
                 subject,
                 message,
             } => {

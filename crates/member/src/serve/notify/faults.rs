@@ -4,7 +4,7 @@ use super::{FAULTS, direct};
 use crate::serve::member::Member;
 use crate::serve::memos::{self, Unwritten};
 use regraft_model::time::Timestamp;
-use regraft_notify::{Fault, Style, Subjects, Words, is_in_the_state};
+use regraft_notify::{Fault, Style, Subjects, Words};
 use regraft_process::clock;
 use regraft_state::store::ReadError;
 use serde::de::IgnoredAny;
@@ -25,11 +25,8 @@ const ROUND_GAP: Duration = Duration::from_secs(5);
 pub(in crate::serve) struct Faults(Arc<(Mutex<BTreeMap<String, Fault>>, Notify)>);
 
 impl Faults {
-    /// Takes a page of the engine, unless the leader sees it in the state. It never waits.
+    /// Takes a fault of the engine. It never waits.
     pub(in crate::serve) fn report(&self, subject: &str, message: &str) {
-        if is_in_the_state(subject, message) {
-            return;
-        }
         let words = Words {
             headline: format!("A member of regraft needs a person: {subject}"),
             why: message.to_owned(),
