@@ -87,102 +87,98 @@ pub struct AlertmanagerAccess {
     pub authority: Option<PathBuf>,
 }
 
-impl Check<'_> {
-    pub(super) fn alertmanagers(&mut self, all: &[Written]) -> Vec<AlertmanagerAccess> {
-        if let Some(extra) = all.get(ALERTMANAGERS_MAX) {
-            let message = format!("a member reads at most {ALERTMANAGERS_MAX} Alertmanagers");
-            let action = "list the instances of one group under its `urls`";
-            self.wrong(&extra.name, "TooMany", message, action);
-        }
-        let mut names = BTreeMap::new();
-        let check = |written: &Written| {
-            self.name("group of Alertmanagers", &written.name);
-            self.unique(&mut names, &written.name, "alertmanagers");
-            self.alertmanager(written)
-        };
-        all.iter().map(check).collect()
+pub(super) fn read(check: &mut Check<'_>, all: &[Written]) -> Vec<AlertmanagerAccess> {
+    if let Some(extra) = all.get(ALERTMANAGERS_MAX) {
+        let message = format!("a member reads at most {ALERTMANAGERS_MAX} Alertmanagers");
+        let action = "list the instances of one group under its `urls`";
+        check.wrong(&extra.name, "TooMany", message, action);
     }
+    let mut names = BTreeMap::new();
+    let check = |written: &Written| {
+        check.name("group of Alertmanagers", &written.name);
+        check.unique(&mut names, &written.name, "alertmanagers");
+        alertmanager(check, written)
+    };
+    all.iter().map(check).collect()
+}
 
-    fn alertmanager(&mut self, written: &Written) -> AlertmanagerAccess {
-        let (file, env) = (&written.password_file, &written.password_env);
-        let password = self.secret("password", file.as_ref(), env.as_ref());
-        let (file, env) = (&written.token_file, &written.token_env);
-        let token = self.secret("token", file.as_ref(), env.as_ref());
-        let name = &written.name;
-        if password.is_some() != written.username.is_some()
-            || (password.is_some() && token.is_some())
-        {
-            let message = format!(
-                "the credentials of `{}` are incomplete, or there are two kinds",
-                name.value
-            );
-            let action = "give `username` with `passwordFile`, or `tokenFile` alone";
-            self.wrong(name, "Ambiguous", message, action);
-        }
-        let interval = written.interval.as_ref();
-        if let Some(wrong) = interval.filter(|it| !INTERVALS.contains(&it.value)) {
-            let action = format!("write {} to {}", INTERVALS.start(), INTERVALS.end());
-            self.wrong(wrong, "OutOfRange", "the interval is out of range", action);
-        }
-        let interval = interval.map_or(INTERVAL_DEFAULT, |it| it.value);
-        let headers = written.headers.iter();
-        let authority = written.ca_file.as_ref();
-        AlertmanagerAccess {
-            name: name.value.clone(),
-            urls: self.alertmanager_urls(written),
-            interval,
-            coverage: self.alertmanager_coverage(written, interval.min(*INTERVALS.end())),
-            user: written.username.clone().zip(password),
-            token,
-            headers: headers
-                .map(|(name, value)| (name.clone(), value.as_str().into()))
-                .collect(),
-            authority: authority.map(|it| self.file("authority's certificate", it)),
-        }
+fn alertmanager(check: &mut Check<'_>, written: &Written) -> AlertmanagerAccess {
+    let (file, env) = (&written.password_file, &written.password_env);
+    let password = check.secret("password", file.as_ref(), env.as_ref());
+    let (file, env) = (&written.token_file, &written.token_env);
+    let token = check.secret("token", file.as_ref(), env.as_ref());
+    let name = &written.name;
+    if password.is_some() != written.username.is_some() || (password.is_some() && token.is_some()) {
+        let message = format!(
+            "the credentials of `{}` are incomplete, or there are two kinds",
+            name.value
+        );
+        let action = "give `username` with `passwordFile`, or `tokenFile` alone";
+        check.wrong(name, "Ambiguous", message, action);
     }
-
-    fn alertmanager_urls(&mut self, written: &Written) -> Vec<Url> {
-        if !(1..=URLS_MAX).contains(&written.urls.len()) {
-            let message = format!("`{}` needs 1 to {URLS_MAX} URLs", written.name.value);
-            let action = format!("write `urls: [{EXAMPLE_URL}]`");
-            self.wrong(&written.name, "OutOfRange", message, action);
-        }
-        let check = |text: &Spanned<String>| {
-            let url = self.url(text, EXAMPLE_URL)?;
-            if url.path().contains("/api/v2") {
-                let (message, action) = ("regraft adds `/api/v2` itself", "end the URL before it");
-                self.wrong(text, "BadUrl", message, action);
-            }
-            Some(url)
-        };
-        written.urls.iter().filter_map(check).collect()
+    let interval = written.interval.as_ref();
+    if let Some(wrong) = interval.filter(|it| !INTERVALS.contains(&it.value)) {
+        let action = format!("write {} to {}", INTERVALS.start(), INTERVALS.end());
+        check.wrong(wrong, "OutOfRange", "the interval is out of range", action);
     }
+    let interval = interval.map_or(INTERVAL_DEFAULT, |it| it.value);
+    let headers = written.headers.iter();
+    let authority = written.ca_file.as_ref();
+    AlertmanagerAccess {
+        name: name.value.clone(),
+        urls: alertmanager_urls(check, written),
+        interval,
+        coverage: alertmanager_coverage(check, written, interval.min(*INTERVALS.end())),
+        user: written.username.clone().zip(password),
+        token,
+        headers: headers
+            .map(|(name, value)| (name.clone(), value.as_str().into()))
+            .collect(),
+        authority: authority.map(|it| check.file("authority's certificate", it)),
+    }
+}
 
-    fn alertmanager_coverage(&mut self, written: &Written, interval: Seconds) -> Coverage {
-        if written.clusters.as_ref().is_some_and(Vec::is_empty) {
-            let message = format!("`{}` speaks for no cluster", written.name.value);
-            let action = "name clusters, or leave `clusters` out to mean all";
-            self.wrong(&written.name, "MissingField", message, action);
+fn alertmanager_urls(check: &mut Check<'_>, written: &Written) -> Vec<Url> {
+    if !(1..=URLS_MAX).contains(&written.urls.len()) {
+        let message = format!("`{}` needs 1 to {URLS_MAX} URLs", written.name.value);
+        let action = format!("write `urls: [{EXAMPLE_URL}]`");
+        check.wrong(&written.name, "OutOfRange", message, action);
+    }
+    let check = |text: &Spanned<String>| {
+        let url = check.url(text, EXAMPLE_URL)?;
+        if url.path().contains("/api/v2") {
+            let (message, action) = ("regraft adds `/api/v2` itself", "end the URL before it");
+            check.wrong(text, "BadUrl", message, action);
         }
-        let clusters = written.clusters.iter().flatten();
-        clusters.clone().for_each(|it| self.name("cluster", it));
-        let label = written.cluster_label.as_ref();
-        let texts = label.into_iter().chain(written.cluster_values.values());
-        for empty in texts.filter(|it| it.value.trim().is_empty()) {
-            let action = "write it as your alerts have it, or leave it out";
-            self.wrong(empty, "BadName", "no alert has an empty label", action);
-        }
-        let values = written.cluster_values.iter();
-        let values = values.map(|(name, it)| (ClusterName::from(name.as_str()), it.value.clone()));
-        Coverage {
-            clusters: clusters.map(|it| it.value.as_str().into()).collect(),
-            cluster_label: label
-                .map_or(CLUSTER_LABEL_DEFAULT, |it| &it.value)
-                .to_owned(),
-            cluster_values: values.collect(),
-            when_unreachable: written.when_unreachable,
-            fresh_for: Seconds(interval.0 * FRESH_INTERVALS + FRESH_SLACK.0),
-        }
+        Some(url)
+    };
+    written.urls.iter().filter_map(check).collect()
+}
+
+fn alertmanager_coverage(check: &mut Check<'_>, written: &Written, interval: Seconds) -> Coverage {
+    if written.clusters.as_ref().is_some_and(Vec::is_empty) {
+        let message = format!("`{}` speaks for no cluster", written.name.value);
+        let action = "name clusters, or leave `clusters` out to mean all";
+        check.wrong(&written.name, "MissingField", message, action);
+    }
+    let clusters = written.clusters.iter().flatten();
+    clusters.clone().for_each(|it| check.name("cluster", it));
+    let label = written.cluster_label.as_ref();
+    let texts = label.into_iter().chain(written.cluster_values.values());
+    for empty in texts.filter(|it| it.value.trim().is_empty()) {
+        let action = "write it as your alerts have it, or leave it out";
+        check.wrong(empty, "BadName", "no alert has an empty label", action);
+    }
+    let values = written.cluster_values.iter();
+    let values = values.map(|(name, it)| (ClusterName::from(name.as_str()), it.value.clone()));
+    Coverage {
+        clusters: clusters.map(|it| it.value.as_str().into()).collect(),
+        cluster_label: label
+            .map_or(CLUSTER_LABEL_DEFAULT, |it| &it.value)
+            .to_owned(),
+        cluster_values: values.collect(),
+        when_unreachable: written.when_unreachable,
+        fresh_for: Seconds(interval.0 * FRESH_INTERVALS + FRESH_SLACK.0),
     }
 }
 

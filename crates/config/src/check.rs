@@ -111,9 +111,11 @@ impl Check<'_> {
         let decryption = self.decryption(&schema.decryption, &repositories);
         let clusters = self.clusters(schema.clusters, &schema.listen);
         let metrics = self.metrics(schema.metrics);
-        let alertmanagers = self.alertmanagers(&schema.alertmanagers);
-        let receive = schema.receive.map(|receive| self.receive(receive));
-        let dashboard = self.dashboard(&schema.dashboard);
+        let alertmanagers = crate::alertmanagers::read(self, &schema.alertmanagers);
+        let receive = schema
+            .receive
+            .map(|receive| crate::receive::read(self, receive));
+        let dashboard = crate::dashboard::read(self, &schema.dashboard);
         let notifications = self.notifications(&schema.notifications);
         let log_level = self.level(schema.log.level.as_ref());
         Some(MemberConfig {

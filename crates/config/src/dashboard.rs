@@ -168,145 +168,143 @@ impl Dashboard {
     }
 }
 
-impl Check<'_> {
-    pub(super) fn dashboard(&mut self, written: &Written) -> Dashboard {
-        let duration = written.session_duration.as_ref();
-        if let Some(duration) = duration.filter(|it| !(1..=SESSION_MAX.0).contains(&it.value.0)) {
-            let message = format!("a session cannot last {}", duration.value);
-            let action = format!("write a time from 1s to {SESSION_MAX}");
-            self.wrong(duration, "OutOfRange", message, action);
-        }
-        if let (Some(oidc), None) = (&written.oidc, &written.url) {
-            self.wrong(
-                &oidc.issuer,
-                "MissingField",
-                "the provider sends people back to the dashboard, and `dashboard.url` is missing",
-                "add it, and register URL/auth/callback at the provider",
-            );
-        }
-        Dashboard {
-            url: written.url.as_ref().and_then(|it| self.dashboard_url(it)),
-            session_duration: duration.map_or(SESSION_DEFAULT, |it| it.value),
-            tokens: self.dashboard_tokens(&written.tokens),
-            oidc: written.oidc.as_ref().and_then(|it| self.oidc(it)),
-        }
+pub(super) fn read(check: &mut Check<'_>, written: &Written) -> Dashboard {
+    let duration = written.session_duration.as_ref();
+    if let Some(duration) = duration.filter(|it| !(1..=SESSION_MAX.0).contains(&it.value.0)) {
+        let message = format!("a session cannot last {}", duration.value);
+        let action = format!("write a time from 1s to {SESSION_MAX}");
+        check.wrong(duration, "OutOfRange", message, action);
     }
-
-    fn dashboard_url(&mut self, text: &Spanned<String>) -> Option<Url> {
-        let url = self.url(text, "https://regraft.example.com")?;
-        if url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
-            let message = "the dashboard cannot lie below a path";
-            let action = "give it a host name or a port of its own";
-            self.wrong(text, "BadUrl", message, action);
-        }
-        if url.scheme() == "http" && !is_loopback(&url) {
-            self.warnings.push(Problem {
-                location: location(self.file, &text.referenced),
-                severity: Severity::Warning,
-                reason: "PlainHttp".to_owned(),
-                message: "tokens and sessions of the dashboard cross the network unencrypted"
-                    .to_owned(),
-                action: "end TLS at a proxy or an ingress, and write its https URL".to_owned(),
-            });
-        }
-        Some(url)
+    if let (Some(oidc), None) = (&written.oidc, &written.url) {
+        check.wrong(
+            &oidc.issuer,
+            "MissingField",
+            "the provider sends people back to the dashboard, and `dashboard.url` is missing",
+            "add it, and register URL/auth/callback at the provider",
+        );
     }
-
-    fn dashboard_tokens(&mut self, written: &[WrittenToken]) -> Vec<Token> {
-        if let Some(surplus) = written.get(TOKENS_MAX) {
-            let message = format!("the dashboard takes at most {TOKENS_MAX} tokens");
-            let action = "let people sign in by `dashboard.oidc`";
-            self.wrong(&surplus.name, "TooMany", message, action);
-        }
-        let (mut names, mut secrets) = (BTreeSet::new(), BTreeSet::new());
-        let mut tokens = Vec::new();
-        for token in written {
-            let (name, before) = (&token.name, self.problems());
-            self.name("token", name);
-            if !names.insert(&name.value) {
-                let message = format!("two tokens have the name `{}`", name.value);
-                self.wrong(name, "Duplicate", message, "rename one of them");
-            }
-            let secret = self.secret("token", token.token_file.as_ref(), token.token_env.as_ref());
-            if self.problems() == before {
-                self.dashboard_token(name, secret.as_ref(), &mut secrets);
-            }
-            tokens.extend(secret.map(|secret| Token {
-                name: name.value.clone(),
-                role: token.role,
-                secret,
-            }));
-        }
-        tokens
+    Dashboard {
+        url: written.url.as_ref().and_then(|it| dashboard_url(check, it)),
+        session_duration: duration.map_or(SESSION_DEFAULT, |it| it.value),
+        tokens: dashboard_tokens(check, &written.tokens),
+        oidc: written.oidc.as_ref().and_then(|it| oidc(check, it)),
     }
+}
 
-    fn dashboard_token(
-        &mut self,
-        name: &Spanned<String>,
-        secret: Option<&SecretSource>,
-        others: &mut BTreeSet<String>,
-    ) {
-        let action =
-            "write `openssl rand -hex 32` to a file of mode 0600, and name it with `tokenFile`";
-        let (reason, fault) = match secret
-            .filter(|_| self.looks_at_machine())
-            .map(SecretSource::load)
-        {
-            None if secret.is_some() => return,
-            None => ("MissingField", "names no file and no variable".to_owned()),
-            Some(Err(error)) => {
-                let message = regraft_process::failure::chain(&error);
-                return self.wrong(name, error.reason(), message, error.next_action());
-            }
-            Some(Ok(token)) if token.expose_secret().trim().len() < TOKEN_CHARS_MIN => {
-                let fault = format!("has fewer than {TOKEN_CHARS_MIN} characters");
-                ("TooShort", fault)
-            }
-            Some(Ok(token)) if others.insert(token.expose_secret().trim().to_owned()) => return,
-            Some(Ok(_)) => ("Duplicate", "equals another one".to_owned()),
-        };
-        let message = format!("the token `{}` {fault}", name.value);
-        self.wrong(name, reason, message, action);
+fn dashboard_url(check: &mut Check<'_>, text: &Spanned<String>) -> Option<Url> {
+    let url = check.url(text, "https://regraft.example.com")?;
+    if url.path() != "/" || url.query().is_some() || url.fragment().is_some() {
+        let message = "the dashboard cannot lie below a path";
+        let action = "give it a host name or a port of its own";
+        check.wrong(text, "BadUrl", message, action);
     }
-
-    fn oidc(&mut self, written: &WrittenOidc) -> Option<Oidc> {
-        let issuer = self.url(&written.issuer, "https://login.example.com");
-        if (issuer.iter()).any(|it| it.scheme() == "http" && !is_loopback(it)) {
-            let message = "without TLS, anybody on the way could sign in as anybody";
-            let action = "write its https URL; `caFile` names a private authority";
-            self.wrong(&written.issuer, "TlsMissing", message, action);
-        }
-        if written.client_id.value.trim().is_empty() {
-            let action = "write the id that the provider gave this client";
-            self.wrong(&written.client_id, "Empty", "`clientId` is empty", action);
-        }
-        let roles = [
-            (Role::Viewer, &written.roles.viewer),
-            (Role::Operator, &written.roles.operator),
-            (Role::Admin, &written.roles.admin),
-        ];
-        let roles = roles.map(|(role, rule)| RoleRule {
-            role,
-            groups: rule.groups.clone(),
-            users: rule.users.clone(),
+    if url.scheme() == "http" && !is_loopback(&url) {
+        check.warnings.push(Problem {
+            location: location(check.file, &text.referenced),
+            severity: Severity::Warning,
+            reason: "PlainHttp".to_owned(),
+            message: "tokens and sessions of the dashboard cross the network unencrypted"
+                .to_owned(),
+            action: "end TLS at a proxy or an ingress, and write its https URL".to_owned(),
         });
-        if (roles.iter()).all(|it| it.groups.is_empty() && it.users.is_empty()) {
-            let action = "write `roles: {viewer: {groups: [GROUP]}}`";
-            let message = "`roles` lets nobody in";
-            self.wrong(&written.issuer, "MissingField", message, action);
-        }
-        let (file, env) = (&written.client_secret_file, &written.client_secret_env);
-        let or = |claim: &Option<String>, default: &str| claim.as_deref().unwrap_or(default).into();
-        let scopes = written.scopes.clone();
-        Some(Oidc {
-            client_id: written.client_id.value.trim().to_owned(),
-            client_secret: self.secret("client secret", file.as_ref(), env.as_ref()),
-            ca: (written.ca_file.as_ref()).map(|it| self.file("authority", it)),
-            scopes: scopes.unwrap_or_else(|| SCOPES_DEFAULT.map(str::to_owned).into()),
-            username_claim: or(&written.username_claim, "email"),
-            groups_claim: or(&written.groups_claim, "groups"),
-            roles: roles.into(),
-            issuer: issuer?,
-        })
     }
+    Some(url)
+}
+
+fn dashboard_tokens(check: &mut Check<'_>, written: &[WrittenToken]) -> Vec<Token> {
+    if let Some(surplus) = written.get(TOKENS_MAX) {
+        let message = format!("the dashboard takes at most {TOKENS_MAX} tokens");
+        let action = "let people sign in by `dashboard.oidc`";
+        check.wrong(&surplus.name, "TooMany", message, action);
+    }
+    let (mut names, mut secrets) = (BTreeSet::new(), BTreeSet::new());
+    let mut tokens = Vec::new();
+    for token in written {
+        let (name, before) = (&token.name, check.problems());
+        check.name("token", name);
+        if !names.insert(&name.value) {
+            let message = format!("two tokens have the name `{}`", name.value);
+            check.wrong(name, "Duplicate", message, "rename one of them");
+        }
+        let secret = check.secret("token", token.token_file.as_ref(), token.token_env.as_ref());
+        if check.problems() == before {
+            dashboard_token(check, name, secret.as_ref(), &mut secrets);
+        }
+        tokens.extend(secret.map(|secret| Token {
+            name: name.value.clone(),
+            role: token.role,
+            secret,
+        }));
+    }
+    tokens
+}
+
+fn dashboard_token(
+    check: &mut Check<'_>,
+    name: &Spanned<String>,
+    secret: Option<&SecretSource>,
+    others: &mut BTreeSet<String>,
+) {
+    let action =
+        "write `openssl rand -hex 32` to a file of mode 0600, and name it with `tokenFile`";
+    let (reason, fault) = match secret
+        .filter(|_| check.looks_at_machine())
+        .map(SecretSource::load)
+    {
+        None if secret.is_some() => return,
+        None => ("MissingField", "names no file and no variable".to_owned()),
+        Some(Err(error)) => {
+            let message = regraft_process::failure::chain(&error);
+            return check.wrong(name, error.reason(), message, error.next_action());
+        }
+        Some(Ok(token)) if token.expose_secret().trim().len() < TOKEN_CHARS_MIN => {
+            let fault = format!("has fewer than {TOKEN_CHARS_MIN} characters");
+            ("TooShort", fault)
+        }
+        Some(Ok(token)) if others.insert(token.expose_secret().trim().to_owned()) => return,
+        Some(Ok(_)) => ("Duplicate", "equals another one".to_owned()),
+    };
+    let message = format!("the token `{}` {fault}", name.value);
+    check.wrong(name, reason, message, action);
+}
+
+fn oidc(check: &mut Check<'_>, written: &WrittenOidc) -> Option<Oidc> {
+    let issuer = check.url(&written.issuer, "https://login.example.com");
+    if (issuer.iter()).any(|it| it.scheme() == "http" && !is_loopback(it)) {
+        let message = "without TLS, anybody on the way could sign in as anybody";
+        let action = "write its https URL; `caFile` names a private authority";
+        check.wrong(&written.issuer, "TlsMissing", message, action);
+    }
+    if written.client_id.value.trim().is_empty() {
+        let action = "write the id that the provider gave this client";
+        check.wrong(&written.client_id, "Empty", "`clientId` is empty", action);
+    }
+    let roles = [
+        (Role::Viewer, &written.roles.viewer),
+        (Role::Operator, &written.roles.operator),
+        (Role::Admin, &written.roles.admin),
+    ];
+    let roles = roles.map(|(role, rule)| RoleRule {
+        role,
+        groups: rule.groups.clone(),
+        users: rule.users.clone(),
+    });
+    if (roles.iter()).all(|it| it.groups.is_empty() && it.users.is_empty()) {
+        let action = "write `roles: {viewer: {groups: [GROUP]}}`";
+        let message = "`roles` lets nobody in";
+        check.wrong(&written.issuer, "MissingField", message, action);
+    }
+    let (file, env) = (&written.client_secret_file, &written.client_secret_env);
+    let or = |claim: &Option<String>, default: &str| claim.as_deref().unwrap_or(default).into();
+    let scopes = written.scopes.clone();
+    Some(Oidc {
+        client_id: written.client_id.value.trim().to_owned(),
+        client_secret: check.secret("client secret", file.as_ref(), env.as_ref()),
+        ca: (written.ca_file.as_ref()).map(|it| check.file("authority", it)),
+        scopes: scopes.unwrap_or_else(|| SCOPES_DEFAULT.map(str::to_owned).into()),
+        username_claim: or(&written.username_claim, "email"),
+        groups_claim: or(&written.groups_claim, "groups"),
+        roles: roles.into(),
+        issuer: issuer?,
+    })
 }

@@ -86,150 +86,154 @@ impl Forge {
     }
 }
 
-impl Check<'_> {
-    pub(super) fn forge(&mut self, given: &schema::Repository, read: &Repository) -> Option<Forge> {
-        let written = given.forge.as_ref()?;
-        let (labels, reviewers) = (self.forge_labels(written), self.forge_reviewers(written));
-        let project = self.forge_project(written, &read.url)?;
-        let is_same_server = project.is_served_by(&read.url);
-        let ca = match &written.ca_file {
-            Some(file) => Some(self.file("authority's certificate", file)),
-            None => read.ca.clone().filter(|_| is_same_server),
-        };
-        let shared = match &read.credentials {
-            CredentialsSource::Basic {
-                password: secret, ..
-            }
-            | CredentialsSource::Bearer { token: secret } => Some(secret),
-            CredentialsSource::None | CredentialsSource::Ssh { .. } => None,
-        };
-        let token = self.forge_token(written, shared.filter(|_| is_same_server))?;
-        if project.api.scheme() == "http" && !is_loopback(&project.api) {
-            self.warnings.push(Problem {
-                location: location(self.file, &written.kind.referenced),
-                severity: Severity::Warning,
-                reason: "NoTls".to_owned(),
-                message: "regraft sends the forge's token without TLS".to_owned(),
-                action: "set `forge.url` to an `https://` address".to_owned(),
-            });
+pub(super) fn read(
+    check: &mut Check<'_>,
+    given: &schema::Repository,
+    read: &Repository,
+) -> Option<Forge> {
+    let written = given.forge.as_ref()?;
+    let (labels, reviewers) = (
+        forge_labels(check, written),
+        forge_reviewers(check, written),
+    );
+    let project = forge_project(check, written, &read.url)?;
+    let is_same_server = project.is_served_by(&read.url);
+    let ca = match &written.ca_file {
+        Some(file) => Some(check.file("authority's certificate", file)),
+        None => read.ca.clone().filter(|_| is_same_server),
+    };
+    let shared = match &read.credentials {
+        CredentialsSource::Basic {
+            password: secret, ..
         }
-        Some(Forge {
-            project,
-            token,
-            ca,
-            labels,
-            reviewers,
-            code_owners: written.code_owners.unwrap_or(true),
-            commit_status: written.commit_status.unwrap_or(true),
-            dry_run_comments: written.dry_run_comments.unwrap_or(false),
-        })
+        | CredentialsSource::Bearer { token: secret } => Some(secret),
+        CredentialsSource::None | CredentialsSource::Ssh { .. } => None,
+    };
+    let token = forge_token(check, written, shared.filter(|_| is_same_server))?;
+    if project.api.scheme() == "http" && !is_loopback(&project.api) {
+        check.warnings.push(Problem {
+            location: location(check.file, &written.kind.referenced),
+            severity: Severity::Warning,
+            reason: "NoTls".to_owned(),
+            message: "regraft sends the forge's token without TLS".to_owned(),
+            action: "set `forge.url` to an `https://` address".to_owned(),
+        });
     }
+    Some(Forge {
+        project,
+        token,
+        ca,
+        labels,
+        reviewers,
+        code_owners: written.code_owners.unwrap_or(true),
+        commit_status: written.commit_status.unwrap_or(true),
+        dry_run_comments: written.dry_run_comments.unwrap_or(false),
+    })
+}
 
-    fn forge_project(&mut self, written: &Written, remote: &str) -> Option<Project> {
-        let kind = written.kind.value;
-        let api = match &written.url {
-            Some(url) => Some(self.url(url, "https://git.example.com/api/v1")?),
-            None => None,
-        };
-        let derived = Project::of_remote(kind, remote, api.as_ref());
-        let api = api.or(derived.as_ref().map(|it| it.api.clone()));
-        let path = written.project.as_ref().map(|it| it.value.clone());
-        let (Some(api), Some(path)) = (api, path.or(derived.map(|it| it.path))) else {
-            let message = "the repository's URL names no forge";
-            self.wrong(
+fn forge_project(check: &mut Check<'_>, written: &Written, remote: &str) -> Option<Project> {
+    let kind = written.kind.value;
+    let api = match &written.url {
+        Some(url) => Some(check.url(url, "https://git.example.com/api/v1")?),
+        None => None,
+    };
+    let derived = Project::of_remote(kind, remote, api.as_ref());
+    let api = api.or(derived.as_ref().map(|it| it.api.clone()));
+    let path = written.project.as_ref().map(|it| it.value.clone());
+    let (Some(api), Some(path)) = (api, path.or(derived.map(|it| it.path))) else {
+        let message = "the repository's URL names no forge";
+        check.wrong(
+            &written.kind,
+            "MissingField",
+            message,
+            "set `forge.url` and `forge.project`",
+        );
+        return None;
+    };
+    let project = Project { kind, api, path };
+    if !project.is_well_formed() {
+        let message = format!("`{}` is no project of {kind}", project.path);
+        let action = "set `forge.project` to the owner and the name, as in `acme/fleet`";
+        match &written.project {
+            Some(at) => check.wrong(at, "BadName", message, action),
+            None => check.wrong(&written.kind, "BadName", message, action),
+        }
+    }
+    Some(project)
+}
+
+/// `shared` is the repository's secret, if the forge may get it.
+fn forge_token(
+    check: &mut Check<'_>,
+    written: &Written,
+    shared: Option<&SecretSource>,
+) -> Option<SecretSource> {
+    let (file, env) = (written.token_file.as_ref(), written.token_env.as_ref());
+    let Some(at) = file.or(env) else {
+        if shared.is_none() {
+            let message = "`forge` has no token, and the repository has none for the same server";
+            check.wrong(
                 &written.kind,
                 "MissingField",
                 message,
-                "set `forge.url` and `forge.project`",
-            );
-            return None;
-        };
-        let project = Project { kind, api, path };
-        if !project.is_well_formed() {
-            let message = format!("`{}` is no project of {kind}", project.path);
-            let action = "set `forge.project` to the owner and the name, as in `acme/fleet`";
-            match &written.project {
-                Some(at) => self.wrong(at, "BadName", message, action),
-                None => self.wrong(&written.kind, "BadName", message, action),
-            }
-        }
-        Some(project)
-    }
-
-    /// `shared` is the repository's secret, if the forge may get it.
-    fn forge_token(
-        &mut self,
-        written: &Written,
-        shared: Option<&SecretSource>,
-    ) -> Option<SecretSource> {
-        let (file, env) = (written.token_file.as_ref(), written.token_env.as_ref());
-        let Some(at) = file.or(env) else {
-            if shared.is_none() {
-                let message =
-                    "`forge` has no token, and the repository has none for the same server";
-                self.wrong(
-                    &written.kind,
-                    "MissingField",
-                    message,
-                    "set `forge.tokenFile` or `forge.tokenEnv`",
-                );
-            }
-            return shared.cloned();
-        };
-        let before = self.problems();
-        let token = self.secret("forge's token", file, env)?;
-        if self.problems() == before
-            && self.looks_at_machine()
-            && let Err(error) = token.load()
-        {
-            self.wrong(
-                at,
-                error.reason(),
-                failure::chain(&error),
-                error.next_action(),
+                "set `forge.tokenFile` or `forge.tokenEnv`",
             );
         }
-        Some(token)
+        return shared.cloned();
+    };
+    let before = check.problems();
+    let token = check.secret("forge's token", file, env)?;
+    if check.problems() == before
+        && check.looks_at_machine()
+        && let Err(error) = token.load()
+    {
+        check.wrong(
+            at,
+            error.reason(),
+            failure::chain(&error),
+            error.next_action(),
+        );
     }
+    Some(token)
+}
 
-    fn forge_labels(&mut self, written: &Written) -> Vec<String> {
-        let Some(labels) = &written.labels else {
-            return vec!["regraft".to_owned()];
-        };
-        self.forge_list(labels, LABELS_MAX, "labels");
-        for label in labels {
-            let name = label.value.trim();
-            // GitLab splits at commas.
-            let is_odd = name.contains(|c: char| c == ',' || c.is_control());
-            if is_odd || !(1..=LABEL_CHARS_MAX).contains(&name.chars().count()) {
-                let action = format!("use 1 to {LABEL_CHARS_MAX} characters, and no comma");
-                self.wrong(label, "BadName", "this is no name of a label", action);
+fn forge_labels(check: &mut Check<'_>, written: &Written) -> Vec<String> {
+    let Some(labels) = &written.labels else {
+        return vec!["regraft".to_owned()];
+    };
+    forge_list(check, labels, LABELS_MAX, "labels");
+    for label in labels {
+        let name = label.value.trim();
+        // GitLab splits at commas.
+        let is_odd = name.contains(|c: char| c == ',' || c.is_control());
+        if is_odd || !(1..=LABEL_CHARS_MAX).contains(&name.chars().count()) {
+            let action = format!("use 1 to {LABEL_CHARS_MAX} characters, and no comma");
+            check.wrong(label, "BadName", "this is no name of a label", action);
+        }
+    }
+    labels.iter().map(|it| it.value.trim().to_owned()).collect()
+}
+
+fn forge_reviewers(check: &mut Check<'_>, written: &Written) -> Vec<Owner> {
+    let names = written.reviewers.as_deref().unwrap_or_default();
+    forge_list(check, names, REVIEWERS_MAX, "reviewers");
+    let mut reviewers = Vec::new();
+    for name in names {
+        match Owner::parse(&name.value) {
+            Some(owner) => reviewers.push(owner),
+            None => {
+                let action = "write a login, as `alice`, or a team, as `acme/sre`";
+                check.wrong(name, "BadName", "this names no user and no team", action);
             }
         }
-        labels.iter().map(|it| it.value.trim().to_owned()).collect()
     }
+    reviewers
+}
 
-    fn forge_reviewers(&mut self, written: &Written) -> Vec<Owner> {
-        let names = written.reviewers.as_deref().unwrap_or_default();
-        self.forge_list(names, REVIEWERS_MAX, "reviewers");
-        let mut reviewers = Vec::new();
-        for name in names {
-            match Owner::parse(&name.value) {
-                Some(owner) => reviewers.push(owner),
-                None => {
-                    let action = "write a login, as `alice`, or a team, as `acme/sre`";
-                    self.wrong(name, "BadName", "this names no user and no team", action);
-                }
-            }
-        }
-        reviewers
-    }
-
-    fn forge_list(&mut self, items: &[Spanned<String>], most: usize, what: &str) {
-        if let Some(excess) = items.get(most) {
-            let message = format!("there are more than {most} {what}");
-            self.wrong(excess, "OutOfRange", message, "remove some");
-        }
+fn forge_list(check: &mut Check<'_>, items: &[Spanned<String>], most: usize, what: &str) {
+    if let Some(excess) = items.get(most) {
+        let message = format!("there are more than {most} {what}");
+        check.wrong(excess, "OutOfRange", message, "remove some");
     }
 }
 

@@ -43,91 +43,93 @@ pub enum Sends {
     SecurityEvents,
 }
 
-impl Check<'_> {
-    pub(super) fn receive(&mut self, given: schema::Receive) -> Option<Receive> {
-        let listen = self.listener(Some(&given.listen), "");
-        let tls = given.tls.as_ref().map(|tls| {
-            let cert = self.file("certificate", &tls.cert);
-            (cert, self.secret_file("key", &tls.key))
-        });
-        if tls.is_none() && listen.is_some_and(|it| !it.ip().is_loopback()) {
-            self.wrong(
-                &given.listen,
-                "TlsMissing",
-                "beyond loopback senders connect by TLS only, and `receive.tls` is missing",
-                "make a certificate with `regraft certs member ID --host NAME`, or use one that your senders trust, and name it under `receive.tls`",
-            );
-        }
-        if given.senders.is_empty() {
-            self.wrong(
-                &given.listen,
+pub(super) fn read(check: &mut Check<'_>, given: schema::Receive) -> Option<Receive> {
+    let listen = check.listener(Some(&given.listen), "");
+    let tls = given.tls.as_ref().map(|tls| {
+        let cert = check.file("certificate", &tls.cert);
+        (cert, check.secret_file("key", &tls.key))
+    });
+    if tls.is_none() && listen.is_some_and(|it| !it.ip().is_loopback()) {
+        check.wrong(
+            &given.listen,
+            "TlsMissing",
+            "beyond loopback senders connect by TLS only, and `receive.tls` is missing",
+            "make a certificate with `regraft certs member ID --host NAME`, or use one that your senders trust, and name it under `receive.tls`",
+        );
+    }
+    if given.senders.is_empty() {
+        check.wrong(
+            &given.listen,
+            "MissingField",
+            "nobody may send metrics here",
+            "add `senders`, each with `cluster` and `tokenFile`",
+        );
+    }
+    let mut tokens = BTreeSet::new();
+    let senders = given.senders.into_iter();
+    let senders = senders.filter_map(|sender| read_sender(check, &sender, &mut tokens));
+    let senders = senders.collect();
+    Some(Receive {
+        listen: listen?,
+        tls,
+        senders,
+    })
+}
+
+fn read_sender(
+    check: &mut Check<'_>,
+    given: &schema::Sender,
+    tokens: &mut BTreeSet<String>,
+) -> Option<Sender> {
+    let cluster = &given.cluster;
+    check.name("cluster", cluster);
+    let before = check.problems();
+    let token = check.secret("token", given.token_file.as_ref(), given.token_env.as_ref());
+    let Some(token) = token else {
+        // What is named twice is told already.
+        if check.problems() == before {
+            check.wrong(
+                cluster,
                 "MissingField",
-                "nobody may send metrics here",
-                "add `senders`, each with `cluster` and `tokenFile`",
+                format!("the sender of `{}` has no token", cluster.value),
+                "write a long random text to a file of mode 0600, and name it with `tokenFile`",
             );
         }
-        let mut tokens = BTreeSet::new();
-        let senders = given.senders.into_iter();
-        let senders = senders.filter_map(|sender| self.sender(&sender, &mut tokens));
-        let senders = senders.collect();
-        Some(Receive {
-            listen: listen?,
-            tls,
-            senders,
-        })
+        return None;
+    };
+    if check.problems() == before && check.looks_at_machine() {
+        token_is_new(check, cluster, &token, tokens);
     }
+    Some(Sender {
+        cluster: cluster.value.as_str().into(),
+        token,
+        sends: given.sends,
+    })
+}
 
-    fn sender(&mut self, given: &schema::Sender, tokens: &mut BTreeSet<String>) -> Option<Sender> {
-        let cluster = &given.cluster;
-        self.name("cluster", cluster);
-        let before = self.problems();
-        let token = self.secret("token", given.token_file.as_ref(), given.token_env.as_ref());
-        let Some(token) = token else {
-            // What is named twice is told already.
-            if self.problems() == before {
-                self.wrong(
-                    cluster,
-                    "MissingField",
-                    format!("the sender of `{}` has no token", cluster.value),
-                    "write a long random text to a file of mode 0600, and name it with `tokenFile`",
-                );
-            }
-            return None;
-        };
-        if self.problems() == before && self.looks_at_machine() {
-            self.token_is_new(cluster, &token, tokens);
-        }
-        Some(Sender {
-            cluster: cluster.value.as_str().into(),
-            token,
-            sends: given.sends,
-        })
-    }
-
-    /// Two senders with one token could not be told apart.
-    fn token_is_new(
-        &mut self,
-        cluster: &Spanned<String>,
-        token: &SecretSource,
-        tokens: &mut BTreeSet<String>,
-    ) {
-        match token.load() {
-            Ok(token) if tokens.insert(token.expose_secret().to_owned()) => {}
-            Ok(_) => self.wrong(
-                cluster,
-                "Duplicate",
-                format!(
-                    "the sender of `{}` has the token of another one",
-                    cluster.value
-                ),
-                "give each sender its own",
+/// Two senders with one token could not be told apart.
+fn token_is_new(
+    check: &mut Check<'_>,
+    cluster: &Spanned<String>,
+    token: &SecretSource,
+    tokens: &mut BTreeSet<String>,
+) {
+    match token.load() {
+        Ok(token) if tokens.insert(token.expose_secret().to_owned()) => {}
+        Ok(_) => check.wrong(
+            cluster,
+            "Duplicate",
+            format!(
+                "the sender of `{}` has the token of another one",
+                cluster.value
             ),
-            Err(error) => self.wrong(
-                cluster,
-                error.reason(),
-                regraft_process::failure::chain(&error),
-                error.next_action(),
-            ),
-        }
+            "give each sender its own",
+        ),
+        Err(error) => check.wrong(
+            cluster,
+            error.reason(),
+            regraft_process::failure::chain(&error),
+            error.next_action(),
+        ),
     }
 }

@@ -63,7 +63,7 @@ impl Check<'_> {
                     trust: self.trust(&repository),
                     forge: None,
                 };
-                read.forge = self.forge(&repository, &read);
+                read.forge = crate::forge::read(self, &repository, &read);
                 // What stands wrong already need not be told twice.
                 if self.problems() == before && self.looks_at_machine() {
                     self.can_be_opened(&repository, &read);
