@@ -16,6 +16,7 @@ use regraft_model::admission::{Ground, Objection};
 use regraft_model::apply::{
     Act, ActRequest, ApplyFailure, DISRUPTION_BUDGET, KindVersion, Retry, StagedObject, Write,
 };
+use regraft_model::config::Conflicts;
 use regraft_model::object::FIELD_MANAGER;
 
 /// Reasons why an act has nothing left to do: its object has gone, or another has its name.
@@ -27,6 +28,16 @@ const NO_ANSWER: [&str; 2] = ["Credentials", "Unauthorized"];
 type Miss = Option<(Ground, String)>;
 
 impl Cluster {
+    /// As [`Cluster::admit_staged`], for objects that take their fields from any other manager.
+    pub async fn admit(&self, objects: &[Object], acts: &ActRequest) -> Vec<Objection> {
+        let staged = objects.iter().map(|object| StagedObject {
+            object: object.clone(),
+            conflicts: Conflicts::Force,
+            leave: Vec::new(),
+        });
+        self.admit_staged(&staged.collect::<Vec<_>>(), acts).await
+    }
+
     /// The objections to applying these objects, and to these acts. Both run within the limits of `acts`. Nothing is written.
     pub async fn admit_staged(
         &self,

@@ -86,7 +86,13 @@ impl Timestamp {
             _ => return None,
         };
         let new_year = Date::new(i16::try_from(year).ok()?, 1, 1).ok()?;
-        let date = new_year.checked_add(Span::new().months(month - 1)).ok()?;
+        // A day in the month's place must not put an expiry off by years.
+        let months = if month > 14 {
+            (month - 3) % 12 + 2
+        } else {
+            month - 1
+        };
+        let date = new_year.checked_add(Span::new().months(months)).ok()?;
         let hours = date.duration_since(EPOCH.date()).as_hours() + (day - 1) * 24 + hour;
         let seconds = (hours * 60 + minute - offset_minutes) * 60 + second;
         Some(Self(seconds * 1000 + millis))

@@ -167,7 +167,7 @@ impl Repository {
     /// The configuration files and the ids of all folders. Submodules and names that are no UTF-8 are left out.
     ///
     /// # Errors
-    /// [`Error::RevisionMissing`], [`Error::TooLarge`],  [`Error::Corrupt`].
+    /// [`Error::RevisionMissing`], [`Error::TooLarge`], [`Error::Corrupt`].
     pub fn snapshot(&self, at: &Revision) -> Result<Snapshot, Error> {
         self.with_view(|view| view.snapshot(at))
     }

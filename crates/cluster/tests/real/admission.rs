@@ -117,15 +117,9 @@ fn check(told: &[(Ground, String)], ground: Ground, words: &str) {
 
 impl Gate {
     fn admit(&self, objects: &[Object], acts: &ActRequest) -> Vec<(Ground, String)> {
-        let forced = objects.iter().map(|object| StagedObject {
-            object: object.clone(),
-            conflicts: Conflicts::Force,
-            leave: Vec::new(),
-        });
-        let forced: Vec<_> = forced.collect();
         let objections = self
             .runtime
-            .block_on(self.world.cluster.admit_staged(&forced, acts));
+            .block_on(self.world.cluster.admit(objects, acts));
         let objections = objections.into_iter();
         objections.map(|it| (it.ground, it.message)).collect()
     }
