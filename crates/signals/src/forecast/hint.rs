@@ -24,12 +24,12 @@ pub struct ScaleHint {
 /// None if `steps` is 0, or `load_per_replica` is NaN or not positive.
 ///
 /// ```
-/// use regraft_signals::forecast::{Ahead, Forecast, Season, scale_hint};
+/// use regraft_signals::forecast::{Ahead, Forecast, scale_hint};
 /// use regraft_model::Timestamp;
 ///
 /// let (origin, at) = (Timestamp(0), Timestamp(300_000));
 /// let busy = Ahead { at, point: 90.0, bounds: [60.0, 70.0, 75.0, 80.0, 90.0, 100.0, 125.0, 140.0, 200.0] };
-/// let forecast = Forecast { origin, step_s: 300, season: Season::None, steps: vec![busy] };
+/// let forecast = Forecast { origin, steps: vec![busy] };
 /// let hint = scale_hint(&forecast, 1, 0.9, 50.0).expect("one step, and a replica that carries something");
 /// assert_eq!((hint.replicas, hint.load), (3, 125.0));
 /// ```
