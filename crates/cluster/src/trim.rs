@@ -32,7 +32,14 @@ const METADATA: &[&str] = &[
 /// Annotations of Pods and ReplicaSets that show which rollout they belong to, beside those that [`KINDS`] names.
 const ANNOTATIONS: &[&str] = &[RESTARTED_AT, INSTALLATION_ANNOTATION];
 const CONTAINER: &[&str] = &["name", "image"];
-const POD_CONTAINER: &[&str] = &["name", "image", "resources", "restartPolicy"];
+const MESSAGE_POLICY: &str = "terminationMessagePolicy";
+const POD_CONTAINER: &[&str] = &[
+    "name",
+    "image",
+    "resources",
+    "restartPolicy",
+    MESSAGE_POLICY,
+];
 const POD_SPEC: &[&str] = &[
     "nodeName",
     "containers",
@@ -153,6 +160,12 @@ fn pod(object: &mut Value) {
         placement(spec);
     }
     containers(object, "/spec", POD_CONTAINER);
+    for list in ["/spec/containers", "/spec/initContainers"] {
+        for container in items(object, list).filter_map(Value::as_object_mut) {
+            // The API server writes the default into every container.
+            container.retain(|name, value| name != MESSAGE_POLICY || value != "File");
+        }
+    }
     if let Some(status) = fields(object, "/status") {
         drop_all(status, POD_STATUS_NOISE);
     }

@@ -62,6 +62,15 @@ impl<'a> ContainerStatus<'a> {
         .find(|end| end.is_object())
     }
 
+    /// Whether the kubelet may have copied the end of its log into the message of its last termination.
+    pub(crate) fn message_may_be_log(&self, pod: &Object) -> bool {
+        let specs = pod.list("/spec/containers").iter();
+        let mut specs = specs.chain(pod.list("/spec/initContainers"));
+        let spec = specs.find(|spec| spec["name"] == self.name());
+        spec.is_some_and(|spec| spec["terminationMessagePolicy"] == "FallbackToLogsOnError")
+            && !self.last_end().is_some_and(is_start_error)
+    }
+
     /// How it fails now, as far as its status shows.
     pub(crate) fn failure(&self, now: Timestamp) -> Option<FailureClass> {
         let has_crashed = self

@@ -193,11 +193,15 @@ fn container_evidence(failing: &Failing<'_>, now: Timestamp) -> Vec<Evidence> {
         } else {
             "lastState"
         };
+        let why = if container.message_may_be_log(pod) {
+            text(end, "reason").to_owned()
+        } else {
+            with_message(end, "reason", "message")
+        };
         let text = format!(
-            "exit code {} after {} restarts: {}",
+            "exit code {} after {} restarts: {why}",
             end["exitCode"].as_i64().unwrap_or(-1),
             container.restarts(),
-            with_message(end, "reason", "message"),
         );
         evidence.push(item(
             key,

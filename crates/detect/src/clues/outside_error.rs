@@ -95,8 +95,9 @@ pub(super) fn last_words<'a>(
             .last_words(pod, container.name())
             .into_iter()
             .flat_map(LastWords::lines);
+        let may_be_log = container.message_may_be_log(pod);
         let all = in_status
-            .map(|(_, line)| (line, false))
+            .map(move |(_, line)| (line, may_be_log))
             .chain(in_log.map(|line| (line, true)));
         all.map(|(line, is_from_log)| Message { line, is_from_log })
     })

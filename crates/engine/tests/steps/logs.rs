@@ -8,6 +8,7 @@ use regraft_engine::{Effect, Level};
 use regraft_model::Cause;
 use regraft_model::impact::{ImpactKind, ImpactStage, ServiceStatus};
 use regraft_model::incident::OutcomeKind;
+use serde_json::json;
 use std::ops::Range;
 
 /// A word that redaction leaves, and that is a valid name of a host.
@@ -96,6 +97,23 @@ fn the_log_of_a_crash_tells_a_bad_release_from_trouble_outside() {
             (cause, pushes),
             "{words}"
         );
+        check_no_log_text(&world);
+    }
+}
+
+#[test]
+fn a_termination_message_that_may_be_a_copy_of_the_log_is_a_clue_and_is_not_quoted() {
+    for (words, cause) in [(DNS, Cause::Dns), (JOB_FAILS, Cause::Change)] {
+        let mut world = released();
+        world.crash("web", words);
+        for pod in ["web-2-n1", "web-2-n2"] {
+            world.change("Pod", pod, |pod| {
+                pod["spec"]["containers"] =
+                    json!([{"name": "main", "terminationMessagePolicy": "FallbackToLogsOnError"}]);
+            });
+        }
+        world.wait(10);
+        assert_eq!(world.cause("web").0, cause);
         check_no_log_text(&world);
     }
 }
