@@ -302,6 +302,11 @@ impl Trial {
         let others = pods.except(&self.version).and_then(|row| Figures::of(&row));
         let others = others.filter(|_| own.is_some()).unwrap_or_default();
         let Some(now) = Figures::of(row) else {
+            // Other pods serve the requests now. The memory and CPU of removed pods stay in the metrics for minutes.
+            let requests = row.number(Metric::Requests).unwrap_or_default();
+            if requests < HYSTERESIS * REQUESTS_MIN && Figures::of(all).is_some() {
+                self.worse = None;
+            }
             return;
         };
         let serving_since = *self.serving_since.get_or_insert(at);

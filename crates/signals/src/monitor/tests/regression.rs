@@ -164,6 +164,24 @@ fn pods_that_warm_up_get_better_by_themselves() {
 }
 
 #[test]
+fn a_regression_ends_once_its_pods_get_no_requests_although_they_are_still_measured() {
+    let failing = Pods {
+        version: NEW,
+        errors: 0.5,
+        ..USUAL
+    };
+    let mut service = Service::known();
+    service.live(5, &[failing]);
+    assert!(service.said().is_some());
+    let removed = Pods {
+        requests: 0.0,
+        ..failing
+    };
+    service.live(1, &[USUAL, removed]);
+    assert_eq!(service.said(), None);
+}
+
+#[test]
 fn what_stays_after_a_version_was_taken_back_had_another_cause() {
     let slow = Pods {
         version: NEW,
