@@ -81,12 +81,31 @@ impl Alertmanager {
     /// # Errors
     /// As [`Self::alerts`].
     pub fn fire(&self, labels: &Value, annotations: &Value) -> Result<(), Error> {
-        let alert = json!({
+        self.send(&json!({
             "labels": labels,
             "annotations": annotations,
             "startsAt": LONG_AGO,
             "endsAt": FAR_AWAY,
-        });
+        }))
+    }
+
+    /// Fires an alert that begins now.
+    ///
+    /// # Errors
+    /// As [`Self::alerts`].
+    pub fn begin(&self, labels: &Value) -> Result<(), Error> {
+        self.send(&json!({"labels": labels}))
+    }
+
+    /// Ends an alert.
+    ///
+    /// # Errors
+    /// As [`Self::alerts`].
+    pub fn resolve(&self, labels: &Value) -> Result<(), Error> {
+        self.send(&json!({"labels": labels, "endsAt": LONG_AGO}))
+    }
+
+    fn send(&self, alert: &Value) -> Result<(), Error> {
         let sent = self.call(Method::POST, "/api/v2/alerts", Some(json!([alert])));
         sent.map(drop)
     }

@@ -14,6 +14,7 @@ const SETTINGS: [&str; 2] = ["cpuset.cpus", "cpuset.mems"];
 const ENTER: &str = r#"while [ "$1" != -- ]; do echo $$ > "$1/cgroup.procs" || exit 1; shift; done; shift; exec "$@""#;
 /// The weight of eight busy threads.
 const FAVOURED: &str = "8192";
+const FAVOURED_PODS: &str = "65536";
 /// The kernel takes a moment to let go of processes that ended.
 const REMOVE_BOUND: Duration = Duration::from_secs(10);
 
@@ -69,9 +70,18 @@ impl Groups {
 
     /// Gives these groups more of a busy processor than their siblings get.
     pub(super) fn favour(&self) -> Result<(), Error> {
-        let files = self.0.iter().map(|group| group.join("cpu.shares"));
+        self.set("cpu.shares", FAVOURED)
+    }
+
+    /// Gives the pods below these groups far more of a busy processor than the kubelet and containerd get.
+    pub(super) fn favour_pods(&self) -> Result<(), Error> {
+        self.set("kubepods/cpu.shares", FAVOURED_PODS)
+    }
+
+    fn set(&self, setting: &str, value: &str) -> Result<(), Error> {
+        let files = self.0.iter().map(|group| group.join(setting));
         let mut files = files.filter(|file| file.exists());
-        files.try_for_each(|it| std::fs::write(&it, FAVOURED).map_err(Error::file("write", &it)))
+        files.try_for_each(|file| std::fs::write(&file, value).map_err(Error::file("write", &file)))
     }
 
     /// Starts the command line that follows it in these groups.

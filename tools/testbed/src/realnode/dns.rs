@@ -21,7 +21,10 @@ pub(super) fn start(dir: &Path, plane: &ControlPlane) -> Result<Process, Error> 
         kubeconfig.display()
     );
     files::write(&config, &text)?;
-    let program = Program::new(Binary::CoreDns.path()?).args(["-conf"]);
+    // Each call between services waits for it, so a busy node must not starve it.
+    let nice = Program::new("nice").args(["-n", "-15"]);
+    let program = Program::new(Binary::CoreDns.path()?).under(nice);
+    let program = program.args(["-conf"]);
     let mut process = Process::start("coredns", &program.args([config]), &dir.join("coredns.log"))?;
     wait::until("CoreDNS answers", READY_BOUND, || {
         if let Err(ended) = process.check() {

@@ -45,6 +45,14 @@ struct Host {
 }
 
 impl Node {
+    /// Keeps running pods quick while others start. A real node has more processors, and its runtime shares one group.
+    ///
+    /// # Errors
+    /// `File` if the cgroup cannot be written.
+    pub fn favour_pods(&self) -> Result<(), Error> {
+        self.host.groups.favour_pods()
+    }
+
     /// Starts it in a folder below `dir`, with the images of these archives. Its kubelet then registers it.
     pub(super) fn start(
         dir: &Path,

@@ -12,7 +12,7 @@ use stage::{BOUND, CLUSTER, Stage};
 
 #[test]
 fn alerts_are_evidence_and_silences_hold_repairs() {
-    let mut stage = Stage::start();
+    let mut stage = Stage::start("verifyFor: 4s");
     let (incident, silence) = stage.a_silence_stops_a_push_that_is_under_way();
     regraft_testbed::one_by_one! {
         stage.alerts_are_evidence_also_late_ones(&incident);
@@ -25,6 +25,24 @@ fn alerts_are_evidence_and_silences_hold_repairs() {
     }
     stage.alertmanager.restart().unwrap();
     stage.wait_for_commits(2);
+}
+
+#[test]
+fn a_named_alert_reverts_the_release_before_it_and_its_end_verifies_that() {
+    let stage = Stage::start("verifyFor: 15s, alerts: [{name: Burn, resolvesWithin: 1m}]");
+    stage.release("2");
+    let rollout =
+        "-n shop wait deployment/web --for=jsonpath={.status.observedGeneration}=2 --timeout=90s";
+    let cluster = stage.fleet.cluster(CLUSTER);
+    cluster.kubectl(rollout.split(' ')).unwrap();
+    let labels =
+        json!({"alertname": "Burn", "cluster": CLUSTER, "namespace": "shop", "service": "web"});
+    stage.alertmanager.begin(&labels).unwrap();
+    stage.wait_for_commits(1);
+    stage.alertmanager.resolve(&labels).unwrap();
+    let incident = stage.fleet.wait_ended("shop", BOUND).unwrap();
+    assert_eq!(incident["class"], "AlertFiring", "{incident:#}");
+    assert_eq!(incident["outcome"]["kind"], "Verified", "{incident:#}");
 }
 
 impl Stage {

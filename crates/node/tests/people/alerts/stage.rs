@@ -17,7 +17,7 @@ const SHOP: &str = "apps/shop/web.yaml";
 const CONFIGURATION: &str = "
 {apiVersion: regraft.dev/v1alpha1, kind: Cluster, metadata: {name: eu-west}}
 ---
-{apiVersion: regraft.dev/v1alpha1, kind: Policy, metadata: {name: quick}, spec: {confirmFor: 1s, verifyFor: 4s, cooldown: 0s}}
+{apiVersion: regraft.dev/v1alpha1, kind: Policy, metadata: {name: quick}, spec: {confirmFor: 1s, cooldown: 0s, POLICY}}
 ";
 
 pub(crate) struct Stage {
@@ -31,9 +31,9 @@ pub(crate) struct Stage {
 }
 
 impl Stage {
-    /// The applications `shop` and `cart` are verified.
-    pub(crate) fn start() -> Self {
-        let (dir, files) = (TestDir::new("alerts").unwrap(), repository());
+    /// The applications `shop` and `cart` are verified. `policy` has more fields of their Policy.
+    pub(crate) fn start(policy: &str) -> Self {
+        let (dir, files) = (TestDir::new("alerts").unwrap(), repository(policy));
         let alertmanager = Alertmanager::start(dir.path()).unwrap();
         let (url, dead) = (alertmanager.url(), Port::reserve().unwrap());
         let edit = |_, config: String| {
@@ -119,9 +119,9 @@ impl Stage {
     }
 }
 
-fn repository() -> TestDir {
+fn repository(policy: &str) -> TestDir {
     let folder = TestDir::new("alerts-files").unwrap();
-    let mut configuration = CONFIGURATION.to_owned();
+    let mut configuration = CONFIGURATION.replace("POLICY", policy);
     let write = |file: &str, text: &str| {
         let file = folder.path().join(file);
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();

@@ -78,6 +78,7 @@ impl Stage {
         }
         if build == Build::ForShops {
             cluster.serve_cluster_ips()?;
+            cluster.nodes().iter().try_for_each(Node::favour_pods)?;
         }
         let nodes = cluster.nodes();
         if build == Build::WithCoreDns {
