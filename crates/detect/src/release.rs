@@ -94,6 +94,14 @@ impl<'a> Release<'a> {
         }
     }
 
+    /// Whether it runs on a schedule, and no run has succeeded with its inputs.
+    #[must_use]
+    pub fn has_never_succeeded(&self) -> bool {
+        self.view.kind().is_scheduled()
+            && self.applied_at.is_some_and(|at| !self.succeeded_since(at))
+            && !self.runs().iter().any(|run| is_true(run, "Complete"))
+    }
+
     /// The failures of all its parts, at most one for each class, ordered by class.
     pub(crate) fn symptoms(&self, now: Timestamp) -> Vec<Symptom> {
         let key = self.view.workload.key();

@@ -11,7 +11,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::impact::ImpactKind;
 use regraft_model::operation::{Progress, Stage};
 use regraft_model::{ApplicationName, ClusterName, MemberId, SyncReason, TargetKey, Timestamp};
-use regraft_remedy::{Outage, outages};
+use regraft_remedy::{Outage, may_start_outage, outages_in};
 use regraft_state::record::Assignment;
 use regraft_state::store::Write;
 use regraft_state::view::{UnreadableRecord, View};
@@ -32,10 +32,13 @@ pub(crate) struct MemberState {
     pub(crate) pull_requests: PullRequests,
     /// Targets of all members that declare an object of another application.
     pub(crate) contesting: BTreeSet<TargetKey>,
-    /// The outages that the statuses show, and the clusters in which any target reports rates of requests.
+    /// Targets of all members that report rates of requests.
+    measured: BTreeSet<(ClusterName, ApplicationName)>,
+    /// Targets of all members with a failing service.
+    troubled: BTreeSet<TargetKey>,
+    /// The outages that the statuses show.
     pub(crate) outages: Vec<Outage>,
-    pub(crate) measured_clusters: BTreeSet<ClusterName>,
-    /// The log index that those two follow from.
+    /// The log index that the outages follow from.
     surveyed: u64,
     pub(crate) role: Role,
     /// The newest proof that the view has caught up with; the one in `role` may be ahead of it.
@@ -80,8 +83,10 @@ impl MemberState {
         let view = View::restore(pairs.iter().map(|(key, value)| (&key[..], &value[..])))?;
         let before = std::mem::replace(&mut self.view, view).assignments;
         self.applied = index;
-        let contesting = self.statuses.values().filter(|status| contests(status));
-        self.contesting = contesting.map(|status| status.key.clone()).collect();
+        (self.contesting, self.measured, self.troubled) = Default::default();
+        for target in Vec::from_iter(self.statuses.keys().cloned()) {
+            self.index_status(&target);
+        }
         self.catch_up_with_proof();
         Ok(before)
     }
@@ -94,31 +99,38 @@ impl MemberState {
 
     /// Finds the outages again, if the state has changed.
     pub(crate) fn find_outages(&mut self) {
-        if std::mem::replace(&mut self.surveyed, self.applied) == self.applied {
-            return;
+        if std::mem::replace(&mut self.surveyed, self.applied) != self.applied {
+            let clusters = self.troubled.iter().map(|target| &target.cluster);
+            let (statuses, incidents) = (&self.view.statuses, self.view.incidents.values());
+            self.outages = outages_in(&clusters.collect(), statuses, incidents);
         }
-        self.outages = outages(&self.view.statuses, self.view.incidents.values());
-        let is_measured = |status: &&TargetStatus| {
-            let mut services = status.traffic.services.iter();
-            // Logs are read only for a while, and show no harm to callers.
-            services.any(|service| {
-                service
-                    .watched
-                    .iter()
-                    .any(|kind| *kind != ImpactKind::ErrorLines)
-            })
-        };
-        let measured = self.view.statuses.values().filter(is_measured);
-        let measured = BTreeSet::from_iter(measured.map(|status| &status.key.cluster));
-        self.measured_clusters = measured.into_iter().cloned().collect();
+    }
+
+    /// Whether any target in a cluster reports rates of requests.
+    pub(crate) fn is_measured(&self, cluster: &ClusterName) -> bool {
+        let mut from_cluster = self.measured.range((cluster.clone(), "".into())..);
+        from_cluster.next().is_some_and(|(next, _)| next == cluster)
     }
 
     /// Indexes a new status. Returns whether its target began or ceased to declare another application's object.
-    pub(crate) fn follow_contest(&mut self, target: &TargetKey) -> bool {
-        if self.statuses.get(target).is_some_and(contests) {
-            return self.contesting.insert(target.clone());
-        }
-        self.contesting.remove(target)
+    pub(crate) fn index_status(&mut self, target: &TargetKey) -> bool {
+        let status = self.view.statuses.get(target);
+        let place = (target.cluster.clone(), target.application.clone());
+        include(
+            &mut self.measured,
+            &place,
+            status.filter(|status| has_rates(status)),
+        );
+        include(
+            &mut self.troubled,
+            target,
+            status.filter(|status| may_start_outage(status)),
+        );
+        include(
+            &mut self.contesting,
+            target,
+            status.filter(|status| contests(status)),
+        )
     }
 
     /// Returns whether the new role calls for a full resync.
@@ -268,6 +280,25 @@ impl MemberState {
             .flat_map(|status| status.operations.values());
         all.filter(|progress| progress.stage != Stage::Undone)
     }
+}
+
+/// Keeps a key in an index while it has a status. Returns whether the index changed.
+fn include<K: Ord + Clone>(
+    index: &mut BTreeSet<K>,
+    key: &K,
+    status: Option<&TargetStatus>,
+) -> bool {
+    match status {
+        Some(_) => index.insert(key.clone()),
+        None => index.remove(key),
+    }
+}
+
+/// Logs do not count: regraft reads them only for a while, and they show no harm to callers.
+fn has_rates(status: &TargetStatus) -> bool {
+    let services = status.traffic.services.iter();
+    let mut watched = services.flat_map(|service| &service.watched);
+    watched.any(|kind| *kind != ImpactKind::ErrorLines)
 }
 
 /// Whether a target declares an object of another application.

@@ -121,6 +121,32 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// Whether there are findings, and each is about an outage.
+    #[must_use]
+    pub fn are_outages(findings: &[Self]) -> bool {
+        !findings.is_empty() && findings.iter().all(|finding| finding.outage.is_some())
+    }
+
+    /// Whether it is about the same fault as an earlier finding. The origin of an outage may turn out to be a victim.
+    #[must_use]
+    pub fn continues(&self, earlier: &Self) -> bool {
+        let failing = self
+            .symptom
+            .evidence
+            .iter()
+            .map(|evidence| &evidence.object);
+        let mut keys = self.subjects().chain(failing);
+        keys.any(|key| earlier.subjects().any(|known| known == key))
+    }
+
+    /// Its workload, and the origin of its outage.
+    fn subjects(&self) -> impl Iterator<Item = &ObjectKey> {
+        let origin = self.outage.as_ref().map(|blame| &blame.origin);
+        std::iter::once(&self.symptom.workload).chain(origin)
+    }
+}
+
+impl Finding {
     /// The workload that fails. The symptom of an outage names the suspect object instead.
     #[must_use]
     pub fn failing(&self) -> &ObjectKey {

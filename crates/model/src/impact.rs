@@ -2,7 +2,7 @@
 //!
 //! All of this is replicated, and exists since format 4. A service is named `namespace/name`, after its workload or its Service.
 
-use crate::finding::FailureClass;
+use crate::finding::{AppliedInputs, FailureClass};
 use crate::id::ApplicationName;
 use crate::object::ObjectKey;
 use crate::ratio::Ratio;
@@ -144,7 +144,7 @@ pub struct Traffic {
     /// The workloads that serve, call or read something.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<ServiceStatus>,
-    /// The changes since the verified revision, oldest first; at most [`Traffic::MAX_CHANGES`].
+    /// The unverified changes and the recent verified ones, oldest first; at most [`Traffic::MAX_CHANGES`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ObjectChange>,
 }
@@ -157,6 +157,12 @@ impl Traffic {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.services.is_empty() && self.changes.is_empty()
+    }
+
+    /// The changes since the verified revision.
+    pub fn unverified(&self) -> impl Iterator<Item = &ObjectChange> {
+        let changes = self.changes.iter();
+        changes.filter(|change| change.verification.is_none())
     }
 
     /// The status of one workload.
@@ -250,6 +256,30 @@ pub struct ObjectChange {
     /// Whether it cuts callers off: the object is gone, has no replicas, or leads to a port that no container has.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cuts_off: bool,
+    /// Set once its revision is verified.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verification: Option<Verification>,
+}
+
+impl ObjectChange {
+    /// An older change explains no new impact.
+    pub const MAX_AGE: Seconds = Seconds(3600);
+
+    /// The revision to go back to, if it is not the verified one.
+    #[must_use]
+    pub fn replaced(&self) -> Option<&AppliedInputs> {
+        Some(&self.verification.as_ref()?.replaced)
+    }
+}
+
+/// The verification of a change. A fault may still show afterwards, for example once callers open new connections.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Verification {
+    /// Its time.
+    pub at: Timestamp,
+    /// The verified revision before the change.
+    pub replaced: AppliedInputs,
 }
 
 /// The outage behind a finding, and the changes of the finding's application that regraft blames for it.
@@ -265,6 +295,9 @@ pub struct Blame {
     /// The objects to restore; none if no commit is a suspect.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub objects: BTreeSet<ObjectKey>,
+    /// The revision to restore them from, if their changes are verified already.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restores: Option<AppliedInputs>,
 }
 
 impl ObjectKey {

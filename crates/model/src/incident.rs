@@ -14,6 +14,7 @@ use crate::time::Timestamp;
 use crate::words;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -205,6 +206,7 @@ impl Incident {
     #[must_use]
     pub fn blamed(&self) -> Vec<TreeId> {
         match self.class {
+            Class::Failure(_) if self.has_no_suspect() && self.plan.is_none() => vec![],
             Class::Failure(_) => vec![self.suspect_tree.clone()],
             Class::Signal(_) => vec![],
         }
@@ -224,6 +226,25 @@ impl Incident {
     #[must_use]
     pub fn is_outage(&self) -> bool {
         self.outages().next().is_some()
+    }
+
+    /// Whether it is about an outage for which no change of its application is a suspect.
+    #[must_use]
+    pub fn has_no_suspect(&self) -> bool {
+        self.is_outage() && self.outages().all(|(_, blame)| blame.objects.is_empty())
+    }
+
+    /// The one that new findings join, of the open incidents with their application and cause. Each outage has its own.
+    pub fn joined_by<I: Borrow<Self>>(
+        open: impl Iterator<Item = I>,
+        findings: &[Finding],
+    ) -> Option<I> {
+        let is_same_fault = |incident: &I| {
+            let mut known = incident.borrow().targets.values().flatten();
+            known.any(|known| findings.iter().any(|new| new.continues(known)))
+        };
+        open.filter(|incident| !Finding::are_outages(findings) || is_same_fault(incident))
+            .min_by_key(|incident| !is_same_fault(incident))
     }
 
     /// Whether it has not ended.

@@ -22,15 +22,20 @@ pub(crate) fn failing_workloads(case: &Case<'_>) -> Result<BTreeSet<ObjectKey>, 
 pub(crate) fn repaired(case: &Case<'_>) -> BTreeSet<ObjectKey> {
     match case.incident.class.signal() {
         None => blamed(case)
-            .flat_map(|(_, finding)| match &finding.outage {
-                Some(blame) if !blame.objects.is_empty() => blame.objects.clone(),
-                _ => BTreeSet::from([finding.symptom.workload.clone()]),
-            })
+            .flat_map(|(_, finding)| suspect_objects(finding))
             .collect(),
         Some(_) => most_urgent_leak(case)
             .map(|signal| signal.workload.clone())
             .into_iter()
             .collect(),
+    }
+}
+
+/// The objects whose changes a finding blames.
+pub(crate) fn suspect_objects(finding: &Finding) -> BTreeSet<ObjectKey> {
+    match &finding.outage {
+        Some(blame) if !blame.objects.is_empty() => blame.objects.clone(),
+        _ => BTreeSet::from([finding.symptom.workload.clone()]),
     }
 }
 

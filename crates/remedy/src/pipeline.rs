@@ -7,7 +7,7 @@
 
 use crate::actions::raised::raises;
 use crate::actions::{Draft, repair, rollback};
-use crate::case::{Case, Decision, Stop};
+use crate::case::{Basis, Case, Decision, Stop};
 use crate::check::{Violation, check};
 use crate::edit::diff_hash;
 use crate::history::{InputHistory, digests};
@@ -41,10 +41,13 @@ impl<'a> Change<'a> {
             suspect_inputs: digests(&revert.suspect_inputs),
             restored_inputs: digests(&revert.restored_inputs),
         };
+        let mut others = revert.touched.iter().map(|touched| &touched.key);
+        let in_use =
+            others.find(|key| case.basis == Basis::Earlier && !revert.failing.contains(key));
         Self {
             action: Action::Rollback(rollback),
             edits: revert.edits.clone(),
-            risk: None,
+            risk: in_use.map(|key| format!("it also changes {key}, which is verified")),
             revert: Some((states, revert)),
         }
     }

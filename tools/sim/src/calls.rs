@@ -2,11 +2,13 @@
 
 use crate::Options;
 use crate::apart::is_drawn;
-use crate::content::Flavour;
+use crate::content::{Content, Flavour};
 use crate::kube::Cluster;
 use crate::past::runs;
+use crate::people::Deed;
 use crate::rng::Rng;
 use crate::traffic::KNOWN_FOR_MS;
+use crate::world::{EPOCH_MS, Occurrence, World};
 
 /// Sets its draws apart from those of the world.
 const SALT: u64 = 0x6361_6c6c_7321_2121;
@@ -15,6 +17,9 @@ const SHARE: u32 = 50;
 const CHAIN: [&str; 3] = ["shop", "cart", "mail"];
 /// The share of a service's requests that need its callee.
 const PASSED_ON: f64 = 0.5;
+
+/// The first revision is verified by then.
+const FIRST_RELEASE_MS: i64 = 45_000;
 
 /// The calls of one world.
 #[derive(Clone, Debug, Default)]
@@ -67,5 +72,42 @@ impl Calls {
     /// Whether a workload was on the path of failing calls a moment ago. Its good release can then look like the cause.
     pub(crate) fn is_on_failing_path(&self, workload: &str, now: i64) -> bool {
         CHAIN.contains(&workload) && self.failed_at.is_some_and(|at| now < at + KNOWN_FOR_MS)
+    }
+}
+
+impl World {
+    /// Draws releases of callees that fail their callers. Some follow a good release of the caller, which regraft may blame.
+    pub(crate) fn schedule_calls(&mut self, seed: u64) {
+        let mut rng = Rng::new(seed ^ SALT.rotate_left(8));
+        let mut at = FIRST_RELEASE_MS + rng.range(0, 20_000);
+        while self.traffic.calls.are_there && at < self.scenario.chaos_ms {
+            let caller = rng.below(self.scenario.applications.len().clamp(2, CHAIN.len()) - 1);
+            let mut release = |before_ms: i64, service: &'static str, flavour| {
+                let deed = Deed::ReleaseService { service, flavour };
+                self.at(EPOCH_MS + at - before_ms, Occurrence::Do(deed));
+            };
+            if rng.chance(40) {
+                release(rng.range(0, 15_000), CHAIN[caller], Flavour::Good);
+            }
+            let flavour = if rng.chance(70) {
+                Flavour::Strict
+            } else {
+                Flavour::Faulty
+            };
+            release(0, CHAIN[caller + 1], flavour);
+            at += rng.range(50_000, 90_000);
+        }
+    }
+
+    /// Releases the workload that has the name of its application.
+    pub(crate) fn release_service(&mut self, service: &str, flavour: Flavour) {
+        let mut files = self.tip_contents(service).into_iter();
+        let found = files.find_map(|(path, content)| match content {
+            Content::Deployment(workload) if workload.name == service => Some((path, workload)),
+            _ => None,
+        });
+        if let Some((path, workload)) = found {
+            self.release(path, workload, flavour);
+        }
     }
 }

@@ -241,6 +241,7 @@ impl World {
         world.schedule_blurs(seed, options);
         world.schedule_past();
         world.schedule_ailments();
+        world.schedule_calls(seed);
         world
     }
 

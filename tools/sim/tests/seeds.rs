@@ -37,6 +37,7 @@ fn every_invariant_holds_in_fifty_worlds() {
         ("writes", tally.writes),
         ("objects that move", tally.handovers),
         ("healed releases of teams", tally.releases_healed),
+        ("reverts of callees", tally.callees_reverted),
         ("decisions after a storm", tally.storms_outlasted),
         ("unseen kinds", tally.unseen),
         ("refused writes", tally.unauthorized),

@@ -1,4 +1,4 @@
-//! A target's part of the timeline of changes: which objects differ from the verified revision, and since when.
+//! A target's part of the timeline of changes: which objects its recent commits changed, and when.
 //!
 //! Guarantees: a commit that restores an object ends that object's changes. regraft's own adjustments, and a person's revert of one, are no changes.
 //! Assumptions: after a restart, only the digests of workloads and Services are known from before. A commit that arrives
@@ -7,7 +7,7 @@
 use crate::deployed::{VETO_WINDOW, has_effect, value_of};
 use crate::{Rendered, Target};
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{ObjectChange, Traffic};
+use regraft_model::impact::{ObjectChange, Traffic, Verification};
 use regraft_model::{ObjectKey, TreeId};
 use regraft_remedy::identity;
 use regraft_render::unmatched_ports;
@@ -56,10 +56,13 @@ impl LastApplied {
             let undone = changes
                 .iter()
                 .position(|change| change.object == *key && change.before == to);
+            let is_verified_again = undone.is_some_and(|at| changes[at].verification.is_none());
             if let Some(first) = undone {
                 let mut index = 0..;
                 changes.retain(|change| index.next() < Some(first) || change.object != *key);
-            } else if from != to
+            }
+            if from != to
+                && !is_verified_again
                 && may_harm(key, from, to)
                 && !is_own_repair(target, rendered, key)
                 && !is_veto(target, before, rendered, key)
@@ -70,11 +73,39 @@ impl LastApplied {
                     revision: revision.clone(),
                     at,
                     cuts_off: cuts_off(rendered, key, to),
+                    verification: None,
                 });
             }
         }
         bound(changes);
     }
+}
+
+/// Marks the changes as verified, before the status gets its new verified revision. Only metrics or alerts could still blame them.
+pub(super) fn verify_changes(target: Target<'_>, status: &mut TargetStatus) {
+    let is_measured = target.state.is_measured(&target.key.cluster);
+    let Some(replaced) = status.verified.as_ref().filter(|_| is_measured) else {
+        return status.traffic.changes.clear();
+    };
+    for change in &mut status.traffic.changes {
+        change.verification.get_or_insert_with(|| Verification {
+            at: target.now,
+            replaced: replaced.clone(),
+        });
+    }
+}
+
+/// The changes of the last report that can still be suspects.
+pub(super) fn recent_changes(target: Target<'_>, before: &TargetStatus) -> Vec<ObjectChange> {
+    let is_recent = |change: &&ObjectChange| {
+        let expires_at = change.at.plus(ObjectChange::MAX_AGE);
+        let mut outages = target.state.outages.iter();
+        change.verification.is_none()
+            || target.now <= expires_at
+            || outages.any(|outage| outage.accuses(&target.key.application))
+    };
+    let changes = before.traffic.changes.iter();
+    changes.filter(is_recent).cloned().collect()
 }
 
 fn short(digest: Option<&String>) -> &str {
@@ -85,11 +116,8 @@ fn short(digest: Option<&String>) -> &str {
 fn verified_digests(status: &TargetStatus, rendered: &Rendered) -> Digests {
     let mut digests = Digests::clone(&rendered.digests);
     let is_recorded = |key: &ObjectKey| {
-        status
-            .traffic
-            .changes
-            .iter()
-            .any(|change| change.object == *key)
+        let mut changes = status.traffic.unverified();
+        changes.any(|change| change.object == *key)
     };
     for (key, digest) in digests.iter_mut().filter(|(key, _)| !is_recorded(key)) {
         if let Some(verified) = status.verified_inputs.get(&key.to_string()) {

@@ -9,13 +9,13 @@ use crate::deployed::Rollout;
 use crate::preconditions::is_seen;
 use crate::{Bug, Feature, ObservedCluster, Rendered, Target};
 use regraft_detect::clues::{Suspect, clues, decisive};
-use regraft_detect::{Confirmation, Held, selects_nothing};
+use regraft_detect::{Confirmation, Held, Release, selects_nothing};
 use regraft_diff::health::{Profile, Rules};
 use regraft_model::diagnosis::Layer;
 use regraft_model::finding::{AppliedInputs, Change, SyncState, TargetStatus, Template};
 use regraft_model::{
-    Application, FailureClass, Finding, Health, Object, ObjectKey, Seconds, Symptom, SyncReason,
-    Timestamp, TreeId, Trouble,
+    Application, Cause, Clue, FailureClass, Finding, Health, Object, ObjectKey, Seconds, Symptom,
+    SyncReason, Timestamp, TreeId, Trouble,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -438,7 +438,7 @@ impl HealthContext<'_> {
             Change::Unchanged if has_likely_cause(status, seen.key, held.since) => Suspect::Recent,
             Change::Unchanged => Suspect::Nobody,
         };
-        let clues = if self.supports_troubles {
+        let mut clues = if self.supports_troubles {
             clues(&clue_scene(
                 self.observed,
                 seen.view,
@@ -449,6 +449,13 @@ impl HealthContext<'_> {
         } else {
             Vec::new()
         };
+        let earlier = status.earlier.get(&seen.key.to_string());
+        if let Some(earlier) = earlier.filter(|_| suspect == Suspect::Recent)
+            && Release::new(seen.view.clone(), Some(earlier.until)).has_never_succeeded()
+        {
+            let text = "no run has succeeded since the commit";
+            clues.push(Clue::of(Cause::Change, "", 45, text));
+        }
         let outside = decisive(&clues);
         if held.symptom.class == FailureClass::NotReady {
             // Readiness also follows a service's dependencies. Its loss is a failure only after a commit, or in a rollout.

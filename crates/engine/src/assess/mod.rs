@@ -133,7 +133,7 @@ impl Assessor {
         }
         status.signals = reportable_signals(target, status.sync.state);
         if target.state.supports(Feature::Impact) {
-            status.traffic.changes.clone_from(&before.traffic.changes);
+            status.traffic.changes = changes::recent_changes(target, before);
             self.last_applied.follow(target, before, &mut status);
             status.traffic.services = traffic::services(target, before, &status);
         }

@@ -1,5 +1,6 @@
 //! Verifies the applied revision, which makes it the target of rollbacks.
 
+use super::changes::verify_changes;
 use super::regression::measured_for;
 use super::traffic::lag;
 use super::unsettled::left_unverified;
@@ -66,15 +67,15 @@ pub(super) fn verify_revision(
     }
     status.verified_inputs = inputs;
     status.unsettled.unverified = unverified;
+    verify_changes(target, status);
     status.verified = Some(applied);
-    status.traffic.changes.clear();
     None
 }
 
 /// How long changes must run until the metrics of any caller would show their harm; zero in a cluster without request rates.
 fn watched_for(target: Target<'_>, status: &TargetStatus, policy: &Policy) -> Seconds {
-    let changes = &status.traffic.changes;
-    if changes.is_empty() || !target.state.measured_clusters.contains(&status.key.cluster) {
+    let changes = Vec::from_iter(status.traffic.unverified());
+    if changes.is_empty() || !target.state.is_measured(&status.key.cluster) {
         return Seconds(0);
     }
     let is_mounted = changes.iter().any(|change| change.object.holds_settings());
@@ -85,7 +86,7 @@ fn watched_for(target: Target<'_>, status: &TargetStatus, policy: &Policy) -> Se
 fn is_in_doubt(target: Target<'_>, status: &TargetStatus) -> bool {
     let key = &status.key;
     let mut outages = target.state.outages.iter();
-    !status.traffic.changes.is_empty()
+    status.traffic.unverified().next().is_some()
         && outages
             .any(|outage| outage.cluster == key.cluster && outage.casts_doubt_on(&key.application))
 }

@@ -347,7 +347,10 @@ fn basis(
     }
     let verified = incident.targets.keys().filter_map(status);
     let verified = verified.filter_map(|status| status.verified.clone());
-    (Basis::Verified, oldest(verified.collect()))
+    let replaced = incident
+        .outages()
+        .filter_map(|(_, blame)| blame.restores.clone());
+    (Basis::Verified, oldest(verified.chain(replaced).collect()))
 }
 
 /// Why healing is frozen for an application's repository.

@@ -8,7 +8,7 @@ use super::ladder::climb;
 use super::{Healer, Step, end, open_timeout};
 use crate::{Facts, Intent, Outbox};
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{Blame, ImpactStage, MOUNT_DELAY};
+use regraft_model::impact::{Blame, MOUNT_DELAY};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
     ApplicationName, Finding, Incident, Mode, ObjectKey, Phase, Seconds, TargetKey, Timestamp,
@@ -43,7 +43,7 @@ impl Healer {
         }
         for (target, outages) in owned.into_iter().filter(|(target, _)| state.owns(target)) {
             let status = state.statuses.get(&target);
-            if let Some(mut fault) = status.and_then(|status| fault(facts, status, &outages)) {
+            if let Some(mut fault) = status.and_then(|status| next_fault(facts, status, &outages)) {
                 self.add_alerts(facts.now, &mut fault);
                 out.propose(
                     facts.now,
@@ -61,19 +61,40 @@ fn is_undecided(incident: &Incident) -> bool {
         && regraft_remedy::owed(incident).is_none()
 }
 
-/// The fault that a target reports for its outages; none if the state has it, or would refuse it.
-fn fault(facts: Facts<'_>, status: &TargetStatus, outages: &[&Outage]) -> Option<Fault> {
+/// The first fault that a target has to report for its outages. Those that belong to one incident are one fault.
+fn next_fault(facts: Facts<'_>, status: &TargetStatus, outages: &[&Outage]) -> Option<Fault> {
+    let incident_of = |finding: &Finding| {
+        let open = facts.state.open_incidents(&status.key.application);
+        let open = open.filter(|incident| incident.class.signal().is_none());
+        Incident::joined_by(open, std::slice::from_ref(finding))
+    };
+    let findings = outages.iter().map(|outage| outage.finding(status));
+    let mut faults: Vec<(Option<&Incident>, Vec<Finding>)> = Vec::new();
+    for finding in findings {
+        let open = incident_of(&finding);
+        let id = open.map(|open| &open.id);
+        let mut known = faults.iter_mut();
+        match known.find(|(other, _)| other.is_some_and(|other| Some(&other.id) == id)) {
+            Some((_, findings)) => findings.push(finding),
+            None => faults.push((open, vec![finding])),
+        }
+    }
+    let mut faults = faults.into_iter();
+    faults.find_map(|(open, findings)| fault(facts, status, open, findings))
+}
+
+/// The fault with these findings; none if their `open` incident has it already, or has decided.
+fn fault(
+    facts: Facts<'_>,
+    status: &TargetStatus,
+    open: Option<&Incident>,
+    mut findings: Vec<Finding>,
+) -> Option<Fault> {
     let (state, name) = (facts.state, &status.key.application);
     let (application, applied) = (facts.sources.application(name)?, status.applied.as_ref()?);
-    let mut findings = Vec::from_iter(outages.iter().map(|outage| outage.finding(status)));
     if findings.iter().any(blames_commit) {
         findings.retain(blames_commit);
     }
-    let closed = state.closed.get(&(name.clone(), applied.tree.clone()));
-    let is_closed =
-        closed.is_some_and(|closed| !closed.is_over(&findings, status.verified.as_ref()));
-    let mut open = state.open_incidents(name);
-    let open = open.find(|incident| incident.class.signal().is_none());
     let is_known = open.is_some_and(|open| {
         let known = open.targets.get(&status.key.cluster);
         known.is_some_and(|known| {
@@ -82,7 +103,7 @@ fn fault(facts: Facts<'_>, status: &TargetStatus, outages: &[&Outage]) -> Option
         }) || !open.is_outage()
             || open.phase == Phase::Committed
     });
-    (!is_closed && !is_known).then_some(())?;
+    (!is_known).then_some(())?;
     Some(Fault {
         application: name.clone(),
         repository: application.repository.clone(),
@@ -109,15 +130,15 @@ fn blames_commit(finding: &Finding) -> bool {
         .is_some_and(|blame| !blame.objects.is_empty())
 }
 
-/// What findings ask for: their origins, their objects, how far the impact is proven, and whether they have doubts.
-fn accusations(findings: &[Finding]) -> Vec<(&ObjectKey, Vec<&ObjectKey>, ImpactStage, usize)> {
+/// What findings ask for: their origins, the objects to restore, how far the impact is proven, and whether they have doubts.
+fn accusations(findings: &[Finding]) -> Vec<impl PartialEq> {
     let blames = findings
         .iter()
         .filter_map(|finding| Some((finding.outage.as_deref()?, finding.clues.len())));
     blames
         .map(|(blame, clues)| {
-            let objects = blame.objects.iter().collect();
-            (&blame.origin, objects, blame.impact.stage, clues)
+            let revert = (&blame.objects, &blame.restores);
+            (&blame.origin, revert, blame.impact.stage, clues)
         })
         .collect()
 }

@@ -186,11 +186,19 @@ pub(super) fn announcement(
     pushed_to: &BranchName,
     deadline: Timestamp,
 ) -> String {
-    let summary = format!(
+    let mut summary = format!(
         "Proposed: {} of {}, pushed to {pushed_to} for review",
         plan.action,
         counted(plan.edits.len(), "file")
     );
+    let suspect = plan.undoes().suspects.last();
+    if let Some(((cluster, blame), suspect)) = incident.outages().next().zip(suspect) {
+        let (origin, evidence) = (blame.origin.qualified_name(), &blame.impact.evidence);
+        summary += &format!(
+            "; {origin} in {cluster}: {evidence}; it undoes {}",
+            suspect.short()
+        );
+    }
     let (id, hash) = (&incident.id, &plan.diff_hash);
     let veto = format!("`regraft veto {id} --reason ...`");
     match refusal_of(incident) {

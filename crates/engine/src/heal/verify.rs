@@ -7,13 +7,14 @@ use super::operation::operation_of;
 use super::{Remediation, Step, end};
 use crate::assess::well_since_for;
 use crate::deployed::{DeployPhase, Deployed, has_effect};
-use crate::{MemberState, Sources, compat};
+use crate::{Feature, MemberState, Sources, compat};
+use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::SCRAPES;
 use regraft_model::text::counted;
 use regraft_model::{
-    Application, ClusterName, Finding, Incident, Plan, Revision, Seconds, SignalClass, SourceTree,
-    StepReason, TargetKey, Timestamp, TreeId,
+    Application, ClusterName, Finding, Incident, ObjectKey, Plan, Revision, Seconds, SignalClass,
+    SourceTree, StepReason, TargetKey, Timestamp, TreeId,
 };
 use regraft_state::command::Transition;
 use std::collections::BTreeMap;
@@ -118,7 +119,7 @@ impl Step<'_> {
             let mut findings = findings
                 .filter(|finding| !(incident.is_outage() && finding.symptom.class.is_measured()));
             if let Some(finding) = findings.find(|finding| is_repaired(plan, finding)) {
-                if has_next_rung(incident) {
+                if has_next_rung(incident) || self.fails_as_before(plan) {
                     let (workload, class) = (&finding.symptom.workload, finding.symptom.class);
                     return Some(climb(
                         self,
@@ -179,6 +180,35 @@ impl Step<'_> {
             matches!(next, Transition::End { outcome, .. } if outcome == OutcomeKind::Verified);
         (is_verified || !is_early).then_some(next)
     }
+
+    /// Whether a revert has changed nothing for the failing pods of any cluster. The reverted commits are then not their cause.
+    fn fails_as_before(&self, plan: &Plan) -> bool {
+        let (incident, rollback) = (self.incident, plan.undoes());
+        let is_unchanged = |status: &TargetStatus, before: &Finding| {
+            let workload = before.symptom.workload.to_string();
+            let mut findings = status.findings.iter();
+            match findings.find(|now| now.symptom.workload == before.symptom.workload) {
+                Some(now) => {
+                    // The verdict of another controller may outlast its cause, and a pause keeps the revert from the pods.
+                    now.symptom.class == before.symptom.class
+                        && !now.symptom.class.is_verdict()
+                        && !is_paused(self.sources, incident, &now.symptom.workload)
+                        && rollback.restored_inputs.get(&workload) == Some(&now.inputs)
+                }
+                // This cluster confirms the failure a moment later.
+                None => status.troubles.contains_key(&workload),
+            }
+        };
+        self.state.supports(Feature::Impact)
+            && incident.class.signal().is_none()
+            && !incident.is_outage()
+            && rollback.also_restores.is_empty()
+            && incident.targets.iter().all(|(cluster, findings)| {
+                let status = self.status_in(cluster);
+                let mut repaired = findings.iter().filter(|before| is_repaired(plan, before));
+                repaired.all(|before| status.is_some_and(|status| is_unchanged(status, before)))
+            })
+    }
 }
 
 /// For this long after a repair, rates still include the replaced pods. Scrapes and reads add an interval each.
@@ -222,11 +252,7 @@ fn why_not_helped(
     finding: &Finding,
 ) -> String {
     let workload = &finding.symptom.workload;
-    let rendered = sources.rendered.get(&incident.application);
-    let mut objects = rendered.into_iter().flat_map(|rendered| &*rendered.objects);
-    let is_paused =
-        objects.any(|object| object.key() == *workload && object.0["spec"]["paused"] == true);
-    let next = if is_paused {
+    let next = if is_paused(sources, incident, workload) {
         "; Git pauses it, so Kubernetes keeps its pods as they are: take `spec.paused` out"
     } else {
         ""
@@ -246,6 +272,12 @@ fn why_not_helped(
             "{committed} is applied in {cluster}, and {workload} fails with {class}; the commit stays"
         ),
     }
+}
+
+fn is_paused(sources: &Sources, incident: &Incident, workload: &ObjectKey) -> bool {
+    let rendered = sources.rendered.get(&incident.application);
+    let mut objects = rendered.into_iter().flat_map(|rendered| &*rendered.objects);
+    objects.any(|object| object.key() == *workload && object.0["spec"]["paused"] == true)
 }
 
 /// Whether this member has yet to read this tree of the application.

@@ -108,7 +108,7 @@ impl Engine {
             }
             prefix::STATUSES => {
                 let target = target_of(rest);
-                if self.state.follow_contest(&target) {
+                if self.state.index_status(&target) {
                     self.out.queue.add_cluster(&self.state, &target.cluster);
                 }
             }

@@ -229,11 +229,21 @@ fn a_successful_run_verifies_a_commit_and_ends_a_failure() {
 }
 
 #[test]
-fn a_rare_job_is_verified_after_rollout_wait_and_its_later_failure_gets_a_proposal() {
+fn a_rare_job_is_verified_after_rollout_wait_and_still_reverted_if_its_first_run_fails() {
     let mut shop = changed_cron_job();
-    shop.wait(61);
+    shop.wait(3600);
     assert!(is_verified(&shop));
     run(&mut shop, "report-2", ended("Failed"));
+    check_reverted(&mut shop, FailureClass::RunFailed, &cron_job(1));
+    check_repair_is_verified(&mut shop);
+}
+
+#[test]
+fn a_job_that_fails_after_it_has_succeeded_with_a_commit_gets_a_proposal() {
+    let mut shop = changed_cron_job();
+    run(&mut shop, "report-2", ended("Complete"));
+    shop.wait(61);
+    run(&mut shop, "report-3", ended("Failed"));
     shop.wait(30);
     assert_eq!(shop.status().health, Health::Degraded);
     assert_eq!(

@@ -1,8 +1,13 @@
 //! Requests fail while every pod is ready, and the cause is in another application or outside Git.
 
+use crate::scenarios::services::{Services, server, waiting};
 use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::assert_contains;
+use crate::world::objects::deployment_status;
 use regraft_model::TargetKey;
+use regraft_model::incident::OutcomeKind;
+use regraft_state::command::Command;
+use serde_json::json;
 
 fn wrong_port() -> String {
     manifest("payment", "1").replace("targetPort: 8080", "targetPort: 8081")
@@ -60,6 +65,47 @@ fn a_wrong_port_is_reverted_and_the_good_release_before_it_stays() {
     check_reverted(&mut shop, "payment");
     assert_eq!(shop.file("api"), manifest("api", "2"));
     assert!(is_verified(&shop, "api"));
+}
+
+#[test]
+fn a_wrong_port_that_shows_only_after_its_verification_gets_a_proposal() {
+    let mut shop = Storefront::open();
+    shop.keeps_connections = true;
+    let culprit = shop.commit("payment", wrong_port());
+    shop.pass(1200);
+    assert!(is_verified(&shop, "payment"));
+    shop.keeps_connections = false;
+    assert!(shop.seconds_until(|shop| !shop.pages.is_empty()) <= 300);
+    assert_contains(&shop.pages[0].1, "shop/api in eu: 33% of requests fail");
+    assert_contains(&shop.pages[0].1, &culprit);
+    shop.pass(3600);
+    let incident = shop.newest_incident();
+    shop.replicate(&Command::Approve {
+        incident: incident.id,
+        diff_hash: incident.plan.unwrap().diff_hash,
+    });
+    shop.pass(900);
+    assert_eq!(shop.file("payment"), manifest("payment", "1"));
+    assert_eq!(shop.stories(), ["payment: Verified"]);
+    assert_eq!(shop.pages.len(), 1);
+}
+
+#[test]
+fn a_page_names_a_verified_release_on_the_path_for_an_hour() {
+    for (age_s, is_named) in [(900, true), (3900, false)] {
+        let mut shop = Storefront::open();
+        let release = shop.commit("redis", manifest("redis", "2"));
+        shop.pass(age_s);
+        let mut statuses = shop.view().statuses.values();
+        let is_stored = statuses.any(|status| !status.traffic.changes.is_empty());
+        shop.locked.push("redis");
+        shop.seconds_until(|shop| !shop.pages.is_empty());
+        assert_eq!(shop.stories(), ["cart: Escalated"]);
+        assert_eq!(
+            (is_stored, shop.pages[0].1.contains(&release)),
+            (is_named, is_named)
+        );
+    }
 }
 
 #[test]
@@ -208,4 +254,131 @@ fn callers_that_crash_for_a_wrong_port_of_their_callee_get_it_back() {
         "{:?}",
         shop.stories()
     );
+}
+
+/// A commit to payment in the shop that is one application.
+fn change_payment(shop: &mut Storefront, changed: &str) {
+    let file = shop
+        .file("shop")
+        .replace(&manifest("payment", "1"), changed);
+    shop.commit("shop", file);
+}
+
+#[test]
+fn a_second_outage_of_an_application_pages_while_a_proposal_waits() {
+    let mut shop = Storefront::in_one_application("propose");
+    change_payment(&mut shop, &manifest("payment", "bad"));
+    shop.pass(900);
+    shop.locked.push("redis");
+    assert!(shop.seconds_until(|shop| shop.pages.len() == 2) <= 300);
+    shop.pass(900);
+    assert_eq!(shop.stories(), ["shop: Proposed", "shop: Escalated"]);
+    assert_eq!(shop.pages.len(), 2, "{:?}", shop.pages);
+    assert_contains(&shop.pages[1].1, "shop/cart in eu");
+}
+
+#[test]
+fn two_outages_of_one_application_each_get_their_answer_in_any_order() {
+    for gap_s in [0, 60, 150, 240] {
+        let mut shop = Storefront::in_one_application("auto");
+        shop.locked.push("redis");
+        shop.pass(gap_s);
+        change_payment(&mut shop, &manifest("payment", "bad"));
+        shop.pass(1500);
+        let seen = format!("{gap_s} s: {:?} {:?}", shop.stories(), shop.pages);
+        assert_eq!(shop.repairs(), ["revert(shop): restore"], "{seen}");
+        assert_eq!((shop.stories().len(), shop.pages.len()), (2, 1), "{seen}");
+        assert_contains(&shop.pages[0].1, "shop/cart in eu");
+    }
+}
+
+/// cart's pods crash after a good release, and regraft has reverted it.
+fn reverted_for_crashes() -> Services {
+    let mut world = Services::of(&[("cart", server("cart", 1, ""))]);
+    world.push(&[("cart", server("cart", 2, ""))]);
+    world.crash("cart", "");
+    world.drop_older_pods("cart");
+    world.until(|world| !world.git.requests.is_empty());
+    world.wait(5);
+    assert_eq!(world.file("cart"), server("cart", 1, ""));
+    world
+}
+
+#[test]
+fn a_revert_after_which_the_pods_crash_as_before_is_taken_back() {
+    let mut world = reverted_for_crashes();
+    world.crash("cart", "");
+    world.drop_older_pods("cart");
+    world.until(|world| world.git.requests.len() == 2);
+    world.wait(5);
+    world.crash("cart", "");
+    world.wait(120);
+    assert_eq!(world.file("cart"), server("cart", 2, ""));
+    assert_eq!((world.git.requests.len(), world.pages.len()), (2, 1));
+    assert!(world.view().vetoes.is_empty());
+    insta::assert_snapshot!(world.pages[0].1);
+}
+
+#[test]
+fn a_revert_after_which_the_pods_fail_in_another_way_stays() {
+    let mut world = reverted_for_crashes();
+    world.pods("cart", &waiting("ImagePullBackOff", "not found"));
+    world.drop_older_pods("cart");
+    world.wait(120);
+    assert_eq!((world.git.requests.len(), world.pages.len()), (1, 1));
+    assert_contains(&world.pages[0].1, "the commit stays");
+}
+
+/// A commit to another application changes an object that governs the namespace.
+fn governed(kind: &str, before: &str, after: &str) -> Services {
+    let object = |more: &str| format!("{{{kind}, metadata: {{name: shop}}, {more}}}\n");
+    let mut world = Services::of(&[
+        ("cart", server("cart", 1, "")),
+        ("platform", object(before)),
+    ]);
+    world.push(&[("platform", object(after))]);
+    world
+}
+
+#[test]
+fn a_quota_of_another_application_that_refuses_the_pods_is_reverted() {
+    let limit = |size: &str| format!("spec: {{hard: {{limits.memory: {size}}}}}");
+    let mut world = governed(
+        "apiVersion: v1, kind: ResourceQuota",
+        &limit("2Gi"),
+        &limit("1Mi"),
+    );
+    let refusal = json!({"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate",
+        "message": "pods \"cart-1-a\" is forbidden: exceeded quota: shop, requested: limits.memory=96Mi"});
+    for pod in ["cart-1-n1", "cart-1-n2"] {
+        world.delete(pod);
+    }
+    world.change("Deployment", "cart", |live| {
+        live["status"] = deployment_status(0, 0, "NewReplicaSetAvailable");
+    });
+    world.patch("cart-1", &json!({"status": {"conditions": [refusal]}}));
+    world.until(|world| !world.git.requests.is_empty());
+    world.wait(5);
+    assert_contains(world.file("platform"), "2Gi");
+    world.patch("cart-1", &json!({"status": {"conditions": []}}));
+    world.settle("cart");
+    world.wait(60);
+    let outcome = world.incidents_of("platform").remove(0).outcome.unwrap();
+    assert_eq!(
+        (outcome.kind, &world.pages),
+        (OutcomeKind::Verified, &vec![])
+    );
+}
+
+#[test]
+fn pods_that_crash_for_no_known_reason_after_a_change_of_rights_get_a_proposal() {
+    let rules = |verb: &str| {
+        format!("rules: [{{apiGroups: [''], resources: [configmaps], verbs: [{verb}]}}]")
+    };
+    let role = "apiVersion: rbac.authorization.k8s.io/v1, kind: Role";
+    let mut world = governed(role, &rules("get"), &rules("list"));
+    world.crash("cart", "");
+    world.wait(60);
+    assert_eq!((world.git.proposals().len(), world.pages.len()), (1, 1));
+    assert_contains(&world.pages[0].1, "shop/cart in eu: its pods fail");
 }

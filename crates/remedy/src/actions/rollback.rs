@@ -49,6 +49,7 @@ pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision
     {
         Some(Gate::Decided(decision)) => return decision,
         Some(Gate::Revert(evidence)) => Some(evidence),
+        None if !case.incident.attempts.is_empty() => return nothing_helped(case, results),
         Some(Gate::LikelyRelease) | None => None,
     };
     if let Some(decision) = diagnosis::without_commit(case, &results) {
@@ -78,6 +79,19 @@ pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision
         Ok(revert) => pipeline::run(case, Change::of_revert(case, &states, &revert), results),
         Err(stop) => stopped(stop, results),
     }
+}
+
+/// The page for pods that fail with and without the suspect commits.
+fn nothing_helped(case: &Case<'_>, guards: Vec<GuardResult>) -> Decision {
+    let attempts = case.incident.attempts.iter();
+    let results = Vec::from_iter(attempts.map(|attempt| attempt.result.as_str()));
+    let page = Decision::Escalate {
+        reason: "NothingHelped".to_owned(),
+        message: results.join("; "),
+        guards,
+        rejected: Vec::new(),
+    };
+    diagnosis::page_once(case, page)
 }
 
 /// The repairs that regraft did not choose in place of a revert.

@@ -54,18 +54,23 @@ pub(crate) fn external_cause_in<'a>(
     (!is_cycle).then(|| finding.outside.clone())
 }
 
+/// Whether the workload itself shows that its release is the cause: its older pods are ready, or no run has succeeded since.
+pub(crate) fn only_release_fails(finding: &Finding) -> bool {
+    let mut clues = finding.clues.iter();
+    clues.any(|clue| clue.cause == Cause::Change && !clue.against)
+}
+
 /// The clues of a finding, with those that only the whole fleet shows.
 pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<Clue> {
     let workload = &finding.symptom.workload;
     let mut clues = finding.clues.clone();
     let of = |percent, text: String| Clue::of(Cause::Change, "", percent, text);
+    let changed = of(92, format!("a commit changed {workload} before it failed"));
     match (change, case.basis) {
         // The graph has weighed the commits of an outage.
         (Change::Changed, _) if finding.outage.is_some() => {}
-        (Change::Changed, _) => clues.push(of(
-            92,
-            format!("a commit changed {workload} before it failed"),
-        )),
+        (Change::Changed, _) => clues.push(changed),
+        (Change::Unchanged, Basis::Earlier) if only_release_fails(finding) => clues.push(changed),
         (Change::Unchanged, Basis::Earlier) => {
             clues.push(of(
                 90,

@@ -11,7 +11,7 @@ mod change;
 mod graph;
 mod page;
 
-pub(crate) use change::{current, external_cause, external_cause_in};
+pub(crate) use change::{current, external_cause, external_cause_in, only_release_fails};
 pub(crate) use graph::{Graph, outside};
 pub use page::ALREADY_PAGED;
 pub(crate) use page::{page_once, without_commit};

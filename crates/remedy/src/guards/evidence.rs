@@ -3,14 +3,13 @@
 use super::{passed, propose, refused, wait, wait_or_refuse};
 use crate::blame::{began_together, blamed, troubles};
 use crate::case::{Basis, Case};
-use crate::diagnosis::{Graph, current};
+use crate::diagnosis::{Graph, current, only_release_fails};
 use crate::history::InputHistory;
 use crate::storm::storm_ended_at;
 use regraft_model::finding::{Change, SyncState, TargetStatus, Template};
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{
-    Cause, ClusterName, Evidence, Finding, Guard, GuardResult, Health, Seconds, TargetKey,
-    Timestamp,
+    ClusterName, Evidence, Finding, Guard, GuardResult, Health, Seconds, TargetKey, Timestamp,
 };
 
 /// Failures that begin this close to each other may have one cause.
@@ -29,7 +28,8 @@ pub(super) fn evidence(case: &Case<'_>, states: &InputHistory<'_>) -> GuardResul
         let reason = "nothing of it fails just now: what failed before is no evidence any more";
         return wait_for(case, case.incident.targets.keys(), reason.to_owned());
     }
-    if let Some(coinciding_failure) = coinciding_failure(case).filter(|_| !older_pods_work(case)) {
+    if let Some(coinciding_failure) = coinciding_failure(case).filter(|_| !only_releases_fail(case))
+    {
         if case.basis == Basis::Earlier && !case.incident.is_approved() {
             return refused(Guard::Evidence, coinciding_failure);
         }
@@ -118,18 +118,14 @@ fn victims_recover_by(case: &Case<'_>) -> Option<Timestamp> {
     }))
 }
 
-/// Whether the older pods of every blamed workload are ready beside its failing ones. Then the release is the cause, whatever
-/// else fails.
-fn older_pods_work(case: &Case<'_>) -> bool {
-    blamed(case).all(|(cluster, finding)| {
-        let mut clues = current(case, cluster, finding).clues.iter();
-        clues.any(|clue| clue.cause == Cause::Change && !clue.against)
-    })
+/// Whether the release of every blamed workload is the cause, whatever else fails.
+fn only_releases_fail(case: &Case<'_>) -> bool {
+    blamed(case).all(|(cluster, finding)| only_release_fails(current(case, cluster, finding)))
 }
 
 /// Why the commits are only likely causes, which a person has to judge.
 fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
-    if case.basis == Basis::Earlier {
+    if case.basis == Basis::Earlier && !only_releases_fail(case) {
         return Some(format!(
             "what fails was verified with these inputs: the newest changes since {} are a likely cause, no proven one",
             case.history.from.short()

@@ -1,7 +1,7 @@
 //! Guards that do not depend on the repair: a person's pause, a frozen repository, a storm, the mode, an earlier failure.
 
 use super::{passed, propose, refused, wait};
-use crate::case::Case;
+use crate::case::{Basis, Case};
 use crate::message::INSTALLATION_TRAILER;
 use regraft_model::text::{counted, one_line, truncate};
 use regraft_model::{Commit, Guard, GuardResult, Mode};
@@ -95,7 +95,8 @@ pub(super) fn ineffective(case: &Case<'_>) -> GuardResult {
         case.application.name.clone(),
         case.incident.suspect_tree.clone(),
     );
-    if case.closed.contains(&inputs) {
+    let only_pages = case.incident.has_no_suspect() && case.basis == Basis::Verified;
+    if case.closed.contains(&inputs) && !only_pages {
         refused(
             Guard::Ineffective,
             "a repair of these inputs did not help before; closed until a person commits",

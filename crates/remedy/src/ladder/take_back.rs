@@ -1,7 +1,7 @@
 //! Takes back a rung that did not help.
 
 use crate::actions::{Draft, repair};
-use crate::blame::repaired;
+use crate::blame::{findings, repaired, suspect_objects};
 use crate::case::{Case, Decision, Stop};
 use crate::history::{InputHistory, digests, find_object};
 use crate::message::PLAN_TRAILER;
@@ -54,7 +54,9 @@ fn undo_rollback<'a>(case: &Case<'_>, attempt: &Attempt) -> Result<Change<'a>, S
         let key = key.to_string();
         rollback.suspect_inputs.contains_key(&key) || rollback.restored_inputs.contains_key(&key)
     };
+    // The newest evidence may blame no commit any more.
     let mut objects = repaired(case);
+    objects.extend(findings(case).flat_map(|(_, finding)| suspect_objects(finding)));
     objects.retain(is_restored);
     let states = InputHistory::of(case, &objects);
     let commits = states.suspect_commits();

@@ -22,10 +22,13 @@ pub fn bottleneck(
     if signal.replicas == 0 || signal.class.is_routine() {
         return None;
     }
-    let (graph, name) = (
-        Graph::of(statuses, cluster),
-        signal.workload.qualified_name(),
+    let here = statuses.values();
+    let graph = Graph::of(
+        cluster,
+        here.filter(|status| status.key.cluster == *cluster)
+            .collect(),
     );
+    let name = signal.workload.qualified_name();
     let caller = graph.nodes.get(&name)?.service;
     let callees = graph.reach(&name, |_| true);
     // A caller that is seen to answer fast does not wait for its callee.

@@ -2,14 +2,14 @@
 //!
 //! Guarantees: the incident's findings only say why it opened. Each decision finds the outage again in the newest statuses (I7).
 
-use super::suspects::Accusation;
+use super::accusation::Accusation;
 use super::{Outage, outages};
 use crate::case::{Basis, Case, Decision, Stop};
 use crate::diagnosis::{ALREADY_PAGED, page_once};
 use crate::guards::{self, wait_for_clusters};
 use crate::pipeline::{held_back, stopped};
 use regraft_model::plan::Answer;
-use regraft_model::{ApplicationName, Guard, GuardResult, Incident, Mode, Phase};
+use regraft_model::{ApplicationName, ClusterName, Guard, GuardResult, Incident, Mode, Phase};
 
 /// The answer for an incident about an outage.
 pub(crate) enum Gate {
@@ -64,9 +64,10 @@ fn with_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Ga
         ));
     }
     let is_recorded = |found: &Accusation<'_>| {
-        case.incident
-            .outages()
-            .any(|(_, blame)| blame.objects == found.objects)
+        case.incident.outages().any(|(_, blame)| {
+            blame.objects == found.objects
+                && blame.restores.as_ref() == found.suspect.change.replaced()
+        })
     };
     let Some(found) = outage.accusation().filter(is_recorded) else {
         return Gate::Decided(wait(
@@ -120,13 +121,22 @@ fn without_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) ->
 /// The decision of an incident about failing pods that need not page, because they fail for an outage with its own incident.
 pub(crate) fn leave_to_outage(case: &Case<'_>, results: &[GuardResult]) -> Option<Decision> {
     let incident = Some(case.incident).filter(|incident| !incident.is_outage())?;
-    let is_ours = |outage: &&Outage| {
-        let findings = incident.targets.get(&outage.cluster).into_iter().flatten();
-        let signals = incident.signals.get(&outage.cluster).into_iter().flatten();
+    let subjects = |cluster: &ClusterName| {
+        let findings = incident.targets.get(cluster).into_iter().flatten();
+        let signals = incident.signals.get(cluster).into_iter().flatten();
         let failing = findings.map(|finding| &finding.symptom.workload);
-        let mut subjects = failing.chain(signals.map(|signal| &signal.workload));
-        subjects.any(|key| outage.has(key))
+        failing.chain(signals.map(|signal| &signal.workload))
     };
+    // A revert takes the suspect away before the pods are back.
+    let repairs_ours = |other: &&&Incident| {
+        let mut outages = other.outages();
+        other.phase == Phase::Committed
+            && outages.any(|(cluster, blame)| subjects(cluster).any(|key| *key == blame.origin))
+    };
+    if let Some(other) = case.incidents.iter().find(repairs_ours) {
+        return Some(leave_to(case, other, results));
+    }
+    let is_ours = |outage: &&Outage| subjects(&outage.cluster).any(|key| outage.has(key));
     let all = outages(case.statuses, case.incidents.iter().copied());
     all.iter().filter(is_ours).find_map(|outage| {
         let mut others = handlers(case, outage).filter(|other| other.is_outage());

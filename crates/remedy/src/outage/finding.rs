@@ -1,6 +1,7 @@
 //! An outage as the finding of an incident, and in words.
 
-use super::suspects::{Accusation, elapsed};
+use super::accusation::Accusation;
+use super::suspects::elapsed;
 use super::{Failing, Outage};
 use crate::message::in_words;
 use regraft_model::finding::{Change, TargetStatus, Template};
@@ -20,6 +21,8 @@ impl Outage {
         let accusation = self.accusation();
         let accusation =
             accusation.filter(|found| found.suspect.application == owner.key.application);
+        let restores = accusation.as_ref();
+        let restores = restores.and_then(|found| found.suspect.change.replaced().cloned());
         let (workload, change, clues, objects) = match accusation {
             Some(found) => (
                 &found.suspect.change.object,
@@ -63,6 +66,7 @@ impl Outage {
                 origin: origin.workload.clone(),
                 impact: impact.clone(),
                 objects,
+                restores,
             })),
         }
     }

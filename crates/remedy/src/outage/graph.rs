@@ -5,7 +5,7 @@
 use super::{Failing, Outage, began_together};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
-use regraft_model::{ClusterName, Seconds, SignalClass, TargetKey};
+use regraft_model::{Clue, ClusterName, Seconds, SignalClass};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
@@ -32,12 +32,11 @@ pub(super) struct Node<'a> {
     failure: Option<Impact>,
 }
 
-/// Whether a target has a service that fails, and may lead to another one.
-pub(super) fn may_start_outage(status: &TargetStatus) -> bool {
-    status.traffic.services.iter().any(|service| {
-        let depends = !service.calls.is_empty() || !service.reads.is_empty();
-        service.impact.is_some() || (depends && failing_pods(status, service).is_some())
-    })
+/// Whether a target has a service that fails.
+#[must_use]
+pub fn may_start_outage(status: &TargetStatus) -> bool {
+    let mut services = status.traffic.services.iter();
+    services.any(|service| service.impact.is_some() || failing_pods(status, service).is_some())
 }
 
 /// A finding or a notice about the pods of a service, as an impact.
@@ -64,13 +63,10 @@ pub(super) fn failing_pods(status: &TargetStatus, service: &ServiceStatus) -> Op
 }
 
 impl<'a> Graph<'a> {
-    pub(super) fn of(all: &'a BTreeMap<TargetKey, TargetStatus>, cluster: &'a ClusterName) -> Self {
-        let statuses = all.values().filter(|status| status.key.cluster == *cluster);
+    pub(super) fn of(cluster: &'a ClusterName, statuses: Vec<&'a TargetStatus>) -> Self {
         let mut graph = Self {
             cluster,
-            statuses: statuses
-                .filter(|status| !status.traffic.is_empty())
-                .collect(),
+            statuses,
             nodes: BTreeMap::new(),
             addresses: BTreeMap::new(),
             cut: BTreeSet::new(),
@@ -102,7 +98,7 @@ impl<'a> Graph<'a> {
         let changes = graph
             .statuses
             .iter()
-            .flat_map(|status| &status.traffic.changes);
+            .flat_map(|status| status.traffic.unverified());
         let cut = changes.filter(|change| change.cuts_off);
         graph.cut = cut
             .flat_map(|change| graph.resolve(&change.object.qualified_name()))
@@ -203,13 +199,17 @@ impl<'a> Graph<'a> {
         let (mut found, mut open) = (BTreeSet::new(), vec![name.to_owned()]);
         while let Some(caller) = open.pop().filter(|_| found.len() < MAX_VISITED) {
             let blamed = self.failing_calls(&caller);
+            let has_broken_callee = !self.broken_callees(&caller).is_empty();
             // A failure passes unseen through a service without metrics.
             let hides = |node: &Node<'_>| node.failure.is_none() && !node.is_measured();
             for callee in self.reach(&caller, hides).into_keys() {
                 let both = self.failure(&caller).zip(self.failure(&callee));
                 let explains = both.is_some_and(|(caller, deeper)| {
-                    !deeper.is_shared
-                        && (began_together(caller, deeper) || blamed.contains(&callee))
+                    // Slow answers can time out, but a broken callee explains errors better.
+                    let is_weaker = has_broken_callee
+                        && (caller.kind, deeper.kind) == (ImpactKind::Errors, ImpactKind::Latency);
+                    let coincides = began_together(caller, deeper) && !is_weaker;
+                    !deeper.is_shared && (coincides || blamed.contains(&callee))
                 });
                 if explains && found.insert(callee.clone()) {
                     open.push(callee);
@@ -258,6 +258,18 @@ impl Node<'_> {
     pub(super) fn is_starved(&self) -> bool {
         let impact = self.service.impact.as_ref();
         impact.is_some_and(|impact| impact.kind == ImpactKind::LostTraffic)
+    }
+
+    /// The clues for the causes of its failing pods.
+    pub(super) fn clues(&self) -> impl Iterator<Item = &Clue> {
+        let (status, workload) = (self.status, &self.service.workload);
+        let findings = status.findings.iter();
+        let findings = findings.filter(move |finding| finding.symptom.workload == *workload);
+        let notices = status.notices.iter();
+        let notices = notices.filter(move |notice| notice.workload == *workload);
+        let clues = findings.flat_map(|finding| &finding.clues);
+        let clues = clues.chain(notices.flat_map(|notice| &notice.clues));
+        clues.filter(|clue| !clue.against)
     }
 
     fn is_measured(&self) -> bool {

@@ -81,6 +81,10 @@ pub fn recovery(
     match impact.stage {
         ImpactStage::Beginning | ImpactStage::Lasting | ImpactStage::Ending => Recovery::Unknown,
         ImpactStage::Confirmed if is_worse => Recovery::None(evidence),
+        // The rates of the whole service are well, and those of its removed pods fade.
+        ImpactStage::Confirmed if is_same && impact.size.0 == 0 && blame.impact.size.0 > 0 => {
+            Recovery::Unknown
+        }
         ImpactStage::Confirmed if !is_same || impact.size < blame.impact.size.times(SHRUNK) => {
             Recovery::Partial(evidence)
         }
@@ -148,6 +152,10 @@ impl Outage {
         if !incident.is_open() && !has_paged {
             return false;
         }
+        // A page counts for each cluster in which the outage had begun. An open incident is joined by each.
+        let targets = incident.targets.iter();
+        let targets = targets.filter(|(cluster, _)| has_paged || **cluster == self.cluster);
+        let findings = targets.flat_map(|(_, findings)| findings);
         let accused = self.prime_suspect().map(|suspect| &suspect.application);
         if incident.is_outage() {
             // An undecided incident gives way to the application of the prime suspect.
@@ -156,15 +164,16 @@ impl Outage {
                 is_undecided && accused.is_some_and(|name| *name != incident.application);
             let is_repairing = matches!(incident.phase, Phase::Locked | Phase::Committed);
             let is_about = |key: &ObjectKey| self.has(key) || (is_repairing && self.is_below(key));
-            return !gives_way && self.origins_of(incident).any(is_about);
+            let mut origins = findings.filter_map(|finding| Some(&finding.outage.as_ref()?.origin));
+            return !gives_way && origins.any(is_about);
         }
-        let findings = incident.targets.get(&self.cluster).into_iter().flatten();
         let mut findings = findings.filter(|finding| {
             let workload = &finding.symptom.workload;
             self.is_at_root(workload) || (incident.committed.is_some() && self.is_below(workload))
         });
         match accused {
-            // Only a release at the root is a better suspect than the graph's.
+            // Only a release at the root is a better suspect than the graph's, until its revert has failed.
+            Some(_) if !incident.attempts.is_empty() => false,
             Some(_) => findings
                 .any(|finding| finding.change == Change::Changed && finding.outside.is_empty()),
             None => {

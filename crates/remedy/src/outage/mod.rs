@@ -6,8 +6,9 @@
 //! ```
 //!
 //! Guarantees: an outage follows from the replicated state alone, so all members find the same. Each failing service belongs to
-//! an outage. Only changes that are not verified yet, and that came before the impact, are suspects.
+//! an outage. Only changes that came before the impact are suspects.
 
+mod accusation;
 pub(crate) mod bottleneck;
 mod decision;
 mod finding;
@@ -19,6 +20,7 @@ mod suspects;
 mod tests;
 
 pub(crate) use decision::{Gate, gate, leave_to_outage};
+pub use graph::may_start_outage;
 pub use incidents::{Recovery, recovery};
 
 use graph::Graph;
@@ -69,12 +71,32 @@ pub fn outages<'a>(
     statuses: &BTreeMap<TargetKey, TargetStatus>,
     incidents: impl Iterator<Item = &'a Incident> + Clone,
 ) -> Vec<Outage> {
-    let troubled = statuses
+    let troubled = statuses.values().filter(|status| may_start_outage(status));
+    let clusters = troubled.map(|status| &status.key.cluster);
+    outages_in(&clusters.collect(), statuses, incidents)
+}
+
+/// The outages in the clusters that have a target which [may start one](may_start_outage).
+#[must_use]
+pub fn outages_in<'a>(
+    clusters: &BTreeSet<&ClusterName>,
+    statuses: &BTreeMap<TargetKey, TargetStatus>,
+    incidents: impl Iterator<Item = &'a Incident> + Clone,
+) -> Vec<Outage> {
+    if clusters.is_empty() {
+        return Vec::new();
+    }
+    let mut by_cluster = BTreeMap::from_iter(clusters.iter().map(|name| (*name, Vec::new())));
+    for status in statuses
         .values()
-        .filter(|status| graph::may_start_outage(status));
-    let clusters = BTreeSet::from_iter(troubled.map(|status| &status.key.cluster));
-    let in_cluster = |cluster| {
-        let graph = Graph::of(statuses, cluster);
+        .filter(|status| !status.traffic.is_empty())
+    {
+        if let Some(targets) = by_cluster.get_mut(&status.key.cluster) {
+            targets.push(status);
+        }
+    }
+    let in_cluster = |(cluster, targets)| {
+        let graph = Graph::of(cluster, targets);
         let mut found = graph.outages();
         for outage in &mut found {
             outage.suspects = suspects::rank(outage, &graph, statuses, incidents.clone());
@@ -84,7 +106,7 @@ pub fn outages<'a>(
         found.retain(|outage| outage.hurts_users() || outage.prime_suspect().is_some());
         merge_unexplained(found)
     };
-    clusters.into_iter().flat_map(in_cluster).collect()
+    by_cluster.into_iter().flat_map(in_cluster).collect()
 }
 
 /// Joins the outages without a suspect that share a broken callee, or that are many: people need one page for them.

@@ -9,21 +9,13 @@ use super::{Outage, began_together};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Contrast, ImpactKind, MOUNT_DELAY, ObjectChange};
 use regraft_model::{
-    ApplicationName, Incident, ObjectKey, Ratio, Revision, Seconds, TargetKey, Timestamp,
+    ApplicationName, Cause, Clue, Incident, ObjectKey, Ratio, Seconds, TargetKey, Timestamp,
 };
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most other clusters that weigh a suspect. Each failing cluster asks them, so without a limit the work grows with the square.
 const MAX_PEERS: usize = 32;
-/// From this weight on, regraft proposes a revert.
-const POSSIBLE: Ratio = Ratio::percent(40);
-/// From this weight on, it commits one.
-const LIKELY: Ratio = Ratio::percent(50);
-/// Nothing tells two suspects apart whose weights are closer.
-const MARGIN: Ratio = Ratio::percent(15);
-/// An older change explains no new impact.
-const MAX_AGE: Seconds = Seconds(3600);
 /// A member records an apply a moment after its first write.
 const APPLY_TAKES: Seconds = Seconds(2);
 
@@ -33,10 +25,10 @@ pub(super) struct Suspect {
     pub(super) application: ApplicationName,
     /// The change that weighs most.
     pub(super) change: ObjectChange,
-    objects: BTreeSet<ObjectKey>,
+    pub(super) objects: BTreeSet<ObjectKey>,
     pub(super) weight: Weight,
     /// The first change of the same objects after the impact began.
-    later: Option<ObjectChange>,
+    pub(super) later: Option<ObjectChange>,
 }
 
 /// How likely a change is the cause, and the observations behind that.
@@ -47,14 +39,6 @@ pub(super) struct Weight {
     pub(super) evidence_against: Vec<String>,
 }
 
-/// The changes that regraft would revert.
-pub(super) struct Accusation<'a> {
-    pub(super) suspect: &'a Suspect,
-    pub(super) objects: BTreeSet<ObjectKey>,
-    /// Why a person has to decide.
-    pub(super) doubt: Option<String>,
-}
-
 /// How a changed object is tied to a service.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Tie {
@@ -62,6 +46,8 @@ enum Tie {
     Pods,
     /// It decides whether requests arrive: a Service, the replicas.
     Address,
+    /// It is the quota that refuses its pods.
+    Refusal,
     /// It governs the traffic, the rights or the resources of the namespace.
     Namespace,
     /// It belongs to the same application. Pods may read it through the API.
@@ -77,7 +63,7 @@ pub(super) fn rank<'a>(
 ) -> Vec<Suspect> {
     let path = Path::of(outage, graph);
     let cleared = cleared(outage, incidents);
-    let mut found: BTreeMap<(&ApplicationName, String), Suspect> = BTreeMap::new();
+    let mut found: BTreeMap<_, Suspect> = BTreeMap::new();
     for status in &graph.statuses {
         let application = &status.key.application;
         let changes = status.traffic.changes.iter().filter(|change| {
@@ -91,7 +77,11 @@ pub(super) fn rank<'a>(
             weigh_time(&mut weight, change, outage);
             weigh_clusters(&mut weight, (status, change), outage, statuses);
             let suspect = Suspect::of(status, change, weight, outage);
-            let known = found.entry((application, service));
+            let known = found.entry((
+                application,
+                service,
+                change.replaced().map(|inputs| inputs.at),
+            ));
             known.or_insert_with(|| suspect.clone()).add(suspect);
         }
     }
@@ -125,7 +115,7 @@ fn cleared<'a>(
 
 fn came_before(change: &ObjectChange, outage: &Outage) -> bool {
     let since = outage.origin.impact.since;
-    change.at <= since.plus(APPLY_TAKES) && since <= change.at.plus(MAX_AGE)
+    change.at <= since.plus(APPLY_TAKES) && since <= change.at.plus(ObjectChange::MAX_AGE)
 }
 
 /// The services on and around the failing path.
@@ -175,7 +165,7 @@ impl<'a> Path<'a> {
             let tie = self.tie(status, &change.object, service)?;
             let mut weight = self.place(service, tie, change)?;
             match tie {
-                Tie::Pods | Tie::Address => {}
+                Tie::Pods | Tie::Address | Tie::Refusal => {}
                 Tie::Namespace => weight.scale(90, "it applies to the whole namespace"),
                 Tie::Application => weight.scale(75, "no pod names it"),
             }
@@ -193,6 +183,7 @@ impl<'a> Path<'a> {
             let read = format!("{}/{}", object.kind, object.name);
             node.is_some_and(|node| node.service.reads.contains(&read))
         };
+        let refuses = |clue: &Clue| clue.cause == Cause::Quota && clue.subject == name;
         match (object.group.as_str(), object.kind.as_str()) {
             _ if object.namespace != namespace => {
                 (is_own && object.namespace.is_empty()).then_some(Tie::Application)
@@ -202,6 +193,9 @@ impl<'a> Path<'a> {
                 behind
                     .any(|workload| workload == service)
                     .then_some(Tie::Address)
+            }
+            ("", "ResourceQuota") if node.is_some_and(|node| node.clues().any(refuses)) => {
+                Some(Tie::Refusal)
             }
             _ if object.is_scale() => (name == service).then_some(Tie::Address),
             _ if object.workload_kind().is_long_running() => (name == service).then_some(Tie::Pods),
@@ -216,12 +210,14 @@ impl<'a> Path<'a> {
     fn place(&self, service: &str, tie: Tie, change: &ObjectChange) -> Option<Weight> {
         let (origin, impact) = (&self.origin, &self.outage.origin.impact);
         let is_pods = impact.kind == ImpactKind::Pods;
+        if tie == Tie::Refusal && !self.callers.contains(service) {
+            return Some(Weight::of(95, format!("it refuses the pods of {service}")));
+        }
         if service == origin {
             return self.at_origin(tie, change);
         }
         let Some(&hops) = self.below.get(service) else {
-            let text = format!("it changed {service}, which calls {origin} and fails too");
-            return (!is_pods && tie == Tie::Pods).then(|| Weight::of(40, text));
+            return (!is_pods && tie == Tie::Pods).then(|| self.at_caller(service));
         };
         let node = self.graph.nodes.get(service);
         let (percent, text) = if hops == 1 && change.cuts_off {
@@ -250,20 +246,36 @@ impl<'a> Path<'a> {
         Some(Weight::of(percent, text))
     }
 
+    /// A caller can break its callee with other requests, or more of them. Mostly it is only a victim.
+    fn at_caller(&self, caller: &str) -> Weight {
+        let (origin, impact) = (&self.origin, &self.outage.origin.impact);
+        let text = format!("it changed {caller}, which depends on {origin} and fails too");
+        let mut weight = Weight::of(30, text);
+        if self.graph.reach(caller, |_| false).contains_key(origin) {
+            let node = self.graph.nodes.get(caller);
+            let own = node.and_then(|node| node.service.impact.as_ref());
+            if own.is_some_and(|own| own.contrast == Contrast::NewPods) {
+                weight.scale(135, "the impact came with the new pods");
+            } else if impact.is_overloaded {
+                weight.scale(135, &format!("{origin} gets more requests than usual"));
+            }
+        }
+        weight
+    }
+
     fn at_origin(&self, tie: Tie, change: &ObjectChange) -> Option<Weight> {
         let (origin, impact) = (&self.origin, &self.outage.origin.impact);
         let text = format!("it changed {origin}, the deepest service that fails");
         if impact.kind == ImpactKind::Pods {
-            // The incident about the pods knows the inputs of their own application.
-            let own = self
-                .graph
-                .nodes
-                .get(origin)?
-                .status
-                .traffic
-                .changes
-                .contains(change);
-            return (tie == Tie::Pods && !own).then(|| Weight::of(80, text));
+            let node = self.graph.nodes.get(origin)?;
+            return match tie {
+                // The incident about the pods knows the inputs of their own application.
+                Tie::Pods if node.status.traffic.changes.contains(change) => None,
+                Tie::Pods => Some(Weight::of(80, text)),
+                // Pods fail for many reasons, so any other explanation is better.
+                Tie::Namespace if node.clues().next().is_none() => Some(Weight::of(50, text)),
+                _ => None,
+            };
         }
         let mut weight = Weight::of(if change.cuts_off { 95 } else { 80 }, text);
         if let Some(callee) = self.outage.broken_callees.first() {
@@ -320,12 +332,21 @@ fn governs_namespace(object: &ObjectKey) -> bool {
 fn weigh_time(weight: &mut Weight, change: &ObjectChange, outage: &Outage) {
     let impact = &outage.origin.impact;
     let before = elapsed(change.at, impact.since);
+    if had_passed(change, outage) {
+        return weight.scale(43, "it was verified before the impact began");
+    }
     // A slow rollout shows its fault late, and then in the new pods.
     if before <= Seconds(impact.lag.0 + MOUNT_DELAY.0) || impact.contrast == Contrast::NewPods {
         weight.scale(100, &format!("the impact showed {before} after it"));
     } else {
         weight.scale(70, &format!("the impact showed only {before} after it"));
     }
+}
+
+/// Whether a change was verified while all was well. Late metrics may also let one pass that has already begun to harm.
+pub(super) fn had_passed(change: &ObjectChange, outage: &Outage) -> bool {
+    let verification = change.verification.as_ref();
+    verification.is_some_and(|verification| verification.at < outage.origin.impact.since)
 }
 
 pub(super) fn elapsed(from: Timestamp, to: Timestamp) -> Seconds {
@@ -453,70 +474,6 @@ impl Suspect {
             )
         } else {
             format!("commit {} ({object})", revision.short())
-        }
-    }
-}
-
-impl Outage {
-    pub(super) fn possible_suspects(&self) -> impl Iterator<Item = &Suspect> {
-        self.suspects
-            .iter()
-            .take_while(|suspect| suspect.weight.value >= POSSIBLE)
-    }
-
-    pub(super) fn prime_suspect(&self) -> Option<&Suspect> {
-        self.possible_suspects().next()
-    }
-
-    /// A commit that has changed the prime suspect's objects again, so recently that metrics cannot show whether it is the fix.
-    pub(super) fn pending_fix(&self, now: Timestamp) -> Option<&Revision> {
-        let later = self.prime_suspect()?.later.as_ref()?;
-        (now < later.at.plus(self.origin.impact.lag)).then_some(&later.revision)
-    }
-
-    /// The prime suspect, with the changes of its application that nothing tells apart from it.
-    pub(super) fn accusation(&self) -> Option<Accusation<'_>> {
-        let suspect = self.prime_suspect()?;
-        let is_close = |other: &&Suspect| other.weight.value.0 + MARGIN.0 > suspect.weight.value.0;
-        let close = self.suspects.iter().take_while(is_close);
-        let (own, rivals): (Vec<_>, Vec<_>) =
-            close.partition(|other| other.application == suspect.application);
-        let objects = own.iter().flat_map(|own| own.objects.iter().cloned());
-        let later = own.iter().find_map(|own| own.later.as_ref());
-        let rival = rivals.first().map(|rival| {
-            format!(
-                "{} of {} is as likely a cause",
-                rival.named(),
-                rival.application
-            )
-        });
-        let fix = later.map(|ObjectChange { revision, .. }| {
-            format!(
-                "{} changed what fails after it had begun to fail, and may be somebody's fix",
-                revision.short()
-            )
-        });
-        Some(Accusation {
-            suspect,
-            objects: objects.collect(),
-            doubt: rival.or(fix).or_else(|| self.doubt_about(suspect)),
-        })
-    }
-
-    fn doubt_about(&self, suspect: &Suspect) -> Option<String> {
-        if self.is_one_of_many {
-            Some("many other services began to fail at the same time, without a change".to_owned())
-        } else if self.origin.impact.kind == ImpactKind::LostTraffic {
-            Some(
-                "no request is seen to fail, and the commit may be meant to move the traffic"
-                    .to_owned(),
-            )
-        } else if suspect.weight.value < LIKELY {
-            let against = suspect.weight.evidence_against.iter();
-            let text = format!("{} is only a possible cause", suspect.named());
-            Some(against.fold(text, |text, against| format!("{text}; {against}")))
-        } else {
-            None
         }
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 use regraft_model::finding::AppliedInputs;
-use regraft_model::impact::{Blame, ObjectChange, ServiceStatus};
+use regraft_model::impact::{Blame, Contrast, ObjectChange, ServiceStatus, Verification};
 use regraft_model::workload::DEPLOYMENT;
 use regraft_model::{Ratio, Seconds, Timestamp, TreeId};
 
@@ -77,7 +77,19 @@ impl Fleet {
             revision: application.into(),
             at: Timestamp(ONSET.0 + 1000 * after_onset_s),
             cuts_off: false,
+            verification: None,
         });
+        self
+    }
+
+    /// Verifies the changes of an application.
+    fn verified(mut self, application: &str, after_onset_s: i64) -> Self {
+        for change in &mut self.status("eu", application).traffic.changes {
+            change.verification = Some(Verification {
+                at: Timestamp(ONSET.0 + 1000 * after_onset_s),
+                replaced: applied("old"),
+            });
+        }
         self
     }
 
@@ -148,6 +160,15 @@ fn a_callee_that_has_failed_for_hours_explains_no_new_failure() {
 }
 
 #[test]
+fn a_slow_callee_explains_errors_unless_another_callee_is_broken() {
+    let fleet = shop().hit("eu", "cart", ImpactKind::Latency, ONSET);
+    let mut fleet = fleet.failing("eu", "api").released("eu", "payment");
+    fleet.check(&["cart+api: page"]);
+    fleet.status("eu", "payment").traffic.changes[0].cuts_off = true;
+    fleet.check(&["api: revert payment", "cart: page"]);
+}
+
+#[test]
 fn in_a_cycle_the_first_failure_is_the_origin() {
     let fleet = Fleet::default()
         .with("eu", "a>b b>c c>a")
@@ -167,12 +188,43 @@ fn a_change_is_a_suspect_by_its_place() {
         .released("eu", "cart")
         .check(&["api+web: revert cart"]);
     failing()
-        .released("eu", "web")
-        .check(&["api+web: propose web"]);
-    failing()
         .with("eu", "blog")
         .released("eu", "blog")
         .check(&["api+web: page"]);
+}
+
+#[test]
+fn the_release_of_a_caller_is_a_suspect_only_if_it_calls_the_origin_and_its_new_pods_brought_the_impact()
+ {
+    for (caller, contrast, answer) in [
+        ("api", Contrast::NewPods, "cart+api+web: propose api"),
+        ("api", Contrast::NewPodsLater, "cart+api+web: page"),
+        ("web", Contrast::NewPods, "cart+api+web: page"),
+    ] {
+        let mut fleet = shop().failing("eu", "web api cart").released("eu", caller);
+        fleet
+            .service("eu", caller)
+            .impact
+            .as_mut()
+            .unwrap()
+            .contrast = contrast;
+        fleet.check(&[answer]);
+    }
+}
+
+#[test]
+fn a_verified_change_needs_strong_evidence_and_a_person_unless_the_impact_had_begun() {
+    let released = || shop().failing("eu", "api").released("eu", "cart");
+    released().verified("cart", 10).check(&["api: revert cart"]);
+    let mut fleet = released().verified("cart", -10);
+    fleet.check(&["api: page"]);
+    fleet.status("eu", "cart").traffic.changes[0].cuts_off = true;
+    fleet.check(&["api: propose cart"]);
+    let fleet = fleet.with("us", "api>cart");
+    fleet.check(&["api: propose cart"]);
+    fleet
+        .released("eu", "payment")
+        .check(&["api: revert payment"]);
 }
 
 #[test]
@@ -346,6 +398,7 @@ fn a_revert_has_helped_only_if_the_impact_is_smaller_than_at_the_decision() {
                 ..impact.clone()
             },
             objects: BTreeSet::new(),
+            restores: None,
         };
         matches!(
             recovery(&fleet.0, &"eu".into(), &blame),

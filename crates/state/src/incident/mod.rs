@@ -3,8 +3,8 @@
 //! Expected flow: Open -> Planned -> Locked -> Committed -> Ended, with Proposed for reviews. Since [`TROUBLE_FORMAT`],
 //! Proposed goes to Committed after a merge, or back to Open if it no longer merges; and Committed goes back to Open for the
 //! playbook's next rule.
-//! Guarantees: one open incident per application and cause. Only the executor with the newest fence advances it (I2). Ending
-//! releases the lock. At most [`MAX_ENDED_INCIDENTS`] ended ones are kept.
+//! Guarantees: one open incident per application and cause, and one for each outage. Only the executor with the
+//! newest fence advances it (I2). Ending releases the lock. At most [`MAX_ENDED_INCIDENTS`] ended ones are kept.
 //! Errors: a rejection names the conflicting phase or fence.
 
 mod ladder;
@@ -23,6 +23,7 @@ use regraft_model::StepReason::{
 };
 use regraft_model::finding::{Finding, TargetStatus};
 use regraft_model::id::{Fence, IncidentId, MemberId, TargetKey};
+use regraft_model::impact::Blame;
 use regraft_model::incident::{Approval, Incident, Outcome, OutcomeKind, Phase, Step};
 use regraft_model::plan::{GuardResult, Plan, Rejected};
 use regraft_model::signal::Signal;
@@ -55,27 +56,30 @@ pub(crate) fn open(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Re
             transaction.delete(closed);
             return join_or_create(transaction, fault);
         }
-        return Ok(rejected(
-            RejectionReason::Closed,
-            format!(
+        // People must hear of each outage. A guard still refuses to repair closed inputs.
+        if !Finding::are_outages(&fault.findings) {
+            let message = format!(
                 "these inputs were closed by {}: commit a change first",
                 known.incident
-            ),
-        ));
+            );
+            return Ok(rejected(RejectionReason::Closed, message));
+        }
     }
     join_or_create(transaction, fault)
 }
 
 fn join_or_create(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Response, Halt> {
-    let running = transaction
-        .all::<Incident>(prefix::INCIDENTS)?
-        .into_iter()
-        .find(|(_, incident)| {
-            incident.is_open()
-                && incident.application == fault.application
-                && incident.class.shares_cause(fault.class)
-        });
-    let Some((_, mut incident)) = running else {
+    let all = transaction.all::<Incident>(prefix::INCIDENTS)?.into_iter();
+    let alike = all.map(|(_, incident)| incident).filter(|incident| {
+        incident.application == fault.application && incident.class.shares_cause(fault.class)
+    });
+    let (open, ended): (Vec<_>, Vec<_>) = alike.partition(Incident::is_open);
+    let Some(mut incident) = Incident::joined_by(open.into_iter(), &fault.findings) else {
+        // The report of an outage may have been on its way while its incident ended.
+        if let Some(paged) = ended.iter().find(|ended| has_paged_for(ended, &fault)) {
+            let message = format!("{} has paged for this outage", paged.id);
+            return Ok(rejected(RejectionReason::Closed, message));
+        }
         return create(transaction, fault);
     };
     if incident.suspect_tree != fault.suspect_tree && fault.class.signal().is_none() {
@@ -103,6 +107,21 @@ fn join_or_create(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Res
     Ok(Response::Opened {
         incident: incident.id,
     })
+}
+
+/// Whether an incident escalated during each outage of a fault, with the same origin and suspects.
+fn has_paged_for(incident: &Incident, fault: &Fault) -> bool {
+    let is_known = |new: &Blame| {
+        incident.ended_at >= Some(new.impact.since)
+            && incident
+                .outages()
+                .any(|(_, known)| (&known.origin, &known.objects) == (&new.origin, &new.objects))
+    };
+    let outcome = incident.outcome.as_ref().map(|outcome| outcome.kind);
+    let mut blames = fault.findings.iter().flat_map(|finding| &finding.outage);
+    outcome == Some(OutcomeKind::Escalated)
+        && Finding::are_outages(&fault.findings)
+        && blames.all(|blame| is_known(blame))
 }
 
 pub(crate) fn assign_executor(
@@ -488,8 +507,11 @@ fn create(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Response, H
 }
 
 fn describe(fault: &Fault) -> String {
-    let of_finding =
-        |finding: &Finding| format!("{} {}", finding.symptom.workload, finding.symptom.class);
+    let of_finding = |finding: &Finding| {
+        let failing = finding.outage.as_ref();
+        let failing = failing.map_or(&finding.symptom.workload, |blame| &blame.origin);
+        format!("{failing} {}", finding.symptom.class)
+    };
     let of_signal =
         |signal: &Signal| format!("{} {}: {}", signal.workload, signal.class, signal.evidence);
     let findings = fault.findings.iter().map(of_finding);

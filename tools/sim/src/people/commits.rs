@@ -146,9 +146,13 @@ impl World {
                 _ => None,
             })
             .collect();
-        let Some((path, mut workload)) = self.rng.pick(&deployments).cloned() else {
-            return;
-        };
+        if let Some((path, workload)) = self.rng.pick(&deployments).cloned() {
+            self.release(path, workload, flavour);
+        }
+    }
+
+    /// Commits the next version of a workload's image.
+    pub(crate) fn release(&mut self, path: String, mut workload: Workload, flavour: Flavour) {
         workload.image.version += 1;
         workload.image.flavour = flavour;
         let message = format!(

@@ -86,6 +86,10 @@ pub(crate) enum Deed {
     Mitigate {
         workload: String,
     },
+    ReleaseService {
+        service: &'static str,
+        flavour: Flavour,
+    },
     ReleaseLeaky {
         workload: String,
     },
@@ -148,6 +152,7 @@ impl World {
             Deed::ForgetChangedClusters => self.forget_changed_clusters(),
             Deed::MakeAllGood => self.make_all_good(),
             Deed::Mitigate { workload } => self.mitigate(&workload),
+            Deed::ReleaseService { service, flavour } => self.release_service(service, flavour),
             Deed::ReleaseLeaky { workload } => self.release_leaky(&workload),
             Deed::Arrange { application, how } => self.arrange(&application, how),
         }

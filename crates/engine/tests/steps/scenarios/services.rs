@@ -15,6 +15,16 @@ builds_on!(Services, 0: World);
 
 /// A Deployment of two pods and its Service.
 pub(crate) fn server(name: &str, version: u32, calls: &str) -> String {
+    let deployment = deployment(name, &format!("r.example.com/{name}:{version}"), calls);
+    format!(
+        "{deployment}---
+{{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {{selector: {{app: {name}}}}}}}
+"
+    )
+}
+
+/// It ends in its container, so that more lines can follow.
+pub(crate) fn deployment(name: &str, image: &str, calls: &str) -> String {
     format!(
         "apiVersion: apps/v1
 kind: Deployment
@@ -27,10 +37,8 @@ spec:
     spec:
       containers:
         - name: main
-          image: r.example.com/{name}:{version}
+          image: {image}
           env: [{{name: CALLS, value: '{calls}'}}]
----
-{{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {{selector: {{app: {name}}}}}}}
 "
     )
 }

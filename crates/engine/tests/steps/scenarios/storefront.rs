@@ -3,7 +3,7 @@
 //! Every pod stays ready. A service answers 500 when its callee fails. The rates follow from the live objects, and span three
 //! minutes as those of Prometheus do. Nothing measures redis and flags.
 
-use super::services::Services;
+use super::services::{Services, deployment};
 use crate::world::git::FLEET;
 use crate::world::metrics;
 use crate::world::objects::deployment_status;
@@ -34,6 +34,8 @@ pub(crate) struct Storefront {
     services: Services,
     /// The services that reject their callers for a reason outside Git.
     pub(crate) locked: Vec<&'static str>,
+    /// Whether callers reuse their connections, so that they do not notice a broken Service.
+    pub(crate) keeps_connections: bool,
     /// The ReplicaSet of each service that has its pods.
     running: BTreeMap<&'static str, String>,
     window: VecDeque<Rates>,
@@ -47,21 +49,9 @@ pub(crate) fn manifest(name: &str, image: &str) -> String {
     let (_, callees) = CALLS.iter().find(|(known, _)| *known == name).unwrap();
     let urls = callees.iter().filter(|callee| !callee.is_empty());
     let urls = Vec::from_iter(urls.map(|callee| format!("http://{callee}:80"))).join(" ");
+    let deployment = deployment(name, &format!("{name}:{image}"), &urls);
     format!(
-        "apiVersion: apps/v1
-kind: Deployment
-metadata: {{name: {name}}}
-spec:
-  replicas: 2
-  selector: {{matchLabels: {{app: {name}}}}}
-  template:
-    metadata: {{labels: {{app: {name}}}}}
-    spec:
-      containers:
-        - name: main
-          image: {name}:{image}
-          ports: [{{containerPort: 8080}}]
-          env: [{{name: CALLS, value: '{urls}'}}]
+        "{deployment}          ports: [{{containerPort: 8080}}]
       volumes: [{{name: settings, configMap: {{name: {name}}}}}]
 ---
 {{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}}}, data: {{mode: normal}}}}
@@ -79,8 +69,18 @@ spec:
 impl Storefront {
     /// The shop on its first day: it has served for an hour.
     pub(crate) fn open() -> Self {
-        let files = CALLS.map(|(name, _)| (name, manifest(name, "1")));
-        let mut services = Services::of(&files);
+        Self::of(Services::of(
+            &CALLS.map(|(name, _)| (name, manifest(name, "1"))),
+        ))
+    }
+
+    /// The same as the one application `shop`.
+    pub(crate) fn in_one_application(mode: &str) -> Self {
+        let file = CALLS.map(|(name, _)| manifest(name, "1")).join("---\n");
+        Self::of(Services::with(mode, "", &[("shop", file)]))
+    }
+
+    fn of(mut services: Services) -> Self {
         services.git.commit("Use the default times", |files| {
             let quick = "confirmFor: 5s, verifyFor: 10s, rolloutWait: 60s";
             let fleet = files[FLEET].replace(quick, "cooldown: 10m");
@@ -91,6 +91,7 @@ impl Storefront {
             running: CALLS.map(|(name, _)| (name, services.set(name))).into(),
             services,
             locked: Vec::new(),
+            keeps_connections: false,
             window: VecDeque::new(),
             steps: 0,
         };
@@ -230,7 +231,8 @@ impl Storefront {
         let version = self.cluster.replica_sets(name).len();
         let controller = format!("{name}-bcdf{}", &"ghjklmnpq"[version..=version]);
         let service = self.live("Service", name);
-        if service.is_none_or(|service| service["spec"]["ports"][0]["targetPort"] != 8080) {
+        let port = service.map(|service| &service["spec"]["ports"][0]["targetPort"]);
+        if port.is_none_or(|port| port != 8080) && !self.keeps_connections {
             rates.entry(controller).or_default();
             return requests;
         }

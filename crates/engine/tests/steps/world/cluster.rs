@@ -13,11 +13,13 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The kinds that an automatic cluster lists, besides those that regraft always watches.
-const KINDS: [(&str, &str); 11] = [
+const KINDS: [(&str, &str); 13] = [
     ("v1", "Namespace"),
     ("v1", "Service"),
     ("v1", "ConfigMap"),
     ("v1", "Secret"),
+    ("v1", "ResourceQuota"),
+    ("rbac.authorization.k8s.io/v1", "Role"),
     ("apps/v1", "Deployment"),
     ("batch/v1", "CronJob"),
     ("argoproj.io/v1alpha1", "Rollout"),
