@@ -29,7 +29,7 @@ fn alerts_are_evidence_and_silences_hold_repairs() {
 
 #[test]
 fn a_named_alert_reverts_the_release_before_it_and_its_end_verifies_that() {
-    let stage = Stage::start("verifyFor: 15s, alerts: [{name: Burn, resolvesWithin: 1m}]");
+    let mut stage = Stage::start("verifyFor: 15s, alerts: [{name: Burn, resolvesWithin: 1m}]");
     stage.release("2");
     let rollout =
         "-n shop wait deployment/web --for=jsonpath={.status.observedGeneration}=2 --timeout=90s";

@@ -59,8 +59,8 @@ struct Options {
     /// How often each is played
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
     rounds: u8,
-    /// How many are played side by side
-    #[arg(long, default_value_t = 9, value_parser = clap::value_parser!(u8).range(1..=MAX_JOBS))]
+    /// How many are played side by side [default with --shop: 7]
+    #[arg(long, default_value_t = 9, default_value_if("shop", "true", "7"), value_parser = clap::value_parser!(u8).range(1..=MAX_JOBS))]
     jobs: u8,
     /// How long nothing happens in `healthy-stretch`
     #[arg(long, default_value_t = 2, value_name = "N")]

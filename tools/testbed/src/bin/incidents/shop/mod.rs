@@ -19,7 +19,6 @@ mod visitors;
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
-use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use regraft_testbed::Prometheus;
@@ -35,8 +34,6 @@ use crate::play::Keep;
 use crate::schedule::locked;
 use crate::stage::{Build, Place, Stage};
 
-/// Shops start this far apart: the pods of one take both processors for seconds.
-const START_GAP: Duration = Duration::from_secs(8);
 /// The folder with a file of scrape targets for each shop.
 const TARGETS: &str = "targets";
 
@@ -86,6 +83,8 @@ struct Shared<'a> {
     run: &'a Run<'a>,
     stage: Stage,
     prometheus: Prometheus,
+    /// The shops of one member start at a time: their pods take both processors for seconds.
+    starting: Mutex<()>,
 }
 
 /// One play of one fault.
@@ -131,13 +130,13 @@ impl Run<'_> {
             run: self,
             prometheus: self.start_prometheus(&stage)?,
             stage,
+            starting: Mutex::new(()),
         };
         let together = usize::from(self.options.shops_per_member);
         let turns = turns(faults, self.rounds);
         let groups = Mutex::new(turns.chunks(together));
         let verdicts = Mutex::new(Vec::new());
-        let work = |job: usize| {
-            std::thread::park_timeout(START_GAP * (job * together) as u32);
+        let work = || {
             let next = || locked(&groups).next();
             while let Some(group) = next() {
                 let judged = play::play(&shared, group);
@@ -147,8 +146,8 @@ impl Run<'_> {
         };
         let members = (self.jobs / together).clamp(1, turns.len().div_ceil(together));
         std::thread::scope(|scope| {
-            for job in 0..members {
-                scope.spawn(move || work(job));
+            for _ in 0..members {
+                scope.spawn(work);
             }
         });
         Ok(std::mem::take(&mut locked(&verdicts)))

@@ -1,6 +1,7 @@
 //! Plays the faults of the shops that share one member, from the first commit to the verdicts.
 
 use std::path::Path;
+use std::sync::MutexGuard;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
@@ -13,6 +14,7 @@ use super::verdict::{Facts, Grade, Verdict};
 use super::visitors::WINDOW_S;
 use super::{Options, Shared, Turn};
 use crate::play::Keep;
+use crate::schedule::locked;
 use crate::story;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -56,6 +58,7 @@ pub(super) fn play<'a>(shared: &'a Shared<'a>, turns: &'a [Turn<'a>]) -> Vec<Ver
     let dir = format!("{}-{}", first.namespace, first.fault.name);
     let dir = shared.run.dir.join(dir);
     let unplayed = |error: &anyhow::Error| (Grade::Unplayed, vec![format!("{error:#}")]);
+    let starting = locked(&shared.starting);
     let mut play = match Play::start(shared, turns, &dir) {
         Ok(play) => play,
         Err(error) => {
@@ -63,7 +66,7 @@ pub(super) fn play<'a>(shared: &'a Shared<'a>, turns: &'a [Turn<'a>]) -> Vec<Ver
             return turns.iter().map(verdict).collect();
         }
     };
-    let played = play.warm_up().and_then(|()| play.run());
+    let played = play.warm_up(starting).and_then(|()| play.run());
     let verdicts = play.shops.iter().map(|shop| {
         let judged = played.as_ref();
         let judged = judged.map_or_else(unplayed, |()| shop.judge(play.options));
@@ -123,8 +126,9 @@ impl<'a> Play<'a> {
         })
     }
 
-    /// Waits until each shop has served for a while, and regraft has verified it.
-    fn warm_up(&mut self) -> Result<()> {
+    /// Waits until each shop has served for a while, and regraft has verified it. Others may start once all serve.
+    fn warm_up(&mut self, starting: MutexGuard<'_, ()>) -> Result<()> {
+        let mut starting = Some(starting);
         let warm_up_s = if self.options.by_hand {
             WINDOW_S
         } else {
@@ -146,6 +150,7 @@ impl<'a> Play<'a> {
                     waits_for.push(format!("{namespace} does not serve"));
                 }
             }
+            starting.take_if(|_| self.shops.iter().all(|shop| shop.well_since_s.is_some()));
             if waits_for.is_empty() {
                 return Ok(());
             }
