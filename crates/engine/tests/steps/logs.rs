@@ -128,7 +128,7 @@ fn a_page_names_no_unknown_host_and_the_log_of_the_member_shows_the_line() {
     );
     world.crash("web", "");
     let shown = warnings(world.wait(20)).join("\n");
-    assert_contains(&world.pages[0].1, "restore outside host ");
+    assert_contains(&world.pages[0].1, "check that outside host ");
     assert_contains(&shown, "shop/web in eu logs: cannot go on: password=");
     assert!(
         shown.contains("zanzibar:5432") && !shown.contains("hunter2"),

@@ -396,6 +396,19 @@ fn slowness_that_came_with_a_release_gets_no_pods() {
 }
 
 #[test]
+fn load_that_shows_after_its_latency_is_not_blamed_on_a_recent_release() {
+    let mut shop = learned(MANIFEST, "");
+    shop.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
+    shop.play(20, |_| WELL);
+    shop.play(1, |_| slow(0.3));
+    shop.play(15, |now| Vitals {
+        requests: 70.0,
+        ..crowded(now)
+    });
+    assert_eq!(shop.subjects(), ["scale(web): web from 2 to 4 replicas"]);
+}
+
+#[test]
 fn slowness_that_is_not_confirmed_again_after_a_gap_verifies_no_repair() {
     let mut shop = learned(MANIFEST, "");
     shop.play(4, spinning);

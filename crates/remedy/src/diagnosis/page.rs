@@ -298,7 +298,9 @@ fn next_action(cause: &Hypothesis) -> String {
             "check the network and the provider of these nodes, and drain none of them".to_owned()
         }
         Cause::Capacity => "add nodes, or lower requests or replicas".to_owned(),
-        Cause::Dependency => format!("restore {subject}; its callers need no restart"),
+        Cause::Dependency => {
+            format!("check that {subject} runs and accepts its callers; they need no restart")
+        }
         Cause::Registry => format!("check that the nodes can pull the image from {subject}"),
         Cause::Dns => "check CoreDNS, and that the pods can reach it on port 53".to_owned(),
         Cause::Quota => format!("raise ResourceQuota {subject}, or free some of it"),

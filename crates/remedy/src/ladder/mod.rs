@@ -118,7 +118,7 @@ fn decisions(
         let callee = bottleneck(case.statuses, cluster, signal);
         waits.extend(callee.iter().map(|callee| {
             let (caller, callee) = (&signal.workload.name, callee.qualified_name());
-            format!("{caller} in {cluster} waits for {callee}, so more pods would not help it")
+            format!("{callee} to recover: it holds up {caller} in {cluster}, so more pods there would not help")
         }));
         callee.is_none()
     });

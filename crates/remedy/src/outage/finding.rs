@@ -12,6 +12,8 @@ use std::collections::BTreeSet;
 
 /// Most services that a message or the evidence names beside the origin.
 const MAX_NAMED: usize = 4;
+/// Most joined outages that a page names. It is the only page for them.
+const MAX_JOINED: usize = 12;
 
 impl Outage {
     /// The finding with which one of its [owners](Self::owners) opens an incident.
@@ -92,17 +94,20 @@ impl Outage {
             "{origin} in {}: {}",
             self.cluster, self.origin.impact.evidence
         )];
-        if !self.victims.is_empty() {
-            let victims = self
-                .victims
-                .iter()
-                .map(|victim| victim.workload.qualified_name());
-            parts.push(format!("it also hits {}", some_of(victims.collect())));
+        if !self.joined.is_empty() {
+            let joined = some_of(self.joined.clone(), MAX_JOINED);
+            parts.push(format!("{joined} began to fail with it"));
+        }
+        let victims = self.victims.iter();
+        let victims = victims.map(|victim| victim.workload.qualified_name());
+        let victims = Vec::from_iter(victims.filter(|name| !self.joined.contains(name)));
+        if !victims.is_empty() {
+            parts.push(format!("it also hits {}", some_of(victims, MAX_NAMED)));
         }
         if self.broken_callees.is_empty() && !self.callees.is_empty() {
             parts.push(format!(
                 "{origin} depends on {}",
-                some_of(self.callees.iter().cloned().collect())
+                some_of(self.callees.iter().cloned().collect(), MAX_NAMED)
             ));
         }
         parts.push(match self.suspects.first() {
@@ -142,9 +147,9 @@ fn clues_for(accusation: &Accusation<'_>) -> Vec<Clue> {
         .collect()
 }
 
-fn some_of(mut names: Vec<String>) -> String {
-    let more = names.len().saturating_sub(MAX_NAMED);
-    names.truncate(MAX_NAMED);
+fn some_of(mut names: Vec<String>, most: usize) -> String {
+    let more = names.len().saturating_sub(most);
+    names.truncate(most);
     names.extend((more > 0).then(|| format!("{more} more")));
     in_words(&names)
 }

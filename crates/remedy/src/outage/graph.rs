@@ -3,9 +3,9 @@
 //! Guarantees: in a cycle of failing services, the one that failed first is the origin.
 
 use super::{Failing, Outage, began_together};
-use regraft_model::finding::TargetStatus;
+use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
-use regraft_model::{Clue, ClusterName, Seconds, SignalClass};
+use regraft_model::{Clue, ClusterName, FailureClass, Seconds, SignalClass};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
@@ -109,7 +109,8 @@ impl<'a> Graph<'a> {
 
     /// Lost traffic is a failure only where requests enter. A measured caller shows by itself whether users suffer.
     fn fail_starved_entries(&mut self) {
-        let callers = self.nodes.iter().filter(|(_, node)| node.is_measured());
+        let callers = self.nodes.iter();
+        let callers = callers.filter(|(_, node)| node.is_measured() || node.is_starved());
         let called = callers.flat_map(|(name, _)| self.reach(name, |_| true).into_keys());
         let is_any_starved = self.nodes.values().any(Node::is_starved);
         let called = BTreeSet::from_iter(called.take_while(|_| is_any_starved));
@@ -177,6 +178,7 @@ impl<'a> Graph<'a> {
                 cluster: self.cluster.clone(),
                 origin: self.failing(origin)?,
                 victims: victims.collect(),
+                joined: Vec::new(),
                 unhealthy: unhealthy
                     .map(|node| node.service.workload.clone())
                     .collect(),
@@ -270,6 +272,17 @@ impl Node<'_> {
         let clues = findings.flat_map(|finding| &finding.clues);
         let clues = clues.chain(notices.flat_map(|notice| &notice.clues));
         clues.filter(|clue| !clue.against)
+    }
+
+    /// Whether its pods crash without a change, and not for their node or a dependency.
+    pub(super) fn crashes_at_work(&self) -> bool {
+        let mut findings = self.status.findings.iter();
+        findings.any(|finding| {
+            finding.symptom.workload == self.service.workload
+                && finding.symptom.class == FailureClass::CrashLoopBackOff
+                && finding.change == Change::Unchanged
+                && finding.outside.is_empty()
+        })
     }
 
     fn is_measured(&self) -> bool {

@@ -152,10 +152,14 @@ impl Outage {
         if !incident.is_open() && !has_paged {
             return false;
         }
-        // A page counts for each cluster in which the outage had begun. An open incident is joined by each.
-        let targets = incident.targets.iter();
-        let targets = targets.filter(|(cluster, _)| has_paged || **cluster == self.cluster);
-        let findings = targets.flat_map(|(_, findings)| findings);
+        // A page for the same root counts in each cluster in which the outage had begun. An open incident is joined by each.
+        let findings = incident.targets.iter().flat_map(|(cluster, findings)| {
+            findings.iter().filter(move |finding| {
+                let blame = finding.outage.as_ref();
+                let subject = blame.map_or(&finding.symptom.workload, |blame| &blame.origin);
+                *cluster == self.cluster || (has_paged && self.is_at_root(subject))
+            })
+        });
         let accused = self.prime_suspect().map(|suspect| &suspect.application);
         if incident.is_outage() {
             // An undecided incident gives way to the application of the prime suspect.

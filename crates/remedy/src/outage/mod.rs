@@ -18,6 +18,7 @@ mod shared;
 mod suspects;
 #[cfg(test)]
 mod tests;
+mod unexplained;
 
 pub(crate) use decision::{Gate, gate, leave_to_outage};
 pub use graph::may_start_outage;
@@ -30,9 +31,6 @@ use regraft_model::{ApplicationName, ClusterName, Incident, ObjectKey, TargetKey
 use std::collections::{BTreeMap, BTreeSet};
 use suspects::Suspect;
 
-/// This many services that begin to fail together, without a suspect, have one cause that the graph does not show.
-const MANY: usize = 4;
-
 /// The services of one cluster that fail for one reason.
 #[derive(Clone, Debug)]
 pub struct Outage {
@@ -42,6 +40,8 @@ pub struct Outage {
     pub origin: Failing,
     /// The services that fail because of it.
     pub victims: Vec<Failing>,
+    /// The origins of the outages that were joined to this one. They are victims too.
+    joined: Vec<String>,
     /// The services below the origin that are unreachable, or whose calls fail. They report no impact themselves.
     broken_callees: BTreeSet<String>,
     /// All services that the origin calls, directly or through others.
@@ -104,39 +104,9 @@ pub fn outages_in<'a>(
         let mut found = shared::merge(found);
         // Failing pods have their own incident. The graph adds only victims and suspects.
         found.retain(|outage| outage.hurts_users() || outage.prime_suspect().is_some());
-        merge_unexplained(found)
+        unexplained::merge(found)
     };
     by_cluster.into_iter().flat_map(in_cluster).collect()
-}
-
-/// Joins the outages without a suspect that share a broken callee, or that are many: people need one page for them.
-fn merge_unexplained(mut all: Vec<Outage>) -> Vec<Outage> {
-    all.sort_by_key(|outage| outage.origin.impact.since);
-    let is_unexplained = |outage: &Outage| outage.prime_suspect().is_none();
-    let unexplained = all.iter().filter(|outage| is_unexplained(outage));
-    let unexplained = Vec::from_iter(unexplained.map(|outage| outage.origin.impact.clone()));
-    let mut merged: Vec<Outage> = Vec::new();
-    for mut outage in all {
-        let together = unexplained.iter();
-        let together = together.filter(|other| began_together(other, &outage.origin.impact));
-        outage.is_one_of_many = together.count() >= MANY;
-        let shares_cause = |first: &&mut Outage| {
-            is_unexplained(first)
-                && is_unexplained(&outage)
-                && began_together(&first.origin.impact, &outage.origin.impact)
-                && (outage.is_one_of_many
-                    || !first.broken_callees.is_disjoint(&outage.broken_callees))
-        };
-        match merged.iter_mut().find(shares_cause) {
-            Some(first) => {
-                first.unhealthy.extend(outage.unhealthy);
-                first.victims.push(outage.origin);
-                first.victims.extend(outage.victims);
-            }
-            None => merged.push(outage),
-        }
-    }
-    merged
 }
 
 /// Whether two impacts began so close to each other that their sources cannot tell the order.

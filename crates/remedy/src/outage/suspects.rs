@@ -52,6 +52,8 @@ enum Tie {
     Namespace,
     /// It belongs to the same application. Pods may read it through the API.
     Application,
+    /// It governs the traffic or the rights of the whole cluster, or is part of its DNS.
+    Cluster,
 }
 
 /// The suspects of an outage, the likeliest first.
@@ -68,6 +70,7 @@ pub(super) fn rank<'a>(
         let application = &status.key.application;
         let changes = status.traffic.changes.iter().filter(|change| {
             came_before(change, outage)
+                && !is_held(status, change)
                 && !cleared.contains(&(application, &change.object.to_string()))
         });
         for change in changes {
@@ -168,6 +171,7 @@ impl<'a> Path<'a> {
                 Tie::Pods | Tie::Address | Tie::Refusal => {}
                 Tie::Namespace => weight.scale(90, "it applies to the whole namespace"),
                 Tie::Application => weight.scale(75, "no pod names it"),
+                Tie::Cluster => weight.scale(50, "it applies to the whole cluster"),
             }
             Some((service.clone(), weight))
         });
@@ -185,9 +189,8 @@ impl<'a> Path<'a> {
         };
         let refuses = |clue: &Clue| clue.cause == Cause::Quota && clue.subject == name;
         match (object.group.as_str(), object.kind.as_str()) {
-            _ if object.namespace != namespace => {
-                (is_own && object.namespace.is_empty()).then_some(Tie::Application)
-            }
+            _ if is_own && object.namespace.is_empty() => Some(Tie::Application),
+            _ if object.namespace != namespace => governs_cluster(object).then_some(Tie::Cluster),
             ("", "Service") => {
                 let mut behind = self.graph.resolve(&name).into_iter();
                 behind
@@ -228,8 +231,12 @@ impl<'a> Path<'a> {
                 format!("it changed {service}, and the calls of {origin} to it fail"),
             )
         } else if is_pods {
-            // Pods crash for many reasons. Their callee needs evidence against it.
-            return None;
+            // Pods fail for many reasons. But no check of a callee's own pods shows what its settings do to its callers.
+            let crashes = self.graph.nodes.get(origin)?.crashes_at_work();
+            (crashes && hops == 1 && change.object.holds_settings()).then(|| {
+                let text = format!("it changed the settings of {service}, which {origin} calls");
+                (55, text)
+            })?
         } else if node.is_some_and(|node| node.is_starved()) {
             (
                 70,
@@ -286,7 +293,10 @@ impl<'a> Path<'a> {
                 weight.scale(115, "the impact came with the new pods")
             }
             (Tie::Pods, Contrast::NewPodsLater) => {
-                weight.scale(80, "the new pods served well at first")
+                // Latency also comes and goes with the neighbours on a node.
+                let is_slow = impact.kind == ImpactKind::Latency;
+                let percent = if is_slow { 60 } else { 80 };
+                weight.scale(percent, "the new pods served well at first")
             }
             (Tie::Pods, Contrast::OldPodsToo) => weight.scale(55, "older pods fail too"),
             (_, Contrast::NewPods) => weight.scale(70, "the impact came with new pods"),
@@ -327,6 +337,23 @@ fn governs_namespace(object: &ObjectKey) -> bool {
         ),
         group => GROUPS.contains(&group),
     }
+}
+
+fn governs_cluster(object: &ObjectKey) -> bool {
+    let is_dns = ["coredns", "kube-dns", "node-local-dns"]
+        .iter()
+        .any(|name| object.name.starts_with(name));
+    match object.namespace.as_str() {
+        "" => governs_namespace(object),
+        "kube-system" => is_dns,
+        _ => false,
+    }
+}
+
+/// Whether a change is a deletion that still waits for a person.
+fn is_held(status: &TargetStatus, change: &ObjectChange) -> bool {
+    let pending = status.pending_deletion.as_ref();
+    pending.is_some_and(|pending| pending.objects.contains(&change.object))
 }
 
 fn weigh_time(weight: &mut Weight, change: &ObjectChange, outage: &Outage) {

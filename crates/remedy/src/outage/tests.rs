@@ -1,8 +1,8 @@
 use super::*;
-use regraft_model::finding::AppliedInputs;
+use regraft_model::finding::{AppliedInputs, Change, PendingDeletion, Template};
 use regraft_model::impact::{Blame, Contrast, ObjectChange, ServiceStatus, Verification};
 use regraft_model::workload::DEPLOYMENT;
-use regraft_model::{Ratio, Seconds, Timestamp, TreeId};
+use regraft_model::{FailureClass, Finding, Ratio, Seconds, Symptom, Timestamp, TreeId};
 
 const ONSET: Timestamp = Timestamp(10_000_000);
 
@@ -79,6 +79,18 @@ impl Fleet {
             cuts_off: false,
             verification: None,
         });
+        self
+    }
+
+    /// Gives each service a namespace of its name.
+    fn apart(mut self) -> Self {
+        for service in self
+            .0
+            .values_mut()
+            .flat_map(|status| &mut status.traffic.services)
+        {
+            service.workload.namespace = service.workload.name.clone();
+        }
         self
     }
 
@@ -313,7 +325,11 @@ fn a_well_cluster_without_the_change_makes_a_possible_cause_likely() {
 fn lost_traffic_is_an_outage_only_where_requests_enter() {
     let starved = |names| shop().hit("eu", names, ImpactKind::LostTraffic, ONSET);
     starved("payment").released("eu", "api").check(&[]);
-    starved("web api cart payment").check(&["web: page"]);
+    let mut fleet = starved("web api cart payment");
+    fleet.check(&["web: page"]);
+    // Without requests, nothing shows whether they fail.
+    fleet.service("eu", "web").watched.clear();
+    fleet.check(&["web: page"]);
     starved("web api cart payment")
         .released("eu", "web")
         .check(&["web: propose web"]);
@@ -334,6 +350,108 @@ fn services_that_fail_on_the_same_callee_or_all_at_once_are_one_outage() {
         .failing("eu", "a b c d e");
     many.released("eu", "e")
         .check(&["a+b+c+d: page", "e: propose e"]);
+}
+
+#[test]
+fn services_of_different_namespaces_are_one_outage_only_if_ten_fail() {
+    let failing = |names| {
+        Fleet::default()
+            .with("eu", names)
+            .failing("eu", names)
+            .apart()
+    };
+    failing("a b c d").check(&["a: page", "b: page", "c: page", "d: page"]);
+    let ten = failing("a b c d e f g h i j");
+    ten.check(&["a+b+c+d+e+f+g+h+i+j: page"]);
+    let page = outages(&ten.0, [].iter())[0].describe();
+    assert!(page.contains("i/i and j/j began to fail with it"), "{page}");
+}
+
+#[test]
+fn lost_traffic_elsewhere_casts_no_doubt_on_a_release() {
+    let fleet = Fleet::default().with("eu", "a b c d e").failing("eu", "e");
+    let fleet = fleet.hit("eu", "a b c d", ImpactKind::LostTraffic, ONSET);
+    fleet
+        .released("eu", "e")
+        .check(&["a+b+c+d: page", "e: revert e"]);
+}
+
+#[test]
+fn a_change_of_the_whole_cluster_is_proposed() {
+    let dns = ObjectKey {
+        name: "coredns".to_owned(),
+        ..key("", "ConfigMap", "kube-system")
+    };
+    for (object, expected) in [
+        (
+            key("rbac.authorization.k8s.io", "ClusterRole", ""),
+            "api: propose platform",
+        ),
+        (dns, "api: propose platform"),
+        (key("", "ConfigMap", "kube-system"), "api: page"),
+        (key("storage.k8s.io", "StorageClass", ""), "api: page"),
+    ] {
+        shop()
+            .failing("eu", "api")
+            .changed("eu", "platform", object, -60)
+            .check(&[expected]);
+    }
+}
+
+#[test]
+fn a_deletion_that_waits_for_a_person_is_no_suspect() {
+    let object = key("", "ConfigMap", "shop");
+    let mut fleet = shop()
+        .failing("eu", "api")
+        .changed("eu", "api", object.clone(), -60);
+    fleet.check(&["api: revert api"]);
+    fleet.status("eu", "api").pending_deletion = Some(PendingDeletion {
+        token: String::new(),
+        objects: vec![object],
+    });
+    fleet.check(&["api: page"]);
+}
+
+#[test]
+fn only_the_settings_of_a_callee_explain_pods_that_crash() {
+    let check = |object, expected: &[&str]| {
+        let mut fleet = shop().changed("eu", "cart", object, -60);
+        fleet
+            .service("eu", "cart")
+            .reads
+            .insert("ConfigMap/x".to_owned());
+        fleet.status("eu", "api").findings.push(Finding {
+            symptom: Symptom {
+                workload: DEPLOYMENT.key("shop", "api"),
+                class: FailureClass::CrashLoopBackOff,
+                template: Template::Newest,
+                newest_template: None,
+                evidence: vec![],
+            },
+            since: ONSET,
+            change: Change::Unchanged,
+            inputs: String::new(),
+            trouble: None,
+            outside: String::new(),
+            clues: vec![],
+            outage: None,
+        });
+        fleet.check(expected);
+    };
+    check(key("", "ConfigMap", "shop"), &["api: revert cart"]);
+    check(DEPLOYMENT.key("shop", "cart"), &[]);
+}
+
+#[test]
+fn a_release_that_was_fast_at_first_is_only_proposed_for_latency() {
+    for (kind, expected) in [
+        (ImpactKind::Errors, "api: revert api"),
+        (ImpactKind::Latency, "api: propose api"),
+    ] {
+        let mut fleet = shop().hit("eu", "api", kind, ONSET).released("eu", "api");
+        fleet.service("eu", "api").impact.as_mut().unwrap().contrast = Contrast::NewPodsLater;
+        fleet.check(&[expected]);
+    }
 }
 
 #[test]

@@ -10,7 +10,8 @@ use regraft_model::{Cause, Clue, ObjectKey, Ratio, Seconds, SignalClass, TargetK
 
 const CLUSTERS: [&str; 2] = ["eu-west", "us-east"];
 const SCALED: &str = "scale up web";
-const WAITS: &str = "web in eu-west waits for shop/db, so more pods would not help it";
+const WAITS: &str =
+    "shop/db to recover: it holds up web in eu-west, so more pods there would not help";
 
 fn well(name: &str, calls: &[&str]) -> ServiceStatus {
     ServiceStatus {

@@ -15,10 +15,11 @@ impl Monitor {
     /// the failing workloads.
     #[must_use]
     pub fn cause(&self, began: Timestamp, failing: &BTreeSet<&ObjectKey>) -> Option<String> {
-        self.cause_with(began, failing, Input::default())
+        describe_cause(&self.ranking_input(began, Input::default()), failing)
     }
 
-    /// The same with the calls, the changes and the symptom of `context`. It names workloads as `namespace/name`.
+    /// The same with the calls, the changes and the symptom of `context`. It names workloads as `namespace/name`. Only those
+    /// near the failing ones count.
     #[must_use]
     pub fn cause_with(
         &self,
@@ -26,24 +27,12 @@ impl Monitor {
         failing: &BTreeSet<&ObjectKey>,
         context: Input,
     ) -> Option<String> {
-        let ranking = rank(&self.ranking_input(began, context));
-        let is_failing = |suspect: &Suspect| {
-            failing
-                .iter()
-                .any(|key| key.qualified_name() == suspect.service)
-        };
-        let first = ranking.suspects.first();
-        let first =
-            first.filter(|suspect| ranking.verdict == Verdict::Named && !is_failing(suspect))?;
-        let moved = first
-            .evidence
-            .first()
-            .map(describe_shift)
-            .unwrap_or_default();
-        Some(format!(
-            "by its metrics, the likeliest cause is the workload {}{moved}",
-            first.service
-        ))
+        let near = namespaces_near(failing, &context.calls);
+        let mut input = self.ranking_input(began, context);
+        input
+            .services
+            .retain(|service| near.contains(namespace_of(&service.name)));
+        describe_cause(&input, failing)
     }
 
     /// The last hours of all workloads, split at `began`.
@@ -70,6 +59,45 @@ impl Monitor {
             ..context
         }
     }
+}
+
+fn describe_cause(input: &Input, failing: &BTreeSet<&ObjectKey>) -> Option<String> {
+    let ranking = rank(input);
+    let is_failing = |suspect: &Suspect| {
+        failing
+            .iter()
+            .any(|key| key.qualified_name() == suspect.service)
+    };
+    let first = ranking.suspects.first();
+    let first =
+        first.filter(|suspect| ranking.verdict == Verdict::Named && !is_failing(suspect))?;
+    let moved = first
+        .evidence
+        .first()
+        .map(describe_shift)
+        .unwrap_or_default();
+    Some(format!(
+        "by its metrics, the likeliest cause is the workload {}{moved}",
+        first.service
+    ))
+}
+
+/// The namespaces of the failing workloads, and those that their calls lead to. Trouble elsewhere is a coincidence.
+fn namespaces_near(failing: &BTreeSet<&ObjectKey>, calls: &[rank::Call]) -> BTreeSet<String> {
+    let mut near = BTreeSet::from_iter(failing.iter().map(|key| key.namespace.clone()));
+    let mut open = Vec::from_iter(near.iter().cloned());
+    while let Some(caller) = open.pop() {
+        let calls = calls
+            .iter()
+            .filter(|call| namespace_of(&call.caller) == caller);
+        let callees = calls.map(|call| namespace_of(&call.callee).to_owned());
+        open.extend(callees.filter(|callee| near.insert(callee.clone())));
+    }
+    near
+}
+
+fn namespace_of(name: &str) -> &str {
+    name.split_once('/').map_or("", |(namespace, _)| namespace)
 }
 
 /// The metrics of one workload at these steps, split at the `first` anomalous one.

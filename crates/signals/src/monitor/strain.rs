@@ -24,6 +24,8 @@ const BUSY_CPU: f32 = 0.5;
 /// Requests and CPU within these multiples of the baseline are normal. Each added pod uses some CPU.
 const REQUESTS_TOLERANCE: f32 = 1.05;
 const CPU_TOLERANCE: f32 = 1.2;
+/// From this multiple of the usual requests on, the load explains slow answers better than a rollout.
+const LOAD_EXPLAINS_FROM: f32 = 1.5;
 /// The load from before a strain stays the reference for this long. The baseline learns the higher load within hours.
 const REMEMBERED_FOR: Seconds = Seconds(7 * 24 * 3600);
 
@@ -275,7 +277,13 @@ impl Service {
         tracker.warming_up = tracker.warming_up.saturating_sub(1);
         let is_of_rollout =
             |slow: &Slowness| slow.since >= tracker.rolled_out_at && (is_warming_up || is_worse);
-        let (slowness, was_slow) = (tracker.slow.slowness, tracker.is_slow_since_rollout);
+        // Latency jumps at once, but the rate of the requests that cause it takes a whole window to rise.
+        let is_loaded =
+            baseline.is_some_and(|usual| now.requests > LOAD_EXPLAINS_FROM * usual.requests);
+        let (slowness, was_slow) = (
+            tracker.slow.slowness,
+            tracker.is_slow_since_rollout && !is_loaded,
+        );
         let came_with_rollout = slowness.is_some_and(|slow| was_slow || is_of_rollout(&slow));
         let slowness = slowness.filter(|slow| !is_surge && !is_of_rollout(slow));
         tracker.slow.slowness = slowness.map(|slow| Slowness {

@@ -56,12 +56,13 @@ impl World {
                     let is_bad = [Flavour::Faulty, Flavour::Strict]
                         .into_iter()
                         .any(|flavour| self.is_at(&push.request.parent, &workload, flavour));
-                    if !is_bad
-                        && !self
-                            .traffic
-                            .calls
-                            .is_on_failing_path(&workload.name, self.now)
-                    {
+                    // Any pod of its namespace may read a ConfigMap.
+                    let service = if workload.holds_settings() {
+                        &workload.namespace
+                    } else {
+                        &workload.name
+                    };
+                    if !is_bad && !self.traffic.calls.is_on_failing_path(service, self.now) {
                         let message = format!("{} reverts a good version of {workload}", plan.id);
                         self.fail_promise(None, VERSIONS, message);
                     }

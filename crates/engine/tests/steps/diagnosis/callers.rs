@@ -144,7 +144,7 @@ fn many_callers_of_a_database_outside_the_cluster_page_once() {
     check_paged(
         &world,
         (Cause::Dependency, "10.96.0.7:5432"),
-        "restore 10.96.0.7:5432",
+        "check that 10.96.0.7:5432 runs",
     );
 }
 

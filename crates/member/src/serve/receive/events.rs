@@ -36,6 +36,7 @@ const REQUESTS_MAX: usize = 32;
 const REQUEST_BOUND: Duration = Duration::from_secs(10);
 /// Log lines about refused events. Falco ignores the answers, so only the log shows a wrong token.
 const WARNINGS: Quota = Quota::per_minute(NonZeroU32::new(6).expect("not zero"));
+const IGNORED: &str = "ignored: no Policy names an alert of this event, or its labels name no application or namespace of this cluster";
 
 struct Route {
     sends: Sends,
@@ -145,7 +146,7 @@ impl Route {
         let member = self.member()?;
         let state = member.follow().map_err(|error| refusal(error.into()))?;
         let state = self.state.get_or_init(|| state);
-        let mut answer = Ok("ignored: no Policy names an alert of this event".to_owned());
+        let mut answer = Ok(IGNORED.to_owned());
         // An alert without room must not keep the end of another one out.
         for alert in &alerts {
             if let Some(key) = key_of(state, intake, alert) {
