@@ -9,11 +9,17 @@ use crate::people::Deed;
 use crate::rng::Rng;
 use crate::traffic::KNOWN_FOR_MS;
 use crate::world::{EPOCH_MS, Occurrence, World};
+use regraft_model::Timestamp;
+use regraft_model::measure::{Call, CallCount, Series};
 
 /// Sets its draws apart from those of the world.
 const SALT: u64 = 0x6361_6c6c_7321_2121;
 /// Share in percent of the worlds with load that have calls.
 const SHARE: u32 = 50;
+/// Share in percent of those worlds in which the callers have metrics of their calls.
+const MEASURED_SHARE: u32 = 70;
+/// Calls a second from each pod.
+const RATE: f64 = 10.0;
 const CHAIN: [&str; 3] = ["shop", "cart", "mail"];
 /// The share of a service's requests that need its callee.
 const PASSED_ON: f64 = 0.5;
@@ -25,6 +31,7 @@ const FIRST_RELEASE_MS: i64 = 45_000;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Calls {
     pub(crate) are_there: bool,
+    are_measured: bool,
     /// When a request last failed for a callee.
     failed_at: Option<i64>,
 }
@@ -32,9 +39,11 @@ pub(crate) struct Calls {
 impl Calls {
     /// Worlds with a planted bug have none, so that each bug keeps its known seed.
     pub(crate) fn drawn(seed: u64, options: &Options, is_measured: bool) -> Self {
-        let is_wanted = is_drawn(&mut Rng::new(seed ^ SALT), SHARE, options, false);
+        let mut rng = Rng::new(seed ^ SALT);
+        let is_wanted = is_drawn(&mut rng, SHARE, options, false);
         Self {
             are_there: is_wanted && is_measured && options.plant.is_none(),
+            are_measured: rng.chance(MEASURED_SHARE),
             failed_at: None,
         }
     }
@@ -67,6 +76,33 @@ impl Calls {
             self.failed_at = Some(now);
         }
         share
+    }
+
+    /// The metrics of the callers in a cluster, if they have any.
+    pub(crate) fn measure(&mut self, cluster: &Cluster, now: i64) -> Vec<Series<Call>> {
+        let mut all = Vec::new();
+        for workload in cluster.objects.values() {
+            let is_caller = self.are_measured && workload.kind() == "Deployment";
+            let Some(callee) = self.callee(workload.name()).filter(|_| is_caller) else {
+                continue;
+            };
+            let failing = self.failing_share(cluster, workload.name(), now) / PASSED_ON;
+            for run in runs(cluster, workload).iter().filter(|run| run.pods > 0) {
+                #[expect(clippy::cast_precision_loss, reason = "a few pods")]
+                let rate = RATE * run.pods as f64;
+                let counts = [(CallCount::All, rate), (CallCount::Failed, rate * failing)];
+                all.extend(counts.map(|(count, value)| Series {
+                    namespace: workload.namespace().to_owned(),
+                    controller: run.set.name.clone(),
+                    metric: Call {
+                        callee: format!("{callee}.{callee}.svc"),
+                        count,
+                    },
+                    values: vec![(Timestamp(now), value)],
+                }));
+            }
+        }
+        all
     }
 
     /// Whether a workload was on the path of failing calls a moment ago. Its good release can then look like the cause.

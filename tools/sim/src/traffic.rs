@@ -280,6 +280,16 @@ impl World {
             outcome,
         };
         self.feed(member, event);
+        let (shown, at) = (&self.clusters[cluster], self.clock(member).0);
+        let series = self.traffic.calls.measure(shown, at);
+        if !series.is_empty() && !is_silent {
+            let calls = Event::MeasuredCalls {
+                cluster: shown.name.as_str().into(),
+                spec: spec.clone(),
+                series,
+            };
+            self.feed(member, calls);
+        }
         if self.ailments.are_there() && !is_silent {
             let shown = &self.clusters[cluster];
             let (cluster, samples) = (

@@ -37,7 +37,6 @@ fn every_invariant_holds_in_fifty_worlds() {
         ("writes", tally.writes),
         ("objects that move", tally.handovers),
         ("healed releases of teams", tally.releases_healed),
-        ("reverts of callees", tally.callees_reverted),
         ("decisions after a storm", tally.storms_outlasted),
         ("unseen kinds", tally.unseen),
         ("refused writes", tally.unauthorized),
@@ -59,6 +58,14 @@ fn a_shared_base_is_reverted_without_a_broken_promise() {
     let outcome = run(138, &Options::default());
     assert!(outcome.violation.is_none(), "{}", outcome.report());
     assert!(outcome.tally.bases_reverted > 0, "{:?}", outcome.tally);
+}
+
+/// This is as rare: in most worlds with calls, another fault comes between the incident and its commit.
+#[test]
+fn a_callee_is_reverted_for_its_caller_without_a_broken_promise() {
+    let outcome = run(118, &Options::default());
+    assert!(outcome.violation.is_none(), "{}", outcome.report());
+    assert!(outcome.tally.callees_reverted > 0, "{:?}", outcome.tally);
 }
 
 #[test]
