@@ -191,8 +191,13 @@ impl<'a> Release<'a> {
         scheduled.filter(|_| self.is_current(scheduled))
     }
 
+    /// Whether a run has succeeded that did not start before this time.
     fn succeeded_since(&self, since: Timestamp) -> bool {
-        time(&self.view.workload.0["status"]["lastSuccessfulTime"]) >= Some(since)
+        let succeeded = time(&self.view.workload.0["status"]["lastSuccessfulTime"]);
+        let runs = self.view.replica_sets.iter();
+        let mut earlier = runs.filter(|run| created(run) < Some(since));
+        succeeded >= Some(since)
+            && !earlier.any(|run| time(&run.0["status"]["completionTime"]) == succeeded)
     }
 
     /// The evidence that Argo Rollouts or Flagger has given up the current inputs.

@@ -239,6 +239,24 @@ fn a_rare_job_is_verified_after_rollout_wait_and_still_reverted_if_its_first_run
 }
 
 #[test]
+fn a_run_that_began_before_a_commit_does_not_speak_for_it() {
+    let mut shop = shop(cron_job(1));
+    let began = shop.time();
+    shop.wait(1);
+    shop.push(&[("web", cron_job(2))]);
+    shop.wait(30);
+    let mut status = ended("Complete");
+    status["completionTime"] = json!(shop.time());
+    let more = json!({"metadata": {"creationTimestamp": began}, "status": status});
+    shop.cluster_event(foreign(owned((BATCH, "Job", "report-1"), REPORT, more)));
+    let status = json!({"lastSuccessfulTime": shop.time(), "lastScheduleTime": began});
+    shop.patch("report", &json!({"status": status}));
+    shop.wait(3600);
+    run(&mut shop, "report-2", ended("Failed"));
+    check_reverted(&mut shop, FailureClass::RunFailed, &cron_job(1));
+}
+
+#[test]
 fn a_job_that_fails_after_it_has_succeeded_with_a_commit_gets_a_proposal() {
     let mut shop = changed_cron_job();
     run(&mut shop, "report-2", ended("Complete"));
