@@ -249,7 +249,7 @@ pub struct ObjectChange {
     pub object: ObjectKey,
     /// The start of its digest before the change; empty if it did not exist. A return to it ends the change.
     pub before: String,
-    /// A revision that has the change.
+    /// The commit that brought it. Of several that changed the application in one poll, it is the newest.
     pub revision: Revision,
     /// When it was applied.
     pub at: Timestamp,

@@ -82,6 +82,8 @@ pub enum FileMode {
 pub struct SourceTree {
     /// The revision these files belong to.
     pub revision: Revision,
+    /// The newest commit that changed them, if it came with the same poll as `revision`.
+    pub changed_by: Option<Revision>,
     /// The id of the content at the path; empty if the folder does not exist.
     pub id: TreeId,
     /// Path from the repository's root to file. Links are here as they are stored. The history of a built application

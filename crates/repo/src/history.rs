@@ -6,9 +6,13 @@ use crate::view::{MAX_DEPTH, View, normal};
 use git2::Oid;
 use regraft_model::git::{History, HistoryError};
 use regraft_model::{Commit, Revision, SourceTree, Timestamp};
+use std::path::Path;
 
 /// Commits looked at for one history: a repository with 100 commits a day gets there in three months.
 pub(crate) const MAX_WALKED_COMMITS: usize = 10_000;
+
+/// Commits searched for the last change of an application. Each application that a poll changed asks.
+const MAX_SEARCHED_COMMITS: usize = 100;
 
 /// Bytes of all files of all commits of one history.
 pub(crate) const MAX_HISTORY_BYTES: usize = 32 * 1024 * 1024;
@@ -88,6 +92,34 @@ impl View<'_> {
         }
         commits.reverse();
         Ok(commits)
+    }
+
+    pub(crate) fn last_change(
+        &self,
+        from: &Revision,
+        to: &Revision,
+        paths: &[&str],
+    ) -> Result<Option<Revision>, Error> {
+        let ids = |commit: &git2::Commit<'_>| -> Result<Vec<Option<Oid>>, Error> {
+            let root = self.tree(commit.tree_id())?;
+            let id = |path: &&str| match normal(path) {
+                "" => Some(root.id()),
+                path => Some(root.get_path(Path::new(path)).ok()?.id()),
+            };
+            Ok(paths.iter().map(id).collect())
+        };
+        let (oldest, mut current) = (self.commit(from)?.id(), self.commit(to)?);
+        let newest = ids(&current)?;
+        for _ in 0..MAX_SEARCHED_COMMITS {
+            let Some(parent) = self.parent_towards(&current, oldest)? else {
+                break;
+            };
+            if ids(&parent)? != newest {
+                return Ok(Some(Revision(current.id().to_string())));
+            }
+            current = parent;
+        }
+        Ok(None)
     }
 
     /// Commits that changed the folder, newest first, each with its parent on the line.

@@ -220,6 +220,19 @@ impl Repository {
         view.line(from, to)
     }
 
+    /// The newest commit after `from` up to `to` that changed one of these files or folders. It searches 100 commits.
+    ///
+    /// # Errors
+    /// [`Error::RevisionMissing`], [`Error::Corrupt`].
+    pub fn last_change(
+        &self,
+        from: &Revision,
+        to: &Revision,
+        paths: &[&str],
+    ) -> Result<Option<Revision>, Error> {
+        self.with_view(|view| view.last_change(from, to, paths))
+    }
+
     /// The author and the message of a commit, without its files.
     ///
     /// # Errors

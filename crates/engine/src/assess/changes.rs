@@ -48,7 +48,10 @@ impl LastApplied {
             return;
         }
         let old = known.unwrap_or_else(|| Arc::new(verified_digests(status, rendered)));
-        let (revision, at) = (applied.revision.clone(), applied.at);
+        let changed_by = target
+            .base()
+            .and_then(|base| base.files.changed_by.as_ref());
+        let (revision, at) = (changed_by.unwrap_or(&applied.revision), applied.at);
         let changes = &mut status.traffic.changes;
         let keys = BTreeSet::from_iter(old.keys().chain(rendered.digests.keys()));
         for key in keys {

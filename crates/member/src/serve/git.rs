@@ -94,6 +94,7 @@ pub(super) fn start(
         repository,
         has_proposals: false,
         incomplete: Arc::default(),
+        heads: Arc::default(),
         gate,
         engine,
         metrics,
@@ -244,6 +245,7 @@ struct Worker {
     has_proposals: bool,
     /// The newest load, if it lacked a source. Both threads load.
     incomplete: Arc<Mutex<Option<reload::Incomplete>>>,
+    heads: Arc<Mutex<read::Heads>>,
     gate: Arc<Gate>,
     engine: Engine,
     metrics: Metrics,

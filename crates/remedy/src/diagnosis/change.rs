@@ -86,7 +86,7 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
             clues.push(Clue::against(
                 Cause::Change,
                 95,
-                format!("{workload} runs on its verified inputs"),
+                format!("no commit has changed {workload} since it was verified"),
             ));
         }
         (Change::Unknown, _) => clues.retain(|clue| clue.cause != Cause::Change),

@@ -5,7 +5,7 @@ use super::suspects::elapsed;
 use super::{Failing, Outage};
 use crate::message::in_words;
 use regraft_model::finding::{Change, TargetStatus, Template};
-use regraft_model::impact::Blame;
+use regraft_model::impact::{Blame, ImpactKind};
 use regraft_model::text::truncate;
 use regraft_model::{Cause, Clue, Evidence, Finding, Symptom, Trouble};
 use std::collections::BTreeSet;
@@ -42,7 +42,7 @@ impl Outage {
         let evidence = |failing: &Failing| Evidence {
             object: failing.workload.clone(),
             at: failing.impact.since,
-            field: "metrics".to_owned(),
+            field: source_of(failing.impact.kind).to_owned(),
             text: truncate(&failing.impact.evidence, Evidence::MAX_TEXT_BYTES),
         };
         Finding {
@@ -145,6 +145,15 @@ fn clues_for(accusation: &Accusation<'_>) -> Vec<Clue> {
         .into_iter()
         .chain(doubt)
         .collect()
+}
+
+fn source_of(kind: ImpactKind) -> &'static str {
+    match kind {
+        ImpactKind::Errors | ImpactKind::Latency | ImpactKind::LostTraffic => "metrics",
+        ImpactKind::Alert => "alerts",
+        ImpactKind::ErrorLines => "logs",
+        ImpactKind::Pods => "pods",
+    }
 }
 
 fn some_of(mut names: Vec<String>, most: usize) -> String {

@@ -52,6 +52,21 @@ fn only_commits_that_changed_the_folder_are_told_oldest_first_with_their_files()
 }
 
 #[test]
+fn the_last_change_is_found_behind_commits_to_other_files() {
+    let world = World::new();
+    let start = world.change("apps/old/a.yaml", b"a\n");
+    let base = world.change("base/b.yaml", b"b\n");
+    let web = world.change("apps/web/a.yaml", b"a\n");
+    let end = world.change("README.md", b"read me\n");
+    let repository = world.repository();
+    let last = |paths: &[&str]| repository.last_change(&start, &end, paths).unwrap();
+    assert_eq!(last(&["apps/web", "base/b.yaml"]), Some(web));
+    assert_eq!(last(&["apps/old", "base/b.yaml"]), Some(base));
+    assert_eq!(last(&["."]), Some(end.clone()));
+    assert_eq!(last(&["apps/old"]), None);
+}
+
+#[test]
 fn nothing_changed_is_an_empty_history() {
     let world = World::new();
     let start = world.change("apps/web/a.yaml", b"image: 1\n");

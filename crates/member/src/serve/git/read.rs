@@ -21,6 +21,13 @@ pub(in crate::serve) struct Reader<'a> {
     pub(in crate::serve) builds: &'a Builds,
 }
 
+/// The two revisions that were loaded last.
+#[derive(Default)]
+pub(super) struct Heads {
+    previous: Option<Revision>,
+    newest: Option<Revision>,
+}
+
 /// What a member can apply: of a build that went wrong it knows nothing. An interrupted decryption fails the read too, so
 /// that the engine asks again. A missing key or helper stays a problem of that one file.
 pub(super) fn whole((id, tree): (TreeId, SourceTree)) -> Result<(TreeId, SourceTree), String> {
@@ -71,6 +78,10 @@ impl Worker {
             let loaded = Arc::new(Loaded::of(&snapshot, &fleet, &problems));
             *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(loaded);
         }
+        let mut heads = self.heads.lock().unwrap_or_else(PoisonError::into_inner);
+        if heads.newest.as_ref() != Some(revision) {
+            heads.previous = heads.newest.replace(revision.clone());
+        }
         Ok(snapshot)
     }
 
@@ -80,7 +91,27 @@ impl Worker {
         application: &Application,
     ) -> Result<(TreeId, SourceTree), Error> {
         self.ensure(revision)?;
-        self.reader().source(revision, application)
+        let (id, mut tree) = self.reader().source(revision, application)?;
+        tree.changed_by = self.last_change(&tree, &application.path);
+        Ok((id, tree))
+    }
+
+    /// The commit that changed an application's files. A poll may also have brought later commits to other files.
+    fn last_change(&self, tree: &SourceTree, path: &str) -> Option<Revision> {
+        let heads = self.heads.lock().unwrap_or_else(PoisonError::into_inner);
+        let previous = heads.previous.clone()?;
+        drop(heads);
+        // One commit needs no search, however many applications it changed.
+        if self.repository.about(&tree.revision).ok()?.parent.as_ref() == Some(&previous) {
+            return None;
+        }
+        let beyond = tree.beyond.files.keys().map(String::as_str);
+        let paths = Vec::from_iter(beyond.chain([path]));
+        let found = self
+            .repository
+            .last_change(&previous, &tree.revision, &paths);
+        // After a force push, the head stands for the change.
+        found.ok().flatten()
     }
 
     pub(super) fn reader(&self) -> Reader<'_> {

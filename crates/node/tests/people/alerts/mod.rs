@@ -30,7 +30,7 @@ fn alerts_are_evidence_and_silences_hold_repairs() {
 #[test]
 fn a_named_alert_reverts_the_release_before_it_and_its_end_verifies_that() {
     let mut stage = Stage::start("verifyFor: 15s, alerts: [{name: Burn, resolvesWithin: 1m}]");
-    stage.release("2");
+    let release = stage.release_unnoticed("2");
     let rollout =
         "-n shop wait deployment/web --for=jsonpath={.status.observedGeneration}=2 --timeout=90s";
     let cluster = stage.fleet.cluster(CLUSTER);
@@ -42,6 +42,8 @@ fn a_named_alert_reverts_the_release_before_it_and_its_end_verifies_that() {
     stage.alertmanager.resolve(&labels).unwrap();
     let incident = stage.fleet.wait_ended("shop", BOUND).unwrap();
     assert_eq!(incident["class"], "AlertFiring", "{incident:#}");
+    let suspect = format!("commit {} (", &release[..8]);
+    assert!(incident.to_string().contains(&suspect), "{incident:#}");
     assert_eq!(incident["outcome"]["kind"], "Verified", "{incident:#}");
 }
 

@@ -74,6 +74,15 @@ impl Stage {
         self.person.publish(&format!("Try {tag}")).unwrap();
     }
 
+    /// Pushes a release together with a later commit to another file. Returns the release's commit.
+    pub(crate) fn release_unnoticed(&self, tag: &str) -> String {
+        self.person.write(SHOP, &manifest("shop", tag)).unwrap();
+        let release = self.person.commit(&format!("Try {tag}")).unwrap();
+        self.person.write("README.md", "The shop\n").unwrap();
+        self.person.publish("Describe the shop").unwrap();
+        release
+    }
+
     /// Counts regraft's commits on the tracked branch.
     pub(crate) fn commits(&self) -> usize {
         let repository = self.fleet.git.repository();
