@@ -82,7 +82,7 @@ pub enum FileMode {
 pub struct SourceTree {
     /// The revision these files belong to.
     pub revision: Revision,
-    /// The newest commit that changed them, if it came with the same poll as `revision`.
+    /// The newest commit that changed them, if one poll brought several commits.
     pub changed_by: Option<Revision>,
     /// The id of the content at the path; empty if the folder does not exist.
     pub id: TreeId,

@@ -1,12 +1,12 @@
 //! Which commits changed a folder between two revisions.
 
 use crate::error::Error;
+use crate::links::Links;
 use crate::message;
 use crate::view::{MAX_DEPTH, View, normal};
 use git2::Oid;
 use regraft_model::git::{History, HistoryError};
 use regraft_model::{Commit, Revision, SourceTree, Timestamp};
-use std::path::Path;
 
 /// Commits looked at for one history: a repository with 100 commits a day gets there in three months.
 pub(crate) const MAX_WALKED_COMMITS: usize = 10_000;
@@ -101,12 +101,9 @@ impl View<'_> {
         paths: &[&str],
     ) -> Result<Option<Revision>, Error> {
         let ids = |commit: &git2::Commit<'_>| -> Result<Vec<Option<Oid>>, Error> {
-            let root = self.tree(commit.tree_id())?;
-            let id = |path: &&str| match normal(path) {
-                "" => Some(root.id()),
-                path => Some(root.get_path(Path::new(path)).ok()?.id()),
-            };
-            Ok(paths.iter().map(id).collect())
+            let links = Links::new(self, commit.tree_id());
+            let id = |path: &&str| Ok(links.look(normal(path))?.1);
+            paths.iter().map(id).collect()
         };
         let (oldest, mut current) = (self.commit(from)?.id(), self.commit(to)?);
         let newest = ids(&current)?;

@@ -60,7 +60,7 @@ fn a_shared_base_is_reverted_without_a_broken_promise() {
     assert!(outcome.tally.bases_reverted > 0, "{:?}", outcome.tally);
 }
 
-/// This is as rare: in most worlds with calls, another fault comes between the incident and its commit.
+/// Few worlds get that far: another fault usually comes before the commit. If a change moves the worlds, choose another seed.
 #[test]
 fn a_callee_is_reverted_for_its_caller_without_a_broken_promise() {
     let outcome = run(118, &Options::default());

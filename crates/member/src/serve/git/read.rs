@@ -96,7 +96,7 @@ impl Worker {
         Ok((id, tree))
     }
 
-    /// The commit that changed an application's files. A poll may also have brought later commits to other files.
+    /// The commit that changed an application's files, if a poll brought several. None means that the head stands for it.
     fn last_change(&self, tree: &SourceTree, path: &str) -> Option<Revision> {
         let heads = self.heads.lock().unwrap_or_else(PoisonError::into_inner);
         let previous = heads.previous.clone()?;
@@ -105,12 +105,11 @@ impl Worker {
         if self.repository.about(&tree.revision).ok()?.parent.as_ref() == Some(&previous) {
             return None;
         }
-        let beyond = tree.beyond.files.keys().map(String::as_str);
-        let paths = Vec::from_iter(beyond.chain([path]));
+        let beyond = tree.beyond.files.keys().chain(&tree.beyond.folders);
+        let paths = Vec::from_iter(beyond.map(String::as_str).chain([path]));
         let found = self
             .repository
             .last_change(&previous, &tree.revision, &paths);
-        // After a force push, the head stands for the change.
         found.ok().flatten()
     }
 
