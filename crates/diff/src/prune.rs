@@ -199,12 +199,14 @@ pub(crate) fn plan_prune(
         inventory.notes.in_use.contains(key)
             || (is_disposable(key, cluster, inventory) && doubt(key).is_none())
     });
-    // Counts old and new objects, so that the cap stays the same once the new ones are applied.
-    let all = inventory
-        .entries
-        .keys()
-        .chain(desired_keys)
-        .collect::<BTreeSet<_>>();
+    // Counts old and new objects, so that the cap stays the same once the new ones are applied. Objects that another
+    // application has taken over must not raise it.
+    let has_left = |key: &ObjectKey| {
+        let live = cluster.live.get(key);
+        live.is_some_and(|live| has_new_owner(live, owner))
+    };
+    let old = inventory.entries.keys().filter(|key| !has_left(key));
+    let all = old.chain(desired_keys).collect::<BTreeSet<_>>();
     let cap = cap(all.len(), application.policy.delete_cap_percent);
     let lost = stale.iter().filter(|(key, _)| exists(key)).count();
     let over_cap = lost > cap;

@@ -49,7 +49,7 @@ words! {
     pub enum ImpactStage {
         /// It is large enough, and may still be a blip. No suspect commit is verified meanwhile.
         Beginning => "beginning",
-        /// It goes on, and may have lasted for `confirmFor`. An incident opens.
+        /// It goes on, and may soon have lasted for `confirmFor`. An incident opens.
         Lasting => "lasting",
         /// It has lasted for `confirmFor`, and goes on. regraft repairs or pages.
         Confirmed => "confirmed",

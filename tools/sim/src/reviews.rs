@@ -12,6 +12,7 @@ use crate::world::{Occurrence, World};
 use regraft_model::git::{CommitOutcome, PROPOSAL_BRANCHES};
 use regraft_model::id::{BranchName, IncidentId, MemberId};
 use regraft_model::incident::{OutcomeKind, Phase};
+use regraft_model::plan::{Action, Plan};
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
 use regraft_state::command::{Command, Transition};
@@ -163,6 +164,18 @@ impl World {
             .collect();
         for plan in plans {
             self.merge_proposal(&format!("{PROPOSAL_BRANCHES}{plan}").as_str().into());
+        }
+    }
+
+    /// A person refuses the proposals that bring a reverted release back. No mended file ends them either.
+    pub(crate) fn refuse_reverted_releases(&mut self) {
+        let brings_back =
+            |plan: &Plan| matches!(&plan.action, Action::TakeBack(back) if back.files.is_some());
+        let incidents = self.raft.view.incidents.values();
+        let waiting = incidents
+            .filter(|it| it.phase == Phase::Proposed && it.plan.as_ref().is_some_and(brings_back));
+        for incident in Vec::from_iter(waiting.map(|it| it.id.clone())) {
+            self.forbid(incident);
         }
     }
 

@@ -68,6 +68,23 @@ fn a_callee_is_reverted_for_its_caller_without_a_broken_promise() {
     assert!(outcome.tally.callees_reverted > 0, "{:?}", outcome.tally);
 }
 
+/// Each has a race that fewer than one world in a thousand has.
+#[test]
+fn rare_worlds_keep_every_promise() {
+    for (seed, what) in [
+        (347, "a verified change expires while nothing happens"),
+        (394, "a failure ends before its revert is taken back"),
+        (505, "the same, during a storm"),
+        (2145, "a release fails before a veto is verified"),
+        (2854, "a busy node slows a service after a harmless commit"),
+        (4720, "objects leave Git while others change their owner"),
+        (4750, "a lagging member has not read a merge"),
+    ] {
+        let outcome = run(seed, &Options::default());
+        assert!(outcome.violation.is_none(), "{what}: {}", outcome.report());
+    }
+}
+
 #[test]
 fn one_seed_gives_one_trace() {
     for seed in [3, 17] {

@@ -56,6 +56,19 @@ fn one_object_may_always_go_but_the_cap_holds_the_rest_until_it_is_confirmed() {
 }
 
 #[test]
+fn objects_that_another_application_took_over_do_not_raise_the_cap() {
+    let mut bench = Bench::new(many(10));
+    bench.settle();
+    bench.objects.truncate(3);
+    for number in 5..10 {
+        let live = bench.live_mut(&format!("map-0{number}"));
+        live["metadata"]["labels"]["regraft.dev/application"] = json!("other");
+    }
+    let held = bench.compare();
+    assert_eq!(reasons(&held), ["DeleteNeedsConfirmation"], "2 of 5");
+}
+
+#[test]
 fn what_is_not_there_does_not_count_against_the_cap() {
     let mut bench = Bench::new(many(10));
     bench.settle();

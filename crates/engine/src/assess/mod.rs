@@ -337,6 +337,9 @@ fn is_equivalent(before: &TargetStatus, now: &TargetStatus) -> bool {
         }
         bare.health_message.clear();
         bare.traffic.services.clear();
+        // An expired change is no suspect, so it can leave with the next report.
+        let changes = &mut bare.traffic.changes;
+        changes.retain(|change| change.verification.is_none());
         // A leak's evidence changes once an hour, and people wait for it.
         let signals = bare.signals.iter_mut().flatten().chain(&mut bare.notices);
         for signal in signals.filter(|signal| signal.class != SignalClass::Leak) {

@@ -44,7 +44,10 @@ impl Remediation {
                 return Some(end(OutcomeKind::Superseded, message, vec![]));
             }
         }
-        if let Some(resolved) = self.resolved_without_repair(step) {
+        // A head that this member has not read may be the merge.
+        if step.head_tree().is_some()
+            && let Some(resolved) = self.resolved_without_repair(step)
+        {
             return Some(resolved);
         }
         if let Some(refusal) = refusal_of(incident) {

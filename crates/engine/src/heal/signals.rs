@@ -32,7 +32,9 @@ impl Healer {
         for &class in SignalClass::ALL {
             let reported = status.signals_of(class).into_iter().flatten();
             let reported = reported.filter(|signal| {
-                is_due(facts.now, signal) && !is_symptom(facts.state, status, signal)
+                is_due(facts.now, signal)
+                    && !is_symptom(facts.state, status, signal)
+                    && !is_needed_elsewhere(facts.state, status, signal)
             });
             let signals: Vec<Signal> = reported.cloned().collect();
             let scaling = &application.policy.scaling;
@@ -41,9 +43,6 @@ impl Healer {
                 | SignalClass::AtMaximum
                 | SignalClass::LoadAhead
                 | SignalClass::Scheduled => scaling.limit <= 1,
-                SignalClass::SurgeOver | SignalClass::AheadOver => {
-                    !is_over_everywhere(facts.state, status, class)
-                }
                 SignalClass::OutOfMemory => scaling.memory <= 1,
                 _ => false,
             };
@@ -145,21 +144,22 @@ fn is_symptom(state: &MemberState, status: &TargetStatus, signal: &Signal) -> bo
     is_explained || (!outages.is_empty() && bottleneck(&state.statuses, cluster, signal).is_some())
 }
 
-/// Whether no other cluster of an application is suspended or still surging: all share the replica count. If a cluster has no
-/// metrics, the guards wait and then escalate.
-fn is_over_everywhere(state: &MemberState, status: &TargetStatus, class: SignalClass) -> bool {
+/// Whether a signal asks for fewer pods while another cluster is suspended, or still needs those of this workload: all share the
+/// replica count. If a cluster has no metrics, the guards wait and then escalate.
+fn is_needed_elsewhere(state: &MemberState, status: &TargetStatus, signal: &Signal) -> bool {
+    let agrees = |other: &Signal| other.workload == signal.workload && other.says(signal.class);
     let all = state
         .assignments_of(&status.key.application)
         .map(|assignment| &assignment.target);
     let mut others = all.filter(|target| **target != status.key);
-    others.all(|target| {
-        let reported = state.statuses.get(target);
-        reported.is_some_and(|reported| {
-            let mut signals = reported.signals.iter().flatten();
-            Deployed::of(reported).phase != DeployPhase::Suspended
-                && (reported.signals.is_none() || signals.any(|signal| signal.says(class)))
+    signal.class.is_over()
+        && others.any(|target| {
+            state.statuses.get(target).is_none_or(|reported| {
+                let signals = reported.signals.as_ref();
+                Deployed::of(reported).phase == DeployPhase::Suspended
+                    || signals.is_some_and(|signals| !signals.iter().any(agrees))
+            })
         })
-    })
 }
 
 /// Whether an open incident covers the signals, or they were escalated and have fired ever since.
@@ -197,8 +197,14 @@ pub(super) fn is_still_firing(
     for cluster in incident.signals.keys() {
         let key = TargetKey::new(&incident.application, cluster);
         let status = state.statuses.get(&key);
-        let signals = status.and_then(|status| status.signals_of(class));
-        match signals.map(|mut all| all.any(|signal| is_due(now, signal))) {
+        let fires =
+            |status: &TargetStatus| {
+                let mut all = status.signals_of(class)?;
+                Some(all.any(|signal| {
+                    is_due(now, signal) && !is_needed_elsewhere(state, status, signal)
+                }))
+            };
+        match status.and_then(fires) {
             Some(true) => return Some(true),
             Some(false) => {}
             None => is_known = false,

@@ -201,6 +201,11 @@ fn replicas_for_two_clusters_stay_while_one_of_them_needs_them_or_is_paused() {
     minutes(&mut shop, 40, 40.0, 8.0);
     assert_eq!(signals(&shop), Some(vec![SignalClass::SurgeOver]));
     assert_eq!(shop.incidents().len(), incidents);
+    let mut of_another = shop.status().signals.clone().unwrap();
+    of_another[0].workload.name = "worker".to_owned();
+    us_says(&mut shop, SyncState::Synced, Some(of_another));
+    minutes(&mut shop, 5, 40.0, 8.0);
+    assert_eq!(shop.incidents().len(), incidents);
     us_says(&mut shop, SyncState::Suspended, None);
     minutes(&mut shop, 5, 40.0, 8.0);
     assert_eq!(shop.incidents().len(), incidents);

@@ -68,6 +68,39 @@ fn a_wrong_port_is_reverted_and_the_good_release_before_it_stays() {
 }
 
 #[test]
+fn a_harmless_commit_to_the_same_application_in_the_same_poll_stays() {
+    const NOTES: &str = "apps/payment/notes.yaml";
+    let notes = "{apiVersion: v1, kind: ConfigMap, metadata: {name: notes}, data: {a: b}}\n";
+    for fault in [wrong_port(), manifest("payment", "bad")] {
+        let mut shop = Storefront::open();
+        shop.git.commit("Add notes", |files| {
+            drop(files.insert(NOTES.to_owned(), notes.to_owned()))
+        });
+        shop.commit("payment", fault);
+        check_reverted(&mut shop, "payment");
+        let edits = shop.git.requests[0].edits.iter();
+        let paths = Vec::from_iter(edits.map(|edit| edit.path.as_str()));
+        assert_eq!(paths, ["apps/payment/all.yaml"]);
+    }
+}
+
+#[test]
+fn a_proposal_for_an_outage_that_has_ended_hides_no_later_one() {
+    let mut shop = Storefront::open();
+    shop.keeps_connections = true;
+    shop.commit("payment", wrong_port());
+    shop.pass(1200);
+    shop.keeps_connections = false;
+    shop.seconds_until(|shop| !shop.pages.is_empty());
+    // Without fresh metrics of the recovery, the proposal stays open.
+    shop.keeps_connections = true;
+    shop.pass(240);
+    shop.locked.push("redis");
+    assert!(shop.seconds_until(|shop| shop.pages.len() == 2) <= 300);
+    assert_contains(&shop.pages[1].1, "shop/cart in eu");
+}
+
+#[test]
 fn a_wrong_port_that_shows_only_after_its_verification_gets_a_proposal() {
     let mut shop = Storefront::open();
     shop.keeps_connections = true;
@@ -96,15 +129,10 @@ fn a_page_names_a_verified_release_on_the_path_for_an_hour() {
         let mut shop = Storefront::open();
         let release = shop.commit("redis", manifest("redis", "2"));
         shop.pass(age_s);
-        let mut statuses = shop.view().statuses.values();
-        let is_stored = statuses.any(|status| !status.traffic.changes.is_empty());
         shop.locked.push("redis");
         shop.seconds_until(|shop| !shop.pages.is_empty());
         assert_eq!(shop.stories(), ["cart: Escalated"]);
-        assert_eq!(
-            (is_stored, shop.pages[0].1.contains(&release)),
-            (is_named, is_named)
-        );
+        assert_eq!(shop.pages[0].1.contains(&release), is_named);
     }
 }
 

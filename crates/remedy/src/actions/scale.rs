@@ -225,7 +225,7 @@ pub fn most(application: &Application, object: &Object, bound: Bound, original: 
 }
 
 /// The strongest signal of each workload, the neediest first. One cluster can ask for more pods; fewer need all clusters.
-fn strongest<'a>(case: &'a Case<'_>, class: SignalClass) -> Vec<&'a Signal> {
+pub(crate) fn strongest<'a>(case: &'a Case<'_>, class: SignalClass) -> Vec<&'a Signal> {
     let mut by_workload: BTreeMap<&ObjectKey, (usize, &Signal)> = BTreeMap::new();
     let all = SignalClass::ALL.iter();
     for (_, signal) in all.flat_map(|class| signals_of(case, *class)) {

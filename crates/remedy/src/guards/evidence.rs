@@ -141,7 +141,7 @@ fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
 }
 
 /// Whether the failure persists in any cluster that reported it. A newer version may run by now, or it may have recovered.
-fn still_fails(case: &Case<'_>) -> bool {
+pub(crate) fn still_fails(case: &Case<'_>) -> bool {
     let mut seen_in = case.incident.targets.iter();
     seen_in.any(|(cluster, findings)| {
         let Some(status) = status(case, cluster) else {

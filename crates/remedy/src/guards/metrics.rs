@@ -105,6 +105,9 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
         [] if class == SignalClass::Leak && crate::actions::leak::has_suspect(case) => {
             return passed(Guard::Evidence, FRESH);
         }
+        [] if class.is_over() && crate::actions::scale::strongest(case, class).is_empty() => {
+            "a cluster needs the pods again".to_owned()
+        }
         [] if signals_of(case, class).next().is_some() => match unverified(case, class) {
             None => return passed(Guard::Evidence, FRESH),
             Some(cluster) if status(case, cluster).is_some_and(|status| status.is_held()) => {
@@ -117,7 +120,10 @@ pub(crate) fn metrics(case: &Case<'_>, class: SignalClass) -> GuardResult {
             ),
         },
         [] => "its metrics do not show it any more".to_owned(),
-        names => format!("how {} does, or its load, is not known", names.join(", ")),
+        names => format!(
+            "the health or the load of {} is not known",
+            names.join(", ")
+        ),
     };
     let deadline = if class.is_ahead() {
         // Nothing is wrong yet, so there is time.

@@ -17,7 +17,7 @@ mod veto;
 pub(crate) use approval::{is_approved, needs_person};
 pub(crate) use boundaries::within_caps;
 pub(crate) use dangerous::dangers;
-pub(crate) use evidence::{clusters, is_seen, status, wait_for_clusters};
+pub(crate) use evidence::{clusters, is_seen, status, still_fails, wait_for_clusters};
 pub(crate) use metrics::{clusters_reachable, memory_first, metrics, signals_of};
 pub(crate) use shared::{also_restored, is_below};
 pub use veto::{is_unwanted, unwanted_since};

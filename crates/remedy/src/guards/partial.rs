@@ -10,6 +10,7 @@ use crate::revert::Revert;
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::TargetStatus;
 use regraft_model::measure::SCRAPES;
+use regraft_model::text::counted;
 use regraft_model::{ClusterName, Guard, GuardResult, Health, Seconds, TargetKey, Timestamp};
 
 /// The health of the suspect release in a cluster outside the incident.
@@ -45,7 +46,8 @@ pub(super) fn partial_failure(
     };
     let failing = case.incident.targets.len();
     if let Some(healthy) = named(|health| matches!(health, SuspectHealth::Healthy)) {
-        let reason = format!("it fails in {failing} clusters but is healthy in {healthy}");
+        let failing = counted(failing, "cluster");
+        let reason = format!("it fails in {failing} but is healthy in {healthy}");
         return match case.application.policy.partial_failure {
             PartialFailure::Propose => propose(Guard::PartialFailure, reason),
             PartialFailure::Revert => passed(
@@ -61,7 +63,7 @@ pub(super) fn partial_failure(
                 Guard::PartialFailure,
                 case.now,
                 deadline,
-                format!("{rolling} still rolls the suspect out"),
+                format!("the suspect still rolls out in {rolling}"),
             );
         }
         let looks_healthy = others.iter().filter_map(|(_, health)| match health {

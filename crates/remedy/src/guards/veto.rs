@@ -3,10 +3,10 @@
 //! The engine records a veto when it sees a repair undone at the head. This guard refuses every change that such a record covers.
 //! It also reads the history, because a member can die before it records its commit or the veto.
 
-use super::{passed, refused, signals_of};
+use super::{passed, propose, refused, signals_of};
 use crate::case::Case;
 use crate::edit::{adjustment_identity, blob_at, fingerprint, identity, is_undone, kept_identity};
-use crate::history::{InputHistory, digests, inputs};
+use crate::history::{InputHistory, digests, find_object, inputs};
 use crate::ladder::left_standing;
 use crate::message::{ACTION_TRAILER, PLAN_TRAILER, veto_duration};
 use crate::revert::Revert;
@@ -66,8 +66,41 @@ pub(super) fn of_revert(
                 own_commit.revision.short()
             ),
         ),
-        None => passed(Guard::Veto, "nobody undid this repair before"),
+        None => match brings_vetoed_value_back(case, revert) {
+            Some((incident, Adjustment { field, object, .. })) => propose(
+                Guard::Veto,
+                format!(
+                    "it also sets `{field}` of {object} as {incident} did, which a person undid"
+                ),
+            ),
+            None => passed(Guard::Veto, "nobody undid this repair before"),
+        },
     }
+}
+
+/// A vetoed change of a value that the verified revision still has. A release can fail before the person's revert is verified.
+fn brings_vetoed_value_back<'a>(
+    case: &Case<'a>,
+    revert: &Revert<'_>,
+) -> Option<(&'a IncidentId, Adjustment)> {
+    let repairs = case
+        .incidents
+        .iter()
+        .flat_map(|incident| incident.repairs());
+    let mut vetoed = repairs
+        .map(|repair| repair.plan)
+        .filter(|plan| {
+            plan.application == case.application.name && case.vetoes.contains(&identity(plan))
+        })
+        .filter_map(|plan| Some((&plan.incident, plan.action.adjustment()?)))
+        .peekable();
+    vetoed.peek()?;
+    let now = manifests(case.application, &case.history.tip);
+    let after = manifests(case.application, &*case.after(&revert.edits).ok()?);
+    vetoed.find(|(_, change)| {
+        let value = |rendered| Some(change.value_in(find_object(rendered, &change.object)?));
+        value(&now).as_ref() == Some(&change.from) && value(&after).as_ref() == Some(&change.to)
+    })
 }
 
 /// The guard for a change of one value. A veto holds as long as Git has the same value.

@@ -1,16 +1,22 @@
 //! Takes back a rung that did not help.
+//!
+//! Guarantees: regraft brings reverted commits back by itself only while the failure goes on (I7).
 
 use crate::actions::{Draft, repair};
 use crate::blame::{findings, repaired, suspect_objects};
 use crate::case::{Case, Decision, Stop};
 use crate::history::{InputHistory, digests, find_object};
 use crate::message::PLAN_TRAILER;
+use crate::outage::{Recovery, recovery};
 use crate::pipeline::{Change, held_back, run, run_draft, stopped};
 use crate::{guards, revert};
 use regraft_model::incident::Attempt;
 use regraft_model::plan::{Action, Adjustment, Rollback, TakeBack};
 use regraft_model::{Commit, GuardResult, Incident, ObjectKey, Remedy};
 use regraft_render::manifests;
+
+const ENDED_LATE: &str =
+    "the failure has ended since, so the reverted commits may have been a second cause";
 
 /// The attempt that an incident has to take back before it does anything else.
 #[must_use]
@@ -41,10 +47,37 @@ pub(crate) fn take_back(
     if !matches!(attempt.plan.action, Action::Rollback(_)) {
         return run_draft(case, undo(case, attempt).map(Draft::new), results);
     }
-    match undo_rollback(case, attempt) {
-        Ok(change) => run(case, change, results),
-        Err(stop) => stopped(stop, results),
+    let change = match undo_rollback(case, attempt) {
+        Ok(change) => change,
+        Err(stop) => return stopped(stop, results),
+    };
+    let risk = match goes_on(case) {
+        Some(true) => None,
+        Some(false) => Some(ENDED_LATE.to_owned()),
+        None => {
+            let reason = "the next reports, to show whether the failure goes on".to_owned();
+            results.push(guards::wait_for_clusters(case, reason));
+            return held_back(results);
+        }
+    };
+    run(case, Change { risk, ..change }, results)
+}
+
+/// Whether the failure that outlasted a rollback shows now; none while it fades, or nothing measures it.
+fn goes_on(case: &Case<'_>) -> Option<bool> {
+    let incident = case.incident;
+    if incident.class.signal().is_some() {
+        return Some(true);
     }
+    if !incident.is_outage() {
+        return Some(guards::still_fails(case));
+    }
+    let outages = incident.outages();
+    let all =
+        Vec::from_iter(outages.map(|(cluster, blame)| recovery(case.statuses, cluster, blame)));
+    let shows = |state: &Recovery| matches!(state, Recovery::Partial(_) | Recovery::None(_));
+    let is_shown = all.iter().any(shows);
+    (is_shown || !all.contains(&Recovery::Unknown)).then_some(is_shown)
 }
 
 /// The revert of a rollback's own commit. The history starts at the rollback's parent.

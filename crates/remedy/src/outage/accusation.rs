@@ -47,6 +47,8 @@ impl Outage {
             close.partition(|other| other.application == suspect.application);
         // One revert goes back to one revision.
         own.retain(|own| own.change.replaced() == suspect.change.replaced());
+        // Git alone proves that such a change does harm.
+        own.retain(|own| own.change.cuts_off || !suspect.change.cuts_off);
         rivals.retain(|rival| !had_passed(&rival.change, self));
         let objects = own.iter().flat_map(|own| own.objects.iter().cloned());
         let later = own.iter().find_map(|own| own.later.as_ref());

@@ -166,10 +166,14 @@ impl Outage {
             let is_undecided = incident.phase == Phase::Open && owed(incident).is_none();
             let gives_way =
                 is_undecided && accused.is_some_and(|name| *name != incident.application);
+            // A proposal may wait for days, and must not hide the next outage.
+            let is_outdated = incident.phase == Phase::Proposed
+                && incident.phase_since < self.origin.impact.since
+                && !self.belongs_to(&incident.application);
             let is_repairing = matches!(incident.phase, Phase::Locked | Phase::Committed);
             let is_about = |key: &ObjectKey| self.has(key) || (is_repairing && self.is_below(key));
             let mut origins = findings.filter_map(|finding| Some(&finding.outage.as_ref()?.origin));
-            return !gives_way && origins.any(is_about);
+            return !gives_way && !is_outdated && origins.any(is_about);
         }
         let mut findings = findings.filter(|finding| {
             let workload = &finding.symptom.workload;

@@ -19,7 +19,7 @@ const MAX_PEERS: usize = 32;
 /// A member records an apply a moment after its first write.
 const APPLY_TAKES: Seconds = Seconds(2);
 
-/// The changes of one application that reached one service.
+/// The changes of one application that reached one service in the same way.
 #[derive(Clone, Debug)]
 pub(super) struct Suspect {
     pub(super) application: ApplicationName,
@@ -56,6 +56,13 @@ enum Tie {
     Cluster,
 }
 
+impl Tie {
+    /// Whether the manifests show that the object belongs to the service.
+    fn is_direct(self) -> bool {
+        matches!(self, Self::Pods | Self::Address | Self::Refusal)
+    }
+}
+
 /// The suspects of an outage, the likeliest first.
 pub(super) fn rank<'a>(
     outage: &Outage,
@@ -74,7 +81,7 @@ pub(super) fn rank<'a>(
                 && !cleared.contains(&(application, &change.object.to_string()))
         });
         for change in changes {
-            let Some((service, mut weight)) = path.weigh(status, change) else {
+            let Some((service, tie, mut weight)) = path.weigh(status, change) else {
                 continue;
             };
             weigh_time(&mut weight, change, outage);
@@ -83,6 +90,8 @@ pub(super) fn rank<'a>(
             let known = found.entry((
                 application,
                 service,
+                // A harmless change beside the cause must not be reverted with it.
+                (change.cuts_off, tie.is_direct()),
                 change.replaced().map(|inputs| inputs.at),
             ));
             known.or_insert_with(|| suspect.clone()).add(suspect);
@@ -162,20 +171,23 @@ impl<'a> Path<'a> {
     }
 
     /// The service through which a change best explains the outage, and how well.
-    fn weigh(&self, status: &TargetStatus, change: &ObjectChange) -> Option<(String, Weight)> {
+    fn weigh(&self, status: &TargetStatus, change: &ObjectChange) -> Option<(String, Tie, Weight)> {
         let services = self.below.keys().chain(&self.callers).chain([&self.origin]);
+        let is_slow = self.outage.origin.impact.kind == ImpactKind::Latency;
         let weighed = services.filter_map(|service| {
             let tie = self.tie(status, &change.object, service)?;
             let mut weight = self.place(service, tie, change)?;
             match tie {
                 Tie::Pods | Tie::Address | Tie::Refusal => {}
                 Tie::Namespace => weight.scale(90, "it applies to the whole namespace"),
+                // Latency also comes and goes with the neighbours on a node.
+                Tie::Application if is_slow => weight.scale(60, "no pod names it"),
                 Tie::Application => weight.scale(75, "no pod names it"),
                 Tie::Cluster => weight.scale(50, "it applies to the whole cluster"),
             }
-            Some((service.clone(), weight))
+            Some((service.clone(), tie, weight))
         });
-        weighed.max_by_key(|(_, weight)| weight.value)
+        weighed.max_by_key(|(.., weight)| weight.value)
     }
 
     fn tie(&self, status: &TargetStatus, object: &ObjectKey, service: &str) -> Option<Tie> {

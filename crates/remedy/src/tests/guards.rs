@@ -172,7 +172,11 @@ fn clusters_that_roll_the_suspect_out_are_waited_for() {
     // Its pods fail there, too; it only was not confirmed yet.
     asked.check(&scenario, Answer::Passed, "1 of 2");
     scenario.status("us-east", |status| status.health = Health::Progressing);
-    asked.check(&scenario, Answer::Wait(at(720)), "us-east still rolls");
+    asked.check(
+        &scenario,
+        Answer::Wait(at(720)),
+        "still rolls out in us-east",
+    );
     scenario.now = at(720);
     asked.check(&scenario, Answer::Passed, "1 of 2");
     // The suspect did not arrive there at all.
@@ -182,7 +186,11 @@ fn clusters_that_roll_the_suspect_out_are_waited_for() {
         (applied.tree, applied.revision) = (TreeId("old".to_owned()), revision('0'));
         status.health = Health::Healthy;
     });
-    asked.check(&scenario, Answer::Wait(at(720)), "us-east still rolls");
+    asked.check(
+        &scenario,
+        Answer::Wait(at(720)),
+        "still rolls out in us-east",
+    );
 }
 
 #[test]

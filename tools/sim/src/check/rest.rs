@@ -37,6 +37,7 @@ impl World {
         }
         if self.now >= self.calm_since + LOAD_GONE_MS {
             self.merge_fewer_replicas();
+            self.refuse_reverted_releases();
         }
         let open = self.unfinished();
         if open.is_empty() {

@@ -12,6 +12,7 @@ use super::ImpactContext;
 use super::symptom::Symptom;
 use regraft_model::impact::ImpactStage;
 use regraft_model::measure::SCRAPES;
+use regraft_model::time::Seconds;
 
 /// A rise by this factor is more than noise. A lasting fault rises by at least 1.5 in its third sample.
 pub(super) const RISE: f64 = 1.2;
@@ -20,6 +21,9 @@ const FALL: f64 = 0.85;
 const LATENCY_FALL: f64 = 0.6;
 /// A sample with less than this share of the newest harm may be noise.
 const SUBSTANTIAL: f64 = 0.25;
+/// From this interval on, a second sample that grows opens an incident. Scrapes and readings delay the first by up to two
+/// intervals, so the third would come after more than three minutes. A blip across two readings then opens one too.
+const LONG_INTERVAL: Seconds = Seconds(45);
 
 /// The samples that one blip can touch.
 pub(super) const SHAPE_SAMPLES: usize = 4;
@@ -41,10 +45,16 @@ impl Shape {
         newest < fall * before
     }
 
+    /// Whether the newest interval has added harm.
+    fn grows(self) -> bool {
+        let [.., before, newest] = self.0;
+        before > 0.0 && newest >= RISE * before
+    }
+
     /// Whether it still rises in its third sample, or later.
     fn rises(self) -> bool {
         let [_, first, before, newest] = self.0;
-        first > 0.0 && before >= SUBSTANTIAL * newest && newest >= RISE * before
+        first > 0.0 && before >= SUBSTANTIAL * newest && self.grows()
     }
 
     /// Whether the newest interval has added harm, and so have two before it.
@@ -80,6 +90,7 @@ impl Shape {
             .saturating_add(interval_ms / 2)
             .saturating_sub(due_ms);
         let is_overdue = |intervals: i64| overdue_ms >= interval_ms.saturating_mul(intervals);
+        let opens_early = is_overdue(-1) && context.interval >= LONG_INTERVAL;
         match symptom {
             // A percentile shows a blip at its full height in all four samples.
             Symptom::Latency if is_overdue(2) => ImpactStage::Confirmed,
@@ -87,6 +98,7 @@ impl Shape {
             Symptom::Latency => ImpactStage::Beginning,
             _ if is_overdue(1) && self.holds() => ImpactStage::Confirmed,
             _ if is_overdue(0) && (self.rises() || self.holds()) => ImpactStage::Lasting,
+            _ if opens_early && self.grows() => ImpactStage::Lasting,
             _ => ImpactStage::Beginning,
         }
     }

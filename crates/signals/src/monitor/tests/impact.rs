@@ -218,6 +218,16 @@ fn a_fault_lasts_within_three_minutes_and_is_confirmed_within_five() {
 }
 
 #[test]
+fn errors_last_from_their_second_sample_on_if_readings_are_a_minute_apart() {
+    for start_s in (0..60).step_by(10) {
+        let seen = Shop::known(WELL)
+            .with(start_s, HOUR_S, failing(0.33))
+            .run(600);
+        assert_eq!(first(&seen, &[Lasting]), 120, "{seen:?}");
+    }
+}
+
+#[test]
 fn the_evidence_has_both_values_with_units() {
     let shop = Shop::known(WELL);
     let evidence = [failing(0.33), SLOW, IDLE].map(|fault| {
@@ -245,7 +255,8 @@ fn a_blip_is_never_confirmed_and_a_fault_always() {
                         "{start_s} {lasts_s} {stages:?}"
                     );
                     let opens = stages.contains(&Lasting) && fault.latency_s == WELL.latency_s;
-                    assert!(!opens, "{start_s} {lasts_s} {stages:?}");
+                    let spans_reading = start_s + lasts_s > 60;
+                    assert!(!opens || spans_reading, "{start_s} {lasts_s} {stages:?}");
                 }
                 assert!(shop.with(start_s, HOUR_S, fault).confirms(360));
             }
@@ -276,7 +287,7 @@ fn a_fault_that_shrinks_is_confirmed_again() {
         .with(0, HOUR_S, failing(0.2))
         .with(0, 360, failing(0.6));
     let stages = [
-        Beginning, Beginning, Lasting, Confirmed, Confirmed, Confirmed, Ending, Ending, Ending,
+        Beginning, Lasting, Lasting, Confirmed, Confirmed, Confirmed, Ending, Ending, Ending,
     ];
     assert_eq!(shop.stages(540), stages);
     let (_, impact) = shop.run(60).pop().unwrap();
