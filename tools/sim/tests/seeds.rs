@@ -77,6 +77,11 @@ fn rare_worlds_keep_every_promise() {
         (505, "the same, during a storm"),
         (2145, "a release fails before a veto is verified"),
         (2854, "a busy node slows a service after a harmless commit"),
+        (3221, "a person reverts the cause, and its impact lingers"),
+        (
+            3432,
+            "a second bad release follows a harmless commit and a first",
+        ),
         (4720, "objects leave Git while others change their owner"),
         (4750, "a lagging member has not read a merge"),
     ] {

@@ -9,7 +9,13 @@ use crate::diagnosis::{ALREADY_PAGED, page_once};
 use crate::guards::{self, wait_for_clusters};
 use crate::pipeline::{held_back, stopped};
 use regraft_model::plan::Answer;
-use regraft_model::{ApplicationName, ClusterName, Guard, GuardResult, Incident, Mode, Phase};
+use regraft_model::{
+    ApplicationName, ClusterName, Guard, GuardResult, Incident, Mode, Phase, Ratio, Revision,
+    TargetKey,
+};
+
+/// From this weight on, a suspect explains the outage better than a commit that somebody has just reverted.
+const STRONG: Ratio = Ratio::percent(75);
 
 /// The answer for an incident about an outage.
 pub(crate) enum Gate {
@@ -56,16 +62,22 @@ fn with_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Ga
     if let Some(other) = handlers(case, outage).find(|other| other.is_open()) {
         return Gate::Decided(leave_to(case, other, results));
     }
-    if let Some(fix) = outage.pending_fix(case.now) {
+    let fix = outage.pending_fix(case.now);
+    if let Some(fix) = fix.or_else(|| possible_revert(case, outage)) {
         return Gate::Decided(wait(
             case,
             format!("metrics to show whether {} is the fix", fix.short()),
             results,
         ));
     }
+    // The verification compares with the recorded impact, and rates rise until it is confirmed.
+    let mut findings = case.incident.targets.values().flatten();
+    let is_followed =
+        case.incident.phase == Phase::Open && findings.all(|finding| finding.outage.is_some());
     let is_recorded = |found: &Accusation<'_>| {
         case.incident.outages().any(|(_, blame)| {
-            blame.objects == found.objects
+            (!is_followed || blame.impact.stage == outage.origin.impact.stage)
+                && blame.objects == found.objects
                 && blame.restores.as_ref() == found.suspect.change.replaced()
         })
     };
@@ -88,6 +100,22 @@ fn with_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Ga
             format!("the prime suspect is {suspect}: {evidence}"),
         ),
     })
+}
+
+/// A person's commit to the origin that metrics cannot show yet, while the prime suspect is weak. If that commit has reverted the
+/// cause, the cause is no suspect any more, and an innocent change has taken its place.
+fn possible_revert<'a>(case: &Case<'a>, outage: &Outage) -> Option<&'a Revision> {
+    let (origin, impact) = (&outage.origin, &outage.origin.impact);
+    let key = TargetKey::new(&origin.application, &outage.cluster);
+    let applied = case.statuses.get(&key)?.applied.as_ref()?;
+    let mut repairs = case
+        .incidents
+        .iter()
+        .flat_map(|incident| incident.repairs());
+    let is_ours = repairs.any(|repair| *repair.committed == applied.revision);
+    let is_due = applied.at.plus(impact.lag).min(case.rollout_deadline()) <= case.now;
+    let is_weak = outage.prime_suspect()?.weight.value < STRONG;
+    (is_weak && applied.at > impact.since && !is_ours && !is_due).then_some(&applied.revision)
 }
 
 /// The prime suspect is another application's change, or there is none.

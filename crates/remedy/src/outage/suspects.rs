@@ -27,7 +27,7 @@ pub(super) struct Suspect {
     pub(super) change: ObjectChange,
     pub(super) objects: BTreeSet<ObjectKey>,
     pub(super) weight: Weight,
-    /// The first change of the same objects after the impact began.
+    /// A change of its service after the impact began.
     pub(super) later: Option<ObjectChange>,
 }
 
@@ -97,7 +97,18 @@ pub(super) fn rank<'a>(
             known.or_insert_with(|| suspect.clone()).add(suspect);
         }
     }
-    let mut ranked = Vec::from_iter(found.into_values());
+    // A later change of a service may be the fix, whichever of its suspects weighs most.
+    let fixes = found.iter().filter_map(|((name, service, ..), suspect)| {
+        Some(((*name, service.clone()), suspect.later.clone()?))
+    });
+    let fixes = BTreeMap::from_iter(fixes);
+    let with_fix = |((name, service, ..), suspect): ((_, _, _, _), Suspect)| Suspect {
+        later: suspect
+            .later
+            .or_else(|| fixes.get(&(name, service)).cloned()),
+        ..suspect
+    };
+    let mut ranked = Vec::from_iter(found.into_iter().map(with_fix));
     ranked.sort_by_key(|suspect| Reverse((suspect.weight.value, suspect.change.at)));
     ranked
 }
