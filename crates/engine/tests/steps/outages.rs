@@ -92,7 +92,6 @@ fn a_proposal_for_an_outage_that_has_ended_hides_no_later_one() {
     shop.pass(1200);
     shop.keeps_connections = false;
     shop.seconds_until(|shop| !shop.pages.is_empty());
-    // Without fresh metrics of the recovery, the proposal stays open.
     shop.keeps_connections = true;
     shop.pass(240);
     shop.locked.push("redis");
