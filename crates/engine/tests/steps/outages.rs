@@ -132,6 +132,12 @@ fn a_page_names_a_verified_release_on_the_path_for_an_hour() {
         shop.seconds_until(|shop| !shop.pages.is_empty());
         assert_eq!(shop.stories(), ["cart: Escalated"]);
         assert_eq!(shop.pages[0].1.contains(&release), is_named);
+        // An expired change leaves the state with the next report.
+        shop.commit("redis", manifest("redis", "3"));
+        let statuses = shop.view().statuses.values();
+        let mut changes = statuses.flat_map(|status| &status.traffic.changes);
+        let is_stored = changes.any(|change| change.revision.short() == release);
+        assert_eq!(is_stored, is_named);
     }
 }
 

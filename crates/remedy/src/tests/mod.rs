@@ -18,4 +18,5 @@ mod set;
 mod set_any;
 mod shared;
 mod storms;
+mod vetoes;
 mod waves;
