@@ -183,9 +183,8 @@ impl Step<'_> {
     pub(super) fn impact_has_ended(&self) -> Option<String> {
         let incident = self.incident;
         let needs_impact = incident.is_outage() && regraft_remedy::owed(incident).is_none();
-        let goes_on = |recovery| matches!(recovery, Recovery::Partial(_) | Recovery::None(_));
         let mut outages = self.state.outages.iter();
-        let is_shown = self.recoveries().any(goes_on)
+        let is_shown = self.recoveries().any(|recovery| recovery.goes_on())
             || outages.any(|outage| outage.accuses(&incident.application) && outage.is_confirmed());
         (needs_impact && !is_shown).then(|| "the impact does not show any more".to_owned())
     }

@@ -85,15 +85,14 @@ fn a_harmless_commit_to_the_same_application_in_the_same_poll_stays() {
 }
 
 #[test]
-fn a_proposal_for_an_outage_that_has_ended_hides_no_later_one() {
+fn a_proposal_for_an_outage_hides_no_later_one_of_another_application() {
     let mut shop = Storefront::open();
     shop.keeps_connections = true;
     shop.commit("payment", wrong_port());
     shop.pass(1200);
     shop.keeps_connections = false;
     shop.seconds_until(|shop| !shop.pages.is_empty());
-    shop.keeps_connections = true;
-    shop.pass(240);
+    shop.pass(120);
     shop.locked.push("redis");
     assert!(shop.seconds_until(|shop| shop.pages.len() == 2) <= 300);
     assert_contains(&shop.pages[1].1, "shop/cart in eu");

@@ -75,8 +75,7 @@ fn goes_on(case: &Case<'_>) -> Option<bool> {
     let outages = incident.outages();
     let all =
         Vec::from_iter(outages.map(|(cluster, blame)| recovery(case.statuses, cluster, blame)));
-    let shows = |state: &Recovery| matches!(state, Recovery::Partial(_) | Recovery::None(_));
-    let is_shown = all.iter().any(shows);
+    let is_shown = all.iter().any(Recovery::goes_on);
     (is_shown || !all.contains(&Recovery::Unknown)).then_some(is_shown)
 }
 

@@ -31,6 +31,14 @@ pub enum Recovery {
     None(String),
 }
 
+impl Recovery {
+    /// Whether fresh evidence shows the impact, or a part of it.
+    #[must_use]
+    pub fn goes_on(&self) -> bool {
+        matches!(self, Self::Partial(_) | Self::None(_))
+    }
+}
+
 /// The state of the impact that a finding blames, in one cluster.
 #[must_use]
 pub fn recovery(
