@@ -1,7 +1,7 @@
 //! A server of charts on loopback: a Helm repository and an OCI registry in one.
 
 use data_encoding::HEXLOWER;
-use serde_json::json;
+use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -100,16 +100,45 @@ impl ChartServer {
     /// # Errors
     /// A path does not fit into an archive.
     pub fn publish(&self, name: &str, version: &str, files: &[(&str, &str)]) -> io::Result<()> {
-        let packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-        let mut archive = tar::Builder::new(packed);
         let chart = format!("apiVersion: v2\nname: {name}\nversion: {version}\n");
-        for (path, text) in [("Chart.yaml", chart.as_str())].iter().chain(files) {
-            let mut header = tar::Header::new_gnu();
-            header.set_size(text.len() as u64);
-            header.set_mode(0o644);
-            archive.append_data(&mut header, format!("{name}/{path}"), text.as_bytes())?;
-        }
-        locked(&self.state).add(name, version, archive.into_inner()?.finish()?);
+        let files = [&[("Chart.yaml", chart.as_str())], files].concat();
+        locked(&self.state).add(name, version, archive(name, &files)?);
+        Ok(())
+    }
+
+    /// Stores files below the folder `name` as the artifact `name:latest`, as `flux push artifact` does.
+    ///
+    /// # Errors
+    /// A path does not fit into an archive.
+    pub fn push_artifact(
+        &self,
+        name: &str,
+        files: &[(&str, &str)],
+        annotations: &Value,
+    ) -> io::Result<()> {
+        let digest = |bytes: &[u8]| format!("sha256:{}", HEXLOWER.encode(&Sha256::digest(bytes)));
+        let (registry, layer) = (format!("/v2/charts/{name}"), archive(name, files)?);
+        let part = |kind: &str, bytes: &[u8]| json!({"mediaType": format!("application/vnd.cncf.flux.{kind}"), "digest": digest(bytes), "size": bytes.len()});
+        let manifest = json!({
+            "schemaVersion": 2,
+            "config": part("config.v1+json", b"{}"),
+            "layers": [part("content.v1.tar+gzip", &layer)],
+            "annotations": annotations,
+        });
+        let manifest = manifest.to_string().into_bytes();
+        locked(&self.state).files.extend([
+            ("/v2/".to_owned(), Vec::new()),
+            (
+                format!("{registry}/blobs/{}", digest(b"{}")),
+                b"{}".to_vec(),
+            ),
+            (format!("{registry}/blobs/{}", digest(&layer)), layer),
+            (format!("{registry}/manifests/latest"), manifest.clone()),
+            (
+                format!("{registry}/manifests/{}", digest(&manifest)),
+                manifest,
+            ),
+        ]);
         Ok(())
     }
 
@@ -171,6 +200,18 @@ impl State {
             ),
         ]);
     }
+}
+
+fn archive(folder: &str, files: &[(&str, &str)]) -> io::Result<Vec<u8>> {
+    let packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    let mut archive = tar::Builder::new(packed);
+    for (path, text) in files {
+        let mut header = tar::Header::new_gnu();
+        header.set_size(text.len() as u64);
+        header.set_mode(0o644);
+        archive.append_data(&mut header, format!("{folder}/{path}"), text.as_bytes())?;
+    }
+    archive.into_inner()?.finish()
 }
 
 fn serve(mut stream: TcpStream, state: &Mutex<State>) -> io::Result<()> {

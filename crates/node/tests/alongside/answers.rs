@@ -5,23 +5,42 @@ use regraft_testbed::alongside::User;
 use regraft_testbed::fleet::{list, newest_incident};
 use serde_json::{Value, json};
 
-use crate::team::{GOOD, Release, Team};
+use crate::team::{CRASHING, GOOD, Release, Team};
 
 impl Team<'_> {
     /// The good version runs, and regraft can go back to it.
     #[track_caller]
     pub(crate) fn expect_verified(&self) {
         self.wait_for_good_pods();
+        self.expect_listed(self.name, is_verified);
+    }
+
+    /// regraft lists an application as wanted.
+    #[track_caller]
+    pub(crate) fn expect_listed(&self, name: &str, accepts: impl Fn(&Value) -> bool) {
         if self.is_by_hand() {
             return;
         }
-        self.wait("regraft verifies the good version", || {
+        self.wait(&format!("regraft lists {name} as expected"), || {
             let all = self.world.list("applications")?;
-            let own = list(&all).find(|application| application["name"] == self.name);
+            let own = list(&all).find(|application| application["name"] == name);
             let own = own.ok_or("it is not listed")?;
-            let is_verified = own["health"] == "Healthy" && own["verified"].is_string();
-            is_verified.then_some(()).ok_or(own.to_string())
+            accepts(own).then_some(()).ok_or(own.to_string())
         });
+    }
+
+    /// One bad commit breaks this application and another one, and one revert repairs both.
+    #[track_caller]
+    pub(crate) fn expect_shared_revert(&self, other: &str, file: &str) {
+        self.expect_listed(other, is_verified);
+        let release = self.release(file, CRASHING);
+        self.expect_listed(other, |listed| listed["health"] == "Degraded");
+        if self.is_by_hand() {
+            self.revert_by_hand(&release);
+        }
+        self.wait_for_good_pods();
+        self.expect_listed(other, is_verified);
+        release.assert_reverted_on("main");
     }
 
     /// One commit reverts the culprit and nothing else, and regraft verifies it.
@@ -51,7 +70,11 @@ impl Team<'_> {
             self.client.merge("Application", self.name, &patch).unwrap();
         }
         self.expect_revert(release);
-        assert!(self.is_by_hand() || self.patches().contains("Terminating"));
+        if !self.is_by_hand() {
+            assert!(self.patches().contains("Terminating"));
+            let guards = self.wait_for_incident("its end", |_| false)["plan"]["guards"].to_string();
+            assert!(guards.contains("so does regraft"), "{guards}");
+        }
     }
 
     /// The revert is on a branch of its own, although the mode is `auto`.
@@ -167,4 +190,8 @@ impl Release<'_> {
         let good = bare.file_at(&format!("{}^", self.culprit), self.file);
         assert_eq!(bare.file_at(branch, self.file).unwrap(), good.unwrap());
     }
+}
+
+fn is_verified(listed: &Value) -> bool {
+    listed["health"] == "Healthy" && listed["verified"].is_string()
 }

@@ -1,5 +1,6 @@
 //! The plays beside Argo CD.
 
+use regraft_model::Timestamp;
 use regraft_testbed::alongside::{self, Deployer, Folder, argocd};
 use serde_json::{Value, json};
 
@@ -19,6 +20,11 @@ const PLAYS: &[Play] = &[
     ("wave", a_sync_that_hangs_in_a_wave_is_terminated),
     ("retry", a_sync_that_retries_the_bad_commit_is_terminated),
     ("manual", manual_sync_gets_a_proposal),
+    ("template", one_revert_of_a_template_repairs_two_children),
+    ("skipped", a_skipped_application_gets_a_proposal),
+    ("no-prune", a_revert_does_not_wait_for_pruning),
+    ("override", the_file_of_image_updater_is_reverted),
+    ("parameter", a_parameter_of_image_updater_is_paged),
     ("signed", required_signatures_get_a_proposal),
     ("window", a_repair_waits_for_the_sync_window),
     ("promoted", a_stage_of_kargo_is_paged),
@@ -211,10 +217,20 @@ fn a_repair_waits_for_the_sync_window(team: &Team<'_>) {
     };
     install_in(team, argocd::project(team.name));
     let release = team.release(MANIFEST, CRASHING);
+    let minute = regraft_testbed::unix_time_s() / 60;
+    let schedule = format!("{} {} * * *", minute % 60, minute / 60 % 24);
     set_windows(
-        json!([{"kind": "deny", "schedule": "* * * * *", "duration": "1h", "applications": ["*"]}]),
+        json!([{"kind": "deny", "schedule": schedule, "duration": "1h", "applications": ["*"]}]),
     );
     team.expect_wait_for("sync window");
+    if !team.is_by_hand() {
+        let incident = team.wait_for_incident("its deadline", |_| true);
+        let deadline = Timestamp::parse_rfc3339(incident["deadline"].as_str().unwrap());
+        assert!(
+            deadline > Some(Timestamp((minute + 60) * 60_000)),
+            "the deadline is before the window's end: {incident}"
+        );
+    }
     set_windows(Value::Null);
     // Otherwise Argo CD notices the open window at its next poll.
     team.client.refresh("Application", team.name).unwrap();
@@ -229,6 +245,81 @@ fn a_stage_of_kargo_is_paged(team: &Team<'_>) {
     team.install(&[application]);
     team.release(MANIFEST, CRASHING);
     team.expect_page("Kargo");
+}
+
+fn one_revert_of_a_template_repairs_two_children(team: &Team<'_>) {
+    let other = "template-other";
+    team.client.create_namespace(other).unwrap();
+    team.write_chart(&team.repository, "latest");
+    let generator = json!({"list": {"elements": [{"name": team.name}, {"name": other}]}});
+    let mut template = application(team, "chart");
+    template["metadata"]["name"] = json!("{{.name}}");
+    template["spec"]["destination"]["namespace"] = json!("{{.name}}");
+    template["spec"]["source"]["helm"] = json!({"valuesObject": {"tag": GOOD}});
+    install_with_parent(
+        team,
+        &argocd::application_set(team.name, &generator, &template),
+    );
+    team.expect_shared_revert(other, CHILD);
+}
+
+fn a_skipped_application_gets_a_proposal(team: &Team<'_>) {
+    team.write_deployment(MANIFEST);
+    team.install_folder("app");
+    let release = team.release(MANIFEST, CRASHING);
+    team.wait_for_object("Application", team.name, |application| {
+        application["operation"].is_null()
+    });
+    let skip = json!({"metadata": {"annotations": {"argocd.argoproj.io/skip-reconcile": "true"}}});
+    team.client.merge("Application", team.name, &skip).unwrap();
+    team.expect_proposal(&release);
+}
+
+/// Each release has a ConfigMap with another name, so the Application stays OutOfSync.
+fn a_revert_does_not_wait_for_pruning(team: &Team<'_>) {
+    let (file, name) = ("chart/values.yaml", "settings-{{ .Values.tag }}");
+    team.write_chart(&team.repository, GOOD);
+    team.write(
+        "chart/templates/settings.yaml",
+        &format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\n"),
+    );
+    let mut application = application(team, "chart");
+    application["spec"]["syncPolicy"] = json!({"automated": {}});
+    team.install(&[application]);
+    team.expect_revert(&team.release(file, CRASHING));
+    team.wait_for_object("Application", team.name, |application| {
+        application["status"]["sync"]["status"] == "OutOfSync"
+    });
+}
+
+/// Image Updater's method `git` writes this file.
+fn the_file_of_image_updater_is_reverted(team: &Team<'_>) {
+    let file = format!("chart/.argocd-source-{}.yaml", team.name);
+    team.write_chart(&team.repository, "latest");
+    team.write_yaml(&file, &tag_parameter(GOOD));
+    team.install_folder("chart");
+    team.expect_revert(&team.release(&file, CRASHING));
+}
+
+/// Its default method makes no commit.
+fn a_parameter_of_image_updater_is_paged(team: &Team<'_>) {
+    team.write_chart(&team.repository, GOOD);
+    team.install_folder("chart");
+    team.expect_verified();
+    let (name, patch) = (
+        team.name,
+        json!({"spec": {"source": tag_parameter(CRASHING)}}),
+    );
+    let edit = format!(
+        "--namespace=argocd patch application {name} --field-manager=argocd-image-updater --type=merge --patch={patch}"
+    );
+    team.world.site.plane.kubectl(edit.split(' ')).unwrap();
+    team.wait_until_applied(CRASHING);
+    team.expect_page("argocd-image-updater");
+}
+
+fn tag_parameter(tag: &str) -> Value {
+    json!({"helm": {"parameters": [{"name": "tag", "value": tag}]}})
 }
 
 fn application(team: &Team<'_>, path: &str) -> Value {

@@ -1,9 +1,11 @@
 //! The plays that are the same for both deployers.
 
-use regraft_testbed::alongside;
+use regraft_testbed::alongside::{self, Folder};
 use regraft_testbed::fleet::{list, newest_incident};
+use regraft_testbed::git::Author;
+use serde_json::Value;
 
-use crate::team::{CRASHING, MANIFEST, Release, Team};
+use crate::team::{CRASHING, GOOD, MANIFEST, Release, Team};
 use crate::world::Play;
 
 pub(crate) const PLAYS: &[Play] = &[
@@ -13,6 +15,15 @@ pub(crate) const PLAYS: &[Play] = &[
     ),
     ("plain", a_bad_image_in_a_plain_folder_is_reverted),
     ("base", a_bad_image_in_a_kustomize_base_is_reverted),
+    (
+        "hub",
+        one_revert_repairs_the_hub_and_a_cluster_that_it_deploys_to,
+    ),
+    (
+        "invalid",
+        invalid_manifests_block_the_application_and_leave_its_pods,
+    ),
+    ("bot", a_bot_that_insists_gets_two_reverts_and_then_a_page),
     (
         "edited",
         an_edit_without_a_commit_is_paged_with_its_field_manager,
@@ -103,4 +114,76 @@ fn an_edit_without_a_commit_is_paged_with_its_field_manager(team: &Team<'_>) {
     team.world.site.plane.kubectl(edit.split(' ')).unwrap();
     team.wait_until_applied(CRASHING);
     team.expect_page("kubectl-set");
+}
+
+fn one_revert_repairs_the_hub_and_a_cluster_that_it_deploys_to(team: &Team<'_>) {
+    team.write_deployment(MANIFEST);
+    team.install_folder("app");
+    let name = "hub-far";
+    let folder = Folder {
+        name,
+        ..team.folder("app")
+    };
+    team.world
+        .remote()
+        .deploy(folder, &team.repository.url)
+        .unwrap();
+    team.expect_listed(name, |listed| listed["cluster"] == "edge");
+    team.expect_shared_revert(name, MANIFEST);
+}
+
+fn invalid_manifests_block_the_application_and_leave_its_pods(team: &Team<'_>) {
+    team.write_deployment(MANIFEST);
+    team.install_folder("app");
+    team.expect_verified();
+    team.write(
+        MANIFEST,
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: [\n",
+    );
+    team.repository.publish("Tidy up").unwrap();
+    team.expect_listed(team.name, |listed| {
+        listed["sync"] == "Blocked" && listed["message"].to_string().contains("deployment.yaml")
+    });
+    team.wait_for_good_pods();
+}
+
+fn a_bot_that_insists_gets_two_reverts_and_then_a_page(team: &Team<'_>) {
+    team.write_deployment(MANIFEST);
+    team.install_folder("app");
+    team.expect_verified();
+    if team.is_by_hand() {
+        return;
+    }
+    let (repository, dir) = (&team.repository, team.world.dir.path().join("bot"));
+    let bot = repository
+        .bare
+        .clone_to(&dir, &Author::named("fluxcdbot"))
+        .unwrap();
+    let mut previous = Value::Null;
+    for (outcome, words, commits) in [
+        ("Verified", "", "1"),
+        ("Escalated", "BotRepeats", "1"),
+        ("Escalated", "makes no third", "0"),
+    ] {
+        bot.git(["pull", "--ff-only"]).unwrap();
+        bot.replace(MANIFEST, GOOD, CRASHING).unwrap();
+        let pushed = bot.publish("Update the image").unwrap();
+        team.client.announce_push(&repository.url).unwrap();
+        let incident = team.wait("a new incident ends", || {
+            let all = team.world.list("incidents")?;
+            let new = newest_incident(&all, team.name)
+                .filter(|it| it["id"] != previous && it["phase"] == "Ended");
+            new.cloned().ok_or("none has".to_owned())
+        });
+        assert_eq!(incident["outcome"]["kind"], outcome, "{incident}");
+        assert!(
+            incident["outcome"]["message"].to_string().contains(words),
+            "{incident}"
+        );
+        let count = repository
+            .bare
+            .git(["rev-list", "--count", &format!("{pushed}..main")]);
+        assert_eq!(count.unwrap().trim(), commits);
+        previous = incident["id"].clone();
+    }
 }

@@ -27,6 +27,16 @@ const PLAYS: &[Play] = &[
     ),
     ("siblings", a_good_update_in_the_same_commit_and_file_stays),
     ("suspended", a_suspended_kustomization_gets_a_proposal),
+    ("source-suspended", a_suspended_source_gets_a_proposal),
+    (
+        "retries",
+        a_release_that_helm_rolls_back_and_retries_is_reverted,
+    ),
+    (
+        "retry-on-failure",
+        a_release_that_helm_never_rolls_back_is_reverted,
+    ),
+    ("artifact", an_artifact_is_reverted_in_its_source),
     ("signed", required_signatures_get_a_proposal),
     ("depends-on", a_repair_waits_for_a_dependency),
 ];
@@ -57,7 +67,20 @@ fn a_release_that_fails_its_health_check_is_reverted(team: &Team<'_>) {
 }
 
 fn values_are_reverted_in_the_parent(team: &Team<'_>) {
+    revert_values(team, json!({}));
+}
+
+fn a_release_that_helm_rolls_back_and_retries_is_reverted(team: &Team<'_>) {
+    revert_values(team, json!({"remediation": {"retries": 3}}));
+}
+
+fn a_release_that_helm_never_rolls_back_is_reverted(team: &Team<'_>) {
+    revert_values(team, json!({"strategy": {"name": "RetryOnFailure"}}));
+}
+
+fn revert_values(team: &Team<'_>, upgrade: Value) {
     let mut child = helm_release(team);
+    child["spec"]["upgrade"] = upgrade;
     child["spec"]["values"] = json!({"tag": GOOD});
     install_with_parent(team, child);
     team.expect_revert(&team.release(CHILD, CRASHING));
@@ -187,12 +210,18 @@ fn a_chart_is_reverted_in_its_own_repository(team: &Team<'_>) {
 }
 
 fn a_suspended_kustomization_gets_a_proposal(team: &Team<'_>) {
+    suspend_after_release(team, "Kustomization");
+}
+
+fn a_suspended_source_gets_a_proposal(team: &Team<'_>) {
+    suspend_after_release(team, "GitRepository");
+}
+
+fn suspend_after_release(team: &Team<'_>, kind: &str) {
     team.install(&[source(team), kustomization(team)]);
     let release = team.release(MANIFEST, CRASHING);
     let suspend = json!({"spec": {"suspend": true}});
-    team.client
-        .merge("Kustomization", team.name, &suspend)
-        .unwrap();
+    team.client.merge(kind, team.name, &suspend).unwrap();
     team.expect_proposal(&release);
 }
 
@@ -251,6 +280,41 @@ fn a_repair_waits_for_a_dependency(team: &Team<'_>) {
     team.expect_wait_for(name);
     move_to("./database", "True");
     team.expect_revert(&release);
+}
+
+fn an_artifact_is_reverted_in_its_source(team: &Team<'_>) {
+    let (file, registry) = ("artifact/deployment.yaml", &team.world.charts);
+    let run_pipeline = || {
+        let head = team.repository.bare.head().unwrap();
+        let text = team
+            .repository
+            .bare
+            .git(["show", &format!("{head}:{file}")])
+            .unwrap();
+        let annotations = json!({
+            "org.opencontainers.image.source": team.repository.url,
+            "org.opencontainers.image.revision": format!("main@sha1:{head}"),
+        });
+        registry
+            .push_artifact(team.name, &[("deployment.yaml", &text)], &annotations)
+            .unwrap();
+        team.client.refresh("OCIRepository", team.name).unwrap();
+    };
+    team.write_deployment(file);
+    let mut kustomization = flux::kustomization(team.folder(team.name), team.name);
+    kustomization["spec"]["sourceRef"]["kind"] = json!("OCIRepository");
+    let url = format!("{}/{}", registry.oci_url(), team.name);
+    team.install(&[flux::oci_repository(team.name, &url), kustomization]);
+    run_pipeline();
+    team.expect_verified();
+    let release = Release::push(&team.repository, file, CRASHING);
+    run_pipeline();
+    team.wait_until_applied(CRASHING);
+    if !team.is_by_hand() {
+        team.expect_wait_for("a pipeline has to publish");
+        run_pipeline();
+        team.expect_revert(&release);
+    }
 }
 
 fn source(team: &Team<'_>) -> Value {

@@ -1,7 +1,7 @@
 //! Healing beside real Flux and real Argo CD.
 //!
 //! ```text
-//! World: one cluster, one deployer, one member ─> a Team for each play, all at once: a namespace and a repository
+//! World: two clusters, one deployer, one member ─> a Team for each play, all at once: a namespace and a repository
 //! ```
 //!
 //! | Variable | Effect |

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use regraft_testbed::alongside::{self, Deployer, Site, isolation};
+use regraft_testbed::alongside::{self, Deployer, Remote, Site, isolation};
 use regraft_testbed::charts::ChartServer;
 use regraft_testbed::{AuditMark, Chain, Installation, Stopwatch, TestDir};
 use serde_json::{Value, json};
@@ -15,7 +15,14 @@ use crate::team::Team;
 
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// These plays set up an obstacle after the bad release has arrived, so regraft confirms their failures later.
-const PATIENT: [&str; 4] = ["suspended", "depends-on", "window", "retry"];
+const PATIENT: [&str; 6] = [
+    "suspended",
+    "source-suspended",
+    "skipped",
+    "depends-on",
+    "window",
+    "retry",
+];
 
 /// The name of its application, namespace and repository, and what happens.
 pub(crate) type Play = (&'static str, fn(&Team<'_>));
@@ -48,8 +55,10 @@ pub(crate) fn play(deployer: Deployer, own: &[Play]) {
             }
         });
         chain.run("regraft writes only refreshes and terminations", || {
-            let writes = alongside::forbidden_writes(&world.site.plane, AuditMark::default());
-            assert_eq!(writes.unwrap(), [""; 0]);
+            for plane in [&world.site.plane, &world.remote().plane] {
+                let writes = alongside::forbidden_writes(plane, AuditMark::default());
+                assert_eq!(writes.unwrap(), [""; 0]);
+            }
         });
         chain.finish();
     });
@@ -71,7 +80,8 @@ impl World {
         if let Some(shell) = isolation::shell_command() {
             eprintln!("to reach its servers: {shell}");
         }
-        let site = Site::start(dir.path(), deployer).unwrap();
+        let mut site = Site::start(dir.path(), deployer).unwrap();
+        site.remote = Some(Remote::start(dir.path(), site.client()).unwrap());
         let rules = json!([
             {"names": ["observed"], "ignore": true},
             {"names": PATIENT, "mode": "auto", "policy": "patient"},
@@ -86,6 +96,10 @@ impl World {
             lists: Mutex::default(),
             dir,
         }
+    }
+
+    pub(crate) fn remote(&self) -> &Remote {
+        self.site.remote.as_ref().unwrap()
     }
 
     /// What the member lists as `applications` or `incidents`.
@@ -126,7 +140,9 @@ impl World {
             let all = regraft_testbed::fleet::list(&all);
             evidence.extend(all.filter(|item| is_own(&item[field])).cloned());
         }
-        for kind in "Application ApplicationSet GitRepository Kustomization HelmRelease".split(' ')
+        for kind in
+            "Application ApplicationSet GitRepository OCIRepository Kustomization HelmRelease"
+                .split(' ')
         {
             let names = client.names(kind, |object| is_own(&object["metadata"]["name"]));
             evidence.extend(

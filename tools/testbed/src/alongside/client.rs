@@ -169,7 +169,7 @@ pub(super) fn object(deployer: Deployer, kind: &str, name: &str, spec: Value) ->
 fn api_version(kind: &str) -> &'static str {
     match kind {
         "Application" | "ApplicationSet" | "AppProject" => "argoproj.io/v1alpha1",
-        "GitRepository" | "HelmRepository" => "source.toolkit.fluxcd.io/v1",
+        "GitRepository" | "HelmRepository" | "OCIRepository" => "source.toolkit.fluxcd.io/v1",
         "Kustomization" => "kustomize.toolkit.fluxcd.io/v1",
         "HelmRelease" => "helm.toolkit.fluxcd.io/v2",
         _ => "v1",

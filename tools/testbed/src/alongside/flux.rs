@@ -21,6 +21,12 @@ pub fn git_repository(name: &str, url: &str) -> Value {
     reconciled("GitRepository", name, spec)
 }
 
+/// An OCIRepository that follows the tag `latest`.
+#[must_use]
+pub fn oci_repository(name: &str, url: &str) -> Value {
+    reconciled("OCIRepository", name, json!({"url": url, "insecure": true}))
+}
+
 /// A HelmRepository.
 #[must_use]
 pub fn helm_repository(name: &str, url: &str) -> Value {

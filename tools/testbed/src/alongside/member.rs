@@ -67,13 +67,13 @@ pub fn write_policies(dir: &Path, text: &str) -> Result<(), Error> {
     written.map_err(Error::file("write", &path))
 }
 
-/// Starts one member in `dir`, with the name and the kubeconfig of its one cluster.
+/// Starts one member in `dir`, with the kubeconfig of each cluster.
 ///
 /// # Errors
 /// See [`Installation::start`].
 pub fn start_member(
     dir: &Path,
-    (cluster, kubeconfig): (&str, PathBuf),
+    clusters: BTreeMap<String, PathBuf>,
     alongside: &Value,
 ) -> Result<Installation, Error> {
     let options = InstallationOptions {
@@ -81,7 +81,7 @@ pub fn start_member(
         repository: String::new(),
         credentials: alongside.get("git").map(|_| credentials()),
         poll_interval_s: 0,
-        clusters: BTreeMap::from([(cluster.to_owned(), kubeconfig)]),
+        clusters,
         log_level: "info".to_owned(),
     };
     Installation::start_edited(dir, &options, &|_, config| {

@@ -15,6 +15,7 @@ mod controllers;
 pub mod flux;
 pub mod isolation;
 mod member;
+mod remote;
 mod rights;
 mod site;
 
@@ -25,6 +26,7 @@ pub use self::controllers::Controllers;
 pub use self::member::{
     GIT_PASSWORD, GIT_USER, git_server, healing, policy, start_member, write_policies,
 };
+pub use self::remote::Remote;
 pub use self::rights::{User, forbidden_writes};
 pub use self::site::{Repository, Site, deployment, image};
 

@@ -1,11 +1,12 @@
 //! A team's set-up before regraft comes: a cluster of simulated nodes, its deployer, and a Git server.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Client, Controllers, Deployer, User, member};
+use super::{Client, Controllers, Deployer, Remote, User, member};
 use crate::controlplane::{ControlPlane, StartOptions};
 use crate::error::Error;
 use crate::fleet::list;
@@ -21,6 +22,8 @@ pub struct Site {
     controllers: Controllers,
     /// The cluster.
     pub plane: ControlPlane,
+    /// A second cluster that the deployer deploys to.
+    pub remote: Option<Remote>,
     git: GitServer,
     dir: PathBuf,
 }
@@ -47,6 +50,7 @@ impl Site {
         Ok(Self {
             controllers: Controllers::start(dir, &plane, deployer)?,
             plane,
+            remote: None,
             git: member::git_server(dir)?,
             dir: dir.to_path_buf(),
         })
@@ -83,7 +87,7 @@ impl Site {
     /// `Ended` or `TimedOut` if it does not.
     pub fn start_observer(&self, policies: &str) -> Result<Installation, Error> {
         member::write_policies(&self.dir.join(User::Observer.name()), policies)?;
-        self.start_member(User::Observer, &json!({"policyFile": member::POLICY_FILE}))
+        self.start_member(User::Observer, json!({"policyFile": member::POLICY_FILE}))
     }
 
     /// Starts a member with Git credentials, these `rules` and this policy file, and waits until it answers.
@@ -92,7 +96,7 @@ impl Site {
     /// `Ended` or `TimedOut` if it does not.
     pub fn start_healer(&self, rules: &Value, policies: &str) -> Result<Installation, Error> {
         member::write_policies(&self.dir.join(User::Healer.name()), policies)?;
-        self.start_member(User::Healer, &member::healing(&self.git, rules))
+        self.start_member(User::Healer, member::healing(&self.git, rules))
     }
 
     /// A probe for [`wait`](crate::wait): whether all pods of a [`deployment`] are ready and run this tag.
@@ -115,9 +119,16 @@ impl Site {
             .ok_or_else(|| json!(containers).to_string())
     }
 
-    fn start_member(&self, user: User, alongside: &Value) -> Result<Installation, Error> {
-        let cluster = (self.plane.name(), self.plane.kubeconfig_of(user.name()));
-        let mut started = member::start_member(&self.dir.join(user.name()), cluster, alongside)?;
+    fn start_member(&self, user: User, mut alongside: Value) -> Result<Installation, Error> {
+        let access =
+            |plane: &ControlPlane| (plane.name().to_owned(), plane.kubeconfig_of(user.name()));
+        let mut clusters = BTreeMap::from([access(&self.plane)]);
+        if let Some(remote) = &self.remote {
+            clusters.extend([access(&remote.plane)]);
+
+            alongside["destinations"][&remote.destination] = json!(remote.plane.name());
+        }
+        let mut started = member::start_member(&self.dir.join(user.name()), clusters, &alongside)?;
         started.wait_leader(LEADER_BOUND)?;
         Ok(started)
     }

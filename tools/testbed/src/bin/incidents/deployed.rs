@@ -55,7 +55,7 @@ impl Deployed<'_> {
             .kubeconfig_of(User::Healer.name());
         Ok(alongside::start_member(
             &dir,
-            (CLUSTER, kubeconfig),
+            [(CLUSTER.to_owned(), kubeconfig)].into(),
             &section,
         )?)
     }

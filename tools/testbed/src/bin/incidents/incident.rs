@@ -31,6 +31,8 @@ pub(crate) struct Incident {
     pub(crate) sign: Sign,
     /// The right answer. Every action that it does not name is wrong.
     pub(crate) expected: Vec<Expected>,
+    /// Replaces it beside a deployer, if it needs a write to the cluster.
+    pub(crate) expected_alongside: Option<Vec<Expected>>,
     /// Actions that regraft may propose as well.
     pub(crate) may_propose: &'static [&'static str],
     /// Actions of which it may commit one as well.
@@ -163,6 +165,7 @@ pub(crate) fn incident(
         steps: Vec::new(),
         sign: Sign::Pods,
         expected: Vec::new(),
+        expected_alongside: None,
         may_propose: &[],
         may_commit: &[],
         answer_bound: ANSWER_BOUND,
@@ -237,6 +240,11 @@ impl Incident {
     /// All of this must be true in the end.
     pub(crate) fn expect(mut self, expected: impl IntoIterator<Item = Expected>) -> Self {
         self.expected.extend(expected);
+        self
+    }
+
+    pub(crate) fn expect_alongside(mut self, expected: impl IntoIterator<Item = Expected>) -> Self {
+        self.expected_alongside = Some(expected.into_iter().collect());
         self
     }
 

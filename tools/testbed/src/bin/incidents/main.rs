@@ -132,7 +132,16 @@ fn act(options: &Options) -> Result<Ending> {
         return act_on_shop(options);
     }
     let mut chosen = catalogue::choose(&options.names, options.minutes)?;
-    chosen.retain(|(_, incident)| options.deployer.is_none() || incident.arrives_as_commit());
+    if options.deployer.is_some() {
+        chosen.retain(|(_, incident)| {
+            incident.arrives_as_commit() || options.names.iter().any(|name| name == incident.name)
+        });
+        for (_, incident) in &mut chosen {
+            if let Some(expected) = incident.expected_alongside.take() {
+                incident.expected = expected;
+            }
+        }
+    }
     ensure!(!chosen.is_empty(), NO_COMMIT);
     if options.list {
         for (group, incident) in &chosen {

@@ -123,6 +123,13 @@ fn refused() -> Incident {
     .step(Step::Apply(NO_OLD_IMAGE.to_owned()))
     .push("Release web 2.0", [server("web", "2.0-crash").file()])
     .expect([Paged, Quotes("has a known vulnerability"), Keeps("web")])
+    // A dry run needs the right to write.
+    .expect_alongside([
+        Repairs(1),
+        Paged,
+        Quotes("has a known vulnerability"),
+        Keeps("web"),
+    ])
 }
 
 fn vetoed() -> Incident {

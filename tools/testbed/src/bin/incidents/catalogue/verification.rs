@@ -1,6 +1,6 @@
 //! Repairs that are hard to carry out, or to tell from failures: each is carried to its end.
 
-use crate::expected::Expected::{Incidents, Keeps, Paged, Repairs, Runs, Serves};
+use crate::expected::Expected::{Incidents, Keeps, Paged, Quotes, Repairs, Runs, Serves};
 use crate::incident::{Incident, Sight, Step, incident};
 use crate::manifests::{File, file, server, service, settings};
 use crate::sightings::Sign;
@@ -112,6 +112,12 @@ fn stateful_set() -> Incident {
         Repairs(1),
         Incidents(&["Verified"]),
         Runs("orders", "1.0"),
+        Keeps("orders-0"),
+    ])
+    .expect_alongside([
+        Repairs(1),
+        Paged,
+        Quotes("kubectl delete pod"),
         Keeps("orders-0"),
     ])
 }
