@@ -73,6 +73,7 @@ fn kustomization_status(object: &Object) -> Status {
     };
     let interval = Seconds::parse(object.text("/spec/interval")).unwrap_or_default();
     let timeout = Seconds(interval.0.saturating_sub(TIMEOUT_MARGIN.0)).max(TIMEOUT_MARGIN);
+    let timeout = Seconds::parse(object.text("/spec/timeout")).unwrap_or(timeout);
     let wait = is_checking.then(|| health_wait(object, healthy, timeout));
     Status {
         phase,
@@ -143,7 +144,8 @@ fn release_status(object: &Object) -> Status {
         &object.0["status"],
         object.text("/status/lastAttemptedRevision"),
     );
-    let wait = (ready["status"] == "Unknown").then(|| health_wait(object, ready, HELM_TIMEOUT));
+    let wait =
+        (ready["status"] == "Unknown").then(|| health_wait(object, ready, helm_timeout(object)));
     Status {
         phase,
         version: version.split('+').next().unwrap_or_default().to_owned(),
@@ -157,6 +159,18 @@ fn release_status(object: &Object) -> Status {
         delay: wait.or_else(|| dependency(object)),
         ..Status::default()
     }
+}
+
+/// An install or an upgrade may have a timeout of its own.
+fn helm_timeout(object: &Object) -> Seconds {
+    let spec = &object.0["spec"];
+    let action = if object.list("/status/history").is_empty() {
+        "install"
+    } else {
+        "upgrade"
+    };
+    let timeout = first_of([text(&spec[action]["timeout"]), text(&spec["timeout"])]);
+    Seconds::parse(timeout).unwrap_or(HELM_TIMEOUT)
 }
 
 fn attempt(revision: &str, details: &[&Value]) -> String {
@@ -224,13 +238,12 @@ fn unsupported(spec: &Value, fields: &[&str]) -> Option<String> {
     Some(format!("it uses `{field}`"))
 }
 
-fn health_wait(object: &Object, began: &Value, default: Seconds) -> Obstacle {
-    let timeout = Seconds::parse(object.text("/spec/timeout")).unwrap_or(default);
+fn health_wait(object: &Object, began: &Value, timeout: Seconds) -> Obstacle {
     let began = Timestamp::parse_rfc3339(text(&began["lastTransitionTime"]));
     Obstacle {
         kind: ObstacleKind::Delay,
         message: format!(
-            "{} waits up to {timeout} for the previous release to become healthy; Flux's feature gate CancelHealthCheckOnNewRevision ends such waits",
+            "{} waits up to {timeout} for healthy pods before it takes a newer commit; Flux's feature gate CancelHealthCheckOnNewRevision ends such waits",
             named(&object.key())
         ),
         until: began.map(|began| began.plus(timeout)),

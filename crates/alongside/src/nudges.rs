@@ -2,7 +2,7 @@
 
 use crate::kinds::HELM_RELEASE;
 use crate::{Hub, Unit};
-use regraft_model::deployer::{Nudge, Tool};
+use regraft_model::deployer::{Nudge, Obstacle, Tool};
 use regraft_model::{ObjectKey, Timestamp};
 use serde_json::{Value, json};
 
@@ -55,6 +55,12 @@ impl Hub {
 }
 
 impl Unit {
+    /// Whether [`Self::terminate`] removes an obstacle.
+    #[must_use]
+    pub fn can_terminate(&self, obstacle: &Obstacle) -> bool {
+        self.status.terminable.is_some() && self.status.delay.as_ref() == Some(obstacle)
+    }
+
     /// Ends exactly the sync that runs now; none if there is none, or if it runs a hook.
     #[must_use]
     pub fn terminate(&self) -> Option<Nudge> {

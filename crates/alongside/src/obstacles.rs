@@ -54,13 +54,17 @@ impl Hub {
         let mut chain = self.chain(unit).into_iter();
         match chain.find_map(|unit| self.source(unit).and(self.fetcher(unit))) {
             Some(source) if source.kind() == GIT_REPOSITORY.kind => {
-                format!("Flux polls every {}", source.text("/spec/interval"))
+                format!(
+                    "the commit arrives with Flux's next poll, within {}",
+                    source.text("/spec/interval")
+                )
             }
             Some(source) => format!(
                 "a pipeline has to publish the artifact of {}",
                 named(&source.key())
             ),
-            None => "Argo CD polls every 3 minutes by default".to_owned(),
+            None => "the commit arrives with Argo CD's next poll, by default within 3 minutes"
+                .to_owned(),
         }
     }
 
@@ -73,7 +77,7 @@ impl Hub {
             .and_then(|stage| stage.0["status"]["freightHistory"][1]["items"].as_object());
         let freight = earlier.and_then(|items| items.values().next()?["name"].as_str());
         let message = format!(
-            "Kargo promotes to it, and a commit would leave the bad Freight in its Stage; promote the previous one: \
+            "Kargo promotes to it, so regraft commits no repair; to roll it back, promote the previous Freight: \
              `kargo promote --project {} --stage {} --freight {}`",
             stage.namespace,
             stage.name,

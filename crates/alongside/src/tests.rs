@@ -1,9 +1,9 @@
 //! Fields that the plays with real controllers do not reach.
 
 use super::*;
-use regraft_model::Timestamp;
 use regraft_model::apply::ClusterEvent;
 use regraft_model::deployer::{ObstacleKind, Side};
+use regraft_model::{Seconds, Timestamp};
 
 const A: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 const B: &str = "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb";
@@ -178,6 +178,35 @@ fn a_sync_is_terminated_only_with_a_revision_and_without_a_running_hook() {
         json!({"revision": A, "resources": [{"hookType": "PreSync", "hookPhase": "Running"}]})
     ));
     assert!(!may_end(Value::Null));
+}
+
+#[test]
+fn an_upgrade_waits_for_its_own_timeout_and_names_the_feature_gate() {
+    let began = "2026-01-01T00:00:00Z";
+    for (spec, timeout_s) in [
+        (json!({}), 300),
+        (json!({"timeout": "2m", "install": {"timeout": "10s"}}), 120),
+        (json!({"timeout": "2m", "upgrade": {"timeout": "1m"}}), 60),
+    ] {
+        let ready = json!({"type": "Ready", "status": "Unknown", "lastTransitionTime": began});
+        let status = json!({"history": [{}], "conditions": [ready]});
+        let (hub, unit) = hub(&[object(&kinds::HELM_RELEASE, "web", spec, status)]);
+        let found = hub.obstacle(&unit, Signing::Signs, Timestamp(0)).unwrap();
+        let until = Timestamp::parse_rfc3339(began)
+            .unwrap()
+            .plus(Seconds(timeout_s));
+        assert_eq!(found.until, Some(until));
+        assert!(found.message.contains("CancelHealthCheckOnNewRevision"));
+    }
+}
+
+#[test]
+fn a_sync_that_ended_without_a_result_asks_for_a_new_one() {
+    let spec = json!({"syncPolicy": {"automated": {}}});
+    let status = json!({"operationState": {"phase": "Error"}});
+    let (hub, unit) = hub(&[object(&kinds::APPLICATION, "web", spec, status)]);
+    let found = hub.obstacle(&unit, Signing::Signs, Timestamp(0)).unwrap();
+    assert!(found.message.contains("ended without a result"), "{found}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The next step after an incident has ended.
 
 use regraft_model::diagnosis::Cause;
-use regraft_model::incident::Incident;
+use regraft_model::incident::{Incident, Outcome};
 use regraft_model::plan::Action;
 use regraft_model::{Remedy, SignalClass};
 
@@ -16,6 +16,9 @@ pub(crate) fn verified(incident: &Incident) -> String {
 
 /// After regraft has left it to people.
 pub(crate) fn left_to_people(incident: &Incident) -> String {
+    if is_changed_outside_git(incident) {
+        return "a person: undo that change where it was made.".to_owned();
+    }
     let cause = incident.diagnosis.as_ref().map(|it| it.cause);
     let by_class = || incident.class.signal().and_then(for_class);
     let step = cause.and_then(for_cause).or_else(by_class);
@@ -23,6 +26,14 @@ pub(crate) fn left_to_people(incident: &Incident) -> String {
         "a person: {}.",
         step.unwrap_or("look at the evidence, and commit a fix")
     )
+}
+
+/// Whether the failure followed a change that came from no commit.
+pub(crate) fn is_changed_outside_git(incident: &Incident) -> bool {
+    let outcome = incident.outcome.as_ref();
+    outcome.is_some_and(|it| {
+        Outcome::message_has_reason(&it.message, regraft_remedy::CHANGED_OUTSIDE_GIT)
+    })
 }
 
 const fn for_cause(cause: Cause) -> Option<&'static str> {

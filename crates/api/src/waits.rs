@@ -15,12 +15,16 @@ use regraft_state::view::View;
 pub(crate) fn with_wait(view: &View, incident: &Incident) -> Incident {
     let mut shown = incident.clone();
     if let Some(application) = view.application(&incident.application) {
-        shown.deadline = regraft_model::waiting::deadline(incident, &application.policy);
+        let status = application.clusters.first().and_then(|cluster| {
+            view.statuses
+                .get(&TargetKey::new(&application.name, cluster))
+        });
+        shown.deadline = regraft_remedy::deadline(incident, &application.policy, status);
     }
     match shown.phase {
         // What ended waits for nothing.
         Phase::Ended => shown.waits_for.clear(),
-        _ if shown.waits_for.is_empty() => shown.waits_for = of_phase(view, incident),
+        _ if shown.waits_for.is_empty() => shown.waits_for = of_phase(view, &shown),
         _ => {}
     }
     shown
@@ -72,6 +76,10 @@ fn of_phase(view: &View, incident: &Incident) -> String {
         }
         (Phase::Ended, _) => return String::new(),
     };
+    // A deployer's wait has an end of its own.
+    if application.is_some_and(|it| it.deployer.is_some()) {
+        return format!("{what}; regraft gives up at {deadline}");
+    }
     format!("{what}, until {deadline}")
 }
 

@@ -149,19 +149,13 @@ pub(super) fn read(
     };
     let names = || clusters.iter().map(|cluster| cluster.name.as_str());
     let mut cluster = |name: &Spanned<String>| {
-        if !names().any(|known| known == name.value) {
-            let message = format!(
-                "`clusters` has no `{}`{}",
-                name.value,
-                did_you_mean(&name.value, names())
-            );
-            check.wrong(
-                name,
-                "UnknownReference",
-                message,
-                "add it there with its kubeconfig",
-            );
-        }
+        check_known(
+            check,
+            name,
+            names(),
+            "`clusters` has no",
+            "add it there with its kubeconfig",
+        );
         ClusterName::from(name.value.as_str())
     };
     settings.destinations = written
@@ -258,20 +252,12 @@ fn rule(check: &mut Check<'_>, written: Rule, settings: &Settings) -> regraft_al
             .map(String::as_str)
             .chain(["default"])
     };
-    if let Some(name) = written
-        .policy
-        .as_ref()
-        .filter(|name| check.looks_at_machine() && !names().any(|known| known == name.value))
-    {
-        let message = format!(
-            "there is no Policy `{}`{}",
-            name.value,
-            did_you_mean(&name.value, names())
-        );
-        check.wrong(
+    if let Some(name) = written.policy.as_ref().filter(|_| check.looks_at_machine()) {
+        check_known(
+            check,
             name,
-            "UnknownReference",
-            message,
+            names(),
+            "there is no Policy",
             "add it to the file in `alongside.policyFile`",
         );
     }
@@ -332,5 +318,22 @@ fn read_policies(check: &mut Check<'_>, named: &Spanned<String>, settings: &mut 
             format!("the file has the Application `{name}`"),
             "move it to `.regraft/` of a repository",
         );
+    }
+}
+
+fn check_known<'a>(
+    check: &mut Check<'_>,
+    name: &Spanned<String>,
+    known: impl Iterator<Item = &'a str> + Clone,
+    lack: &str,
+    action: &str,
+) {
+    if !known.clone().any(|known| known == name.value) {
+        let message = format!(
+            "{lack} `{}`{}",
+            name.value,
+            did_you_mean(&name.value, known)
+        );
+        check.wrong(name, "UnknownReference", message, action);
     }
 }

@@ -107,7 +107,9 @@ pub(crate) fn of_suspects<'a>(
         restore_documents(case, states, (&tip, &base), &failing, &paths)
     };
     let mut restoration = revert_suspects(case, states, &failing, &documents)?;
-    restoration.edits = crate::partial::spare_other_applications(case, restoration.edits)?;
+    let needed = crate::partial::spare_other_applications(case, restoration.edits.clone())?;
+    restoration.is_partial |= needed.iter().any(|edit| !restoration.edits.contains(edit));
+    restoration.edits = needed;
     // Plain manifests are split by documents instead. A leak is reverted with its whole commit, or not at all.
     let is_divisible = case.is_built() || restoration.is_partial;
     if is_divisible
@@ -366,8 +368,12 @@ fn check_superseded(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), St
         message,
     };
     if states.tip().inputs == states.base.inputs {
+        let actor = match last.trailer(crate::INCIDENT_TRAILER) {
+            Some(incident) => format!("regraft's repair in {incident}"),
+            None => "this commit".to_owned(),
+        };
         return Err(by(format!(
-            "the tip already gives the workloads what they ran on at {}",
+            "{actor} has already restored the failing workloads to {}",
             case.history.from.short()
         )));
     }

@@ -168,15 +168,17 @@ fn running_hook(operation: &Value) -> Option<&str> {
 
 fn running_sync(operation: &Value, hook: Option<&str>) -> Obstacle {
     let state = match hook {
-        Some(hook) => format!("runs the hook {hook}, which may be a migration"),
+        Some(hook) => format!("is in the hook {hook} (perhaps a migration)"),
         None if operation["retryCount"].as_u64() > Some(0) => {
             "is retried with its old revision".to_owned()
         }
-        None => "still runs, by default without a timeout".to_owned(),
+        None => "has no timeout by default".to_owned(),
     };
     obstacle(
         ObstacleKind::Delay,
-        format!("the previous sync {state}; `argocd app terminate-op` ends it"),
+        format!(
+            "newer commits wait for the running sync, which {state}; `argocd app terminate-op` ends it"
+        ),
     )
 }
 

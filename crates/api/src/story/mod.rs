@@ -246,6 +246,16 @@ impl Story {
         let least_severity = document
             .unresolved
             .map_or(Severity::Info, |_| Severity::Warning);
+        // Such an outcome names the cause itself.
+        let causes = diagnosis
+            .as_ref()
+            .filter(|_| !crate::advice::is_changed_outside_git(incident));
+        // Each commit to a busy branch makes regraft plan the same step again.
+        let mut timeline = incident.steps.clone();
+        timeline.dedup_by(|later, step| {
+            (&later.actor, &later.reason, &later.message)
+                == (&step.actor, &step.reason, &step.message)
+        });
         let mut story = Self {
             id: incident.id.clone(),
             application: incident.application.clone(),
@@ -258,7 +268,7 @@ impl Story {
             severity: severity(incident, mode).at_least(least_severity),
             title: sentences::title(incident, &clusters),
             headline: sentences::headline(incident) + &sentences::since_the_end(document),
-            why: sentences::why(&seen, &suspects, diagnosis.as_ref(), incident.plan.as_ref()),
+            why: sentences::why(&seen, &suspects, causes, incident.plan.as_ref()),
             detail: outcome.map_or_else(|| sentences::waits(incident), |it| quoted(&it.message)),
             since: seen
                 .iter()
@@ -275,7 +285,7 @@ impl Story {
             hindsight: last.map(|it| it.hindsight),
             guards: guards.to_vec(),
             rejected: rejected.to_vec(),
-            timeline: incident.steps.clone(),
+            timeline,
             next: next(document),
             suspended: document.suspended.clone(),
             deployer: document

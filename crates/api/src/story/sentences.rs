@@ -8,6 +8,7 @@ use crate::unresolved::Unresolved;
 use crate::words::waiting;
 use regraft_model::id::ClusterName;
 use regraft_model::incident::{Approval, Class, Incident, OutcomeKind, Phase};
+use regraft_model::plan::{Answer, Guard};
 use regraft_model::plan::{Delivery, Plan};
 use regraft_model::text::quoted;
 use regraft_model::waiting::is_silenced;
@@ -53,7 +54,7 @@ pub(super) fn headline(incident: &Incident) -> String {
         (_, Some(OutcomeKind::Superseded)) if has_tried && incident.is_outage() => {
             format!("The rollback of {name} did not help, and regraft went on to the next suspect")
         }
-        (_, Some(OutcomeKind::Superseded)) => format!("Another commit changed {name} first"),
+        (_, Some(OutcomeKind::Superseded)) => format!("Another change to {name} came first"),
         (_, Some(OutcomeKind::Vetoed)) => format!("A person vetoed the repair of {name}"),
         (_, Some(OutcomeKind::Escalated)) if incident.committed.is_some() => {
             format!("regraft {done}, but it needs a person")
@@ -140,7 +141,12 @@ pub(super) fn why(
     let cause = cause.map(|it| it.summary.clone());
     let hooks = plan.and_then(regraft_remedy::hooks_not_undone);
     let notes = plan.and_then(regraft_remedy::notes);
-    let sentences = [fault, blame, cause, hooks, notes].into_iter().flatten();
+    let mut guards = plan.into_iter().flat_map(|plan| &plan.guards);
+    let held = guards.find(|it| it.guard == Guard::Deployer && it.answer != Answer::Passed);
+    let held = held.map(|it| format!("The repair needs a person: {}.", it.message));
+    let sentences = [fault, blame, cause, hooks, notes, held]
+        .into_iter()
+        .flatten();
     sentences.collect::<Vec<_>>().join(" ")
 }
 

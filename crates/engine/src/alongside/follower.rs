@@ -325,7 +325,9 @@ impl Follower {
         let obstacle = scene.obstacle().filter(|obstacle| {
             obstacle.kind != ObstacleKind::Delay || release.is_behind || !release.is_complete
         });
-        let has_begun = release.is_complete || *scene.unit.phase() != Phase::Pending || is_read;
+        // The first revision stays on record until the objects change, so it must not be empty.
+        let is_applying = *scene.unit.phase() != Phase::Pending && !rendered.revision.0.is_empty();
+        let has_begun = release.is_complete || is_applying || is_read;
         let status = DeployerStatus {
             repository: is_read.then(|| scene.application.repository.clone()),
             unread: if is_read {

@@ -24,7 +24,7 @@ pub(crate) use release::blocked_by_pod;
 use crate::cache::{Connection, ObservedCluster};
 use crate::deployed::sync_status;
 use crate::{Facts, Target};
-use regraft_alongside::{Hub, Place, Settings, Signing, Unit};
+use regraft_alongside::{Allowed, Hub, Place, Settings, Signing, Unit};
 use regraft_model::deployer::{Deployer, Obstacle, Side};
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::{Application, ObjectKey, SyncReason};
@@ -113,7 +113,17 @@ impl<'a> Scene<'a> {
             .remote()
             .and_then(|remote| self.settings.access(&remote.url));
         let signing = access.map_or(Signing::Unsigned, |(access, _)| access.signing);
-        self.hub.obstacle(self.unit, signing, self.target.now)
+        let mut obstacle = self.hub.obstacle(self.unit, signing, self.target.now)?;
+        if self.settings.allowed.contains(&Allowed::Terminate) && self.unit.can_terminate(&obstacle)
+        {
+            obstacle.message += ", and so does regraft once it has committed a repair";
+        }
+        Some(obstacle)
+    }
+
+    /// The mistake in the unit's annotations.
+    fn mistake(&self) -> Option<String> {
+        self.settings.healing(self.unit, None).err()
     }
 
     /// The repository that regraft follows, whether or not it may read it.

@@ -81,9 +81,11 @@ impl Release {
                 obstacle.unwrap_or_else(|| format!("{tool} has not finished its sync")),
             ),
             // People hear of these before the first incident.
-            None if scene.application.mode == Mode::Observe => {
-                sync_status(SyncState::Synced, SyncReason::Synced, "")
-            }
+            None if scene.application.mode == Mode::Observe => sync_status(
+                SyncState::Synced,
+                SyncReason::Synced,
+                scene.mistake().unwrap_or_default(),
+            ),
             None => sync_status(
                 SyncState::Synced,
                 SyncReason::Synced,

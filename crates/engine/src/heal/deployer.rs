@@ -5,12 +5,9 @@ use regraft_model::deployer::{DeployerStatus, ObstacleKind};
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
 use regraft_model::incident::OutcomeKind;
-use regraft_model::{Phase, Revision, Seconds, SourceTree};
+use regraft_model::{Phase, Revision, SourceTree, Timestamp};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
-
-/// The longest that a deployer's wait extends a repair's deadline. The repair holds its lock meanwhile.
-const MAX_DELAY: Seconds = Seconds(2 * 3600);
 
 impl Step<'_> {
     /// An empty history, if regraft has only the application's live objects. The decision then names the cause and pages.
@@ -25,26 +22,10 @@ impl Step<'_> {
         })
     }
 
-    /// Whether a committed repair is late only because the deployer waits for a known time, or did so.
-    pub(super) fn awaits_deployer(&self) -> bool {
-        let Some((status, deployer)) = self
-            .deployer()
-            .filter(|_| self.incident.phase == Phase::Committed)
-        else {
-            return false;
-        };
-        let (policy, latest) = (
-            &self.application.policy,
-            self.incident.phase_since.plus(MAX_DELAY),
-        );
-        let until = deployer
-            .obstacle
-            .as_ref()
-            .and_then(|obstacle| obstacle.until);
-        let begins = until.or(status.applied.as_ref().map(|applied| applied.at));
-        begins.is_some_and(|at| {
-            at <= latest && self.now < at.plus(policy.verify_for).plus(policy.verify_deadline)
-        })
+    /// When the incident times out.
+    pub(super) fn deadline(&self) -> Timestamp {
+        let status = self.deployer().map(|(status, _)| status);
+        regraft_remedy::deadline(self.incident, &self.application.policy, status)
     }
 
     /// What the deployer waits for, after a semicolon.

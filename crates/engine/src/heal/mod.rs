@@ -39,7 +39,7 @@ use regraft_model::finding::TargetStatus;
 use regraft_model::git::{History, HistoryError};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery};
-use regraft_model::waiting::{self, open_timeout};
+use regraft_model::waiting::open_timeout;
 use regraft_model::{
     Application, ApplicationName, ClusterName, Fleet, Guard, GuardResult, Incident, IncidentId,
     InvariantId, Phase, Revision, StepReason, TargetKey, Timestamp, TreeId,
@@ -220,10 +220,7 @@ impl Remediation {
             return Some(end(OutcomeKind::Superseded, message, vec![]));
         }
 
-        if now > waiting::deadline(incident, &application.policy)
-            && !step.awaits_forge()
-            && !step.awaits_deployer()
-        {
+        if now > step.deadline() && !step.awaits_forge() {
             let next = step.rung_timed_out();
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident, &step.deployer_obstacle())));

@@ -254,6 +254,7 @@ pub(super) fn not_confirmed() -> Failure {
 
 pub(super) fn agreed(question: &str) -> Result<bool, Failure> {
     if !std::io::stdin().is_terminal() {
+        print(&format!("{question} There is no terminal to answer in.\n"))?;
         return Ok(false);
     }
     print(&format!("{question} [yes/no] "))?;

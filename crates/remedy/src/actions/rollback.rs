@@ -102,10 +102,7 @@ pub(crate) fn alternatives(case: &Case<'_>, revert: &Revert<'_>) -> Vec<Rejected
     let mut rejected = vec![restart_rejected()];
     rejected.push(Rejected {
         alternative: format!("revert {} as a whole", short_revisions(&revert.suspects)),
-        message: format!(
-            "it could touch files outside {} that have nothing to do with the failure",
-            path_in_words(&case.application.path)
-        ),
+        message: "it could undo changes that have nothing to do with the failure".to_owned(),
     });
     if !revert.kept.is_empty() {
         rejected.push(Rejected {

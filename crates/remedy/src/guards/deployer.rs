@@ -19,6 +19,9 @@ use regraft_model::plan::Action;
 use regraft_model::{Edit, Guard, GuardResult};
 use std::collections::BTreeSet;
 
+/// The reason of the page for a change that came from no commit.
+pub const CHANGED_OUTSIDE_GIT: &str = "ChangedOutsideGit";
+
 /// Silent for regraft's own applications.
 pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult> {
     let deployer = reported(case)?;
@@ -31,14 +34,18 @@ pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult>
         .tip
         .why_not_built()
         .or(case.history.base.why_not_built());
+    // The story keeps the delay, which the status forgets.
+    let proved = |proof: &str| match &deployer.obstacle {
+        Some(delay) => passed(Guard::Deployer, format!("{proof}; {}", delay.message)),
+        None => passed(Guard::Deployer, proof),
+    };
     Some(match (obstacle, unbuilt, change.revert) {
         (Some((ObstacleKind::HandsOff, message)), ..) => refused(Guard::Deployer, message),
         (Some((ObstacleKind::NeedsPerson, message)), ..) => propose(Guard::Deployer, message),
-        (_, None, _) => passed(Guard::Deployer, "a trial build proves the repair"),
-        (_, Some(_), None) => passed(Guard::Deployer, "it undoes regraft's own commit"),
+        (_, None, _) => proved("a trial build proves the repair"),
+        (_, Some(_), None) => proved("it undoes regraft's own commit"),
         (_, Some(_), Some((_, revert))) if undoes_only_live_values(case, deployer, revert) => {
-            passed(
-                Guard::Deployer,
+            proved(
                 "one commit brought the changed live values, and the revert touches nothing else",
             )
         }
@@ -62,7 +69,7 @@ pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
         .find_map(|(key, change)| Some((key, &change.summary, change.author.as_ref()?)));
     if let Some((key, summary, author)) = by_hand {
         return Some(Stop::escalate(
-            "NoCommitToBlame",
+            CHANGED_OUTSIDE_GIT,
             format!(
                 "{key} {summary} without a commit, so regraft has nothing to revert; the change was made by {author}"
             ),

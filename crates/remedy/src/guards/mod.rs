@@ -18,6 +18,7 @@ mod veto;
 pub(crate) use approval::{is_approved, needs_person};
 pub(crate) use boundaries::{is_protected, within_caps};
 pub(crate) use dangerous::dangers;
+pub use deployer::CHANGED_OUTSIDE_GIT;
 pub(crate) use deployer::{cannot_edit, outside_git};
 pub(crate) use evidence::{clusters, is_seen, status, still_fails, wait_for_clusters};
 pub(crate) use metrics::{clusters_reachable, memory_first, metrics, signals_of};

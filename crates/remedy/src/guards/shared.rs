@@ -95,8 +95,8 @@ fn known_readers(
         && let Some(first) = goes_first(case, readers, edits)
     {
         let message = format!(
-            "{} fails of the same files, and incident {} repairs them",
-            first.application, first.id
+            "incident {}, which repairs the same files for {}",
+            first.id, first.application
         );
         return wait(guard, case.now, first.deadline, message);
     }
