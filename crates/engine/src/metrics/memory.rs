@@ -19,6 +19,8 @@ const NO_HEAP_FROM: f64 = 0.95;
 const APART: f64 = 0.3;
 /// Intervals that a repair takes besides `confirmFor`: the next reading, the commit, and the start of a new pod.
 const REPAIR_INTERVALS: u64 = 5;
+/// A new pod that is full again within this time is no repair.
+const MIN_REFILL: Seconds = Seconds(120);
 /// Pods within this share of the fullest one are affected too.
 const NEAR: f64 = 0.1;
 /// The largest factor by which memory scales the replicas. Only a part of it follows the load.
@@ -143,7 +145,11 @@ fn leak_signal(context: &WorkloadContext<'_>, full: &Fullness, growth: Rise) -> 
             .evidence
             .push_str("; it did not grow before the newest rollout");
     }
-    Some(signal)
+    // A replacement would only hide the crash loop, whose incident finds the change behind it.
+    let is_futile = signal.class == SignalClass::HighMemory
+        && known.is_none()
+        && growth.pace_per_s * MIN_REFILL.0 as f64 > 1.0;
+    (!is_futile).then_some(signal)
 }
 
 /// Whether growth does not stop by itself: it has nearly reached the limit, or the kernel has killed a container before.
