@@ -158,7 +158,7 @@ impl Step<'_> {
         let needed = self
             .incident
             .outages()
-            .map(|(_, blame)| time_to_show(blame))
+            .map(|(_, blame)| time_to_show(blame, healthy_since))
             .max()?;
         let all = Vec::from_iter(self.recoveries());
         if self.now < healthy_since.plus(needed) || all.contains(&Recovery::Unknown) {
@@ -196,7 +196,30 @@ impl Step<'_> {
 }
 
 /// How long after a revert its impact may still show.
-fn time_to_show(blame: &Blame) -> Seconds {
-    let is_mounted = blame.objects.iter().any(ObjectKey::holds_settings);
-    Seconds(blame.impact.lag.0 + if is_mounted { MOUNT_DELAY.0 } else { 0 })
+fn time_to_show(blame: &Blame, applied_at: Timestamp) -> Seconds {
+    let failed_s = applied_at
+        .millis_since(blame.impact.since)
+        .max(0)
+        .unsigned_abs()
+        / 1000;
+    let failed_for = Seconds(failed_s + blame.impact.lag.0);
+    let delays = blame
+        .objects
+        .iter()
+        .map(|object| time_to_take_effect(object, failed_for));
+    Seconds(blame.impact.lag.0 + delays.max().unwrap_or_default().0)
+}
+
+/// How long Kubernetes may take to bring a restored object to the pods.
+fn time_to_take_effect(object: &ObjectKey, failed_for: Seconds) -> Seconds {
+    /// The longest pause of a controller whose pods are refused.
+    const MAX_BACKOFF: Seconds = Seconds(1000);
+    match object.kind.as_str() {
+        _ if object.holds_settings() => MOUNT_DELAY,
+        // No controller watches these. Its pauses double, so the next one is as long as all before it.
+        "ResourceQuota" | "LimitRange" | "ServiceAccount" | "PriorityClass" | "Namespace" => {
+            failed_for.min(MAX_BACKOFF)
+        }
+        _ => Seconds(0),
+    }
 }
