@@ -68,8 +68,10 @@ impl Reader {
             manifests(application, before),
             manifests(application, after),
         );
+        // A stand-in is a workload or a Service without a spec.
+        let has_stand_ins = after.why_not_built().is_some();
         let judged: BTreeSet<_> = objects_of(&new)
-            .filter(|object| object.kind() == "Service" || object.rolls_out_pods())
+            .filter(|object| has_stand_ins || object.kind() == "Service" || object.rolls_out_pods())
             .map(|object| object.key())
             .collect();
         let inputs = changed_inputs(&old, &new, &judged);

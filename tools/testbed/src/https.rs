@@ -14,7 +14,8 @@ use crate::pki::{Authority, Identity};
 
 /// As many as look or write at the same time.
 const IDLE_CONNECTIONS: usize = 32;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// It includes the TLS handshake, which takes seconds on a busy machine.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// A request that takes longer is a hanging server.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// A list of all pods of a large test is a few MiB.

@@ -110,7 +110,7 @@ fn status(object: &Object, index: usize) -> Status {
         )
     });
     let phase = match (text(&operation["phase"]), error) {
-        _ if is_running => Phase::Applying,
+        _ if is_running => refusal(operation).map_or(Phase::Applying, Phase::Failed),
         _ if is_synced => Phase::Applied,
         (_, Some(error)) => Phase::Failed(quoted(text(&error["message"]))),
         ("Succeeded", _) => Phase::Applied,
@@ -157,6 +157,13 @@ fn dry_revision<'a>(object: &'a Object, revision: &'a str) -> &'a str {
         _ if last["hydratedSHA"] == revision => text(&last["drySHA"]),
         _ => "",
     }
+}
+
+/// The API server's answer to a write that failed. Argo CD retries for minutes before it calls the sync failed.
+fn refusal(operation: &Value) -> Option<String> {
+    let mut resources = items(&operation["syncResult"]["resources"]).iter();
+    let refused = resources.find(|resource| resource["status"] == "SyncFailed")?;
+    Some(quoted(text(&refused["message"])))
 }
 
 fn running_hook(operation: &Value) -> Option<&str> {

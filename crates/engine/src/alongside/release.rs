@@ -3,13 +3,12 @@
 use super::Scene;
 use super::follower::REPORT_LAG;
 use crate::Target;
-use crate::deployed::sync_status;
+use crate::deployed::{rollback_of, sync_status};
 use regraft_alongside::Phase;
-use regraft_model::apply::PodToReplace;
 use regraft_model::deployer::DeployerStatus;
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::workload::Pods;
-use regraft_model::{Mode, ObjectKey, Revision, SyncReason, Timestamp, TreeId};
+use regraft_model::{Mode, Object, Revision, SyncReason, Timestamp, TreeId};
 
 /// The fate of the files that run. A deployer forgets it with each routine run.
 #[derive(Debug, Default)]
@@ -97,32 +96,38 @@ impl Release {
 
 /// A StatefulSet does not replace its broken pod after a revert, and regraft deletes nothing of another tool. Without this status,
 /// the revert would seem not to have helped.
-pub(crate) fn blocked_by_pod(
-    target: Target<'_>,
-    left_behind: &[PodToReplace],
-) -> Option<SyncStatus> {
-    let (live, applied) = (&target.observed?.live, target.reported()?.applied.as_ref()?);
-    let is_outdated = |pod: &PodToReplace| {
-        let pod = live.get(&ObjectKey {
-            kind: "Pod".to_owned(),
-            namespace: pod.namespace.clone(),
-            name: pod.name.clone(),
-            ..ObjectKey::default()
-        })?;
-        let set = live
-            .get(&pod.controller_key()?)
-            .filter(|set| set.workload_kind().pods == Pods::Ordinal)?;
-        Some(pod.label("controller-revision-hash")? != set.text("/status/updateRevision"))
-    };
-    let PodToReplace {
-        namespace, name, ..
-    } = left_behind
-        .iter()
-        .find(|pod| is_outdated(pod) == Some(true))?;
+pub(crate) fn blocked_by_pod(target: Target<'_>) -> Option<SyncStatus> {
+    let (observed, rendered) = (target.observed?, target.rendered()?);
+    let applied = target.reported()?.applied.as_ref()?;
+    if applied.tree != rendered.tree || target.now < applied.at.plus(REPORT_LAG) {
+        return None;
+    }
+    let mut sets = rendered
+        .inputs
+        .keys()
+        .filter(|key| key.workload_kind().pods == Pods::Ordinal);
+    let pod = sets.find_map(|key| {
+        rollback_of(target.state, rendered)?
+            .1
+            .get(&key.to_string())?;
+        let set = observed.live.get(key)?;
+        observed
+            .view_of(set)
+            .pods
+            .into_iter()
+            .find(|pod| is_stuck(pod, set))
+    })?;
     let message = format!(
-        "a broken pod holds up the rollout; run `kubectl delete pod --namespace {namespace} {name}`"
+        "a broken pod holds up the rollout; run `kubectl delete pod --namespace {} {}`",
+        pod.namespace(),
+        pod.name()
     );
-    let has_waited =
-        applied.tree == target.rendered()?.tree && target.now >= applied.at.plus(REPORT_LAG);
-    has_waited.then(|| sync_status(SyncState::Blocked, "PodNotReplaced", message))
+    Some(sync_status(SyncState::Blocked, "PodNotReplaced", message))
+}
+
+fn is_stuck(pod: &Object, set: &Object) -> bool {
+    let mut conditions = pod.list("/status/conditions").iter();
+    pod.label("controller-revision-hash") != Some(set.text("/status/updateRevision"))
+        && pod.text("/metadata/deletionTimestamp").is_empty()
+        && !conditions.any(|it| it["type"] == "Ready" && it["status"] == "True")
 }

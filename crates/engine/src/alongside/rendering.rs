@@ -4,7 +4,7 @@ use super::{Scene, is_blamable};
 use crate::fleet::Rendered;
 use regraft_alongside::{Running, digest};
 use regraft_model::packed::Packed;
-use regraft_model::{Object, ObjectKey, Revision, SourceTree, TreeId};
+use regraft_model::{Location, Object, ObjectKey, Revision, SourceTree, TreeId};
 use regraft_render::digests_of;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -72,8 +72,12 @@ fn of_objects(
                 .to_owned();
             (key, inputs)
         });
+    let located = objects
+        .iter()
+        .map(|object| (object.key(), Location::default()));
     Rendered {
         inputs: inputs.collect(),
+        locations: located.collect(),
         objects: Packed::new(objects),
         digests,
         watched: Some(scene.inventory.iter().cloned().collect()),

@@ -1,11 +1,12 @@
 //! The waits of an incident for Flux or Argo CD.
 
 use super::{Step, end, wait};
+use crate::deployed::Deployed;
 use regraft_model::deployer::{DeployerStatus, ObstacleKind};
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::History;
 use regraft_model::incident::OutcomeKind;
-use regraft_model::{Phase, Revision, SourceTree, Timestamp};
+use regraft_model::{ObjectKey, Phase, Revision, SourceTree, Timestamp};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
@@ -84,4 +85,11 @@ impl Step<'_> {
         let status = self.status_in(self.application.clusters.first()?)?;
         Some((status, status.deployer.as_deref()?))
     }
+}
+
+/// Whether a deployer has begun with a commit, and has not changed this workload yet. Its failure then says nothing of that commit.
+pub(super) fn awaits_write(status: &TargetStatus, workload: &ObjectKey) -> bool {
+    let deployer = status.deployer.as_ref();
+    !Deployed::of(status).is_complete()
+        && deployer.is_some_and(|deployer| !deployer.changes.contains_key(&workload.to_string()))
 }

@@ -2,6 +2,7 @@
 
 use super::commit::timeline_entry;
 use super::decide::is_regression_over;
+use super::deployer::awaits_write;
 use super::ladder::{climb, has_next_rung, reverts_rung};
 use super::operation::operation_of;
 use super::{Remediation, Step, end};
@@ -114,7 +115,10 @@ impl Step<'_> {
             if reverts_rung(incident, plan) {
                 continue;
             }
-            let findings = status.findings.iter();
+            let findings = status
+                .findings
+                .iter()
+                .filter(|finding| !awaits_write(status, finding.failing()));
             // The impact decides about an outage. A regression is a part of it.
             let mut findings = findings
                 .filter(|finding| !(incident.is_outage() && finding.symptom.class.is_measured()));

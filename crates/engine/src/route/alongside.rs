@@ -90,7 +90,7 @@ impl Engine {
         }
         let target = self.facts(now).target(key);
         if let Some(result) = &mut result
-            && let Some(blocked) = blocked_by_pod(target, &parts.assess.left_behind(target))
+            && let Some(blocked) = blocked_by_pod(target)
         {
             result.sync = blocked;
         }

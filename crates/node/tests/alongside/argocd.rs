@@ -275,18 +275,20 @@ fn a_skipped_application_gets_a_proposal(team: &Team<'_>) {
     team.expect_proposal(&release);
 }
 
-/// Each release has a ConfigMap with another name, so the Application stays OutOfSync.
+/// A ConfigMap has left Git, so the Application stays OutOfSync.
 fn a_revert_does_not_wait_for_pruning(team: &Team<'_>) {
-    let (file, name) = ("chart/values.yaml", "settings-{{ .Values.tag }}");
-    team.write_chart(&team.repository, GOOD);
-    team.write(
-        "chart/templates/settings.yaml",
-        &format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\n"),
-    );
-    let mut application = application(team, "chart");
+    let settings =
+        |name| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}});
+    team.write_deployment(MANIFEST);
+    team.write_yaml("app/settings.yaml", &settings("old"));
+    let mut application = application(team, "app");
     application["spec"]["syncPolicy"] = json!({"automated": {}});
     team.install(&[application]);
-    team.expect_revert(&team.release(file, CRASHING));
+    team.wait_for_good_pods();
+    team.write_yaml("app/settings.yaml", &settings("new"));
+    let renamed = team.repository.publish("Rename the settings").unwrap();
+    team.expect_listed(team.name, |listed| listed["verified"] == renamed);
+    team.expect_revert(&team.release(MANIFEST, CRASHING));
     team.wait_for_object("Application", team.name, |application| {
         application["status"]["sync"]["status"] == "OutOfSync"
     });

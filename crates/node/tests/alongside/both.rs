@@ -165,7 +165,7 @@ fn a_bot_that_insists_gets_two_reverts_and_then_a_page(team: &Team<'_>) {
         ("Escalated", "BotRepeats", "1"),
         ("Escalated", "makes no third", "0"),
     ] {
-        bot.git(["pull", "--ff-only"]).unwrap();
+        bot.git(["pull", "--ff-only", "origin", "main"]).unwrap();
         bot.replace(MANIFEST, GOOD, CRASHING).unwrap();
         let pushed = bot.publish("Update the image").unwrap();
         team.client.announce_push(&repository.url).unwrap();

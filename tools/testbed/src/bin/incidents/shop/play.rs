@@ -24,6 +24,8 @@ const START_BOUND_S: f64 = 300.0;
 const FAULT_GAP_S: f64 = 4.0;
 /// Each push of regraft extends a play, up to this many times the bound of an answer.
 const MAX_BOUNDS: f64 = 3.0;
+/// By default, Flux waits this long for the pods of a bad release before it applies the repair.
+const HELM_WAIT_S: f64 = 300.0;
 /// By hand, a fault has shown once its shop was unwell for this long: longer than any good rollout takes.
 const SHOWN_S: f64 = 25.0;
 /// A push fails if regraft pushed in the same moment.
@@ -307,7 +309,10 @@ impl Shop<'_> {
         self.settled_since_s = is_settled.then_some(since_s);
         let pace = options.pace();
         let extended_s = pushed_s.max(self.undone_s.unwrap_or(self.due_s)) + pace.answer_s;
-        let deadline_s = extended_s.min(self.due_s + MAX_BOUNDS * pace.answer_s);
+        let mut deadline_s = extended_s.min(self.due_s + MAX_BOUNDS * pace.answer_s);
+        if member.deployed.is_some() {
+            deadline_s += HELM_WAIT_S;
+        }
         Ok((is_settled && now_s - since_s >= pace.hold_s) || now_s >= deadline_s)
     }
 
