@@ -93,6 +93,8 @@ fn mounted(name: &'static str, about: &'static str, kind: &'static str) -> Incid
     let currency = |value| settings(kind, "web", "currency", value);
     let web = server("web", "1.0").mounts(kind);
     incident(name, about, [web.file(), currency("EUR")])
+        // Like the default, it outlasts the time that the kubelet takes to update the file.
+        .policy("verifyFor", "20s")
         .until(Sight::Verified)
         .push("Sell in euros", [currency("EURO")])
 }
