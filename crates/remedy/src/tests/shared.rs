@@ -157,7 +157,7 @@ fn the_oldest_incident_repairs_unless_another_has_begun() {
         &mut repository,
         &mut scenario,
         "wait",
-        "incident outlet-6, which repairs the same files",
+        "incident outlet-6, which repairs the same files for outlet",
     );
     scenario.others[0].opened_at = at(121);
     check(
@@ -171,7 +171,7 @@ fn the_oldest_incident_repairs_unless_another_has_begun() {
         &mut repository,
         &mut scenario,
         "wait",
-        "incident outlet-6, which repairs the same files",
+        "incident outlet-6, which repairs the same files for outlet",
     );
 }
 
