@@ -250,12 +250,6 @@ impl Story {
         let causes = diagnosis
             .as_ref()
             .filter(|_| !crate::advice::is_changed_outside_git(incident));
-        // Each commit to a busy branch makes regraft plan the same step again.
-        let mut timeline = incident.steps.clone();
-        timeline.dedup_by(|later, step| {
-            (&later.actor, &later.reason, &later.message)
-                == (&step.actor, &step.reason, &step.message)
-        });
         let mut story = Self {
             id: incident.id.clone(),
             application: incident.application.clone(),
@@ -285,7 +279,7 @@ impl Story {
             hindsight: last.map(|it| it.hindsight),
             guards: guards.to_vec(),
             rejected: rejected.to_vec(),
-            timeline,
+            timeline: incident.steps.clone(),
             next: next(document),
             suspended: document.suspended.clone(),
             deployer: document

@@ -34,9 +34,18 @@ impl Team<'_> {
     pub(crate) fn expect_shared_revert(&self, other: &str, file: &str) {
         self.expect_listed(other, is_verified);
         let release = self.release(file, CRASHING);
-        self.expect_listed(other, |listed| listed["health"] == "Degraded");
         if self.is_by_hand() {
             self.revert_by_hand(&release);
+        } else {
+            // Either incident may make the revert. Its guard keeps the proof that both failed.
+            self.wait("one plan repairs both", || {
+                let all = self.world.list("incidents")?;
+                let incidents = [self.name, other].map(|name| newest_incident(&all, name));
+                let text = json!(incidents).to_string();
+                text.contains("failing too, and repaired by the same commit")
+                    .then_some(())
+                    .ok_or(text)
+            });
         }
         self.wait_for_good_pods();
         self.expect_listed(other, is_verified);
