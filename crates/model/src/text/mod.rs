@@ -27,6 +27,8 @@ const SENSITIVE: [&str; 13] = [
     "authorization",
     "cookie",
 ];
+/// Short forms that count only as the last word of a key: `bypass` and `pass_rate` hold no secret.
+const SENSITIVE_ENDS: [&str; 2] = ["pass", "pw"];
 /// Token prefixes of well-known issuers.
 const TOKEN_PREFIXES: [&str; 12] = [
     "ghp_",
@@ -322,7 +324,9 @@ fn is_sensitive(key: &str) -> bool {
         .filter(|c| !matches!(c, '-' | '_' | '.'))
         .map(|c| c.to_ascii_lowercase())
         .collect();
-    SENSITIVE.iter().any(|part| plain.contains(part))
+    let last_word = key.rsplit(['-', '_', '.']).next().unwrap_or_default();
+    let is_short_form = |end: &&str| last_word.eq_ignore_ascii_case(end);
+    SENSITIVE.iter().any(|part| plain.contains(part)) || SENSITIVE_ENDS.iter().any(is_short_form)
 }
 
 fn is_key_char(c: char) -> bool {

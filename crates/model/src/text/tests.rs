@@ -28,6 +28,9 @@ fn values_of_secret_keys_are_redacted() {
         r#"{"client_secret" : "[redacted]"}"#,
     );
     check(r#"{"pwd":1234}"#, r#"{"pwd":[redacted]}"#);
+    check("DB_PASS=abc pw=abc", "DB_PASS=[redacted] pw=[redacted]");
+    check("--pass abc", "--pass [redacted]");
+    check("bypass=1 pass_rate=2", "bypass=1 pass_rate=2");
     check("secret = abc", "secret = [redacted]");
     check("password='a b' x", "password='[redacted]' x");
 }
