@@ -124,9 +124,12 @@ fn evidence(out: &mut Page, incident: &Incident) {
                 finding.failing(),
                 symptom.class
             ));
-            out.line(&format!(
-                "    inputs since the last verified revision: {change}"
-            ));
+            // The finding of an outage says only whether a commit is blamed.
+            if finding.outage.is_none() {
+                out.line(&format!(
+                    "    inputs since the last verified revision: {change}"
+                ));
+            }
             for evidence in &symptom.evidence {
                 out.line(&format!(
                     "    {} {}{}",

@@ -83,11 +83,11 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
             ));
         }
         (Change::Unchanged, Basis::Verified) => {
-            clues.push(Clue::against(
-                Cause::Change,
-                95,
-                format!("no commit has changed {workload} since it was verified"),
-            ));
+            let text = match finding.outage {
+                Some(_) => "no recent commit is a likely cause".to_owned(),
+                None => format!("no commit has changed {workload} since it was verified"),
+            };
+            clues.push(Clue::against(Cause::Change, 95, text));
         }
         (Change::Unknown, _) => clues.retain(|clue| clue.cause != Cause::Change),
     }

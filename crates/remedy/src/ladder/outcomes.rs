@@ -10,7 +10,7 @@ use regraft_model::playbook::Rule;
 use regraft_model::{Incident, Issue, ObjectKey, Remedy, Seconds, Timestamp};
 
 /// How long an outcome counts. A week covers each weekly peak once, and by then the program has often changed.
-const COUNTS_FOR: Seconds = Seconds(7 * 24 * 3600);
+pub(crate) const COUNTS_FOR: Seconds = Seconds(7 * 24 * 3600);
 
 /// A committed repair that helped, or did not.
 #[derive(Clone, Copy)]

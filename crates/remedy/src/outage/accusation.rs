@@ -12,11 +12,15 @@ const POSSIBLE: Ratio = Ratio::percent(40);
 const LIKELY: Ratio = Ratio::percent(50);
 /// Nothing tells two suspects apart whose weights are closer.
 const MARGIN: Ratio = Ratio::percent(15);
+/// Most failed reverts that an accusation names.
+const MAX_DEMOTIONS: usize = 2;
 
 /// The changes that regraft would revert.
 pub(super) struct Accusation<'a> {
     pub(super) suspect: &'a Suspect,
     pub(super) objects: BTreeSet<ObjectKey>,
+    /// The observations for the suspect, and the earlier outcomes that have changed the ranking.
+    pub(super) reasons: String,
     /// Why a person has to decide.
     pub(super) doubt: Option<String>,
 }
@@ -65,8 +69,16 @@ impl Outage {
                 revision.short()
             )
         });
+        let demotions = self.suspects.iter();
+        let demotions = demotions.filter_map(|other| other.weight.demotion.as_ref());
+        let reasons = suspect
+            .weight
+            .evidence_for
+            .iter()
+            .chain(demotions.take(MAX_DEMOTIONS));
         Some(Accusation {
             suspect,
+            reasons: Vec::from_iter(reasons.map(String::as_str)).join("; "),
             objects: objects.collect(),
             doubt: rival.or(fix).or_else(|| self.doubt_about(suspect)),
         })

@@ -88,10 +88,7 @@ fn with_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Ga
             results,
         ));
     };
-    let (suspect, evidence) = (
-        found.suspect.named(),
-        found.suspect.weight.evidence_for.join("; "),
-    );
+    let (suspect, evidence) = (found.suspect.named(), found.reasons);
     Gate::Revert(match found.doubt {
         Some(doubt) => guards::result(Guard::Evidence, Answer::Propose, doubt),
         None => guards::result(

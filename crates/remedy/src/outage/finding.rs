@@ -131,12 +131,7 @@ impl Outage {
 
 /// The playbook's rule reads the sum of these. The guard Evidence has already weighed the observations against the suspect.
 fn clues_for(accusation: &Accusation<'_>) -> Vec<Clue> {
-    let weight = &accusation.suspect.weight;
-    let text = format!(
-        "{}: {}",
-        accusation.suspect.named(),
-        weight.evidence_for.join("; ")
-    );
+    let text = format!("{}: {}", accusation.suspect.named(), accusation.reasons);
     let doubt = accusation
         .doubt
         .iter()

@@ -126,14 +126,16 @@ impl Outage {
         owners
     }
 
-    /// Whether an incident has only paged, and for another impact, while this one has a suspect. A slow service can still break.
+    /// Whether an incident has only paged, and for another impact, while this one has a suspect. A slow service can still break,
+    /// and another cluster may lack the suspect.
     fn came_after_page(&self, incident: &Incident) -> bool {
         let has_only_paged =
             incident.is_outage() && !incident.is_open() && incident.repairs().next().is_none();
         has_only_paged
             && self.prime_suspect().is_some()
-            && incident.outages().all(|(_, blame)| {
-                let is_same = blame.origin == self.origin.workload
+            && incident.outages().all(|(cluster, blame)| {
+                let is_same = *cluster == self.cluster
+                    && blame.origin == self.origin.workload
                     && blame.impact.kind == self.origin.impact.kind;
                 blame.objects.is_empty() && !is_same
             })

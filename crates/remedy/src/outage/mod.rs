@@ -11,9 +11,11 @@
 mod accusation;
 pub(crate) mod bottleneck;
 mod decision;
+mod experiment;
 mod finding;
 mod graph;
 mod incidents;
+mod outcomes;
 mod shared;
 mod suspects;
 #[cfg(test)]
@@ -24,6 +26,7 @@ pub(crate) use decision::{Gate, gate, leave_to_outage};
 pub use graph::may_start_outage;
 pub use incidents::{Recovery, recovery};
 
+use experiment::Experiment;
 use graph::Graph;
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage};
@@ -95,18 +98,24 @@ pub fn outages_in<'a>(
             targets.push(status);
         }
     }
-    let in_cluster = |(cluster, targets)| {
+    let graphs = by_cluster.into_iter().map(|(cluster, targets)| {
         let graph = Graph::of(cluster, targets);
-        let mut found = graph.outages();
+        (graph.outages(), graph)
+    });
+    let graphs = Vec::from_iter(graphs);
+    let all = graphs.iter().flat_map(|(found, _)| found);
+    let origins = all.map(|outage| &outage.origin.workload).collect();
+    let experiment = Experiment::of(statuses, &origins);
+    let in_cluster = |(mut found, graph): (Vec<Outage>, Graph<'_>)| {
         for outage in &mut found {
-            outage.suspects = suspects::rank(outage, &graph, statuses, incidents.clone());
+            outage.suspects = suspects::rank(outage, &graph, &experiment, incidents.clone());
         }
         let mut found = shared::merge(found);
         // Failing pods have their own incident. The graph adds only victims and suspects.
         found.retain(|outage| outage.hurts_users() || outage.prime_suspect().is_some());
         unexplained::merge(found)
     };
-    by_cluster.into_iter().flat_map(in_cluster).collect()
+    graphs.into_iter().flat_map(in_cluster).collect()
 }
 
 /// Whether two impacts began so close to each other that their sources cannot tell the order.

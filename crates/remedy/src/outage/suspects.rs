@@ -2,22 +2,20 @@
 //! clusters.
 //!
 //! The place gives a change its weight, and each other observation scales it. A repair of the same outage that did not help
-//! clears its suspects.
+//! clears its suspects, and lowers their rank in later outages.
 
+use super::Outage;
+use super::experiment::Experiment;
 use super::graph::Graph;
-use super::{Outage, began_together};
+use super::outcomes::{demotion, reverted_by};
 use crate::bots::is_pushed_again;
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{Contrast, ImpactKind, MOUNT_DELAY, ObjectChange};
-use regraft_model::{
-    ApplicationName, Cause, Clue, Incident, ObjectKey, Ratio, Seconds, TargetKey, Timestamp,
-};
+use regraft_model::{ApplicationName, Cause, Clue, Incident, ObjectKey, Ratio, Seconds, Timestamp};
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Most other clusters that weigh a suspect. Each failing cluster asks them, so without a limit the work grows with the square.
-const MAX_PEERS: usize = 32;
 /// A member records an apply a moment after its first write.
 const APPLY_TAKES: Seconds = Seconds(2);
 
@@ -39,6 +37,8 @@ pub(super) struct Weight {
     pub(super) value: Ratio,
     pub(super) evidence_for: Vec<String>,
     pub(super) evidence_against: Vec<String>,
+    /// The failed revert that has lowered it, for people.
+    pub(super) demotion: Option<String>,
 }
 
 /// How a changed object is tied to a service.
@@ -69,7 +69,7 @@ impl Tie {
 pub(super) fn rank<'a>(
     outage: &Outage,
     graph: &Graph<'_>,
-    statuses: &BTreeMap<TargetKey, TargetStatus>,
+    experiment: &Experiment<'_>,
     incidents: impl Iterator<Item = &'a Incident>,
 ) -> Vec<Suspect> {
     let path = Path::of(outage, graph);
@@ -92,7 +92,8 @@ pub(super) fn rank<'a>(
                 continue;
             };
             weigh_time(&mut weight, change, outage);
-            weigh_clusters(&mut weight, (status, change), outage, statuses);
+            experiment.weigh(&mut weight, (status, change), outage);
+            weigh_outcomes(&mut weight, change, outage, &incidents);
             let suspect = Suspect::of(status, change, weight, outage);
             let known = found.entry((
                 application,
@@ -154,13 +155,7 @@ fn cleared<'a>(
             .attempts
             .iter()
             .filter(move |attempt| attempt.committed_at >= since);
-        let rollbacks = attempts.map(|attempt| attempt.plan.undoes());
-        let reverted = rollbacks.flat_map(|rollback| {
-            rollback
-                .suspect_inputs
-                .keys()
-                .chain(rollback.restored_inputs.keys())
-        });
+        let reverted = attempts.flat_map(|attempt| reverted_by(&attempt.plan));
         reverted.map(|object| (&incident.application, object))
     });
     tried.collect()
@@ -423,6 +418,19 @@ fn weigh_time(weight: &mut Weight, change: &ObjectChange, outage: &Outage) {
     }
 }
 
+/// A sole strong suspect stays strong enough for a revert. Git alone proves that a change which cuts callers off does harm.
+fn weigh_outcomes(
+    weight: &mut Weight,
+    change: &ObjectChange,
+    outage: &Outage,
+    incidents: &[&Incident],
+) {
+    if let Some(text) = demotion(outage, &change.object, incidents).filter(|_| !change.cuts_off) {
+        weight.scale(70, "its last revert did not help");
+        weight.demotion = Some(text);
+    }
+}
+
 /// Whether a change was verified while all was well. Late metrics may also let one pass that has already begun to harm.
 pub(super) fn had_passed(change: &ObjectChange, outage: &Outage) -> bool {
     let verification = change.verification.as_ref();
@@ -433,78 +441,17 @@ pub(super) fn elapsed(from: Timestamp, to: Timestamp) -> Seconds {
     Seconds(to.millis_since(from).max(0).unsigned_abs() / 1000)
 }
 
-/// Other clusters are an experiment: does the origin fail exactly where the change arrived?
-fn weigh_clusters(
-    weight: &mut Weight,
-    (changed, change): (&TargetStatus, &ObjectChange),
-    outage: &Outage,
-    statuses: &BTreeMap<TargetKey, TargetStatus>,
-) {
-    let (origin, name) = (&outage.origin, outage.origin.workload.qualified_name());
-    let tree = |status: &TargetStatus| Some(status.applied.as_ref()?.tree.clone());
-    let first = TargetKey::new(&origin.application, &"".into());
-    let peers = statuses.range(first..).map(|(_, status)| status);
-    let peers = peers.take_while(|status| status.key.application == origin.application);
-    let mut seen = BTreeSet::new();
-    for peer in peers
-        .filter(|peer| peer.key.cluster != outage.cluster)
-        .take(MAX_PEERS)
-    {
-        let service = peer.traffic.service(&origin.workload);
-        let Some(service) = service.filter(|service| service.watched.contains(&origin.impact.kind))
-        else {
-            continue;
-        };
-        let cluster = &peer.key.cluster;
-        let there = statuses.get(&TargetKey::new(&changed.key.application, cluster));
-        let has_change = there.is_some_and(|there| {
-            let is_same = |other: &ObjectChange| {
-                (&other.object, &other.revision) == (&change.object, &change.revision)
-            };
-            tree(there) == tree(changed) || there.traffic.changes.iter().any(is_same)
-        });
-        // A cluster with an overlay of its own has another application, which the same commit may have changed.
-        if there.is_none() && changed.key.application != origin.application {
-            continue;
-        }
-        let impact = service
-            .impact
-            .as_ref()
-            .filter(|impact| impact.kind == origin.impact.kind);
-        let (percent, text) = match (has_change, impact) {
-            (true, Some(_)) => (
-                105,
-                format!("{name} also fails in {cluster}, which has the change"),
-            ),
-            (false, None) => (
-                125,
-                format!("{name} is well in {cluster}, which lacks the change"),
-            ),
-            (false, Some(impact)) if began_together(impact, &origin.impact) => (
-                35,
-                format!("{name} also fails in {cluster}, which lacks the change"),
-            ),
-            // The guard PartialFailure waits until the other cluster could have shown it.
-            (true, None) => (100, String::new()),
-            (false, Some(_)) => continue,
-        };
-        // Ten clusters that agree are one observation.
-        if seen.insert(percent) && !text.is_empty() {
-            weight.scale(percent, &text);
-        }
-    }
-}
-
 impl Weight {
     fn of(percent: u32, text: String) -> Self {
         Self {
             value: Ratio::percent(percent),
             evidence_for: vec![text],
             evidence_against: Vec::new(),
+            demotion: None,
         }
     }
 
-    fn scale(&mut self, percent: u32, text: &str) {
+    pub(super) fn scale(&mut self, percent: u32, text: &str) {
         self.value = self.value.times(Ratio::percent(percent));
         let side = if percent < 100 {
             &mut self.evidence_against

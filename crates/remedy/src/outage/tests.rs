@@ -82,6 +82,17 @@ impl Fleet {
         self
     }
 
+    /// Gives the services of a cluster applications of their own, as overlays have.
+    fn with_overlays(self, cluster: &str) -> Self {
+        let renamed = self.0.into_values().map(|mut status| {
+            if status.key.cluster.as_str() == cluster {
+                status.key.application.0.push_str("-overlay");
+            }
+            (status.key.clone(), status)
+        });
+        Self(renamed.collect())
+    }
+
     /// Gives each service a namespace of its name.
     fn apart(mut self) -> Self {
         for service in self
@@ -319,6 +330,62 @@ fn a_well_cluster_without_the_change_makes_a_possible_cause_likely() {
     };
     late(shop()).check(&["api: propose cart"]);
     late(shop().with("us", "api>cart")).check(&["api: revert cart"]);
+}
+
+#[test]
+fn a_cluster_with_applications_of_its_own_clears_a_change_that_it_did_not_get() {
+    for name in ["api", "cart"] {
+        let both = || {
+            let fleet = shop().with("us", "api>cart").released("eu", name);
+            fleet.failing("eu", "api").failing("us", "api")
+        };
+        both().with_overlays("us").check(&["api: page"]);
+        let revert = format!("api: revert {name}");
+        let same_commit = both().released("us", name);
+        same_commit.with_overlays("us").check(&[&revert]);
+        let mut promoted = both().released("us", name);
+        promoted.status("us", name).traffic.changes[0].revision = "promotion".into();
+        promoted.with_overlays("us").check(&[&revert]);
+    }
+}
+
+#[test]
+fn a_well_cluster_with_applications_of_its_own_counts_if_it_runs_the_old_inputs() {
+    let api = DEPLOYMENT.key("shop", "api");
+    for (inputs, is_counted) in [("old-digest", true), ("other-digest", false)] {
+        let mut fleet = shop().with("us", "api").failing("eu", "api");
+        fleet.status("us", "api").verified_inputs = [(api.to_string(), inputs.to_owned())].into();
+        let fleet = fleet.released("eu", "api").with_overlays("us");
+        let all = outages(&fleet.0, [].iter());
+        let reasons = all[0].accusation().unwrap().reasons;
+        assert_eq!(reasons.contains("is well in us"), is_counted, "{reasons}");
+    }
+}
+
+#[test]
+fn a_page_in_another_cluster_holds_up_no_revert_here() {
+    let fleet = shop().with("us", "api").released("eu", "api");
+    let earlier = Timestamp(ONSET.0 - 3_600_000);
+    let fleet = fleet
+        .failing("eu", "api")
+        .hit("us", "api", ImpactKind::Errors, earlier);
+    let mut fleet = fleet.with_overlays("us");
+    let all = outages(&fleet.0, [].iter());
+    let finding = all[1].finding(fleet.status("us", "api-overlay"));
+    let page: Incident = serde_json::from_value(serde_json::json!({
+        "id": "api-overlay-1", "application": "api-overlay", "repository": "fleet", "branch": "main",
+        "class": "HighErrorRate", "seenAt": "old", "suspectTree": "old", "openedAt": ONSET, "executor": 1,
+        "executorFence": 1, "targets": {"us": [finding]}, "phase": "Ended", "phaseSince": ONSET, "deadline": ONSET,
+        "waitsFor": "", "guards": [], "rejected": [], "steps": [], "endedAt": ONSET,
+        "outcome": {"kind": "Escalated", "message": ""}}))
+    .unwrap();
+    let owners = |outage: &Outage| {
+        let now = ONSET.plus(Seconds(600));
+        let owners = outage.owners(now, [&page].into_iter(), |_| true);
+        Vec::from_iter(owners.into_iter().map(ToString::to_string))
+    };
+    assert_eq!(owners(&all[0]), ["api"]);
+    assert!(owners(&all[1]).is_empty());
 }
 
 #[test]
