@@ -41,6 +41,8 @@ const AUTOSCALER_TIMEOUT: Seconds = Seconds(600);
 const NORMAL_AFTER: Seconds = Seconds(24 * 3600);
 /// A pod may get this multiple of its peak load. Smaller differences do not matter.
 pub(super) const LOAD_TOLERANCE: f64 = 1.05;
+/// A surge keeps its replicas while it needs this share of them. Retries that have ended must not count.
+const STILL_NEEDED: f64 = 0.7;
 /// A larger replica count is a mistake.
 const REPLICAS_MAX: f64 = 100_000.0;
 
@@ -192,10 +194,11 @@ impl Snapshot<'_> {
             needed = needed.max(self.pods * (1.0 / (1.0 - self.throttling)).min(2.0));
         }
         let needed = needed.ceil().min(REPLICAS_MAX);
-        if known
-            .as_ref()
-            .is_some_and(|known| needed <= f64::from(known.replicas))
-        {
+        let still_fits = |known: &Signal| {
+            let replicas = f64::from(known.replicas);
+            (STILL_NEEDED * replicas..=replicas).contains(&needed)
+        };
+        if known.as_ref().is_some_and(still_fits) {
             return known;
         }
         let evidence = format!(

@@ -1,9 +1,9 @@
 //! Follows one symptom of one workload: decides when an impact begins, and when it ends.
 
-use super::ImpactContext;
 use super::stage::{RISE, SHAPE_SAMPLES, Shape};
 use super::symptom::Symptom;
 use super::usual::{Hours, Recurring};
+use super::{ImpactContext, OVERLOAD_RATIO};
 use crate::metrics::Learning;
 use regraft_model::impact::{Contrast, Impact, ImpactKind, ImpactStage};
 use regraft_model::measure::SCRAPES;
@@ -352,7 +352,12 @@ impl Track {
     /// The usual value by this track's own samples.
     fn usual(&self, seen: &Observation<'_>) -> Option<f64> {
         if self.symptom == Symptom::LostTraffic {
-            return self.traffic_before(seen);
+            // The end of a surge loses nothing.
+            let before = self.traffic_before(seen)?;
+            let busiest = self.hours.peak();
+            let below_surge =
+                busiest.filter(|busiest| *busiest > 0.0 && before > OVERLOAD_RATIO * busiest);
+            return Some(below_surge.unwrap_or(before));
         }
         self.hours.typical().or_else(|| {
             let lowest = self

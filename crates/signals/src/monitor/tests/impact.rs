@@ -494,6 +494,22 @@ fn files_of_the_release_are_read() {
 }
 
 #[test]
+fn the_end_of_a_surge_is_no_lost_traffic_unless_the_usual_requests_end_too() {
+    let surge = Second {
+        requests: 4.0 * WELL.requests,
+        ..WELL
+    };
+    for shop in [Shop::young(WELL), Shop::known(WELL)] {
+        for lasts_s in [600, 3 * HOUR_S / 4] {
+            let mut shop = shop.with(0, lasts_s, surge);
+            shop.run(lasts_s);
+            assert!(shop.with(0, HOUR_S, IDLE).confirms(600));
+            assert_eq!(shop.stages(HOUR_S), []);
+        }
+    }
+}
+
+#[test]
 fn traffic_that_comes_and_goes_is_not_watched() {
     let mut shop = Shop::young(WELL);
     for hour in 0..6 {

@@ -140,6 +140,16 @@ fn four_times_the_load_needs_as_many_pods_as_carry_it() {
 }
 
 #[test]
+fn a_surge_that_has_clearly_shrunk_asks_for_fewer_pods() {
+    let mut world = World::known();
+    world.live(DAY / 2, 1.0);
+    for (load, replicas) in [(4.0, 8), (3.5, 8), (2.0, 4)] {
+        world.live(1, load);
+        assert_eq!(world.said(), Some(vec![(SignalClass::Surge, replicas)]));
+    }
+}
+
+#[test]
 fn load_that_rises_over_hours_is_a_surge_as_well() {
     let mut world = World::known();
     for step in 0..240 {
