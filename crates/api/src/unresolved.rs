@@ -6,6 +6,7 @@
 
 use regraft_model::finding::TargetStatus;
 use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
+use regraft_model::impact::{Blame, Impact, ImpactStage};
 use regraft_model::incident::{Class, Incident, OutcomeKind};
 use regraft_model::{Health, SignalClass, Timestamp, words};
 use regraft_remedy::{Recovery, is_due, recovery};
@@ -90,6 +91,10 @@ fn in_target(view: &View, incident: &Incident, status: &TargetStatus) -> Option<
     let (state, fixes_count_from) = match incident.class {
         Class::Failure(_) if incident.is_outage() => {
             let impact = of_impact(view, incident, cluster, ended_at);
+            // A revision may be verified beside an impact, such as the revert that did not help. It proves no end.
+            if !was_well && is_impact_reported(view, incident, cluster, ended_at) {
+                return workloads.max(impact);
+            }
             (workloads.max(impact), incident.opened_at)
         }
         Class::Failure(class) => {
@@ -139,6 +144,32 @@ fn failing_since(status: &TargetStatus, was_well: bool) -> Option<Timestamp> {
         .min()
 }
 
+/// The newest impact on a blamed service.
+fn impact_on<'a>(view: &'a View, cluster: &ClusterName, blame: &Blame) -> Option<&'a Impact> {
+    let status = view
+        .statuses
+        .get(&TargetKey::new(&blame.application, cluster))?;
+    status.traffic.service(&blame.origin)?.impact.as_ref()
+}
+
+/// Whether an impact may be the blamed one. A service reports one impact, so a blip of another kind can hide a dip of that one.
+fn may_be_blamed(impact: &Impact, blame: &Blame, ended_at: Timestamp) -> bool {
+    impact.since <= ended_at
+        || (impact.kind != blame.impact.kind && impact.stage == ImpactStage::Beginning)
+}
+
+fn is_impact_reported(
+    view: &View,
+    incident: &Incident,
+    cluster: &ClusterName,
+    ended_at: Timestamp,
+) -> bool {
+    let mut here = incident.outages().filter(|(known, _)| *known == cluster);
+    here.any(|(_, blame)| {
+        impact_on(view, cluster, blame).is_some_and(|impact| impact.since <= ended_at)
+    })
+}
+
 fn of_impact(
     view: &View,
     incident: &Incident,
@@ -147,13 +178,9 @@ fn of_impact(
 ) -> Option<Unresolved> {
     let here = incident.outages().filter(|(known, _)| *known == cluster);
     let states = here.filter_map(|(_, blame)| {
-        let status = view
-            .statuses
-            .get(&TargetKey::new(&blame.application, cluster));
-        let impact =
-            status.and_then(|status| status.traffic.service(&blame.origin)?.impact.as_ref());
+        let impact = impact_on(view, cluster, blame);
         match recovery(&view.statuses, cluster, blame) {
-            _ if impact.is_some_and(|impact| impact.since > ended_at) => None,
+            _ if impact.is_some_and(|impact| !may_be_blamed(impact, blame, ended_at)) => None,
             Recovery::Over => None,
             Recovery::Unknown => Some(Unresolved::Unknown),
             Recovery::Partial(_) | Recovery::None(_) => Some(Unresolved::Failing),

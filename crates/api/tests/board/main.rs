@@ -7,9 +7,10 @@ use regraft_api::{
     Standing, TargetFilter, TargetState, Unresolved, Window,
 };
 use regraft_model::config::{Application, Fleet, Mode};
-use regraft_model::finding::{AppliedInputs, SyncState, TargetStatus, Trouble};
+use regraft_model::finding::{AppliedInputs, Change, SyncState, TargetStatus, Template, Trouble};
 use regraft_model::health::Health;
 use regraft_model::id::{MemberId, TargetKey};
+use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
 use regraft_model::problem::Location;
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::time::Timestamp;
@@ -133,6 +134,55 @@ fn an_incident_is_unresolved_until_its_service_is_well_however_it_ended() {
         view.statuses = fleet().statuses;
         assert_eq!(unresolved(&view), (vec![None], None), "{outcome}");
     }
+}
+
+#[test]
+fn a_page_for_an_outage_outlasts_a_dip_of_its_impact() {
+    use ImpactKind::{Errors, Latency};
+    use ImpactStage::{Beginning, Confirmed, Ending};
+    let web = regraft_model::workload::DEPLOYMENT.key("shop", "web");
+    let impact = |kind, stage, since| Impact::new(kind, stage, Timestamp(since), String::new());
+    let check = |now: Option<Impact>, verified_at: i64, expected: Option<Unresolved>| {
+        let mut view = fleet();
+        add_incident(&mut view, "shop-5", "Ended", Some("Escalated"));
+        let finding = json!({
+            "symptom": {"workload": web, "class": "HighErrorRate", "template": Template::Newest, "evidence": []},
+            "since": 1, "change": Change::Unchanged, "inputs": "",
+            "outage": {"application": "shop", "origin": web, "impact": impact(Errors, Confirmed, 1)}});
+        let incident = view.incidents.values_mut().next().unwrap();
+        incident.targets = serde_json::from_value(json!({"a": [finding]})).unwrap();
+        let key = TargetKey::new(&"shop".into(), &"a".into());
+        let status = view.statuses.get_mut(&key).unwrap();
+        status.verified = Some(AppliedInputs {
+            revision: "r".into(),
+            tree: TreeId("t".to_owned()),
+            at: Timestamp(verified_at),
+        });
+        status.traffic.services.push(ServiceStatus {
+            workload: web.clone(),
+            watched: [Errors].into(),
+            impact: now,
+            ..ServiceStatus::default()
+        });
+        assert_eq!(unresolved(&view).0, [expected]);
+    };
+    check(
+        Some(impact(Errors, Confirmed, 1)),
+        0,
+        Some(Unresolved::Failing),
+    );
+    check(
+        Some(impact(Errors, Ending, 1)),
+        6,
+        Some(Unresolved::Unknown),
+    );
+    check(
+        Some(impact(Latency, Beginning, 9)),
+        0,
+        Some(Unresolved::Unknown),
+    );
+    check(Some(impact(Errors, Confirmed, 9)), 0, None);
+    check(None, 0, None);
 }
 
 #[test]
