@@ -8,14 +8,14 @@ use super::ladder::climb;
 use super::{Healer, Step, end, open_timeout};
 use crate::{Facts, Intent, Outbox};
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{Blame, MOUNT_DELAY};
+use regraft_model::impact::{Blame, ImpactKind, MOUNT_DELAY};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
     ApplicationName, Finding, Incident, Mode, ObjectKey, Phase, Seconds, TargetKey, Timestamp,
 };
 use regraft_remedy::{Outage, Recovery, recovery};
 use regraft_state::command::{Command, Fault, Transition};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Healer {
     /// Opens, joins or updates the incidents that the outages ask of this member's targets.
@@ -147,6 +147,22 @@ impl Step<'_> {
     /// Whether fresh evidence shows the end of each impact that the incident is about.
     pub(super) fn is_impact_over(&self) -> bool {
         self.recoveries().all(|recovery| recovery == Recovery::Over)
+    }
+
+    /// A clause for each impact that is over; empty for an incident without an outage.
+    pub(super) fn describe_recovery(&self) -> String {
+        let clauses = self.incident.outages().map(|(_, blame)| {
+            let origin = blame.origin.qualified_name();
+            match blame.impact.kind {
+                ImpactKind::Errors => format!("; the requests to {origin} succeed again"),
+                ImpactKind::Alert => format!("; the alert for {origin} has ended"),
+                ImpactKind::Latency => format!("; {origin} answers in time again"),
+                ImpactKind::ErrorLines => format!("; {origin} no longer logs the errors"),
+                ImpactKind::LostTraffic => format!("; {origin} gets its requests again"),
+                ImpactKind::Pods => format!("; the pods of {origin} are ready again"),
+            }
+        });
+        String::from_iter(BTreeSet::from_iter(clauses))
     }
 
     /// The next step for a revert that has been applied and healthy since a time, while the impact is not over.

@@ -178,7 +178,7 @@ impl Step<'_> {
         if !self.is_impact_over() {
             return self.judge_by_impact(healthy_since, &message);
         }
-        let next = self.after_repair(plan, message)?;
+        let next = self.after_repair(plan, message + &self.describe_recovery())?;
         let is_early = now < healthy_since.plus(rate_lag(self.sources, incident));
         let is_verified =
             matches!(next, Transition::End { outcome, .. } if outcome == OutcomeKind::Verified);

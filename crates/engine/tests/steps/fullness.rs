@@ -140,9 +140,9 @@ fn a_heap_that_saws_is_no_incident() {
     assert_eq!(shop.stories(), NOTHING);
 }
 
-#[test]
-fn one_kill_shows_that_growth_does_not_stop() {
-    let mut shop = MonitoredShop::new(MANIFEST, "");
+/// The kernel has killed each container once, long ago.
+fn killed_once(policy: &str) -> MonitoredShop {
+    let mut shop = MonitoredShop::new(MANIFEST, policy);
     shop.edit_pod = |pod| {
         let status = &mut pod["status"]["containerStatuses"][0];
         status["restartCount"] = json!(1);
@@ -150,8 +150,26 @@ fn one_kill_shows_that_growth_does_not_stop() {
     };
     shop.show_pods();
     shop.edit_pod = |_| {};
+    shop
+}
+
+#[test]
+fn one_kill_shows_that_growth_does_not_stop() {
+    let mut shop = killed_once("");
     shop.play(15, |now| at(0.3 + 0.04 * now.age));
     assert_eq!(shop.subjects(), [RESTARTED]);
+}
+
+#[test]
+fn a_pod_that_would_be_full_again_within_two_minutes_is_not_replaced() {
+    let is_replaced = |per_minute: f64| {
+        let mut shop = killed_once("confirmFor: 10s");
+        shop.interval_ms = 5000;
+        shop.remember(26, at(0.05));
+        shop.play(3, |now| at((0.95 - per_minute * (3.0 - now.age)).max(0.05)));
+        !shop.subjects().is_empty()
+    };
+    assert_eq!([0.3, 0.6].map(is_replaced), [true, false]);
 }
 
 #[test]

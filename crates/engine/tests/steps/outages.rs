@@ -55,6 +55,19 @@ fn a_bad_release_is_reverted_on_the_first_day_and_its_callers_page_nobody() {
     let mut shop = Storefront::open();
     shop.commit("cart", manifest("cart", "bad"));
     check_reverted(&mut shop, "cart");
+    let outcome = shop.newest_incident().outcome.unwrap();
+    assert_contains(&outcome.message, "the requests to shop/cart succeed again");
+}
+
+#[test]
+fn a_service_shows_its_impact_on_its_first_day() {
+    let mut shop = Storefront::open();
+    shop.locked.push("redis");
+    shop.seconds_until(|shop| !shop.incidents().is_empty());
+    let target = TargetKey::new(&"cart".into(), &"eu".into());
+    let services = shop.services(&target);
+    let impact = services.unwrap().remove(0).impact.unwrap();
+    assert_contains(&impact.evidence, "of requests fail");
 }
 
 #[test]
@@ -208,6 +221,61 @@ fn the_next_suspect_follows_a_revert_that_did_not_help() {
     assert_eq!(shop.file("api"), manifest("api", "2"));
     assert_eq!(shop.stories(), ["api: Superseded", "payment: Verified"]);
     assert_eq!(shop.pages, []);
+}
+
+/// The text of regraft's newest commit, without its line breaks.
+fn newest_message(shop: &Storefront) -> String {
+    let message = &shop.git.requests.last().unwrap().message;
+    Vec::from_iter(message.split_whitespace()).join(" ")
+}
+
+#[test]
+fn a_revert_that_did_not_help_ranks_lower_until_one_helps() {
+    const DEMOTION: &str = "a revert of Deployment.apps shop/cart ranks lower: the last one did not help shop/cart in eu";
+    let mut shop = Storefront::open();
+    shop.commit("cart", manifest("cart", "2"));
+    shop.locked.push("redis");
+    shop.seconds_until(|shop| !shop.pages.is_empty());
+    shop.locked.clear();
+    for (replicas, is_demoted) in [("replicas: 2", true), ("replicas: 3", false)] {
+        shop.pass(3900);
+        let known = shop.git.requests.len();
+        let release = manifest("cart", "bad").replace("replicas: 2", replicas);
+        shop.commit("cart", release);
+        shop.seconds_until(|shop| shop.incidents().iter().any(|incident| incident.is_open()));
+        shop.pass(180);
+        let story = format!("{:?}", shop.newest_incident().targets);
+        assert_eq!(story.contains(DEMOTION), is_demoted, "{story}");
+        if is_demoted {
+            assert_eq!(shop.repairs()[known..], ["revert(cart): restore"]);
+            assert_contains(&newest_message(&shop), DEMOTION);
+        }
+    }
+}
+
+#[test]
+fn a_suspect_whose_revert_did_not_help_is_not_reverted_again_beside_a_rival() {
+    let mut shop = Storefront::open();
+    let mut release_both = |api: &str, pause_s| {
+        shop.git.commit("Release api", |files| {
+            drop(files.insert("apps/api/all.yaml".to_owned(), manifest("api", api)))
+        });
+        shop.commit("payment", manifest("payment", "strict"));
+        shop.pass(pause_s);
+    };
+    release_both("2", 5400);
+    release_both("3", 900);
+    assert_eq!(
+        shop.repairs()[..2],
+        ["revert(api): restore", "heal(api): take"]
+    );
+    assert_eq!(shop.file("api"), manifest("api", "3"));
+    let later = &shop.repairs()[3..];
+    assert!(
+        later.iter().all(|repair| repair.starts_with("proposed")),
+        "{later:?}"
+    );
+    assert_eq!(shop.pages.len(), 1, "{:?}", shop.pages);
 }
 
 #[test]
@@ -372,8 +440,8 @@ fn governed(kind: &str, before: &str, after: &str) -> Services {
     world
 }
 
-#[test]
-fn a_quota_of_another_application_that_refuses_the_pods_is_reverted() {
+/// A quota of another application refuses cart's pods. The ReplicaSet controller retries so long after its revert.
+fn check_quota_reverted(backoff_s: i64) {
     let limit = |size: &str| format!("spec: {{hard: {{limits.memory: {size}}}}}");
     let mut world = governed(
         "apiVersion: v1, kind: ResourceQuota",
@@ -392,6 +460,7 @@ fn a_quota_of_another_application_that_refuses_the_pods_is_reverted() {
     world.until(|world| !world.git.requests.is_empty());
     world.wait(5);
     assert_contains(world.file("platform"), "2Gi");
+    world.wait(backoff_s);
     world.patch("cart-1", &json!({"status": {"conditions": []}}));
     world.settle("cart");
     world.wait(60);
@@ -400,6 +469,16 @@ fn a_quota_of_another_application_that_refuses_the_pods_is_reverted() {
         (outcome.kind, &world.pages),
         (OutcomeKind::Verified, &vec![])
     );
+}
+
+#[test]
+fn a_quota_of_another_application_that_refuses_the_pods_is_reverted() {
+    check_quota_reverted(0);
+}
+
+#[test]
+fn the_revert_of_a_quota_stays_while_the_controller_backs_off() {
+    check_quota_reverted(400);
 }
 
 #[test]

@@ -74,6 +74,8 @@ pub(crate) struct MonitoredShop {
     pub(crate) others: Vec<(&'static str, Vitals)>,
     /// Changes each pod before the watch sends it.
     pub(crate) edit_pod: fn(&mut Value),
+    /// The time between two readings of the workload. Pods get one every 15 s at least.
+    pub(crate) interval_ms: i64,
     version: usize,
     rolled_out_at: i64,
     pods: Vec<Value>,
@@ -101,6 +103,7 @@ impl MonitoredShop {
             hangs: false,
             others: Vec::new(),
             edit_pod: |_| {},
+            interval_ms: MINUTE_MS,
             version: 1,
             rolled_out_at: 0,
             pods: vec![first],
@@ -174,12 +177,12 @@ impl MonitoredShop {
         &self.pods
     }
 
-    /// Plays a script. The workload gets a reading each minute, and each pod one every 15 s while regraft asks for that.
+    /// Plays a script. Pods get their readings only while regraft asks for them.
     pub(crate) fn play(&mut self, minutes: i64, script: impl Fn(Now<'_>) -> Vitals) {
         let began = self.now;
         let mut read_at = began;
         while self.now < began + minutes * MINUTE_MS {
-            self.pass(MINUTE_MS / 4);
+            self.pass(self.interval_ms.min(MINUTE_MS / 4));
             let (at, text) = (self.now, self.text().to_owned());
             let now = Now {
                 minutes: (at - began) as f64 / MINUTE_MS as f64,
@@ -188,7 +191,7 @@ impl MonitoredShop {
                 text: &text,
                 pod: None,
             };
-            if at >= read_at + MINUTE_MS {
+            if at >= read_at + self.interval_ms {
                 read_at = at;
                 let series = self.series(&[at], script(now));
                 let effects = self.measure(Moment::Now, Ok(series));
