@@ -5,6 +5,7 @@ use super::schedules::no_pods_ahead;
 use super::strain::strain_signals;
 use super::worse;
 use crate::{ObservedCluster, Target};
+use regraft_model::impact::Impact;
 use regraft_model::measure::Metric;
 use regraft_model::{ObjectKey, Signal};
 use regraft_signals::monitor::{OwnReading, Point, Reading, Worse};
@@ -24,6 +25,8 @@ pub struct ServiceMetrics {
     pub signals: Option<Vec<Signal>>,
     /// The regression of its newest version.
     pub worse: Option<Worse>,
+    /// The harm to its users. It also shows on a first day, while the baseline is still unknown.
+    pub impact: Option<Impact>,
     /// Its metrics over the last hours, for [`Scope::Hours`].
     pub course: Vec<(Metric, Vec<Point>)>,
     /// Its custom metrics.
@@ -91,6 +94,9 @@ pub(crate) fn services(target: Target<'_>, scope: Scope) -> Result<Vec<ServiceMe
                 _ => measured.problem.clone(),
             },
             worse: worse(target, key).map(|(worse, _)| worse.clone()),
+            impact: target
+                .reported()
+                .and_then(|status| status.traffic.service(key)?.impact.clone()),
             course: match scope {
                 Scope::Now => Vec::new(),
                 Scope::Hours => measured.monitor.course(key),

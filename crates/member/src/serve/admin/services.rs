@@ -11,6 +11,7 @@ use regraft_api::{
 use regraft_config::Peer;
 use regraft_engine::{Scope, ServiceMetrics};
 use regraft_model::id::{MemberId, TargetKey};
+use regraft_model::impact::ImpactStage;
 use regraft_signals::metrics::{Grade, Unknown, Verdict, figure};
 use regraft_signals::monitor::{self, OwnReading, Point};
 use regraft_state::view::View;
@@ -114,6 +115,7 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
         reading,
         signals,
         worse,
+        impact,
         mut course,
         own,
         problem,
@@ -123,7 +125,7 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
         load_test,
     } = service;
     let verdict = reading.as_ref().map(|reading| &reading.verdict);
-    let (state, mut message) = match (verdict, worse) {
+    let (state, message) = match (verdict, worse) {
         _ if !problem.is_empty() => (ServiceState::Unknown, problem),
         (None, _) => (
             ServiceState::Unknown,
@@ -137,6 +139,10 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
             Some(own) => (ServiceState::Unusual, describe_reading(own)),
             None => (state(verdict), verdict.to_string()),
         },
+    };
+    let (state, mut message) = match impact.filter(|_| state != ServiceState::Unusual) {
+        Some(impact) => (state_of_impact(impact.stage), impact.evidence),
+        None => (state, message),
     };
     if let (ServiceState::Usual, Some(why)) = (state, misses_surges) {
         message = format!("surges of load go unnoticed: {why}; {message}");
@@ -205,6 +211,13 @@ fn point(point: Point) -> PointDocument {
         value: point.value,
         usual: point.usual.map(|band| (band.low, band.high)),
         unusual: point.is_strange,
+    }
+}
+
+fn state_of_impact(stage: ImpactStage) -> ServiceState {
+    match stage {
+        ImpactStage::Beginning | ImpactStage::Ending => ServiceState::Suspicious,
+        ImpactStage::Lasting | ImpactStage::Confirmed => ServiceState::Unusual,
     }
 }
 
