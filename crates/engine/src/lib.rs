@@ -191,8 +191,11 @@ impl Engine {
             self.sources.poll_remotes(&self.state, now, &mut self.out);
         }
         let queue = &mut self.out.queue;
-        let targets: BTreeSet<TargetKey> = if tick {
+        let targets: BTreeSet<TargetKey> = if resync {
             let due = self.state.my_targets().filter(|key| queue.is_due(now, key));
+            due.cloned().collect()
+        } else if tick {
+            let due = queue.due(now).filter(|key| self.state.owns(key));
             due.cloned().collect()
         } else {
             std::mem::take(&mut queue.targets)

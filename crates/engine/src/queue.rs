@@ -3,10 +3,15 @@
 use crate::MemberState;
 use regraft_model::{ApplicationName, ClusterName, TargetKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// A target is reconciled after this even without an event; a healthy one more rarely.
 const REQUEUE_MS: i64 = 10_000;
 const REQUEUE_HEALTHY_MS: i64 = 60_000;
+/// Healthy targets of other tools take turns at this distance, so that thousands cost no more than hundreds.
+const TURN_MS: i64 = 300;
+/// The longest time between two turns of one target.
+const MAX_ROUND_MS: i64 = 600_000;
 
 /// The pending work.
 #[derive(Debug, Default)]
@@ -36,15 +41,21 @@ impl WorkQueue {
         self.targets.contains(target) || self.due.get(target).is_none_or(|due| *due <= now)
     }
 
+    /// The queued targets, and those whose time has come. It omits a target that was never queued, and is quicker for that.
+    pub(crate) fn due(&self, now: Timestamp) -> impl Iterator<Item = &TargetKey> {
+        let timed = self.due.iter().filter(move |(_, due)| **due <= now);
+        timed.map(|(target, _)| target).chain(&self.targets)
+    }
+
     /// Takes a target out of the queue until its periodic resync.
     pub(crate) fn begin(&mut self, target: &TargetKey, now: Timestamp) {
         self.reschedule(target, Timestamp(now.0 + REQUEUE_MS));
     }
 
-    /// Delays the resync of a healthy target, unless a part has asked for an earlier one.
-    pub(crate) fn relax(&mut self, target: &TargetKey, now: Timestamp) {
+    /// Delays the resync of a healthy target, unless a part has asked for an earlier one. It takes turns with so many targets.
+    pub(crate) fn relax(&mut self, target: &TargetKey, now: Timestamp, peers: usize) {
         if self.due.get(target) == Some(&Timestamp(now.0 + REQUEUE_MS)) {
-            self.reschedule(target, Timestamp(now.0 + REQUEUE_HEALTHY_MS));
+            self.reschedule(target, next_turn(target, now, round_ms(peers)));
         }
     }
 
@@ -86,9 +97,66 @@ impl WorkQueue {
     }
 }
 
+/// The time in which each of so many healthy targets has its turn.
+pub(crate) fn round_ms(targets: usize) -> i64 {
+    let targets = i64::try_from(targets).unwrap_or(i64::MAX);
+    (targets.saturating_mul(TURN_MS)).clamp(REQUEUE_HEALTHY_MS, MAX_ROUND_MS)
+}
+
+/// In a long round, each target has a fixed place. Targets that start together thus spread over it.
+fn next_turn(target: &TargetKey, now: Timestamp, round_ms: i64) -> Timestamp {
+    if round_ms == REQUEUE_HEALTHY_MS {
+        return Timestamp(now.0 + round_ms);
+    }
+    let mut hasher = DefaultHasher::new();
+    target.application.as_str().hash(&mut hasher);
+    let place = hasher.finish().cast_signed().rem_euclid(round_ms);
+    Timestamp(now.0 + round_ms - (now.0 - place).rem_euclid(round_ms))
+}
+
 /// An exponential backoff.
 pub(crate) fn backoff_ms(tries: u32, first_ms: i64, max_ms: i64) -> i64 {
     first_ms
         .saturating_mul(1 << tries.saturating_sub(1).min(20))
         .min(max_ms)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The reconciles in each of twenty minutes, for so many healthy targets that start together.
+    fn reconciles_a_minute(count: usize) -> Vec<usize> {
+        let key = |number| TargetKey::new(&format!("app-{number}").as_str().into(), &"eu".into());
+        let mut queue = WorkQueue::default();
+        queue.targets.extend((0..count).map(key));
+        let mut run = |second: i64| {
+            let now = Timestamp(second * 1000);
+            let due = Vec::from_iter(queue.due(now).cloned());
+            for target in &due {
+                queue.targets.remove(target);
+                queue.begin(target, now);
+                queue.relax(target, now, count);
+            }
+            due.len()
+        };
+        assert_eq!(run(0), count);
+        let minutes = (0..20).map(|minute| (1..=60).map(|second| run(60 * minute + second)).sum());
+        minutes.collect()
+    }
+
+    #[test]
+    fn a_few_healthy_targets_are_reconciled_each_minute() {
+        assert_eq!(reconciles_a_minute(200), [200; 20]);
+    }
+
+    #[test]
+    fn thousands_take_turns_at_an_even_pace_and_none_is_left_out() {
+        let minutes = reconciles_a_minute(2000);
+        assert!(
+            minutes.iter().all(|count| (150..250).contains(count)),
+            "{minutes:?}"
+        );
+        assert_eq!(minutes.iter().sum::<usize>(), 2 * 2000);
+    }
 }

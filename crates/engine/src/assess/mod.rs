@@ -198,7 +198,11 @@ impl Assessor {
     ) {
         let is_steady = status.sync.state == SyncState::Synced && status.health == Health::Healthy;
         if is_steady {
-            out.queue.relax(target.key, target.now);
+            // An own target also has operations, which end by the clock alone.
+            let followed = &target.state.discovered.applications;
+            let is_followed = followed.contains_key(&target.key.application);
+            let peers = if is_followed { followed.len() } else { 1 };
+            out.queue.relax(target.key, target.now, peers);
         }
         let quiet = confirm_for(target, &status.key.application);
         if let Some(at) = self.workloads.next_deadline(target.now, quiet) {

@@ -34,6 +34,8 @@ const RECALL_AGAIN_MS: i64 = 300_000;
 #[derive(Debug, Default)]
 pub(crate) struct Exchange {
     next_at: Timestamp,
+    /// Whether the last round found no workload with metrics, and none have come since.
+    pub(super) is_idle: bool,
     due: BTreeMap<ClusterName, BTreeMap<ObjectKey, Due>>,
 }
 
@@ -52,13 +54,15 @@ impl Metrics {
         now: Timestamp,
         out: &mut Outbox,
     ) {
-        if now < self.exchange.next_at || !state.is_confirmed(now) {
+        if self.exchange.is_idle || now < self.exchange.next_at || !state.is_confirmed(now) {
             return;
         }
         self.exchange.next_at = Timestamp(now.0 + EXCHANGE_MS);
         let mut sharing: Option<(Timestamp, &TargetKey, &ObjectKey)> = None;
         let mut recalls = Vec::new();
+        let mut is_idle = true;
         for (target, workload, monitor) in self.known_workloads(state, sources) {
+            is_idle = false;
             let due = self.exchange.due(&target.cluster, workload);
             let is_first = sharing.is_none_or(|(first, ..)| due.share < first);
             if due.share <= now && is_first {
@@ -70,6 +74,7 @@ impl Metrics {
             }
         }
         let sharing = sharing.map(|(_, target, workload)| (target.clone(), workload.clone()));
+        self.exchange.is_idle = is_idle;
         let measured = &self.measured;
         self.exchange.forget(|cluster, workload| {
             let measured = measured.get(cluster);

@@ -124,6 +124,7 @@ impl Metrics {
         cluster: &ClusterName,
         spec: &MetricsSpec,
     ) -> Option<&mut Measured> {
+        self.exchange.is_idle = false;
         self.measured
             .get_mut(cluster)
             .filter(|measured| measured.spec() == Some(spec))
@@ -192,6 +193,7 @@ impl Metrics {
             measured.ahead = ahead;
             if measured.requested != requested {
                 measured.requested = requested;
+                self.exchange.is_idle = false;
                 changed.push(cluster.clone());
             }
             self.measured.insert(cluster, measured);

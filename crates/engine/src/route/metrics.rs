@@ -5,7 +5,7 @@ use crate::metrics::{Backends, name_after_workloads, signals, top_suspects, work
 use crate::{Engine, Feature, ObservedCluster, Rendered, Target};
 use regraft_model::config::MetricsSpec;
 use regraft_model::measure::{Call, Sample, Series};
-use regraft_model::{ClusterName, ObjectKey, Timestamp};
+use regraft_model::{ClusterName, Health, ObjectKey, Timestamp};
 use regraft_signals::monitor::{Moment, Workload};
 use std::collections::BTreeMap;
 
@@ -40,6 +40,7 @@ impl Engine {
         let Some(measured) = self.metrics.of_source(cluster, spec) else {
             return;
         };
+        let has_failed = outcome.is_err();
         match outcome {
             Ok((series, workloads)) => {
                 let patience = self.sources.patience(cluster);
@@ -55,7 +56,9 @@ impl Engine {
                 measured.focus(cluster, suspects, &mut self.out);
             }
         }
-        self.enqueue_changed_signals(now, cluster, |_| true);
+        self.enqueue_changed_signals(now, cluster, |target| {
+            !(has_failed && is_unmeasured(target))
+        });
     }
 
     pub(super) fn measured_own(
@@ -190,4 +193,26 @@ impl Engine {
         }
         all
     }
+}
+
+/// Whether a healthy target has neither metrics that could go stale nor a schedule. A failed query changes nothing for it.
+fn is_unmeasured(target: Target<'_>) -> bool {
+    let (Some(status), Some(rendered)) = (target.reported(), target.base()) else {
+        return false;
+    };
+    let mut workloads = crate::metrics::workloads(rendered);
+    let knows = |key: &ObjectKey| {
+        target
+            .measured
+            .is_some_and(|measured| measured.monitor.knows(key))
+    };
+    status.health == Health::Healthy
+        && status.signals.is_none()
+        && status
+            .traffic
+            .services
+            .iter()
+            .all(|service| service.impact.is_none() && service.failing_calls.is_empty())
+        && rendered.application.policy.scaling.schedules.is_empty()
+        && !workloads.any(knows)
 }

@@ -9,12 +9,15 @@ mod replicated;
 use crate::assess::has_news;
 use crate::event::Event;
 use crate::fleet::SILENT_MS;
+use crate::queue::round_ms;
 use crate::{Engine, Feature};
 use regraft_model::Timestamp;
 
 /// Periods of the full resync while something is in progress, and otherwise. Its cost grows with the applications.
 const RESYNC_BUSY_MS: i64 = 1000;
 const RESYNC_IDLE_MS: i64 = 10_000;
+/// An idle member that follows many applications resyncs only so often in each round of their turns.
+const RESYNCS_A_ROUND: i64 = 6;
 
 impl Engine {
     /// Queues the targets whose Policy names alerts, and whose status no longer fits those.
@@ -201,7 +204,8 @@ impl Engine {
     fn tick(&mut self, now: Timestamp) {
         self.out.proposals.expire(now);
         let period_ms = if self.is_idle(now) {
-            RESYNC_IDLE_MS
+            let followed = self.state.discovered.applications.len();
+            RESYNC_IDLE_MS.max(round_ms(followed) / RESYNCS_A_ROUND)
         } else {
             RESYNC_BUSY_MS
         };

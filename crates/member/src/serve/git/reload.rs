@@ -10,6 +10,8 @@ use std::time::Duration;
 
 /// An idle thread looks this often whether a download has ended.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// The same while no load is known to wait for one. Each repository has such a thread.
+const LOOK_RARELY: Duration = Duration::from_secs(10);
 
 /// A load in which an application lacked a source.
 pub(super) struct Incomplete {
@@ -28,7 +30,8 @@ impl Worker {
                 let (revision, recorded) = (due.revision, due.recorded);
                 return Some(Work::Load { revision, recorded });
             }
-            match queue.recv_timeout(LOOK_EVERY) {
+            let is_waiting = self.incomplete().is_some();
+            match queue.recv_timeout(if is_waiting { LOOK_EVERY } else { LOOK_RARELY }) {
                 Err(RecvTimeoutError::Timeout) => {}
                 work => return work.ok(),
             }
