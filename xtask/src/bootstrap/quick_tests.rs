@@ -8,10 +8,10 @@ use super::cache;
 use crate::workspace::Workspace;
 
 const VARIABLE: &str = "RUSTC_WRAPPER";
-/// The unit tests of a library stay optimised, because the library is compiled into them. Those of the shell compute little.
+/// A library is compiled into its unit tests. They stay optimised only where they compute for longer than that takes.
 const SCRIPT: &str = r#"#!/bin/bash
-shell=' crates/(config|import|member|mirror)/src/'
-if [[ " $* " == *" --test "* && (" $* " != *"/src/lib.rs "* || " $* " =~ $shell) ]]; then
+computes=' (crates/(detect|diff|isotree|model|render|replica|signals|state|wal)|tools/sim)/src/lib.rs '
+if [[ " $* " == *" --test "* && ! " $* " =~ $computes ]]; then
     set -- "${@/#opt-level=1/opt-level=0}"
 fi
 exec "$@"
