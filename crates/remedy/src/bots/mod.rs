@@ -25,7 +25,7 @@ use crate::message::{in_words, quote};
 use crate::revert::Revert;
 use regraft_model::impact::ObjectChange;
 use regraft_model::plan::{Action, BotRelease};
-use regraft_model::{Edit, Incident, Outcome, Plan};
+use regraft_model::{Commit, Edit, Incident, Outcome, Plan};
 use std::collections::BTreeSet;
 
 /// The reason of the page after a second revert that has worked.
@@ -138,6 +138,11 @@ pub fn bot_page(plan: &Plan) -> Option<String> {
         named(release)
     );
     Some(Outcome::message_with_reason(BOT_REPEATS, &text))
+}
+
+/// The name of a commit's author, for a sentence.
+pub(crate) fn author_name(commit: &Commit) -> String {
+    quote(authors::name_and_mail(&commit.author).0)
 }
 
 /// The versions of a release, for a sentence.

@@ -85,6 +85,9 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
             ]
         }
     };
+    let third = (change.revert).and_then(|(states, revert)| {
+        veto::third_revert(case, states, revert, action.bot_release())
+    });
     results.extend([
         preconditions::mode(case),
         partial,
@@ -95,7 +98,7 @@ pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult
         ineffective,
         rates::concurrent_repairs(case),
         rates::action_rate(case, action),
-        rates::same_action(case, action),
+        third.unwrap_or_else(|| rates::same_action(case, action)),
         rates::cooldown(case, action),
     ]);
     results.extend(hands_off::check(case, action));

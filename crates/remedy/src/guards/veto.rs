@@ -30,10 +30,15 @@ pub(super) fn of_revert(
     bot: Option<&BotRelease>,
 ) -> GuardResult {
     if case.vetoes.contains(&fingerprint(&revert.edits)) {
-        return refused(
-            Guard::Veto,
-            "a person undid or forbade exactly this repair before",
-        );
+        let why = match undoing_commit(case, states, revert) {
+            Some(commit) => format!(
+                "{} undid exactly this repair in {}",
+                bots::author_name(commit),
+                commit.revision.short()
+            ),
+            None => "a person undid or forbade exactly this repair before".to_owned(),
+        };
+        return refused(Guard::Veto, why);
     }
     if let Some((incident, path)) = includes_vetoed_edit(case, states, revert) {
         return refused(
@@ -91,6 +96,39 @@ pub(super) fn of_revert(
     }
 }
 
+/// The commits that made the workloads fail as now (true), or ended that (false), oldest first.
+fn turns<'a>(
+    states: &InputHistory<'a>,
+    revert: &Revert<'_>,
+) -> impl Iterator<Item = (&'a Commit, bool)> {
+    let numbered = states.after.iter().enumerate();
+    numbered.filter_map(move |(index, state)| {
+        let [failed, fails] =
+            [states.before(index), state].map(|state| state.inputs == revert.suspect_inputs);
+        state.commit.filter(|_| failed != fails).zip(Some(fails))
+    })
+}
+
+fn is_rollback((commit, fails): (&Commit, bool)) -> bool {
+    !fails && commit.trailer(ACTION_TRAILER) == Some("rollback")
+}
+
+/// The commit by which a person undid exactly this revert; none if they used `regraft veto`.
+fn undoing_commit<'a>(
+    case: &Case<'_>,
+    states: &InputHistory<'a>,
+    revert: &Revert<'_>,
+) -> Option<&'a Commit> {
+    let mut incidents = case.incidents.iter();
+    let repair = incidents.find_map(|incident| {
+        let mut repairs = incident.repairs();
+        repairs.find(|repair| repair.plan.edits == revert.edits)
+    })?;
+    let (newest, _) = turns(states, revert).filter(|(_, fails)| *fails).last()?;
+    let is_release = repair.plan.undoes().suspects.contains(&newest.revision);
+    (!is_release && !is_by_bot(newest, &case.application.policy)).then_some(newest)
+}
+
 /// Why regraft does not revert a release that a bot has pushed again.
 fn why_not_again(
     case: &Case<'_>,
@@ -98,22 +136,17 @@ fn why_not_again(
     revert: &Revert<'_>,
     release: &BotRelease,
 ) -> Option<String> {
-    let (author, versions) = (&release.author, bots::named(release));
+    let versions = bots::named(release);
     let earlier = bots::earlier_reverts(case, revert, &release.versions);
     // The history also shows the commits and the vetoes that nobody has recorded.
-    let (mut rollbacks, mut is_vetoed) = (0, false);
-    for (index, state) in states.after.iter().enumerate() {
-        let Some(commit) = state.commit else { continue };
-        let [failed, fails] =
-            [states.before(index), state].map(|state| state.inputs == revert.suspect_inputs);
-        rollbacks +=
-            usize::from(failed && !fails && commit.trailer(ACTION_TRAILER) == Some("rollback"));
-        let is_after_repair = rollbacks > 0
+    let (mut is_rolled_back, mut is_vetoed) = (false, false);
+    for (commit, fails) in turns(states, revert) {
+        is_rolled_back |= is_rollback((commit, fails));
+        let is_after_repair = is_rolled_back
             || earlier
                 .iter()
                 .all(|(_, plan)| !plan.undoes().suspects.contains(&commit.revision));
-        is_vetoed |=
-            fails && !failed && is_after_repair && !is_by_bot(commit, &case.application.policy);
+        is_vetoed |= fails && is_after_repair && !is_by_bot(commit, &case.application.policy);
     }
     if is_vetoed
         || earlier
@@ -131,21 +164,36 @@ fn why_not_again(
         .filter_map(|(_, plan)| plan.action.bot_release())
         .filter(|first| first.versions == release.versions && first.advice.is_none())
         .flat_map(|first| &first.edits);
-    if let Some(skip) = skips.find(|skip| release.edits.iter().any(|edit| edit.path == skip.path)) {
-        return Some(format!(
-            "somebody allowed {versions} again in {}; fix it with a commit",
-            skip.path
-        ));
-    }
-    let is_third = rollbacks > 1
+    let skip = skips.find(|skip| release.edits.iter().any(|edit| edit.path == skip.path))?;
+    Some(format!(
+        "somebody allowed {versions} again in {}; fix it with a commit",
+        skip.path
+    ))
+}
+
+/// Refuses a third revert of a bot's release. No person has objected, so the guard is SameAction.
+pub(super) fn third_revert(
+    case: &Case<'_>,
+    states: &InputHistory<'_>,
+    revert: &Revert<'_>,
+    bot: Option<&BotRelease>,
+) -> Option<GuardResult> {
+    let release = bot.filter(|release| release.repeats.is_some())?;
+    let earlier = bots::earlier_reverts(case, revert, &release.versions);
+    let rollbacks = turns(states, revert).filter(|turn| is_rollback(*turn));
+    let is_third = rollbacks.count() > 1
         || earlier.len() > 1
         || earlier
             .iter()
             .any(|(_, plan)| plan.action.repeats().is_some());
-    is_third.then(|| {
-let advice = release.advice.as_deref().unwrap_or("check that the bot's configuration skips it and is applied");
-format!("{author} pushed {versions} again after two reverts, and regraft makes no third; {advice}, then revert it by hand")
-})
+    let advice = release.advice.as_deref();
+    let why = format!(
+        "{} pushed {} again after two reverts, and regraft makes no third; {}, then revert it by hand",
+        release.author,
+        bots::named(release),
+        advice.unwrap_or("check that the bot's configuration skips it and is applied")
+    );
+    is_third.then(|| refused(Guard::SameAction, why))
 }
 
 /// A vetoed change of a value that the verified revision still has. A release can fail before the person's revert is verified.
