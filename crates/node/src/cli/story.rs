@@ -88,7 +88,10 @@ pub(super) fn incident(document: &IncidentDocument, look: Look) -> String {
 
 fn timeline(out: &mut Page, story: &Story) {
     out.heading("Timeline");
-    for step in &story.timeline {
+    // Each commit to a busy branch makes regraft plan the same step again.
+    let mut steps = Vec::from_iter(&story.timeline);
+    steps.dedup_by_key(|step| (&step.actor, &step.reason, &step.message));
+    for step in steps {
         let seconds = incident_seconds(story.opened_at, step.at);
         out.row(
             &format!("  {} {seconds:>9}  {:<18} ", step.at, step.reason),

@@ -110,10 +110,13 @@ function Summary({ incident: { story, pullRequest } }: { incident: IncidentDetai
 }
 
 function Timeline({ story }: { story: Story }) {
+  // Each commit to a busy branch makes regraft plan the same step again.
+  const texts = story.timeline.map(({ actor, reason, message }) => `${actor} ${reason} ${message}`);
+  const steps = story.timeline.filter((_, index) => texts[index] !== texts[index - 1]);
   return (
     <Card title="Timeline">
       <ol class="timeline">
-        {story.timeline.map((step) => (
+        {steps.map((step) => (
           <li>
             <div>
               <strong>{step.reason}</strong> <span>{step.actor}</span> <Clock at={step.at} />
