@@ -48,7 +48,7 @@ pub use regraft_signals::{Error, Stored, forecast, leak, metrics};
 pub use release::{Proof, Release};
 pub use runs::Runs;
 pub use thrash::Swings;
-pub use view::WorkloadView;
+pub use view::{WorkloadView, is_live, is_ready};
 
 use regraft_model::Seconds;
 

@@ -15,9 +15,9 @@ use std::collections::BTreeMap;
 /// How often each container had been restarted at one moment, by pod and container.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Runs {
-    restarts: BTreeMap<String, BTreeMap<String, i64>>,
+    restarts: BTreeMap<Box<str>, Box<[(String, i64)]>>,
     /// The newest template of each part then, by the part's UID; absent while its controller had not seen it.
-    templates: Vec<(String, ObjectKey)>,
+    templates: Box<[(String, ObjectKey)]>,
 }
 
 impl Runs {
@@ -27,7 +27,7 @@ impl Runs {
             let containers = ContainerStatus::of(pod);
             let counts =
                 containers.map(|container| (container.name().to_owned(), container.restarts()));
-            (pod.uid().to_owned(), counts.collect())
+            (pod.uid().into(), counts.collect())
         });
         let parts = view.parts().into_iter().filter(WorkloadView::is_observed);
         let templates = parts.map(|part| (part.workload.uid().to_owned(), part.newest_template()));
@@ -117,8 +117,8 @@ impl Runs {
 
     /// The recorded restart count; -1 for a pod that did not exist yet.
     fn before(&self, pod: &Object, container: ContainerStatus<'_>) -> i64 {
-        let known = self.restarts.get(pod.uid());
-        let run = known.and_then(|containers| containers.get(container.name()));
-        run.copied().unwrap_or(-1)
+        let mut known = self.restarts.get(pod.uid()).into_iter().flatten();
+        let run = known.find(|(name, _)| name == container.name());
+        run.map_or(-1, |(_, restarts)| *restarts)
     }
 }

@@ -215,13 +215,15 @@ impl<'a> WorkloadView<'a> {
 }
 
 /// Whether a pod is neither finished nor terminating.
-pub(crate) fn is_live(pod: &Object) -> bool {
+#[must_use]
+pub fn is_live(pod: &Object) -> bool {
     pod.text("/metadata/deletionTimestamp").is_empty()
         && !matches!(pod.text("/status/phase"), "Succeeded" | "Failed")
 }
 
 /// Whether the pod's Ready condition is true.
-pub(crate) fn is_ready(pod: &Object) -> bool {
+#[must_use]
+pub fn is_ready(pod: &Object) -> bool {
     condition(pod, "Ready").is_some_and(|ready| ready["status"] == "True")
 }
 

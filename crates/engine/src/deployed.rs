@@ -139,7 +139,7 @@ pub(crate) fn runs_on(restored: &BTreeMap<String, String>, rendered: &Rendered) 
     let now: BTreeMap<String, &String> = rendered
         .digests
         .iter()
-        .chain(&rendered.inputs)
+        .chain(rendered.inputs.iter())
         .map(|(workload, digest)| (workload.to_string(), digest))
         .collect();
     !restored.is_empty()

@@ -43,6 +43,7 @@ mod queue;
 mod reconcile;
 mod route;
 pub mod security;
+mod small_map;
 mod sync;
 
 pub use assess::ObjectHealth;
@@ -119,7 +120,7 @@ pub struct Engine {
     cache: Cache,
     metrics: Metrics,
     alertmanagers: Vec<Alertmanager>,
-    targets: BTreeMap<TargetKey, TargetParts>,
+    targets: BTreeMap<TargetKey, Box<TargetParts>>,
     healer: Healer,
     out: Outbox,
     /// When the last full resync ran.

@@ -114,7 +114,7 @@ impl Engine {
             self.follow(now, key, &mut parts)
         } else {
             if parts.follower.is_some() {
-                parts = TargetParts::default();
+                *parts = TargetParts::default();
                 self.sources.rendered.forget_build(key);
             }
             let (facts, _, out) = self.lend(now);

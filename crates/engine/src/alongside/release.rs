@@ -5,6 +5,7 @@ use super::follower::REPORT_LAG;
 use crate::Target;
 use crate::deployed::{rollback_of, sync_status};
 use regraft_alongside::Phase;
+use regraft_detect::{is_live, is_ready};
 use regraft_model::deployer::DeployerStatus;
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::workload::Pods;
@@ -126,8 +127,7 @@ pub(crate) fn blocked_by_pod(target: Target<'_>) -> Option<SyncStatus> {
 }
 
 fn is_stuck(pod: &Object, set: &Object) -> bool {
-    let mut conditions = pod.list("/status/conditions").iter();
     pod.label("controller-revision-hash") != Some(set.text("/status/updateRevision"))
-        && pod.text("/metadata/deletionTimestamp").is_empty()
-        && !conditions.any(|it| it["type"] == "Ready" && it["status"] == "True")
+        && is_live(pod)
+        && !is_ready(pod)
 }

@@ -4,6 +4,7 @@
 
 use super::{Scene, is_blamable};
 use crate::fleet::Rendered;
+use crate::small_map::SmallMap;
 use regraft_alongside::is_deployer;
 use regraft_model::deployer::{LAST_WRITER, LiveChange, word_marks};
 use regraft_model::text::{one_line, redact, truncate};
@@ -20,8 +21,7 @@ const MAX_TEXT_BYTES: usize = 300;
 /// The last settled form of each workload and Service.
 #[derive(Debug, Default)]
 pub(super) struct Templates {
-    /// Boxed, because a node of the map has room for eleven.
-    known: BTreeMap<ObjectKey, Box<Known>>,
+    known: SmallMap<ObjectKey, Known>,
     pub(super) changes: BTreeMap<String, LiveChange>,
 }
 
@@ -69,7 +69,7 @@ impl Templates {
             } else {
                 hash(&template(object))
             };
-            let known = self.known.entry(key).or_default();
+            let known = self.known.get_or_insert_with(key, Known::default);
             known.expects_change |=
                 std::mem::replace(&mut known.in_git, in_git) != in_git && cause == Cause::Commit;
         }
@@ -101,7 +101,7 @@ impl Templates {
                     && known.whole.is_some()
                     && !known.committed.contains(&hash(&hashes(live)))
             };
-            is_deployer(writer(live)) && self.known.get(key).is_some_and(|known| is_new(known))
+            is_deployer(writer(live)) && self.known.get(key).is_some_and(is_new)
         })
     }
 
@@ -114,7 +114,9 @@ impl Templates {
     ) -> Vec<ObjectKey> {
         let changed = Vec::from_iter(self.changed(scene));
         for (key, live) in &changed {
-            let known = self.known.entry((*key).clone()).or_default();
+            let known = self
+                .known
+                .get_or_insert_with((*key).clone(), Known::default);
             let before = std::mem::replace(&mut known.values, hashes(live));
             let (values, is_first) = (
                 hash(&known.values),

@@ -5,12 +5,12 @@
 
 use super::health::{HealthContext, change_of};
 use super::trouble::Ran;
+use crate::small_map::SmallMap;
 use regraft_detect::{Confirmation, Held};
 use regraft_detect::{Proof, Release};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::finding::{Evidence, FailureClass, Symptom, Template};
 use regraft_model::{Object, ObjectKey, Policy, Seconds, Timestamp, Trouble};
-use std::collections::BTreeMap;
 
 /// The longest wait for Argo Rollouts or Flagger. A canary may pause until a person promotes it.
 const MAX_ANALYSIS: Seconds = Seconds(24 * 3600);
@@ -18,7 +18,7 @@ const MAX_ANALYSIS: Seconds = Seconds(24 * 3600);
 /// The inputs of a target's workloads, and the proof that they lack.
 #[derive(Debug, Default)]
 pub(super) struct Proofs {
-    applied: BTreeMap<ObjectKey, (String, Applied)>,
+    applied: SmallMap<ObjectKey, (String, Applied)>,
     /// Until when the verification waits.
     pub(super) due: Option<Timestamp>,
 }
@@ -103,7 +103,9 @@ impl Proofs {
 
     /// Records a workload's inputs. Returns how they came: later commits that leave them alone change nothing.
     fn track(&mut self, key: &ObjectKey, inputs: &str, now: Applied) -> Applied {
-        let (known, applied) = self.applied.entry(key.clone()).or_default();
+        let (known, applied) = self
+            .applied
+            .get_or_insert_with(key.clone(), Default::default);
         if known != inputs {
             inputs.clone_into(known);
             *applied = now;

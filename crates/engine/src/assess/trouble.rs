@@ -9,11 +9,11 @@
 use super::Assessor;
 use crate::Target;
 use crate::deployed::rollback_of;
+use crate::small_map::SmallMap;
 use regraft_detect::{Runs, WorkloadView};
 use regraft_model::apply::PodToReplace;
 use regraft_model::finding::AppliedInputs;
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp, Trouble};
-use std::collections::BTreeMap;
 
 /// The kubelet's longest back-off, with a margin. A container that has not restarted by then never will.
 const RESTART_WITHIN: Seconds = Seconds(330);
@@ -23,8 +23,7 @@ const CRASH_WITHIN: Seconds = Seconds(60);
 /// The workloads of a target.
 #[derive(Debug, Default)]
 pub(crate) struct Workloads {
-    /// Boxed: a node of the map has room for eleven, and most applications have one.
-    known: BTreeMap<ObjectKey, Box<Tracked>>,
+    known: SmallMap<ObjectKey, Tracked>,
 }
 
 /// One workload since its inputs changed.
@@ -162,18 +161,16 @@ impl Workloads {
     }
 
     fn track(&mut self, seen: &Observation<'_>) -> &mut Tracked {
-        let fresh = || {
-            Box::new(Tracked {
-                inputs: seen.wanted.inputs.clone(),
-                before: None,
-                runs: Runs::of(seen.view),
-                changed_at: seen.now,
-                well_since: None,
-                began_unready: false,
-                last_seen: None,
-            })
+        let fresh = || Tracked {
+            inputs: seen.wanted.inputs.clone(),
+            before: None,
+            runs: Runs::of(seen.view),
+            changed_at: seen.now,
+            well_since: None,
+            began_unready: false,
+            last_seen: None,
         };
-        let known = self.known.entry(seen.key.clone()).or_insert_with(fresh);
+        let known = self.known.get_or_insert_with(seen.key.clone(), fresh);
         let last_seen = std::mem::replace(
             &mut known.last_seen,
             seen.learns_late

@@ -97,7 +97,7 @@ pub(super) fn left_unverified(
         .next()
         .is_some();
     let mut unverified = BTreeSet::new();
-    for (key, inputs) in &rendered.inputs {
+    for (key, inputs) in rendered.inputs.iter() {
         let name = key.to_string();
         if !status.unsettled.workloads.contains(&name) {
             continue;

@@ -14,7 +14,7 @@ const SWEEP_AFTER: usize = 32;
 /// Rendered applications.
 #[derive(Debug, Default)]
 pub(crate) struct Renderings {
-    by_application: BTreeMap<ApplicationName, Rendered>,
+    by_application: BTreeMap<ApplicationName, Box<Rendered>>,
     /// The builds of charts that read their release or their cluster. They leave with the application's own entry.
     by_target: BTreeMap<ApplicationName, BTreeMap<ClusterName, TargetBuild>>,
     /// What runs of the applications that other tools deploy. That may be older than the head.
@@ -60,7 +60,7 @@ impl Claimed {
 
 impl Renderings {
     pub(crate) fn get(&self, name: &ApplicationName) -> Option<&Rendered> {
-        self.by_application.get(name)
+        self.by_application.get(name).map(Box::as_ref)
     }
 
     /// The objects for one cluster: those of its own build, if it has one.
@@ -105,7 +105,7 @@ impl Renderings {
     }
 
     pub(crate) fn values(&self) -> impl Iterator<Item = &Rendered> {
-        self.by_application.values()
+        self.by_application.values().map(Box::as_ref)
     }
 
     /// This member's applications that declare an object.
@@ -153,7 +153,7 @@ impl Renderings {
         rendered.add_operated(known.filter(|key| key.may_have_operator()));
         self.remove(&name);
         self.index(&name, rendered.locations.keys().cloned());
-        self.by_application.insert(name, rendered);
+        self.by_application.insert(name, Box::new(rendered));
         self.tidy();
     }
 
@@ -195,8 +195,8 @@ impl Renderings {
         self.uses = 0;
         let builds = self.by_target.values_mut().flat_map(BTreeMap::values_mut);
         let builds = builds.map(|build| &mut build.rendered);
-        let builds = builds.chain(self.followed.values_mut().map(|rendered| &mut **rendered));
-        for rendered in self.by_application.values_mut().chain(builds) {
+        let others = (self.by_application.values_mut()).chain(self.followed.values_mut());
+        for rendered in others.map(Box::as_mut).chain(builds) {
             rendered.objects.sweep();
         }
     }

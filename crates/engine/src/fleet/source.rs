@@ -1,5 +1,6 @@
 //! The desired state: heads, the effective configuration, and each application's rendered objects.
 
+use crate::small_map::SmallMap;
 use regraft_detect::selector;
 use regraft_diff::health::Rules;
 use regraft_diff::{Notice, stamp, waves};
@@ -191,14 +192,14 @@ pub(crate) struct Rendered {
     /// The digest of all objects; empty without a `shape`.
     pub(crate) digest: String,
     /// Where each is written.
-    pub(crate) locations: BTreeMap<ObjectKey, Location>,
+    pub(crate) locations: SmallMap<ObjectKey, Location>,
     /// The problems in the files.
     pub(crate) problems: Vec<Problem>,
     /// Their kinds.
     pub(crate) kinds: BTreeSet<KindVersion>,
     /// Digest of the inputs of each workload, and of each Service that selects pods. A custom resource joins them once a
     /// cluster shows its pods.
-    pub(crate) inputs: BTreeMap<ObjectKey, String>,
+    pub(crate) inputs: SmallMap<ObjectKey, String>,
     /// Digest of everything that a commit can change. Builds for a target share it.
     pub(crate) digests: Arc<BTreeMap<ObjectKey, String>>,
     /// The blob id of each path, to detect that a person reverted a repair.
@@ -309,7 +310,7 @@ impl Rendered {
     pub(crate) fn for_target(&self, files: SourceTree) -> Self {
         let tree = self.tree.clone();
         let mut built = Self::new(&self.application, &self.installation, tree, files);
-        for (key, digest) in &mut built.inputs {
+        for (key, digest) in built.inputs.iter_mut() {
             // A Job that only this build has runs on the release as a whole.
             let of_release = self
                 .shape
@@ -339,8 +340,9 @@ impl Rendered {
         let digests = keys
             .into_iter()
             .filter_map(|key| self.digests.get_key_value(key));
-        self.inputs
-            .extend(digests.map(|(key, digest)| (key.clone(), digest.clone())));
+        for (key, digest) in digests {
+            digest.clone_into(self.inputs.get_or_insert_with(key.clone(), String::new));
+        }
     }
 
     /// Whether an object is judged by its inputs.

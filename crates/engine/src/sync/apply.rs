@@ -6,13 +6,14 @@ use super::{
 };
 use crate::deployed::sync_status;
 use crate::queue::backoff_ms;
+use crate::small_map::SmallMap;
 use crate::{Effect, Level, ObservedCluster, Outbox, Sources, Target};
 use regraft_diff::KnownEqual;
 use regraft_model::apply::{ApplyFailure, ApplyOutcome, ApplyRequest, Retry, Written};
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::text::truncate;
 use regraft_model::{InvariantId, Location, Object, ObjectKey, SyncReason, Timestamp};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Most failures or objects that one status names.
 const MAX_REPORTED: usize = 20;
@@ -229,7 +230,7 @@ impl Syncer {
 }
 
 /// Adds the file and line to each failure that needs a person.
-fn locate(failures: &mut [ApplyFailure], locations: &BTreeMap<ObjectKey, Location>) {
+fn locate(failures: &mut [ApplyFailure], locations: &SmallMap<ObjectKey, Location>) {
     for failure in failures
         .iter_mut()
         .filter(|failure| failure.retry == Retry::Stalled)

@@ -35,7 +35,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use tokio::sync::oneshot;
 
-/// Work that waits for one repository: a read of each of a thousand applications.
+/// Work that waits for one repository: a read of each of a thousand applications. A queue takes its room at once, so it holds boxes.
 const QUEUE_WORK: usize = 1024;
 
 /// Folder of the clones, below the data folder.
@@ -47,7 +47,7 @@ pub(super) const REVIEW_CLONES: &str = "git/.reviews";
 #[derive(Clone)]
 pub(super) struct Git {
     pub(super) config: Arc<config::Repository>,
-    queue: mpsc::SyncSender<Work>,
+    queue: mpsc::SyncSender<Box<Work>>,
     obstacles: Obstacles,
     repository: Repository,
     builds: Arc<Builds>,
@@ -95,7 +95,7 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
     } = shared.clone();
     let repository = open(config, &data_dir.join(CLONES))
         .map_err(|error| Failure::of(Exit::Usage, error.reason(), &error, error.next_action()))?;
-    let (sender, queue) = mpsc::sync_channel::<Work>(QUEUE_WORK);
+    let (sender, queue) = mpsc::sync_channel::<Box<Work>>(QUEUE_WORK);
     let git = Git {
         config: Arc::new(config.clone()),
         queue: sender,
@@ -130,13 +130,17 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
     thread(format!("read-{}", config.name), move || {
         while let Some(work) = reader.next_read(&reading) {
             let _open = reader.repository.keep_open();
-            for work in std::iter::once(work).chain(reading.try_iter()) {
+            for work in std::iter::once(work).chain(reading.try_iter().map(|work| *work)) {
                 reader.perform(work);
             }
         }
     })?;
     thread(format!("git-{}", config.name), move || {
-        for work in queue.iter().filter(|work| !work.is_abandoned()) {
+        for work in queue
+            .iter()
+            .map(|work| *work)
+            .filter(|work| !work.is_abandoned())
+        {
             let is_here = |revision: &Revision| talker.ensure(revision).is_ok();
             match work.reads().is_some_and(is_here) {
                 true => talker.hand_on(&reads, work),
@@ -162,9 +166,11 @@ fn thread(name: String, work: impl FnOnce() + Send + 'static) -> Result<(), Fail
 impl Git {
     /// Queues work; gives it back when there is no room.
     pub(super) fn ask(&self, work: Work) -> Result<(), Work> {
-        self.queue.try_send(work).map_err(|error| match error {
-            mpsc::TrySendError::Full(work) | mpsc::TrySendError::Disconnected(work) => work,
-        })
+        self.queue
+            .try_send(Box::new(work))
+            .map_err(|error| match error {
+                mpsc::TrySendError::Full(work) | mpsc::TrySendError::Disconnected(work) => *work,
+            })
     }
 
     /// The clone, to read commits that are here on a thread of the caller's.
@@ -277,8 +283,8 @@ struct Worker {
 
 impl Worker {
     /// Leaves work to the thread that reads.
-    fn hand_on(&self, reads: &mpsc::SyncSender<Work>, work: Work) {
-        let Err(error) = reads.try_send(work) else {
+    fn hand_on(&self, reads: &mpsc::SyncSender<Box<Work>>, work: Work) {
+        let Err(error) = reads.try_send(Box::new(work)) else {
             return;
         };
         let (mpsc::TrySendError::Full(work) | mpsc::TrySendError::Disconnected(work)) = error;

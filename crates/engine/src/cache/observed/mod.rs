@@ -65,7 +65,8 @@ pub(crate) struct ObservedCluster {
     scaled_before: BTreeSet<ObjectKey>,
     /// The state of each kind's watch.
     kinds: Kinds,
-    children: BTreeMap<String, BTreeSet<ObjectKey>>,
+    /// By the UID of their controller. Boxed: a set has room for eleven keys, and most hold one.
+    children: BTreeMap<String, BTreeSet<Box<ObjectKey>>>,
     events: Events,
 }
 
@@ -238,7 +239,7 @@ impl ObservedCluster {
             self.children
                 .entry(uid.to_owned())
                 .or_default()
-                .insert(key.clone());
+                .insert(Box::new(key.clone()));
         }
         self.follow_swings(&object, Some(&object));
         // The status of an autoscaler changes all the time, its workload hardly ever.

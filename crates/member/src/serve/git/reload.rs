@@ -23,7 +23,7 @@ pub(super) struct Incomplete {
 
 impl Worker {
     /// Waits for the next work of the thread that reads; none when the member stops.
-    pub(super) fn next_read(&self, queue: &Receiver<Work>) -> Option<Work> {
+    pub(super) fn next_read(&self, queue: &Receiver<Box<Work>>) -> Option<Work> {
         loop {
             let progress = self.builds.fetcher.progress();
             if let Some(due) = self.incomplete().take_if(|it| it.progress != progress) {
@@ -33,7 +33,7 @@ impl Worker {
             let is_waiting = self.incomplete().is_some();
             match queue.recv_timeout(if is_waiting { LOOK_EVERY } else { LOOK_RARELY }) {
                 Err(RecvTimeoutError::Timeout) => {}
-                work => return work.ok(),
+                work => return work.ok().map(|work| *work),
             }
         }
     }
