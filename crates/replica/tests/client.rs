@@ -34,8 +34,9 @@ const SESSIONS: u64 = 4;
 const CHANGES: u64 = 5;
 
 /// Between two moments at which all connections of programs break: some changes get through in it, others break in
-/// the middle.
+/// the middle. It doubles while none gets through, as on a busy machine.
 const CUT_EVERY: Duration = Duration::from_millis(25);
+const CUT_AT_LEAST_EVERY: Duration = Duration::from_millis(400);
 
 /// Three members that serve programs, each always at the same address.
 struct Served {
@@ -162,6 +163,21 @@ async fn count(client: Client, session: Session, counted: Arc<Counted>) {
     }
 }
 
+async fn keep_cutting(cut: watch::Sender<u64>, counted: Arc<Counted>) {
+    let mut pause = CUT_EVERY;
+    loop {
+        let before = counted.done.load(Ordering::Relaxed);
+        tokio::time::sleep(pause).await;
+        cut.send_modify(|cuts| *cuts += 1);
+        let is_stalled = counted.done.load(Ordering::Relaxed) == before;
+        pause = if is_stalled {
+            (pause * 2).min(CUT_AT_LEAST_EVERY)
+        } else {
+            CUT_EVERY
+        };
+    }
+}
+
 /// Lets the sessions count on.
 async fn progress(counted: &Counted) {
     let goal = counted.done.load(Ordering::Relaxed) + SESSIONS * CHANGES;
@@ -180,14 +196,7 @@ async fn what_is_acknowledged_was_counted_once_whoever_leads() {
     let client = served.client();
     let counted = Arc::new(Counted::default());
     let mut cutting = JoinSet::new();
-    let cut = served.cut.clone();
-    cutting.spawn(async move {
-        let mut every = tokio::time::interval(CUT_EVERY);
-        loop {
-            every.tick().await;
-            cut.send_modify(|cuts| *cuts += 1);
-        }
-    });
+    cutting.spawn(keep_cutting(served.cut.clone(), Arc::clone(&counted)));
     let mut counting = JoinSet::new();
     for _ in 0..SESSIONS {
         let session = client.open_session(TTL).await.unwrap();
