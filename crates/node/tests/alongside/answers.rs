@@ -154,7 +154,7 @@ impl Team<'_> {
     }
 
     /// regraft's accepted writes to the deployer's objects of this play.
-    fn patches(&self) -> String {
+    pub(crate) fn patches(&self) -> String {
         let plane = &self.world.site.plane;
         let requests = plane.requests_of(User::Healer.name(), AuditMark::default());
         let own = format!("{}/{}", self.client.deployer().namespace(), self.name);

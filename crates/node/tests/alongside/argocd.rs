@@ -17,6 +17,9 @@ const PLAYS: &[Play] = &[
         "two-repositories",
         values_are_reverted_in_their_own_repository,
     ),
+    ("plugin", the_input_of_a_plugin_is_reverted_without_a_build),
+    ("hydrator", the_dry_source_is_reverted),
+    ("hook", a_sync_is_not_terminated_while_its_hook_runs),
     ("wave", a_sync_that_hangs_in_a_wave_is_terminated),
     ("retry", a_sync_that_retries_the_bad_commit_is_terminated),
     ("manual", manual_sync_gets_a_proposal),
@@ -130,6 +133,27 @@ local labels = { app: service.name };
     team.expect_revert(&team.release(file, CRASHING));
 }
 
+fn the_input_of_a_plugin_is_reverted_without_a_build(team: &Team<'_>) {
+    team.write("app/template", &alongside::deployment(team.name, "TAG"));
+    team.write("app/tag", &format!("{GOOD}\n"));
+    let mut application = application(team, "app");
+    application["spec"]["source"]["plugin"] = json!({"name": argocd::PLUGIN});
+    team.install(&[application]);
+    team.expect_revert(&team.release("app/tag", CRASHING));
+}
+
+/// The Application syncs commits of Argo CD's own, on another branch.
+fn the_dry_source_is_reverted(team: &Team<'_>) {
+    team.write_chart(&team.repository, GOOD);
+    let mut application = application(team, "chart");
+    let spec = application["spec"].as_object_mut().unwrap();
+    let dry = spec.remove("source").unwrap();
+    application["spec"]["sourceHydrator"] =
+        json!({"drySource": dry, "syncSource": {"targetBranch": "production", "path": "service"}});
+    team.install(&[application]);
+    team.expect_revert(&team.release("chart/values.yaml", CRASHING));
+}
+
 fn values_are_reverted_in_their_own_repository(team: &Team<'_>) {
     let (values, file) = (
         team.world.site.add_repository("values").unwrap(),
@@ -163,6 +187,48 @@ fn a_sync_that_hangs_in_a_wave_is_terminated(team: &Team<'_>) {
     team.write("app/announcement.yaml", LATER_WAVE);
     team.install_folder("app");
     team.expect_revert_and_termination(&team.release(MANIFEST, CRASHING));
+}
+
+/// Each sync makes the Job anew, and it runs until the play resumes it.
+fn a_sync_is_not_terminated_while_its_hook_runs(team: &Team<'_>) {
+    let containers = json!([{"name": "main", "image": alongside::image("migration", GOOD)}]);
+    let hook = json!({
+        "apiVersion": "batch/v1",
+        "kind": "Job",
+        "metadata": {"name": "migration", "annotations": {"argocd.argoproj.io/hook": "Sync"}},
+        "spec": {"suspend": true, "template": {"spec": {"restartPolicy": "Never", "containers": containers}}},
+    });
+    let finish_hooks = || {
+        let job = format!("/apis/batch/v1/namespaces/{}/jobs/migration", team.name);
+        team.wait("the good version is synced", || {
+            let api = team.world.site.plane.api();
+            let resumed = api.merge(&job, &json!({"spec": {"suspend": false}}));
+            resumed.map_err(|error| error.to_string())?;
+            team.world.site.runs(team.name, team.name, GOOD)?;
+            let application = team.client.get("Application", team.name).unwrap();
+            let phase = &application["status"]["operationState"]["phase"];
+            (phase == "Succeeded")
+                .then_some(())
+                .ok_or(phase.to_string())
+        });
+    };
+    team.write_deployment(MANIFEST);
+    team.write_yaml("app/migration.yaml", &hook);
+    team.install_folder("app");
+    finish_hooks();
+    let release = team.release(MANIFEST, CRASHING);
+    if team.is_by_hand() {
+        return;
+    }
+    team.expect_wait_for("the hook migration");
+    team.wait_for_incident("a commit", |incident| incident["committed"].is_string());
+    team.wait("regraft asks for a refresh", || {
+        let patches = team.patches();
+        patches.contains("annotations").then_some(()).ok_or(patches)
+    });
+    assert!(!team.patches().contains("Terminating"));
+    finish_hooks();
+    team.expect_revert(&release);
 }
 
 /// The progress deadline fails the first attempt.

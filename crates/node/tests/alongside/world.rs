@@ -15,13 +15,14 @@ use crate::team::Team;
 
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// These plays set up an obstacle after the bad release has arrived, so regraft confirms their failures later.
-const PATIENT: [&str; 6] = [
+const PATIENT: [&str; 7] = [
     "suspended",
     "source-suspended",
     "skipped",
     "depends-on",
     "window",
     "retry",
+    "hook",
 ];
 
 /// The name of its application, namespace and repository, and what happens.
@@ -81,6 +82,7 @@ impl World {
             eprintln!("to reach its servers: {shell}");
         }
         let mut site = Site::start(dir.path(), deployer).unwrap();
+        site.start_extensions().unwrap();
         site.remote = Some(Remote::start(dir.path(), site.client()).unwrap());
         let rules = json!([
             {"names": ["observed"], "ignore": true},

@@ -3,6 +3,8 @@
 //! Its package has only the program. So its kinds have no schema here, and it verifies no signatures, which takes scripts of
 //! its image.
 
+use std::os::unix::net::UnixStream;
+
 use serde_json::{Value, json};
 
 use super::client::object;
@@ -12,6 +14,11 @@ use super::{Client, Deployer, Folder};
 use crate::controlplane::ControlPlane;
 use crate::error::Error;
 use crate::process::Program;
+
+/// The name of a plugin. It replaces `TAG` in the file `template` by the text of the file `tag`.
+pub const PLUGIN: &str = "tagger";
+/// Argo CD's default. Nothing else listens in its network namespace.
+const COMMIT_SERVER_PORT: u16 = 8086;
 
 /// An Application that syncs a folder of `main` automatically.
 #[must_use]
@@ -68,7 +75,10 @@ pub(super) fn install(controllers: &mut Controllers, plane: &ControlPlane) -> Re
     run(controllers, "repo-server", &flags, repo_server)?;
 
     let metrics = controllers.port()?;
-    let flags = format!("{cache} --repo-server=127.0.0.1:{repo_server} --metrics-port={metrics}");
+    let flags = format!(
+        "{cache} --repo-server=127.0.0.1:{repo_server} --metrics-port={metrics} \
+         --hydrator-enabled --commit-server=127.0.0.1:{COMMIT_SERVER_PORT}"
+    );
     run(controllers, "application-controller", &flags, metrics)?;
 
     let (metrics, probe, webhook) = (
@@ -83,7 +93,31 @@ pub(super) fn install(controllers: &mut Controllers, plane: &ControlPlane) -> Re
     run(controllers, "applicationset-controller", &flags, probe)
 }
 
+/// Starts the hydrator's commit server, and the server of the [`PLUGIN`]. The first has a fixed socket in `/tmp`, so only one
+/// Argo CD on a machine can have it.
+pub(super) fn install_extensions(controllers: &mut Controllers) -> Result<(), Error> {
+    controllers
+        .client()
+        .create(&git_secret("git-write", "repo-write-creds"))?;
+    let flags = "--address=127.0.0.1 --metrics-address=127.0.0.1";
+    run(controllers, "commit-server", flags, COMMIT_SERVER_PORT)?;
+
+    let generate = json!({"command": ["sh", "-c", "sed s/TAG/$(cat tag)/ template"]});
+    let plugin = json!({"kind": "ConfigManagementPlugin", "metadata": {"name": PLUGIN}, "spec": {"generate": generate}});
+    let file = controllers.dir.join("plugin.yaml");
+    std::fs::write(&file, plugin.to_string()).map_err(Error::file("write", &file))?;
+    let program = component(controllers, "cmp-server", "--config-dir-path=.")?;
+    let socket = controllers.dir.join(format!("plugins/{PLUGIN}.sock"));
+    let connect = || UnixStream::connect(&socket).map(drop);
+    controllers.run_until("cmp-server", program, connect)
+}
+
 fn run(controllers: &mut Controllers, name: &str, flags: &str, port: u16) -> Result<(), Error> {
+    let program = component(controllers, name, flags)?;
+    controllers.run(name, program, port)
+}
+
+fn component(controllers: &Controllers, name: &str, flags: &str) -> Result<Program, Error> {
     let (programs, dir) = (&controllers.programs, &controllers.dir);
     let path = std::env::var("PATH").unwrap_or_default();
     let mut program = Program::new(programs.join("argocd"))
@@ -102,7 +136,7 @@ fn run(controllers: &mut Controllers, name: &str, flags: &str, port: u16) -> Res
         std::fs::create_dir_all(&folder).map_err(Error::file("create", &folder))?;
         program = program.env(variable, folder);
     }
-    controllers.run(name, program, port)
+    Ok(program)
 }
 
 fn define_kinds(plane: &ControlPlane) -> Result<(), Error> {
@@ -143,12 +177,16 @@ fn create_settings(client: &Client) -> Result<(), Error> {
             "metadata": own("argocd-secret"),
             "stringData": {"server.secretkey": "unused-without-the-api-server"},
         }),
-        json!({
-            "kind": "Secret",
-            "metadata": {"name": "git", "labels": {"argocd.argoproj.io/secret-type": "repo-creds"}},
-            "stringData": {"url": "http://127.0.0.1", "username": GIT_USER, "password": GIT_PASSWORD},
-        }),
+        git_secret("git", "repo-creds"),
         project("default"),
     ];
     objects.iter().try_for_each(|object| client.create(object))
+}
+
+fn git_secret(name: &str, secret_type: &str) -> Value {
+    json!({
+        "kind": "Secret",
+        "metadata": {"name": name, "labels": {"argocd.argoproj.io/secret-type": secret_type}},
+        "stringData": {"url": "http://127.0.0.1", "username": GIT_USER, "password": GIT_PASSWORD},
+    })
 }

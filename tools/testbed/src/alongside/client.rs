@@ -95,6 +95,9 @@ impl Client {
     pub fn refresh(&self, kind: &str, name: &str) -> Result<(), Error> {
         let now = clock::unix_time().as_nanos().to_string();
         let annotations = match kind {
+            "Application" if self.get(kind, name)?["spec"]["sourceHydrator"].is_object() => {
+                json!({"argocd.argoproj.io/refresh": "normal", "argocd.argoproj.io/hydrate": "normal"})
+            }
             "Application" => json!({"argocd.argoproj.io/refresh": "normal"}),
             "ApplicationSet" => json!({"argocd.argoproj.io/application-set-refresh": "true"}),
             _ => json!({"reconcile.fluxcd.io/requestedAt": now}),

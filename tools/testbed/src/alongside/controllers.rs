@@ -76,6 +76,17 @@ impl Controllers {
 
     /// Starts a program, and waits until it listens on `port`.
     pub(super) fn run(&mut self, name: &str, program: Program, port: u16) -> Result<(), Error> {
+        let connect = || TcpStream::connect(("127.0.0.1", port)).map(drop);
+        self.run_until(name, program, connect)
+    }
+
+    /// Starts a program, and waits until it accepts a connection.
+    pub(super) fn run_until(
+        &mut self,
+        name: &str,
+        program: Program,
+        connect: impl Fn() -> std::io::Result<()>,
+    ) -> Result<(), Error> {
         let program = program
             .current_dir(&self.dir)
             .env("HOME", &self.dir)
@@ -83,7 +94,7 @@ impl Controllers {
             .env("KUBECONFIG", self.dir.join("kubeconfig"));
         let mut process = Process::start(name, &program, &self.dir.join(format!("{name}.log")))?;
         wait::until(&format!("{name} listens"), READY_BOUND, || {
-            match (process.check(), TcpStream::connect(("127.0.0.1", port))) {
+            match (process.check(), connect()) {
                 (Ok(()), Err(error)) => Err(error.to_string()),
                 (checked, _) => Ok(checked),
             }

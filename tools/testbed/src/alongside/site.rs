@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Client, Controllers, Deployer, Remote, User, member};
+use super::{Client, Controllers, Deployer, Remote, User, argocd, member};
 use crate::controlplane::{ControlPlane, StartOptions};
 use crate::error::Error;
 use crate::fleet::list;
@@ -54,6 +54,17 @@ impl Site {
             git: member::git_server(dir)?,
             dir: dir.to_path_buf(),
         })
+    }
+
+    /// Starts the deployer's optional parts: the hydrator and a plugin of Argo CD.
+    ///
+    /// # Errors
+    /// `Ended` or `TimedOut` if one does not start.
+    pub fn start_extensions(&mut self) -> Result<(), Error> {
+        match self.client().deployer() {
+            Deployer::ArgoCd => argocd::install_extensions(&mut self.controllers),
+            Deployer::Flux => Ok(()),
+        }
     }
 
     /// Sends a person's requests to the deployer.
