@@ -68,7 +68,9 @@ pub use ladder::{left_standing, owed};
 pub use message::notes::notes;
 pub use nodes::{Objection, Standing, storm_against, storm_for};
 pub use outage::bottleneck::bottleneck;
-pub use outage::{Failing, Outage, Recovery, may_start_outage, outages, outages_in, recovery};
+pub use outage::{
+    Failing, Outage, Recovery, is_repaired_by, may_start_outage, outages, outages_in, recovery,
+};
 pub use record::{Decided, Record};
 pub use regraft_model::git::{INCIDENT_TRAILER, PLAN_TRAILER};
 /// Ranking has a crate of its own; this name was here first.

@@ -220,7 +220,7 @@ impl Remediation {
             return Some(end(OutcomeKind::Superseded, message, vec![]));
         }
 
-        if now > step.deadline() && !step.awaits_forge() {
+        if now > step.deadline() && !step.awaits_forge() && !step.awaits_other_repair() {
             let next = step.rung_timed_out();
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident, &step.deployer_obstacle())));

@@ -13,7 +13,7 @@ use regraft_model::incident::OutcomeKind;
 use regraft_model::{
     ApplicationName, Finding, Incident, Mode, ObjectKey, Phase, Seconds, TargetKey, Timestamp,
 };
-use regraft_remedy::{Outage, Recovery, recovery};
+use regraft_remedy::{Outage, Recovery, is_repaired_by, recovery};
 use regraft_state::command::{Command, Fault, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -193,6 +193,17 @@ impl Step<'_> {
             return Some(end(OutcomeKind::Unverified, message, vec![]));
         }
         Some(climb(self, evidence))
+    }
+
+    /// Whether another incident repairs the failing pods, or has just ended. That one pages if its repair fails.
+    pub(super) fn awaits_other_repair(&self) -> bool {
+        let is_current = |other: &Incident| match other.ended_at {
+            Some(at) => self.now < at.plus(self.application.policy.verify_for),
+            None => other.phase == Phase::Committed,
+        };
+        let mut others = self.state.incidents.values();
+        self.incident.phase == Phase::Open
+            && others.any(|other| is_current(other) && is_repaired_by(self.incident, other))
     }
 
     /// Why a revert that has passed its guards must not be committed any more.

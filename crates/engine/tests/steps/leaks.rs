@@ -146,6 +146,6 @@ fn a_revert_is_a_veto_of_a_rollback_and_leaves_restarts() {
     leak.came = leak.shop.now;
     leak.days_later(0);
     insta::assert_snapshot!(leak.why_restarted(), @"
-    a person undid or forbade exactly this repair before
+    Ada undid exactly this repair in 77777777
     ");
 }

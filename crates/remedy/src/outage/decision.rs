@@ -10,8 +10,8 @@ use crate::guards::{self, wait_for_clusters};
 use crate::pipeline::{held_back, stopped};
 use regraft_model::plan::Answer;
 use regraft_model::{
-    ApplicationName, ClusterName, Guard, GuardResult, Incident, Mode, Phase, Ratio, Revision,
-    TargetKey,
+    ApplicationName, ClusterName, Guard, GuardResult, Incident, Mode, ObjectKey, Phase, Ratio,
+    Revision, TargetKey,
 };
 
 /// From this weight on, a suspect explains the outage better than a commit that somebody has just reverted.
@@ -146,22 +146,13 @@ fn without_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) ->
 /// The decision of an incident about failing pods that need not page, because they fail for an outage with its own incident.
 pub(crate) fn leave_to_outage(case: &Case<'_>, results: &[GuardResult]) -> Option<Decision> {
     let incident = Some(case.incident).filter(|incident| !incident.is_outage())?;
-    let subjects = |cluster: &ClusterName| {
-        let findings = incident.targets.get(cluster).into_iter().flatten();
-        let signals = incident.signals.get(cluster).into_iter().flatten();
-        let failing = findings.map(|finding| &finding.symptom.workload);
-        failing.chain(signals.map(|signal| &signal.workload))
-    };
     // A revert takes the suspect away before the pods are back.
-    let repairs_ours = |other: &&&Incident| {
-        let mut outages = other.outages();
-        other.phase == Phase::Committed
-            && outages.any(|(cluster, blame)| subjects(cluster).any(|key| *key == blame.origin))
-    };
+    let repairs_ours =
+        |other: &&&Incident| other.phase == Phase::Committed && is_repaired_by(incident, other);
     if let Some(other) = case.incidents.iter().find(repairs_ours) {
         return Some(leave_to(case, other, results));
     }
-    let is_ours = |outage: &&Outage| subjects(&outage.cluster).any(|key| outage.has(key));
+    let is_ours = |outage: &&Outage| subjects(incident, &outage.cluster).any(|key| outage.has(key));
     let all = outages(case.statuses, case.incidents.iter().copied());
     all.iter().filter(is_ours).find_map(|outage| {
         let mut others = handlers(case, outage).filter(|other| other.is_outage());
@@ -173,6 +164,27 @@ pub(crate) fn leave_to_outage(case: &Case<'_>, results: &[GuardResult]) -> Optio
             _ => await_suspect(case, outage, results),
         }
     })
+}
+
+/// Whether the pods of an incident are the origin of an outage for which another one has committed a repair.
+#[must_use]
+pub fn is_repaired_by(incident: &Incident, other: &Incident) -> bool {
+    let mut outages = other.outages();
+    !incident.is_outage()
+        && other.committed.is_some()
+        && outages
+            .any(|(cluster, blame)| subjects(incident, cluster).any(|key| *key == blame.origin))
+}
+
+/// The workloads that an incident is about in one cluster.
+fn subjects<'a>(
+    incident: &'a Incident,
+    cluster: &ClusterName,
+) -> impl Iterator<Item = &'a ObjectKey> {
+    let findings = incident.targets.get(cluster).into_iter().flatten();
+    let signals = incident.signals.get(cluster).into_iter().flatten();
+    let failing = findings.map(|finding| &finding.symptom.workload);
+    failing.chain(signals.map(|signal| &signal.workload))
 }
 
 /// The other incidents that deal with an outage, and page if this one would.

@@ -2,7 +2,7 @@
 //!
 //! Guarantees: in a cycle of failing services, the one that failed first is the origin.
 
-use super::{Failing, Outage, began_together};
+use super::{Failing, Outage, began_by};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
 use regraft_model::{Clue, ClusterName, FailureClass, Seconds, SignalClass};
@@ -210,7 +210,7 @@ impl<'a> Graph<'a> {
                     // Slow answers can time out, but a broken callee explains errors better.
                     let is_weaker = has_broken_callee
                         && (caller.kind, deeper.kind) == (ImpactKind::Errors, ImpactKind::Latency);
-                    let coincides = began_together(caller, deeper) && !is_weaker;
+                    let coincides = began_by(caller, deeper) && !is_weaker;
                     !deeper.is_shared && (coincides || blamed.contains(&callee))
                 });
                 if explains && found.insert(callee.clone()) {

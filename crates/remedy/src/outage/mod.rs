@@ -22,6 +22,7 @@ mod suspects;
 mod tests;
 mod unexplained;
 
+pub use decision::is_repaired_by;
 pub(crate) use decision::{Gate, gate, leave_to_outage};
 pub use graph::may_start_outage;
 pub use incidents::{Recovery, recovery};
@@ -120,8 +121,12 @@ pub fn outages_in<'a>(
 
 /// Whether two impacts began so close to each other that their sources cannot tell the order.
 fn began_together(one: &Impact, other: &Impact) -> bool {
-    let apart_ms = one.since.millis_since(other.since).abs();
-    apart_ms <= one.lag.max(other.lag).as_millis()
+    began_by(one, other) && began_by(other, one)
+}
+
+/// Whether an impact began before another one, or together with it.
+fn began_by(one: &Impact, other: &Impact) -> bool {
+    one.since.millis_since(other.since) <= one.lag.max(other.lag).as_millis()
 }
 
 impl Outage {

@@ -3,7 +3,7 @@
 //! Guarantees: such an alert is one outage, with the suspects of all those workloads. If one of them shows a failure of its own,
 //! the alert belongs to that outage.
 
-use super::{Outage, began_together};
+use super::{Outage, began_by};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -33,7 +33,7 @@ fn explains(first: &Outage, other: &Outage) -> bool {
         (is_beside || origin.application == alerted.application)
             && origin.impact.since == alerted.impact.since
     } else {
-        is_beside && began_together(&origin.impact, &alerted.impact)
+        is_beside && began_by(&origin.impact, &alerted.impact)
     }
 }
 

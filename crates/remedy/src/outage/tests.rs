@@ -389,6 +389,16 @@ fn a_page_in_another_cluster_holds_up_no_revert_here() {
 }
 
 #[test]
+fn many_outages_are_one_only_if_they_began_together() {
+    let fleet = || Fleet::default().with("eu", "a b c d");
+    fleet().failing("eu", "a b c d").check(&["a+b+c+d: page"]);
+    let earlier = Timestamp(ONSET.0 - 3_600_000);
+    let fleet = fleet().hit("eu", "a b", ImpactKind::Errors, earlier);
+    let apart = ["a: page", "b: page", "c: page", "d: page"];
+    fleet.failing("eu", "c d").check(&apart);
+}
+
+#[test]
 fn lost_traffic_is_an_outage_only_where_requests_enter() {
     let starved = |names| shop().hit("eu", names, ImpactKind::LostTraffic, ONSET);
     starved("payment").released("eu", "api").check(&[]);

@@ -29,7 +29,6 @@ pub(super) fn merge(mut all: Vec<Outage>) -> Vec<Outage> {
                 && (is_cluster_wide || are_neighbours(&first.origin, &outage.origin));
             is_unexplained(first)
                 && is_unexplained(&outage)
-                && began_together(&first.origin.impact, &outage.origin.impact)
                 && (are_many || !first.broken_callees.is_disjoint(&outage.broken_callees))
         };
         match merged.iter_mut().find(shares_cause) {
