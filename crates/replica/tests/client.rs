@@ -164,10 +164,11 @@ async fn count(client: Client, session: Session, counted: Arc<Counted>) {
 }
 
 async fn keep_cutting(cut: watch::Sender<u64>, counted: Arc<Counted>) {
-    let mut pause = CUT_EVERY;
+    let (mut every, mut pause) = (tokio::time::interval(CUT_EVERY), CUT_EVERY);
     loop {
         let before = counted.done.load(Ordering::Relaxed);
-        tokio::time::sleep(pause).await;
+        every.reset_after(pause);
+        every.tick().await;
         cut.send_modify(|cuts| *cuts += 1);
         let is_stalled = counted.done.load(Ordering::Relaxed) == before;
         pause = if is_stalled {

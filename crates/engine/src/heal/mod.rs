@@ -250,6 +250,8 @@ impl Remediation {
             return Some(transition);
         }
         match incident.phase {
+            // The signal has ended. After a long wait, a decision would page for its lack of evidence.
+            Phase::Open if self.resolved_since.is_some() => None,
             Phase::Open => self.step_open(step),
             Phase::Planned => self.step_planned(step),
             Phase::Locked => self.step_locked(step),
@@ -263,7 +265,10 @@ impl Remediation {
     fn resolved_without_repair(&mut self, step: &Step<'_>) -> Option<Transition> {
         match step.incident.class.signal() {
             // A failed rung is reverted even if the trouble has ended since.
-            _ if regraft_remedy::owed(step.incident).is_some() => None,
+            _ if regraft_remedy::owed(step.incident).is_some() => {
+                self.resolved_since = None;
+                None
+            }
             Some(class) => self.signal_resolved(step, class),
             None => step.recovered(),
         }
