@@ -216,7 +216,12 @@ fn a_sync_is_not_terminated_while_its_hook_runs(team: &Team<'_>) {
     team.write_yaml("app/migration.yaml", &hook);
     team.install_folder("app");
     finish_hooks();
-    let release = team.release(MANIFEST, CRASHING);
+    let release = team.release_before(CRASHING, || {
+        team.wait_for_object("Application", team.name, |application| {
+            let message = application["status"]["operationState"]["message"].to_string();
+            message.contains("waiting for completion of hook")
+        });
+    });
     if team.is_by_hand() {
         return;
     }
@@ -239,9 +244,10 @@ fn a_sync_that_retries_the_bad_commit_is_terminated(team: &Team<'_>) {
     let mut application = application(team, "app");
     application["spec"]["syncPolicy"]["retry"] = json!({"limit": -1});
     team.install(&[application]);
-    let release = team.release(MANIFEST, HANGING);
-    team.wait_for_object("Application", team.name, |application| {
-        application["status"]["operationState"]["retryCount"].as_u64() > Some(0)
+    let release = team.release_before(HANGING, || {
+        team.wait_for_object("Application", team.name, |application| {
+            application["status"]["operationState"]["retryCount"].as_u64() > Some(0)
+        });
     });
     team.expect_revert_and_termination(&release);
 }
@@ -282,12 +288,12 @@ fn a_repair_waits_for_the_sync_window(team: &Team<'_>) {
         team.client.merge("AppProject", team.name, &patch).unwrap();
     };
     install_in(team, argocd::project(team.name));
-    let release = team.release(MANIFEST, CRASHING);
+    team.expect_verified();
     let minute = regraft_testbed::unix_time_s() / 60;
     let schedule = format!("{} {} * * *", minute % 60, minute / 60 % 24);
-    set_windows(
-        json!([{"kind": "deny", "schedule": schedule, "duration": "1h", "applications": ["*"]}]),
-    );
+    let deny =
+        json!([{"kind": "deny", "schedule": schedule, "duration": "1h", "applications": ["*"]}]);
+    let release = team.release_before(CRASHING, || set_windows(deny));
     team.expect_wait_for("sync window");
     if !team.is_by_hand() {
         let incident = team.wait_for_incident("its deadline", |_| true);
@@ -332,12 +338,13 @@ fn one_revert_of_a_template_repairs_two_children(team: &Team<'_>) {
 fn a_skipped_application_gets_a_proposal(team: &Team<'_>) {
     team.write_deployment(MANIFEST);
     team.install_folder("app");
-    let release = team.release(MANIFEST, CRASHING);
-    team.wait_for_object("Application", team.name, |application| {
-        application["operation"].is_null()
-    });
     let skip = json!({"metadata": {"annotations": {"argocd.argoproj.io/skip-reconcile": "true"}}});
-    team.client.merge("Application", team.name, &skip).unwrap();
+    let release = team.release_before(CRASHING, || {
+        team.wait_for_object("Application", team.name, |application| {
+            application["operation"].is_null()
+        });
+        team.client.merge("Application", team.name, &skip).unwrap();
+    });
     team.expect_proposal(&release);
 }
 

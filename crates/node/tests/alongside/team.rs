@@ -136,6 +136,23 @@ impl<'a> Team<'a> {
         release
     }
 
+    /// The same, but regraft is suspended until the obstacle to the repair is there. On a busy machine it would be quicker.
+    #[track_caller]
+    pub(crate) fn release_before(&self, tag: &str, obstacle: impl FnOnce()) -> Release<'_> {
+        let tell = |command| {
+            if let Some(regraft) = &self.world.regraft {
+                regraft.regraft(&[command, self.name]).unwrap();
+            }
+        };
+        self.expect_verified();
+        tell("suspend");
+        let release = Release::push(&self.repository, MANIFEST, tag);
+        self.wait_until_applied(tag);
+        obstacle();
+        tell("resume");
+        release
+    }
+
     /// A ReplicaSet still shows the tag after a quick repair. It gets a status once its pods exist.
     #[track_caller]
     pub(crate) fn wait_until_applied(&self, tag: &str) {
