@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 /// One arena: a member's threads free each other's memory. A thread of its own gives free pages back after a second.
-const SETTINGS: &str = "narenas:1,background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0";
+/// Thread caches are small, because each repository has two threads that mostly sleep.
+const SETTINGS: &str = "narenas:1,background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,\
+    tcache_max:1024,lg_tcache_nslots_mul:-1";
 
 fn main() -> std::io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");

@@ -13,8 +13,8 @@ use tokio::sync::watch;
 /// Newest disk format this version writes and reads.
 pub(crate) const FORMAT: u32 = 1;
 
-/// One of two write buffers; commands are small, so some ten thousand fit. Memory is taken as it is written.
-const WRITE_BUFFER_BYTES: usize = 8 << 20;
+/// One of two write buffers; commands are small, so thousands fit. Memory is taken as it is written.
+const WRITE_BUFFER_BYTES: usize = 4 << 20;
 const WRITE_BUFFERS_MAX: i32 = 2;
 /// Index, filter and data blocks together.
 const BLOCK_CACHE_BYTES: usize = 8 << 20;

@@ -47,6 +47,17 @@ pub(crate) async fn follow(leadership: Leadership, stop: CancellationToken) {
     }
 }
 
+/// A leader without other members needs neither heartbeats nor elections. Raft's ticks are most of its idle work.
+pub(crate) fn tick_unless_alone(local: &Local) {
+    let server = local.raft.server_metrics().borrow_watched().clone();
+    let is_alone = server.state.is_leader()
+        && server
+            .membership_config
+            .nodes()
+            .all(|(id, _)| *id == server.id);
+    local.raft.runtime_config().tick(!is_alone);
+}
+
 impl Leadership {
     /// Makes the best follower lead, so that writes stop for milliseconds only.
     pub(crate) async fn hand_over(&self) {

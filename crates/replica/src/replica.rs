@@ -585,6 +585,7 @@ impl Inner {
                     gone = changed.changed(), if engine_runs => engine_runs = gone.is_ok(),
                 }
                 peers.learn(addresses(&local.raft));
+                leadership::tick_unless_alone(&local);
                 let now = status_of(&local, &peers, recovered.load(Ordering::Acquire));
                 status.send_if_modified(|old| {
                     let differs = *old != now;
