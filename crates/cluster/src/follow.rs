@@ -28,7 +28,8 @@ use regraft_model::id::ClusterName;
 use regraft_model::object::APPLICATION_LABEL;
 use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -272,8 +273,12 @@ impl KindWatch {
             Event::Init => listing.begin(),
             Event::InitApply(object) | Event::Apply(object) => {
                 let object = self.trimmed(object.value);
-                listing.saw(object.key());
-                self.report(ClusterEvent::Seen(object)).await?;
+                // Other controllers keep writing times and other fields that trimming drops.
+                let hasher = BuildHasherDefault::<DefaultHasher>::new();
+                let content = self.is_foreign().then(|| hasher.hash_one(&object.0));
+                if listing.saw(object.key(), content) {
+                    self.report(ClusterEvent::Seen(object)).await?;
+                }
             }
             Event::Delete(object) => {
                 let key = typed(&self.kind, object.value).key();
@@ -438,7 +443,8 @@ impl Lookup {
 /// The objects reported as seen, to find those that vanished between two lists.
 #[derive(Default)]
 struct Listing {
-    known: BTreeSet<ObjectKey>,
+    /// With a hash of the reported content, if repeats are left out.
+    known: BTreeMap<ObjectKey, Option<u64>>,
     /// Seen since a list began.
     fresh: Option<BTreeSet<ObjectKey>>,
     /// A list was completed since the kind was last lost out of sight.
@@ -450,11 +456,13 @@ impl Listing {
         self.fresh = Some(BTreeSet::new());
     }
 
-    fn saw(&mut self, key: ObjectKey) {
+    /// Whether the object must be reported. A list reports all.
+    fn saw(&mut self, key: ObjectKey, content: Option<u64>) -> bool {
         if let Some(fresh) = &mut self.fresh {
             fresh.insert(key.clone());
         }
-        self.known.insert(key);
+        let before = self.known.insert(key, content).flatten();
+        content.is_none() || before != content || self.fresh.is_some()
     }
 
     fn lost(&mut self, key: &ObjectKey) {
@@ -468,15 +476,14 @@ impl Listing {
     fn end(&mut self) -> Vec<ObjectKey> {
         self.is_whole = true;
         let fresh = self.fresh.take().unwrap_or_default();
-        let gone = self.known.difference(&fresh).cloned().collect();
-        self.known = fresh;
-        gone
+        let gone = self.known.extract_if(.., |key, _| !fresh.contains(key));
+        gone.map(|(key, _)| key).collect()
     }
 
     /// The kind is gone, and everything with it.
     fn clear(&mut self) -> Vec<ObjectKey> {
         let gone = std::mem::take(self).known;
-        gone.into_iter().collect()
+        gone.into_keys().collect()
     }
 }
 
@@ -496,15 +503,15 @@ mod tests {
         let mut listing = Listing::default();
         listing.begin();
         for name in ["a", "b", "c"] {
-            listing.saw(key(name));
+            listing.saw(key(name), None);
         }
         assert!(listing.end().is_empty());
         assert!(listing.is_whole);
-        listing.saw(key("d"));
+        listing.saw(key("d"), None);
         listing.lost(&key("a"));
         listing.begin();
-        listing.saw(key("b"));
-        listing.saw(key("e"));
+        listing.saw(key("b"), None);
+        listing.saw(key("e"), None);
         assert_eq!(listing.end(), [key("c"), key("d")]);
         assert_eq!(listing.clear(), [key("b"), key("e")]);
     }
@@ -553,16 +560,28 @@ mod tests {
     }
 
     #[test]
+    fn unchanged_content_is_reported_only_by_a_list_or_after_a_deletion() {
+        let mut listing = Listing::default();
+        let reported = [Some(1), Some(1), Some(2), None, None, Some(2)]
+            .map(|content| listing.saw(key("a"), content));
+        assert_eq!(reported, [true, false, true, true, true, true]);
+        listing.lost(&key("a"));
+        assert!(listing.saw(key("a"), Some(2)));
+        listing.begin();
+        assert!(listing.saw(key("a"), Some(2)));
+    }
+
+    #[test]
     fn a_list_that_broke_off_loses_nothing() {
         let mut listing = Listing::default();
         listing.begin();
-        listing.saw(key("a"));
-        listing.saw(key("b"));
+        listing.saw(key("a"), None);
+        listing.saw(key("b"), None);
         listing.end();
         listing.begin();
-        listing.saw(key("b"));
+        listing.saw(key("b"), None);
         listing.begin();
-        listing.saw(key("b"));
+        listing.saw(key("b"), None);
         assert_eq!(listing.end(), [key("a")]);
     }
 }

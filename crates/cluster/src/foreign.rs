@@ -234,15 +234,11 @@ impl Foreign {
     pub(crate) fn trim(&self, mut object: Value) -> Value {
         (self.sift)(&mut object);
         let paths: Vec<&str> = IDENTITY.iter().chain(self.fields).copied().collect();
-        project(
-            object,
-            &paths,
-            if self.is_whole {
-                (usize::MAX, usize::MAX)
-            } else {
-                (MAX_ITEMS, MAX_TEXT_BYTES)
-            },
-        )
+        project(&mut object, &paths);
+        if !self.is_whole {
+            shorten(&mut object);
+        }
+        object
     }
 }
 
@@ -257,34 +253,39 @@ fn hollow_rules(policy: &mut Value) {
 }
 
 /// An empty path keeps everything below it.
-fn project(
-    value: Value,
-    paths: &[&str],
-    limits @ (max_items, max_text_bytes): (usize, usize),
-) -> Value {
+fn project(value: &mut Value, paths: &[&str]) {
+    match value {
+        _ if paths.contains(&"") => {}
+        Value::Array(items) => items.iter_mut().for_each(|item| project(item, paths)),
+        Value::Object(fields) => fields.retain(|name, field| {
+            let name = name.replace('.', r"\.");
+            let rest = Vec::from_iter(paths.iter().filter_map(|path| below(path, &name)));
+            let is_kept = !rest.is_empty();
+            if is_kept {
+                project(field, &rest);
+            }
+            is_kept
+        }),
+        _ => {}
+    }
+}
+
+fn shorten(value: &mut Value) {
     match value {
         Value::Array(items) => {
-            let items = items.into_iter().take(max_items);
-            items.map(|it| project(it, paths, limits)).collect()
+            items.truncate(MAX_ITEMS);
+            items.shrink_to_fit();
+            items.iter_mut().for_each(shorten);
         }
-        Value::Object(fields) => {
-            let kept = fields.into_iter().filter_map(|(name, value)| {
-                let rest: Vec<&str> = paths.iter().filter_map(|it| below(it, &name)).collect();
-                (!rest.is_empty()).then(|| (name, project(value, &rest, limits)))
-            });
-            Value::Object(kept.collect::<Map<_, _>>())
-        }
-        Value::String(text) => Value::String(truncate(&text, max_text_bytes)),
-        other => other,
+        Value::Object(fields) => fields.values_mut().for_each(shorten),
+        Value::String(text) => *text = truncate(text, MAX_TEXT_BYTES),
+        _ => {}
     }
 }
 
 /// The rest of a path that begins with this name.
 fn below<'a>(path: &'a str, name: &str) -> Option<&'a str> {
-    if path.is_empty() {
-        return Some(path);
-    }
-    match path.strip_prefix(&name.replace('.', r"\."))? {
+    match path.strip_prefix(name)? {
         "" => Some(""),
         rest => rest.strip_prefix('.'),
     }
