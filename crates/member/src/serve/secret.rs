@@ -2,15 +2,38 @@
 
 use serde_json::Value;
 
-/// Whether a file may hold a Secret: some object in it is one, or it cannot be read. What only names a Secret as an
-/// object counts too: better to hide too much.
+/// Whether a file may hold a Secret: some object in it is one, or it is neither YAML nor a template of other kinds. A
+/// reference to a Secret by its kind counts too: better to hide too much.
 pub(super) fn may_be_in(bytes: &[u8]) -> bool {
     let Ok(text) = std::str::from_utf8(bytes) else {
         return true;
     };
     // An env file or a key for a generator reads as one text.
     let hides = |document: &Value| document.is_string() || is_in(document);
-    serde_saphyr::from_multiple::<Value>(text).map_or(true, |documents| documents.iter().any(hides))
+    match serde_saphyr::from_multiple::<Value>(text) {
+        Ok(documents) => documents.iter().any(hides),
+        Err(_) => !is_template_without_secrets(text),
+    }
+}
+
+/// A Helm template is no YAML. Each of its documents has to spell out its kind.
+fn is_template_without_secrets(text: &str) -> bool {
+    let is_harmless = |kind: &str| {
+        let kind = kind.trim().trim_matches(['"', '\'']);
+        !kind.is_empty()
+            && kind.chars().all(char::is_alphanumeric)
+            && !["Secret", "List", "Kustomization"].contains(&kind)
+    };
+    let is_plain = |document: &str| {
+        let mut kinds = document.lines().filter_map(|line| line.split_once("kind:"));
+        let has_kind = kinds.clone().any(|(before, _)| before.is_empty());
+        let has_no_fields = document
+            .lines()
+            .map(str::trim)
+            .all(|line| line.is_empty() || (line.starts_with("{{") && line.ends_with("}}")));
+        kinds.all(|(_, kind)| is_harmless(kind)) && (has_kind || has_no_fields)
+    };
+    text.contains("{{") && text.contains("kind:") && text.split("\n---").all(is_plain)
 }
 
 fn is_in(value: &Value) -> bool {
@@ -46,6 +69,21 @@ mod tests {
             ("kind: Deployment\n---\nkind: Secret\n", true),
             ("kind: List\nitems:\n  - kind: Secret\n", true),
             ("kind: ConfigMap\n---\nbroken: [\n", true),
+            (
+                "{{- if .a }}\n---\nkind: Deployment\nname: {{ .b }}-c\n{{- end }}\n",
+                false,
+            ),
+            ("kind: Service\r\nname: {{ .b }}-c\r\n", false),
+            (
+                "kind: Service\n---\nkind: 'Secret'\nname: {{ .b }}-c\n",
+                true,
+            ),
+            (
+                "kind: Service\n---\n{{ include \"head\" . }}\ndata: {a: b}\n",
+                true,
+            ),
+            ("kind: {{ .a }}\nname: {{ .b }}-c\n", true),
+            ("{{ define \"word\" }}b{{ end }}\n", true),
         ] {
             assert_eq!(may_be_in(text.as_bytes()), is_hidden, "{text}");
         }
