@@ -189,13 +189,14 @@ impl Import {
 
     /// Leaves out an object that the other tool may apply.
     fn leave(&mut self, found: &Found, why: &str) {
-        self.left.insert(stays(found, why));
+        self.left.insert(line(found, "stays", why));
         self.reasons.insert(found.id(), why.to_owned());
     }
 
     /// Names an object that needs no Application.
     fn mention(&mut self, found: &Found, why: &str) {
-        self.remarks.insert(stays(found, why));
+        self.remarks
+            .insert(line(found, "needs no Application", why));
     }
 
     /// A folder below `clusters/` that gave no cluster is either a base or a cluster that the import missed.
@@ -215,9 +216,9 @@ impl Import {
     }
 }
 
-fn stays(found: &Found, why: &str) -> String {
+fn line(found: &Found, verdict: &str, why: &str) -> String {
     let (file, kind, name) = (&found.file, found.kind(), found.name());
-    format!("{file}: {kind} {name} stays: {why}")
+    format!("{file}: {kind} {name} {verdict}: {why}")
 }
 
 /// Writes the new Applications into a new file in `.regraft/`.

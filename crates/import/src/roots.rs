@@ -271,7 +271,7 @@ pub(super) fn leave_unreached<'a>(
     import: &mut Import,
 ) {
     for found in objects.filter(|it| !reach.files.contains(&it.file)) {
-        let prefix = super::stays(found, "");
+        let prefix = super::line(found, "stays", "");
         let mut later = import.left.range(prefix.clone()..);
         if later.next().is_some_and(|line| line.starts_with(&prefix)) {
             continue;

@@ -254,7 +254,10 @@ spec: {url: 'https://git.example/team/fleet', ref: {branch: main}, verify: {mode
     says(&found, "set `verify` under `sources`");
     says(&found, "ssa: Merge` in more/east/a.yaml");
     let elsewhere = imported(Tool::Flux, &all.replace("branch: main", "branch: east"));
-    says(&elsewhere, "flux-system stays: it applies Flux itself");
+    says(
+        &elsewhere,
+        "flux-system needs no Application: it applies Flux itself",
+    );
 }
 
 #[test]
