@@ -1,13 +1,11 @@
 //! A unit as Git defines it at one revision: among the objects that its parent builds.
 
 use crate::kinds::{APPLICATION, APPLICATION_SET, HELM_RELEASE};
+use crate::values::{merge, merge_yaml, set_value};
 use crate::{Unit, argocd, first_of, text, typed};
 use regraft_model::build_options::Options;
 use regraft_model::{Object, ObjectKey};
 use serde_json::{Value, json};
-
-/// Deepest path of a single value. Helm has the same limit.
-const MAX_PATH_DEPTH: usize = 30;
 
 /// The ConfigMaps and Secrets that hold the values of a HelmRelease.
 pub fn values_objects(definition: &Object) -> impl Iterator<Item = ObjectKey> {
@@ -111,39 +109,4 @@ pub(crate) fn generators<'a>(holder: &'a Value, name: &str) -> Vec<&'a Value> {
         nested.into_iter().flatten().chain(generator.get(name))
     })
     .collect()
-}
-
-pub(crate) fn merge_yaml(values: &mut Value, yaml: &str) -> Result<(), String> {
-    let (documents, problems) = regraft_render::values_of("values.yaml", yaml.as_bytes());
-    if !problems.is_empty() {
-        return Err("regraft cannot read its values".to_owned());
-    }
-    for document in documents.into_iter().filter(Value::is_object) {
-        merge(values, document);
-    }
-    Ok(())
-}
-
-/// Sets one value, as `helm --set` does.
-pub(crate) fn set_value(values: &mut Value, path: &str, value: Value) -> Result<(), String> {
-    if path.contains(['[', '\\']) || path.split('.').count() > MAX_PATH_DEPTH {
-        return Err("a parameter has an index or an escape in its name".to_owned());
-    }
-    merge(
-        values,
-        path.rsplit('.')
-            .fold(value, |inner, name| json!({name: inner})),
-    );
-    Ok(())
-}
-
-fn merge(values: &mut Value, later: Value) {
-    match (values, later) {
-        (Value::Object(fields), Value::Object(later)) => {
-            for (name, value) in later {
-                merge(fields.entry(name).or_insert(Value::Null), value);
-            }
-        }
-        (values, later) => *values = later,
-    }
 }

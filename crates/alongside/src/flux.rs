@@ -84,6 +84,7 @@ fn kustomization_status(object: &Object) -> Status {
             .map_or("", |(tag, _)| tag)
             .to_owned(),
         attempt: attempt(attempted, &[&ready["observedGeneration"]]),
+        applied_at: applied_at(object, "firstReconciled"),
         delay: wait.or_else(|| dependency(object)),
         terminable: None,
     }
@@ -156,9 +157,21 @@ fn release_status(object: &Object) -> Status {
                 &status["lastAttemptedConfigDigest"],
             ],
         ),
+        applied_at: applied_at(object, "lastDeployed"),
         delay: wait.or_else(|| dependency(object)),
         ..Status::default()
     }
+}
+
+/// Older versions of Flux keep no history. There, each routine run moves the time.
+fn applied_at(object: &Object, field: &str) -> Option<Timestamp> {
+    let history = object.list("/status/history").iter();
+    let newest = history
+        .filter_map(|entry| Timestamp::parse_rfc3339(text(&entry[field])))
+        .max();
+    newest.or_else(|| {
+        Timestamp::parse_rfc3339(text(&condition(object, "Ready")["lastTransitionTime"]))
+    })
 }
 
 /// An install or an upgrade may have a timeout of its own.

@@ -63,6 +63,8 @@ const FLUX_UNIT: &[&str] = &[
     "metadata.lastWriter",
     "spec",
     "status.conditions",
+    "status.history.firstReconciled",
+    "status.history.lastDeployed",
     "status.inventory",
     "status.lastAppliedRevision",
     "status.lastAttemptedRevision",

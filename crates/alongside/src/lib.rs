@@ -18,11 +18,13 @@ mod names;
 mod nudges;
 mod obstacles;
 mod places;
+mod read;
 mod settings;
 #[cfg(test)]
 mod tests;
 mod unit;
 pub mod url;
+mod values;
 
 pub use flux::labelled_owner;
 pub use hub::{Hub, News};

@@ -6,9 +6,9 @@ use crate::kinds::{
     ARTIFACT_GENERATOR, EXTERNAL_ARTIFACT, GIT_REPOSITORY, HELM_RELEASE, OCI_REPOSITORY,
 };
 use crate::unit::{Origin, Running, Source, commit_in};
-use crate::{Hub, Unit, first_of, items, resolved, text};
-use regraft_model::Object;
+use crate::{Hub, Phase, Unit, first_of, items, resolved, text};
 use regraft_model::deployer::{Folder, Recipe, Side};
+use regraft_model::{Object, Timestamp};
 use std::collections::BTreeMap;
 
 /// Most parents that are followed. They may apply each other.
@@ -49,6 +49,24 @@ impl Hub {
             .into_iter()
             .filter_map(|(side, place)| Some((side, place?)))
             .collect()
+    }
+
+    /// Since when a unit and its parents have applied nothing new; none if new values may be on their way to it.
+    #[must_use]
+    pub fn unchanged_since(&self, unit: &Unit) -> Option<Timestamp> {
+        let Some(definition) = self.definition(unit) else {
+            return applied_at(unit);
+        };
+        let is_parent_behind = self.source(unit).is_some_and(|source| {
+            source.origin.is_same(&definition.origin) && source.running != definition.running
+        });
+        if is_parent_behind || definition.running == Running::Head {
+            return None;
+        }
+        let mut chain = self.chain(unit).into_iter();
+        chain.try_fold(Timestamp::default(), |newest, unit| {
+            Some(newest.max(applied_at(unit)?))
+        })
     }
 
     /// The Flux source that fetches a unit's files.
@@ -197,6 +215,12 @@ impl Hub {
             (!paths.is_empty() && followed_by(repository).is_some()).then_some((repository, paths))
         })
     }
+}
+
+fn applied_at(unit: &Unit) -> Option<Timestamp> {
+    unit.status
+        .applied_at
+        .filter(|_| *unit.phase() == Phase::Applied)
 }
 
 /// Whether an Application's `targetRevision` looks like a tag.

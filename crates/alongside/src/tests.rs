@@ -293,3 +293,19 @@ fn annotations_count_only_if_the_configuration_allows_them() {
     assert_eq!(mode(true, "auto"), Some(Mode::Auto));
     assert_eq!(mode(true, "automatic"), None);
 }
+
+#[test]
+fn a_child_is_unchanged_only_once_its_parent_has_applied_the_same_commit() {
+    let synced = |name, revision, at| {
+        let spec = json!({"source": {"repoURL": URL, "path": name}});
+        let status = json!({"sync": {"status": "Synced", "revision": revision}, "operationState": {"finishedAt": at}});
+        object(&kinds::APPLICATION, name, spec, status)
+    };
+    let (early, late) = ("2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z");
+    for (revision, expected) in [(A, None), (B, Timestamp::parse_rfc3339(late))] {
+        let mut parent = synced("root", revision, late);
+        parent.0["status"]["resources"] = json!([{"group": "argoproj.io", "kind": "Application", "namespace": "ops", "name": "web"}]);
+        let (hub, child) = hub(&[synced("web", B, early), parent]);
+        assert_eq!(hub.unchanged_since(&child), expected);
+    }
+}

@@ -1,11 +1,9 @@
 //! One Kustomization, HelmRelease or Application, in the same words for both tools.
 
-use crate::kinds::{APPLICATION, HELM_RELEASE, KUSTOMIZATION};
-use crate::{argocd, flux, text, typed};
-use regraft_model::deployer::{Folder, LAST_WRITER, Obstacle, ObstacleKind, Tool};
+use regraft_model::deployer::{Folder, Obstacle, ObstacleKind, Tool};
 use regraft_model::sources::is_commit_id;
 use regraft_model::text::{one_line, redact, truncate};
-use regraft_model::{Object, ObjectKey, Revision};
+use regraft_model::{ObjectKey, Revision, Timestamp};
 use std::collections::BTreeMap;
 
 /// Longest message of a deployer that a status repeats, in bytes.
@@ -77,6 +75,8 @@ pub(crate) struct Status {
     pub(crate) version: String,
     /// Changes when the controller begins to apply other inputs. Empty before the first time.
     pub(crate) attempt: String,
+    /// The controller has applied nothing new since then.
+    pub(crate) applied_at: Option<Timestamp>,
     pub(crate) delay: Option<Obstacle>,
     /// When the running sync began, if ending it deletes no hook.
     pub(crate) terminable: Option<String>,
@@ -119,31 +119,6 @@ pub enum Running {
 }
 
 impl Unit {
-    /// None for any other kind.
-    #[must_use]
-    pub fn of(object: &Object) -> Option<Self> {
-        let key = object.key();
-        let (tool, (spec, status)) = match &key {
-            key if KUSTOMIZATION.has(key) => (Tool::Flux, flux::kustomization(object)),
-            key if HELM_RELEASE.has(key) => (Tool::Flux, flux::release(object)),
-            key if APPLICATION.has(key) => (Tool::ArgoCd, argocd::application(object)),
-            _ => return None,
-        };
-        let (metadata, wishes) = (
-            &object.0["metadata"],
-            ["regraft.dev/mode", "regraft.dev/policy"],
-        );
-        Some(Self {
-            key,
-            tool,
-            writer: text(&metadata[LAST_WRITER]).to_owned(),
-            labels: typed(&metadata["labels"]),
-            wishes: wishes.map(|name| object.annotation(name).map(str::to_owned)),
-            spec,
-            status,
-        })
-    }
-
     /// How far its controller is.
     #[must_use]
     pub fn phase(&self) -> &Phase {

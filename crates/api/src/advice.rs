@@ -19,21 +19,30 @@ pub(crate) fn left_to_people(incident: &Incident) -> String {
     if is_changed_outside_git(incident) {
         return "a person: undo that change where it was made.".to_owned();
     }
+    if has_reason(incident, regraft_remedy::BOT_REPEATS) {
+        return "a person: make the bot skip this version. regraft will not revert it again."
+            .to_owned();
+    }
     let cause = incident.diagnosis.as_ref().map(|it| it.cause);
     let by_class = || incident.class.signal().and_then(for_class);
     let step = cause.and_then(for_cause).or_else(by_class);
     format!(
         "a person: {}.",
-        step.unwrap_or("look at the evidence, and commit a fix")
+        step.unwrap_or(match incident.committed {
+            Some(_) => "the repair is in Git; find out why it has not taken effect",
+            None => "look at the evidence, and commit a fix",
+        })
     )
 }
 
 /// Whether the failure followed a change that came from no commit.
 pub(crate) fn is_changed_outside_git(incident: &Incident) -> bool {
+    has_reason(incident, regraft_remedy::CHANGED_OUTSIDE_GIT)
+}
+
+fn has_reason(incident: &Incident, reason: &str) -> bool {
     let outcome = incident.outcome.as_ref();
-    outcome.is_some_and(|it| {
-        Outcome::message_has_reason(&it.message, regraft_remedy::CHANGED_OUTSIDE_GIT)
-    })
+    outcome.is_some_and(|outcome| Outcome::message_has_reason(&outcome.message, reason))
 }
 
 const fn for_cause(cause: Cause) -> Option<&'static str> {

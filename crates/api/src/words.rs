@@ -110,8 +110,8 @@ fn after_end(document: &IncidentDocument) -> String {
     let open = targets.find_map(|target| target.incident.as_ref());
     if outcome == Some(OutcomeKind::Vetoed) || incident.is_vetoed() {
         let next = match document.unresolved {
-            Some(_) => "a person: commit a fix. regraft never commits the same repair again.",
-            None => "nothing: the same repair is never committed again. Fix it by a commit.",
+            Some(_) => "a person: it is not well yet. Push your own fix; regraft will not retry.",
+            None => "nothing. regraft will not repeat this repair.",
         };
         return next.to_owned();
     }

@@ -126,6 +126,19 @@ impl Alongside {
 }
 
 impl MemberConfig {
+    /// The credentials of `repositories` and `alongside.git`, in the form of `sources`.
+    #[must_use]
+    pub fn git_access(&self) -> Vec<regraft_source::Access> {
+        let entries = self.repositories.iter().chain(&self.alongside.entries);
+        let access = entries.map(|entry| regraft_source::Access {
+            url: entry.url.clone(),
+            credentials: entry.credentials.clone(),
+            ca: entry.ca.clone(),
+            ..Default::default()
+        });
+        access.collect()
+    }
+
     /// Whether regraft opens pull requests anywhere.
     #[must_use]
     pub fn has_forge(&self) -> bool {

@@ -29,12 +29,23 @@ pub(crate) struct SyncResult {
 }
 
 /// What regraft saw of another tool's sync.
+#[derive(Default)]
 pub(crate) struct Observed {
     pub(crate) status: DeployerStatus,
     /// When the files began to run.
     pub(crate) at: Timestamp,
     /// The files before them, and the newest revision that had those.
     pub(crate) replaced: Option<(Revision, TreeId)>,
+    /// For the first verification: since when the files ran well before regraft saw them.
+    pub(crate) well_since: Option<Timestamp>,
+    /// Present if the status lacks it.
+    pub(crate) verified: Option<VerifiedBuild>,
+}
+
+/// The digests of the verified revision.
+pub(crate) struct VerifiedBuild {
+    pub(crate) tree: TreeId,
+    pub(crate) inputs: BTreeMap<String, String>,
 }
 
 /// The part of a sync that has not reached the cluster yet.

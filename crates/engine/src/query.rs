@@ -82,17 +82,22 @@ impl Engine {
             if let Some(reason) = &tracked.unreadable {
                 report.unreadable.insert(repository.clone(), reason.clone());
             }
-            let mut problems = tracked.problems.clone();
-            let rendered = self.sources.rendered.values();
-            let here = rendered.filter(|rendered| {
-                // The problems of a deleted folder no longer matter.
-                rendered.application.deployer.is_none()
-                    && rendered.application.repository == *repository
-                    && tracked.tree(&rendered.application).is_some()
-            });
-            problems.extend(here.flat_map(|rendered| rendered.problems.iter().cloned()));
-            if !problems.is_empty() {
-                report.problems.insert(repository.clone(), problems);
+            if !tracked.problems.is_empty() {
+                report
+                    .problems
+                    .insert(repository.clone(), tracked.problems.clone());
+            }
+        }
+        for rendered in self.sources.rendered.values() {
+            let application = &rendered.application;
+            // The problems of a deleted folder no longer matter.
+            if !rendered.problems.is_empty()
+                && application.deployer.is_none()
+                && let Some(tracked) = self.sources.tracked.get(&application.repository)
+                && tracked.tree(application).is_some()
+            {
+                let problems = report.problems.entry(application.repository.clone());
+                problems.or_default().extend_from_slice(&rendered.problems);
             }
         }
         for (cluster, observed) in &self.cache.observed {

@@ -37,8 +37,8 @@ pub struct Deployer {
     pub object: ObjectKey,
     /// The side that the application's repository holds.
     pub side: Side,
-    /// The branch of each side that regraft can read.
-    pub remotes: BTreeMap<Side, Remote>,
+    /// The branch of each side that regraft can read. Boxed: a map has room for eleven.
+    pub remotes: BTreeMap<Side, Box<Remote>>,
     /// Each member reads it from the cluster. The state never has it, because inline values may be secret.
     #[serde(
         default,
@@ -178,7 +178,7 @@ impl Deployer {
     /// The branch that regraft follows.
     #[must_use]
     pub fn remote(&self) -> Option<&Remote> {
-        self.remotes.get(&self.side)
+        self.remotes.get(&self.side).map(Box::as_ref)
     }
 }
 

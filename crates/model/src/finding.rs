@@ -277,6 +277,13 @@ pub struct TargetStatus {
 }
 
 impl TargetStatus {
+    /// The verified revision, while its inputs are unknown: regraft has just turned to the application's other repository.
+    #[must_use]
+    pub fn unbuilt_verified(&self) -> Option<&Revision> {
+        let verified = self.verified.as_ref()?;
+        (self.deployer.is_some() && verified.tree.0.is_empty()).then_some(&verified.revision)
+    }
+
     /// Its signals of a class; `None` if they are unknown.
     pub fn signals_of(&self, class: SignalClass) -> Option<impl Iterator<Item = &Signal>> {
         let all = if class.is_measured() {

@@ -1,7 +1,7 @@
 //! The files and the build options of an Application.
 
-use crate::definition::{merge_yaml, set_value};
 use crate::unit::Origin;
+use crate::values::{merge_yaml, set_value};
 use crate::{first_of, items, resolved, text, typed};
 use regraft_model::Object;
 use regraft_model::build_options::{Helm, Image, Kustomize, Options};

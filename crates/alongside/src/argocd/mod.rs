@@ -7,7 +7,7 @@ use crate::unit::{Origin, Phase, Source, Spec, Status, obstacle, quoted};
 use crate::{digest, first_of, items, text};
 use regraft_model::deployer::{Obstacle, ObstacleKind};
 use regraft_model::sources::is_commit_id;
-use regraft_model::{Object, ObjectKey};
+use regraft_model::{Object, ObjectKey, Timestamp};
 use serde_json::Value;
 
 /// The address and the name of the hub itself.
@@ -138,6 +138,7 @@ fn status(object: &Object, index: usize) -> Status {
         } else {
             digest(&Value::from(used).to_string())
         },
+        applied_at: Timestamp::parse_rfc3339(text(&operation["finishedAt"])),
         delay: if is_running {
             Some(running_sync(operation, hook))
         } else {

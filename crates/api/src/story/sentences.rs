@@ -142,7 +142,8 @@ pub(super) fn why(
     let hooks = plan.and_then(regraft_remedy::hooks_not_undone);
     let notes = plan.and_then(regraft_remedy::notes);
     let mut guards = plan.into_iter().flat_map(|plan| &plan.guards);
-    let held = guards.find(|it| it.guard == Guard::Deployer && it.answer != Answer::Passed);
+    let held =
+        guards.find(|result| result.guard != Guard::Mode && result.answer == Answer::Propose);
     let held = held.map(|it| format!("The repair needs a person: {}.", it.message));
     let sentences = [fault, blame, cause, hooks, notes, held]
         .into_iter()

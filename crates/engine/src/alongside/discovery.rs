@@ -4,7 +4,7 @@
 //! Guarantees: a unit keeps its name. The applications of a hub that regraft cannot see stay as they are.
 
 use super::remotes::Remotes;
-use super::{inventory, is_blamable};
+use super::scene::{inventory, is_blamable};
 use crate::cache::{Cache, ObservedCluster};
 use crate::compat::Feature;
 use crate::effect::Level;
@@ -246,11 +246,14 @@ impl Survey<'_> {
             .and_then(|known| known.deployer.as_deref());
         let places = hub.places(unit);
         let remotes = BTreeMap::from_iter(places.iter().filter_map(|(side, place)| {
-            let known = recorded.and_then(|known| known.remotes.get(side));
+            let known = recorded
+                .and_then(|known| known.remotes.get(side))
+                .map(Box::as_ref);
             Some((
                 *side,
                 self.remotes
-                    .find(settings, &place.origin, known, self.facts.now, self.out)?,
+                    .find(settings, &place.origin, known, self.facts.now, self.out)
+                    .map(Box::new)?,
             ))
         }));
         // A side that has only just become readable may be the better one.

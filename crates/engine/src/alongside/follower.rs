@@ -4,13 +4,15 @@
 //! three agree, the target is **unsettled** and is not assessed: a new failure would count against the old files.
 //! Guarantees: a target is unsettled for [`MAX_UNSETTLED`] at most. After that, its changes count as having no commit.
 
-use super::Scene;
 use super::nudges::Nudger;
 use super::other_side::OtherSide;
-use super::release::Release;
+use super::past;
+use super::release::{REPORT_LAG, Release};
 use super::rendering::{of_cluster, of_files};
 use super::revision::{Reading, RevisionReader, at_head, has_had_time};
+use super::scene::Scene;
 use super::templates::{Cause, Templates};
+use super::verified_files::VerifiedFiles;
 use crate::deployed::{Observed, SyncResult};
 use crate::fleet::Rendered;
 use crate::preconditions::{check_cluster_identity, suspended};
@@ -22,8 +24,6 @@ use regraft_model::{
     ObjectKey, RepositoryName, Revision, Seconds, SourceTree, SyncReason, Timestamp,
 };
 
-/// An idle deployer reports the revision of a write within this time.
-pub(super) const REPORT_LAG: Seconds = Seconds(8);
 /// The longest wait for a busy deployer, or for Git.
 const MAX_UNSETTLED: Seconds = Seconds(60);
 /// How often a target that waits is looked at.
@@ -37,6 +37,7 @@ pub(crate) struct Follower {
     revision: RevisionReader,
     templates: Templates,
     other_side: OtherSide,
+    verified_files: VerifiedFiles,
     nudger: Nudger,
     unsettled_since: Option<Timestamp>,
     /// The side that the leader was asked to follow.
@@ -106,7 +107,7 @@ impl Follower {
         }
         self.unsettled_since = self.unsettled_since.filter(|_| is_unread);
         let running = rendering.as_deref().or(target.rendered())?;
-        let result = self.result(&scene, running);
+        let result = self.result(&scene, running, out);
         if self.release.is_behind
             && !is_unread
             && target
@@ -131,7 +132,11 @@ impl Follower {
         request: &BuildRequest,
         outcome: Result<SourceTree, String>,
     ) {
-        self.revision.built(now, &request.application, outcome);
+        if self.verified_files.has_sent(request) {
+            self.verified_files.built(request, outcome.ok());
+        } else {
+            self.revision.built(now, &request.application, outcome);
+        }
     }
 
     /// When and why Helm gave up the files that run.
@@ -236,7 +241,7 @@ impl Follower {
             let observed = Some(Observed {
                 status,
                 at: target.now,
-                replaced: None,
+                ..Observed::default()
             });
             result = Some(SyncResult {
                 observed,
@@ -305,7 +310,7 @@ impl Follower {
         }
     }
 
-    fn result(&mut self, scene: &Scene<'_>, rendered: &Rendered) -> SyncResult {
+    fn result(&mut self, scene: &Scene<'_>, rendered: &Rendered, out: &mut Outbox) -> SyncResult {
         let (release, is_read) = (&mut self.release, self.revision.current.is_some());
         // Argo CD reports a commit as synced before a parent or an ApplicationSet has handed its values on.
         let inherits = scene.application.recipe().is_some_and(|recipe| {
@@ -347,12 +352,24 @@ impl Follower {
         };
         let sync = suspended(scene.target, scene.application)
             .unwrap_or_else(|| self.release.sync_status(scene, &status));
+        let is_verified = scene.target.reported().is_some_and(|known| {
+            known.verified.is_some()
+                && known
+                    .deployer
+                    .as_ref()
+                    .is_some_and(|known| known.repository == status.repository)
+        });
+        // After a change that regraft has seen, its own observation counts.
+        let is_inherited =
+            !is_verified && self.release.replaced.is_none() && status.changes.is_empty();
         SyncResult {
             in_sync_with: has_begun.then(|| (rendered.revision.clone(), rendered.tree.clone())),
             observed: Some(Observed {
                 status,
                 at: self.release.at,
                 replaced: self.release.replaced.clone(),
+                well_since: is_inherited.then(|| past::well_since(scene)).flatten(),
+                verified: self.verified_files.read(scene, out),
             }),
             ..sync.into()
         }

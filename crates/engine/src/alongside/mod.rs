@@ -11,136 +11,15 @@ mod discovery;
 mod follower;
 mod nudges;
 mod other_side;
+mod past;
 mod release;
 mod remotes;
 mod rendering;
 mod revision;
+mod scene;
 mod templates;
+mod verified_files;
 
 pub(crate) use discovery::Discovery;
 pub(crate) use follower::{Followed, Follower};
 pub(crate) use release::blocked_by_pod;
-
-use crate::cache::{Connection, ObservedCluster};
-use crate::deployed::sync_status;
-use crate::{Facts, Target};
-use regraft_alongside::{Allowed, Hub, Place, Settings, Signing, Unit};
-use regraft_model::deployer::{Deployer, Obstacle, Side};
-use regraft_model::finding::{SyncState, SyncStatus};
-use regraft_model::{Application, ObjectKey, SyncReason};
-use std::collections::{BTreeMap, BTreeSet};
-
-/// A target with the deployer's object behind it.
-struct Scene<'a> {
-    target: Target<'a>,
-    application: &'a Application,
-    deployer: &'a Deployer,
-    settings: &'a Settings,
-    observed: &'a ObservedCluster,
-    hub: &'a Hub,
-    unit: &'a Unit,
-    places: BTreeMap<Side, Place>,
-    /// Its objects of the watched kinds.
-    inventory: BTreeSet<ObjectKey>,
-}
-
-impl<'a> Scene<'a> {
-    /// Fails with the target's status while the hub or the destination is not fully known (I7).
-    fn of(
-        facts: Facts<'a>,
-        target: Target<'a>,
-        application: &'a Application,
-        deployer: &'a Deployer,
-    ) -> Result<Self, SyncStatus> {
-        let unknown =
-            |reason: &str, message: String| sync_status(SyncState::Unknown, reason, message);
-        let Deployer {
-            tool,
-            cluster,
-            object,
-            ..
-        } = deployer;
-        let home = facts.cache.observed.get(cluster);
-        if let Some(Connection::Lost { reason }) = home.map(|home| &home.connection) {
-            return Err(sync_status(
-                SyncState::Unreachable,
-                "Unreachable",
-                format!("{tool} runs in {cluster}: {reason}"),
-            ));
-        }
-        let listing = || {
-            unknown(
-                "Listing",
-                format!("the objects of {tool} in {cluster} are being listed"),
-            )
-        };
-        let (hub, observed) = home
-            .and_then(ObservedCluster::listed_hub)
-            .zip(target.observed)
-            .ok_or_else(listing)?;
-        if let Some((kind, reason)) = hub.unseen().find(|(kind, _)| *kind == object.kind) {
-            return Err(unknown(
-                SyncReason::KindUnseen.as_str(),
-                format!("{kind} cannot be seen in {cluster}: {reason}"),
-            ));
-        }
-        let unit = hub
-            .unit(object)
-            .ok_or_else(|| unknown("Leaving", format!("{object} is gone")))?;
-        let inventory = inventory(unit, Some(observed));
-        if let Some(gap) = observed.deployed_cache_gap(&inventory) {
-            return Err(unknown(
-                gap.reason,
-                format!("{}: {}", target.key.cluster, gap.message),
-            ));
-        }
-        Ok(Self {
-            target,
-            application,
-            deployer,
-            settings: &facts.sources.alongside,
-            observed,
-            hub,
-            unit,
-            places: hub.places(unit),
-            inventory,
-        })
-    }
-
-    fn obstacle(&self) -> Option<Obstacle> {
-        let access = self
-            .deployer
-            .remote()
-            .and_then(|remote| self.settings.access(&remote.url));
-        let signing = access.map_or(Signing::Unsigned, |(access, _)| access.signing);
-        let mut obstacle = self.hub.obstacle(self.unit, signing, self.target.now)?;
-        if self.settings.allowed.contains(&Allowed::Terminate) && self.unit.can_terminate(&obstacle)
-        {
-            obstacle.message += ", and so does regraft once it has committed a repair";
-        }
-        Some(obstacle)
-    }
-
-    /// The mistake in the unit's annotations.
-    fn mistake(&self) -> Option<String> {
-        self.settings.healing(self.unit, None).err()
-    }
-
-    /// The repository that regraft follows, whether or not it may read it.
-    fn place(&self) -> Option<&Place> {
-        self.places.get(&self.deployer.side)
-    }
-}
-
-/// A status may list an object late, or never.
-fn inventory(unit: &Unit, destination: Option<&ObservedCluster>) -> BTreeSet<ObjectKey> {
-    let labelled = destination
-        .into_iter()
-        .flat_map(|observed| observed.deployed.labelled_for(&unit.key));
-    unit.inventory().iter().chain(labelled).cloned().collect()
-}
-
-/// Whether a commit that changes this object can be blamed for its failure.
-fn is_blamable(key: &ObjectKey) -> bool {
-    key.workload_kind().is_healed || crate::assess::is_service(key)
-}

@@ -2,15 +2,15 @@
 //!
 //! Guarantees: a repair gets a few nudges at most, and none while a person holds it back or this member's state may be stale.
 
-use super::Scene;
 use super::revision::at_head;
+use super::scene::Scene;
 use crate::Outbox;
 use crate::deployed::{has_effect, rollback_of, runs_on};
 use crate::effect::Effect;
 use crate::fleet::Rendered;
 use regraft_alongside::Allowed;
 use regraft_model::deployer::ObstacleKind;
-use regraft_model::{Phase, Revision, Timestamp};
+use regraft_model::{Incident, Phase, Revision, Timestamp};
 
 /// A child can follow only after its parent, and a write may fail. So nudges are repeated after these pauses.
 const PAUSES_MS: [i64; 5] = [5_000, 15_000, 60_000, 180_000, 0];
@@ -91,7 +91,31 @@ fn committed_repair<'a>(scene: &Scene<'a>, running: &Rendered) -> Option<&'a Rev
                 .filter(|(_, restored)| !runs_on(restored, running))?
                 .0,
         )
-    })?
+    })
+    .or_else(|| unplanned_repair(scene, files, running))?
     .committed
     .as_ref()
+}
+
+/// The newest repair in the repository, if the head gives a failing workload its verified inputs back. A plan names only the
+/// applications whose failures were confirmed by then.
+fn unplanned_repair<'a>(
+    scene: &Scene<'a>,
+    head: &Rendered,
+    running: &Rendered,
+) -> Option<&'a Incident> {
+    let status = scene.target.reported()?;
+    let trouble = head.digests.iter().find_map(|(key, inputs)| {
+        let name = key.to_string();
+        let is_restored = status.verified_inputs.get(&name) == Some(inputs)
+            && running.digests.get(key) != Some(inputs);
+        status.troubles.get(&name).filter(|_| is_restored)
+    })?;
+    let incidents = scene.target.state.incidents.values();
+    let repairs = incidents.filter(|incident| {
+        incident.repository == scene.application.repository
+            && incident.committed.is_some()
+            && incident.ended_at.is_none_or(|at| at >= trouble.since)
+    });
+    repairs.max_by_key(|incident| incident.opened_at)
 }

@@ -1,6 +1,6 @@
 //! The second repository of an application. regraft turns to it when the first does not account for a change.
 
-use super::Scene;
+use super::scene::Scene;
 use regraft_alongside::{Running, is_deployer};
 use regraft_model::deployer::Side;
 use regraft_model::{Revision, Seconds, Timestamp};

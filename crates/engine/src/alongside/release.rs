@@ -1,7 +1,6 @@
 //! How far a deployer has got with one set of files, and the sync status that follows.
 
-use super::Scene;
-use super::follower::REPORT_LAG;
+use super::scene::Scene;
 use crate::Target;
 use crate::deployed::{rollback_of, sync_status};
 use regraft_alongside::Phase;
@@ -9,7 +8,10 @@ use regraft_detect::{is_live, is_ready};
 use regraft_model::deployer::DeployerStatus;
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::workload::Pods;
-use regraft_model::{Mode, Object, Revision, SyncReason, Timestamp, TreeId};
+use regraft_model::{Mode, Object, Revision, Seconds, SyncReason, Timestamp, TreeId};
+
+/// An idle deployer reports the revision of a write within this time.
+pub(super) const REPORT_LAG: Seconds = Seconds(8);
 
 /// The fate of the files that run. A deployer forgets it with each routine run.
 #[derive(Debug, Default)]
@@ -78,7 +80,10 @@ impl Release {
             None if !self.is_complete => sync_status(
                 SyncState::OutOfSync,
                 SyncReason::Applying,
-                obstacle.unwrap_or_else(|| format!("{tool} has not finished its sync")),
+                // A running sync is no obstacle until a newer commit waits for it.
+                obstacle
+                    .filter(|_| *scene.unit.phase() != Phase::Applying)
+                    .unwrap_or_else(|| format!("{tool} has not finished its sync")),
             ),
             // People hear of these before the first incident.
             None if scene.application.mode == Mode::Observe => sync_status(

@@ -1,6 +1,6 @@
 //! The objects by which a target of another tool is assessed.
 
-use super::{Scene, is_blamable};
+use super::scene::{Scene, is_blamable};
 use crate::fleet::Rendered;
 use regraft_alongside::{Running, digest};
 use regraft_model::packed::Packed;

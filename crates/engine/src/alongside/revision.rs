@@ -2,8 +2,8 @@
 //!
 //! Guarantees: a revision counts only once the recorded head contains it, so a history always reaches its suspects.
 
-use super::Scene;
 use super::rendering::of_files;
+use super::scene::Scene;
 use super::templates::Templates;
 use crate::effect::{BuildRequest, Effect};
 use crate::fleet::Rendered;
@@ -163,25 +163,34 @@ impl RevisionReader {
     }
 
     fn request(&mut self, scene: &Scene<'_>, revision: Revision, out: &mut Outbox) {
-        let (target, application) = (scene.target, scene.application);
+        let target = scene.target;
         let due = *self
             .request_at
             .get_or_insert(Timestamp(target.now.0 + AWAIT_HEAD_MS));
-        if target.now < due
-            || scene.deployer.recipe.is_none()
-            || target.read_head(&application.repository).is_none()
-        {
-            return;
+        if target.now >= due && request_build(scene, revision, out).is_some() {
+            self.request_at = Some(Timestamp(target.now.0 + REQUEST_TIMEOUT_MS));
         }
-        self.request_at = Some(Timestamp(target.now.0 + REQUEST_TIMEOUT_MS));
-        let request = BuildRequest {
-            target: target.key.clone(),
-            number: out.next_request(),
-            application: application.clone(),
-            revision,
-        };
-        out.push(Effect::Build(Box::new(request)));
     }
+}
+
+/// Returns the number of the request; none until this member has the recipe and the repository.
+pub(super) fn request_build(
+    scene: &Scene<'_>,
+    revision: Revision,
+    out: &mut Outbox,
+) -> Option<u64> {
+    let (target, application) = (scene.target, scene.application);
+    application
+        .recipe()
+        .and(target.read_head(&application.repository))?;
+    let number = out.next_request();
+    out.push(Effect::Build(Box::new(BuildRequest {
+        target: target.key.clone(),
+        number,
+        application: application.clone(),
+        revision,
+    })));
+    Some(number)
 }
 
 /// The application's build at the recorded head, once this member has it.

@@ -2,7 +2,7 @@
 //!
 //! Assumptions: a member sees no change from before it began to follow the target.
 
-use super::{Scene, is_blamable};
+use super::scene::{Scene, is_blamable};
 use crate::fleet::Rendered;
 use crate::small_map::SmallMap;
 use regraft_alongside::is_deployer;

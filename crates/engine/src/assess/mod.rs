@@ -107,6 +107,10 @@ impl Assessor {
             .observed
             .as_ref()
             .map_or(target.now, |observed| observed.at);
+        let well_before = result
+            .observed
+            .as_ref()
+            .and_then(|observed| observed.well_since);
         verified::follow_deployer(target, before, result.observed, &mut status);
         if result.in_sync_with.is_some() && result.unfinished.is_none() {
             note_release(target, &mut status);
@@ -142,7 +146,7 @@ impl Assessor {
             self.last_applied.follow(target, before, &mut status);
             status.traffic.services = traffic::services(target, before, &status);
         }
-        self.verify_and_schedule(target, &mut status, out);
+        self.verify_and_schedule(target, &mut status, well_before, out);
         Some(status)
     }
 
@@ -194,6 +198,7 @@ impl Assessor {
         &mut self,
         target: Target<'_>,
         status: &mut TargetStatus,
+        well_before: Option<Timestamp>,
         out: &mut Outbox,
     ) {
         let is_steady = status.sync.state == SyncState::Synced && status.health == Health::Healthy;
@@ -208,7 +213,7 @@ impl Assessor {
         if let Some(at) = self.workloads.next_deadline(target.now, quiet) {
             out.queue.add_at(target.key, at);
         }
-        if let Some(at) = verified::verify_revision(target, status, self.proofs.due) {
+        if let Some(at) = verified::verify_revision(target, status, well_before, self.proofs.due) {
             out.queue.add_at(target.key, at);
         }
         // A deadline in the past could not be handled now, so it must not requeue the target.

@@ -8,17 +8,18 @@ use crate::deployed::Observed;
 use crate::{Feature, Target};
 use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStatus};
 use regraft_model::impact::MOUNT_DELAY;
-use regraft_model::{Policy, Seconds, Timestamp};
+use regraft_model::{Policy, Seconds, Timestamp, TreeId};
 use std::collections::BTreeMap;
 
 /// A revision that an outage keeps from being verified is checked again after this.
 const RECHECK_AFTER: Seconds = Seconds(5);
 
 /// Marks the applied inputs as verified once they were healthy for the policy's window without a break. Returns when to requeue
-/// while the window still runs. It lasts at least until `proof_due`.
+/// while the window still runs. It begins at `well_before` if that is earlier, and lasts at least until `proof_due`.
 pub(super) fn verify_revision(
     target: Target<'_>,
     status: &mut TargetStatus,
+    well_before: Option<Timestamp>,
     proof_due: Option<Timestamp>,
 ) -> Option<Timestamp> {
     let unsettled = &status.unsettled;
@@ -47,8 +48,9 @@ pub(super) fn verify_revision(
     let verify_for = application.policy.verify_for;
     let measured_for = measured_for(target, status, rendered, &application.policy)
         .max(watched_for(target, status, &application.policy));
-    let until = well_since
-        .max(applied.at)
+    let seen_since = well_since.max(applied.at);
+    let until = well_before
+        .map_or(seen_since, |before| before.min(seen_since))
         .plus(verify_for.max(measured_for))
         .max(proof_due.unwrap_or_default());
     if target.now < until {
@@ -78,12 +80,15 @@ pub(super) fn verify_revision(
 pub(super) fn follow_deployer(
     target: Target<'_>,
     before: &TargetStatus,
-    observed: Option<Observed>,
+    mut observed: Option<Observed>,
     status: &mut TargetStatus,
 ) {
     let is_followed = target
         .application()
         .is_some_and(|application| application.deployer.is_some());
+    let built = observed
+        .as_mut()
+        .and_then(|observed| observed.verified.take());
     let (now, replaced) = observed
         .map(|observed| (Box::new(observed.status), observed.replaced))
         .unzip();
@@ -102,7 +107,8 @@ pub(super) fn follow_deployer(
             .zip(turned)
             .map(|(verified, (_, revision))| AppliedInputs {
                 revision,
-                ..verified
+                tree: TreeId::default(),
+                at: verified.at,
             });
         (status.applied, status.verified_inputs, status.earlier) = Default::default();
     } else if let Some((verified, (revision, tree))) =
@@ -111,6 +117,9 @@ pub(super) fn follow_deployer(
     {
         // A history from here is short, however many commits the repository has had since the verification.
         verified.revision = revision;
+    }
+    if let Some((verified, built)) = status.verified.as_mut().zip(built) {
+        (verified.tree, status.verified_inputs) = (built.tree, built.inputs);
     }
 }
 

@@ -17,7 +17,7 @@ impl Sources {
         let remotes = applications
             .iter()
             .filter_map(|application| application.deployer.as_ref())
-            .flat_map(|deployer| deployer.remotes.values());
+            .flat_map(|deployer| deployer.remotes.values().map(Box::as_ref));
         let remotes = remotes.filter(|remote| {
             self.found.contains_key(&remote.name) || !self.tracked.contains_key(&remote.name)
         });

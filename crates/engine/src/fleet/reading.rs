@@ -96,8 +96,16 @@ impl Sources {
             if known
                 .is_none_or(|known| known.fleet != effective.fleet || known.kept != effective.kept)
             {
-                let all = state.assignments.keys().cloned();
-                out.queue.targets.extend(all);
+                // Another tool's application does not depend on those of other repositories.
+                let is_affected = |target: &&TargetKey| {
+                    let followed = state.discovered.applications.get(&target.application);
+                    followed.is_none_or(|followed| followed.repository == *repository)
+                        || known
+                            .is_none_or(|known| known.fleet.clusters != effective.fleet.clusters)
+                };
+                out.queue
+                    .targets
+                    .extend(state.assignments.keys().filter(is_affected).cloned());
             }
             self.effective.insert(repository.clone(), effective);
         }

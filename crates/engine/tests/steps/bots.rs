@@ -246,7 +246,7 @@ fn without_a_file_regraft_reverts_once_more_and_pages_with_the_line() {
     shop.wait(900);
     assert_eq!((shop.git.requests.len(), shop.pages.len()), (2, 2));
     assert_contains(&shop.pages[1].1, "makes no third");
-    assert!(!shop.pages[1].1.contains("Veto"), "{:?}", shop.pages);
+    assert_contains(&shop.pages[1].1, "Escalated: SameAction");
     assert_contains(&shop.pages[1].1, line);
 }
 

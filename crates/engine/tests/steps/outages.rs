@@ -272,7 +272,7 @@ fn a_suspect_whose_revert_did_not_help_is_not_reverted_again_beside_a_rival() {
     assert_eq!(shop.file("api"), manifest("api", "3"));
     let later = &shop.repairs()[3..];
     assert!(
-        later.iter().all(|repair| repair.starts_with("proposed")),
+        !later.is_empty() && later.iter().all(|repair| repair.starts_with("proposed")),
         "{later:?}"
     );
     assert_eq!(shop.pages.len(), 1, "{:?}", shop.pages);

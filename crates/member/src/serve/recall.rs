@@ -4,9 +4,11 @@
 use super::engine::Engine;
 use super::state;
 use regraft_engine::Event;
-use regraft_model::id::TargetKey;
+use regraft_model::id::{ApplicationName, TargetKey};
 use regraft_model::object::ObjectKey;
 use regraft_replica::{Replica, WeakReplica};
+use regraft_state::store::ReadError;
+use regraft_state::view::Baselines;
 
 pub(super) struct Recall {
     replica: WeakReplica,
@@ -29,15 +31,15 @@ impl Recall {
         &self,
         target: TargetKey,
         workload: ObjectKey,
-        namesakes: Vec<regraft_model::ApplicationName>,
+        namesakes: Vec<ApplicationName>,
     ) {
         let (replica, engine) = (self.replica.clone(), self.engine.clone());
         self.runtime.spawn_blocking(move || {
             let Some(replica) = replica.upgrade() else {
                 return;
             };
-            let shared = namesakes.iter().chain([&target.application]).try_fold(regraft_state::view::Baselines::default(), |mut all, application| {
-state::baselines(&replica, application, &workload.name).map(|mut shared| { all.known.append(&mut shared.known); all.unreadable.append(&mut shared.unreadable); all }) });
+            let applications = namesakes.iter().chain([&target.application]);
+            let shared = baselines(&replica, applications, &workload.name);
             drop(replica);
             match shared {
                 Ok(shared) => engine.tell_blocking(Event::Recalled {
@@ -51,4 +53,19 @@ state::baselines(&replica, application, &workload.name).map(|mut shared| { all.k
             }
         });
     }
+}
+
+/// A later application wins for a cluster that several have.
+fn baselines<'a>(
+    replica: &Replica,
+    applications: impl Iterator<Item = &'a ApplicationName>,
+    workload: &str,
+) -> Result<Baselines, ReadError> {
+    let mut all = Baselines::default();
+    for application in applications {
+        let mut shared = state::baselines(replica, application, workload)?;
+        all.known.append(&mut shared.known);
+        all.unreadable.append(&mut shared.unreadable);
+    }
+    Ok(all)
 }

@@ -1,6 +1,6 @@
 //! `regraft import`: Applications for the objects of Flux or Argo CD.
 
-use super::access::source_access;
+use super::access::import_access;
 use super::api_server::ContextServer;
 use super::up::Context;
 use super::{Exit, Failure, complain, lock, print};
@@ -84,13 +84,14 @@ fn from_cluster(
     if names.is_empty() {
         return Ok(exit);
     }
+    let access = import_access(config);
     // One missing chart keeps no other application from its comparison.
     if !args.dry_run
-        && let Err(failure) = lock::pin(&args.folder, names, config)
+        && let Err(failure) = lock::pin(&args.folder, names, access.clone())
     {
         complain(&failure.to_string());
     }
-    let sources = Sources::read(&args.folder)?.with_access(source_access(config));
+    let sources = Sources::read(&args.folder)?.with_access(access);
     let servers: Vec<_> = servers
         .iter()
         .map(|(cluster, server)| (cluster.as_str(), server as &dyn ApiServer))

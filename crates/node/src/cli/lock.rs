@@ -6,7 +6,7 @@ use clap::Args;
 use regraft_manifests::{Sources, errors};
 use regraft_model::sources::{LOCKS_FOLDER, lock_file};
 use regraft_model::text::counted;
-use regraft_source::{Pins, Resolver};
+use regraft_source::{Access, Pins, Resolver};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -23,25 +23,29 @@ pub(crate) struct LockArgs {
     application: Vec<String>,
 }
 
+pub(super) fn run(args: &LockArgs, config: Option<&Path>) -> Result<(), Failure> {
+    lock(args, source_access(config))
+}
+
 /// Pins the new sources of some applications.
 pub(super) fn pin(
     folder: &Path,
     application: Vec<String>,
-    config: Option<&Path>,
+    access: Vec<Access>,
 ) -> Result<(), Failure> {
-    run(
+    lock(
         &LockArgs {
             folder: folder.to_owned(),
             update: false,
             application,
         },
-        config,
+        access,
     )
 }
 
 /// An application with a problem keeps its lock file, and the others get theirs.
-pub(super) fn run(args: &LockArgs, config: Option<&Path>) -> Result<(), Failure> {
-    let sources = Sources::read(&args.folder)?.with_access(source_access(config));
+fn lock(args: &LockArgs, access: Vec<Access>) -> Result<(), Failure> {
+    let sources = Sources::read(&args.folder)?.with_access(access);
     if sources.is_bare() {
         let action = "name a working copy with Applications";
         return Err(Failure::new(

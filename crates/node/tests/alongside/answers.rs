@@ -1,7 +1,7 @@
 //! What regraft must do in a play. Without a member, a person makes the repairs.
 
 use regraft_testbed::AuditMark;
-use regraft_testbed::alongside::User;
+use regraft_testbed::alongside::{Repository, User};
 use regraft_testbed::fleet::{list, newest_incident};
 use serde_json::{Value, json};
 
@@ -31,9 +31,11 @@ impl Team<'_> {
 
     /// One bad commit breaks this application and another one, and one revert repairs both.
     #[track_caller]
-    pub(crate) fn expect_shared_revert(&self, other: &str, file: &str) {
+    pub(crate) fn expect_shared_revert(&self, other: &str, repository: &Repository, file: &str) {
         self.expect_listed(other, is_verified);
-        let release = self.release(file, CRASHING);
+        self.expect_verified();
+        let release = Release::push(repository, file, CRASHING);
+        self.wait_until_applied(CRASHING);
         if self.is_by_hand() {
             self.revert_by_hand(&release);
         } else {

@@ -24,6 +24,10 @@ const PLAYS: &[Play] = &[
     ("retry", a_sync_that_retries_the_bad_commit_is_terminated),
     ("manual", manual_sync_gets_a_proposal),
     ("template", one_revert_of_a_template_repairs_two_children),
+    (
+        "turned",
+        one_revert_of_a_chart_repairs_children_that_their_parent_changed_last,
+    ),
     ("skipped", a_skipped_application_gets_a_proposal),
     ("no-prune", a_revert_does_not_wait_for_pruning),
     ("override", the_file_of_image_updater_is_reverted),
@@ -216,7 +220,7 @@ fn a_sync_is_not_terminated_while_its_hook_runs(team: &Team<'_>) {
     team.write_yaml("app/migration.yaml", &hook);
     team.install_folder("app");
     finish_hooks();
-    let release = team.release_before(CRASHING, || {
+    let release = team.release_before(MANIFEST, CRASHING, || {
         team.wait_for_object("Application", team.name, |application| {
             let message = application["status"]["operationState"]["message"].to_string();
             message.contains("waiting for completion of hook")
@@ -244,7 +248,7 @@ fn a_sync_that_retries_the_bad_commit_is_terminated(team: &Team<'_>) {
     let mut application = application(team, "app");
     application["spec"]["syncPolicy"]["retry"] = json!({"limit": -1});
     team.install(&[application]);
-    let release = team.release_before(HANGING, || {
+    let release = team.release_before(MANIFEST, HANGING, || {
         team.wait_for_object("Application", team.name, |application| {
             application["status"]["operationState"]["retryCount"].as_u64() > Some(0)
         });
@@ -293,7 +297,7 @@ fn a_repair_waits_for_the_sync_window(team: &Team<'_>) {
     let schedule = format!("{} {} * * *", minute % 60, minute / 60 % 24);
     let deny =
         json!([{"kind": "deny", "schedule": schedule, "duration": "1h", "applications": ["*"]}]);
-    let release = team.release_before(CRASHING, || set_windows(deny));
+    let release = team.release_before(MANIFEST, CRASHING, || set_windows(deny));
     team.expect_wait_for("sync window");
     if !team.is_by_hand() {
         let incident = team.wait_for_incident("its deadline", |_| true);
@@ -332,14 +336,53 @@ fn one_revert_of_a_template_repairs_two_children(team: &Team<'_>) {
         team,
         &argocd::application_set(team.name, &generator, &template),
     );
-    team.expect_shared_revert(other, CHILD);
+    team.expect_shared_revert(other, &team.repository, CHILD);
+}
+
+fn one_revert_of_a_chart_repairs_children_that_their_parent_changed_last(team: &Team<'_>) {
+    let (other, file) = ("turned-other", "apps/other.yaml");
+    let charts = team.world.site.add_repository("turned-charts").unwrap();
+    team.write_chart(&charts, GOOD);
+    let template = alongside::deployment(team.name, "{{ .Values.tag }}")
+        + "          args: [{{ .Values.colour }}]\n";
+    charts
+        .person
+        .write("chart/templates/deployment.yaml", &template)
+        .unwrap();
+    charts.publish("Add the chart").unwrap();
+    let child = |name, colour: &str| {
+        let folder = Folder {
+            name,
+            path: "chart",
+            namespace: name,
+        };
+        let mut child = argocd::application(folder, &charts.url);
+        child["spec"]["source"]["helm"] = json!({"valuesObject": {"colour": colour}});
+        child
+    };
+    let expect_verified_at = |revision: String| {
+        for name in [team.name, other] {
+            team.expect_listed(name, |listed| listed["verified"] == revision);
+        }
+    };
+    team.client.create_namespace(other).unwrap();
+    team.write_yaml(file, &child(other, "red"));
+    install_with_parent(team, &child(team.name, "red"));
+    expect_verified_at(charts.bare.head().unwrap());
+    team.write_yaml(file, &child(other, "green"));
+    team.write_yaml(CHILD, &child(team.name, "green"));
+    expect_verified_at(team.repository.publish("Change the colour").unwrap());
+    team.expect_shared_revert(other, &charts, "chart/values.yaml");
+    if !team.is_by_hand() {
+        assert!(team.patches().contains(other), "{other} got no refresh");
+    }
 }
 
 fn a_skipped_application_gets_a_proposal(team: &Team<'_>) {
     team.write_deployment(MANIFEST);
     team.install_folder("app");
     let skip = json!({"metadata": {"annotations": {"argocd.argoproj.io/skip-reconcile": "true"}}});
-    let release = team.release_before(CRASHING, || {
+    let release = team.release_before(MANIFEST, CRASHING, || {
         team.wait_for_object("Application", team.name, |application| {
             application["operation"].is_null()
         });

@@ -1,6 +1,7 @@
 //! The plays that are the same for both deployers.
 
-use regraft_testbed::alongside::{self, Folder};
+use regraft_testbed::Installation;
+use regraft_testbed::alongside::{self, Folder, User};
 use regraft_testbed::fleet::{list, newest_incident};
 use regraft_testbed::git::Author;
 use serde_json::Value;
@@ -12,6 +13,10 @@ pub(crate) const PLAYS: &[Play] = &[
     (
         "observed",
         read_rights_suffice_to_list_applications_and_their_failures,
+    ),
+    (
+        "unverified",
+        a_release_before_the_first_verification_is_named_in_the_page,
     ),
     ("plain", a_bad_image_in_a_plain_folder_is_reverted),
     ("base", a_bad_image_in_a_kustomize_base_is_reverted),
@@ -38,12 +43,14 @@ fn read_rights_suffice_to_list_applications_and_their_failures(team: &Team<'_>) 
     if team.is_by_hand() {
         return;
     }
-    let observer = team
-        .world
-        .site
-        .start_observer(&alongside::policy("default", 3))
-        .unwrap();
-    let listed_with = |field: &str, words: &str| {
+    let install = || {
+        team.world
+            .site
+            .start_observer(&alongside::policy("default", 3))
+            .unwrap()
+    };
+    let observer = install();
+    let listed_with = |observer: &Installation, field: &str, words: &str| {
         let all = observer.json(&["get", "applications"]).unwrap();
         let own = list(&all).find(|application| application["name"] == team.name);
         let own = own.ok_or("it is not listed")?;
@@ -51,7 +58,7 @@ fn read_rights_suffice_to_list_applications_and_their_failures(team: &Team<'_>) 
         has_words.then(|| own.clone()).ok_or(own.to_string())
     };
     let listed = team.wait("the list shows its health", || {
-        listed_with("health", "Healthy")
+        listed_with(&observer, "health", "Healthy")
     });
     assert_eq!(listed["mode"], "observe", "{listed}");
     assert_eq!(listed["workloads"], 1, "{listed}");
@@ -63,10 +70,22 @@ fn read_rights_suffice_to_list_applications_and_their_failures(team: &Team<'_>) 
     );
 
     let good = team.repository.bare.head().unwrap();
-    team.wait("it is verified", || listed_with("verified", &good));
+    team.wait("it is verified", || {
+        listed_with(&observer, "verified", &good)
+    });
+
+    // A new installation counts the time that the release has run before it.
+    drop(observer);
+    std::fs::remove_dir_all(team.world.dir.path().join(User::Observer.name())).unwrap();
+    let observer = install();
+    let first = team.wait("its first report", || {
+        listed_with(&observer, "health", "Healthy")
+    });
+    assert_eq!(first["verified"], good, "{first}");
+
     let release = Release::push(&team.repository, MANIFEST, CRASHING);
     team.wait("the list shows its failure", || {
-        listed_with("failures", "CrashLoop")
+        listed_with(&observer, "failures", "CrashLoop")
     });
     let answer = team.wait("an incident explains it", || {
         let all = observer.json(&["get", "incidents"]).unwrap();
@@ -85,6 +104,18 @@ fn read_rights_suffice_to_list_applications_and_their_failures(team: &Team<'_>) 
         newest_incident(&team.world.list("incidents").unwrap(), team.name),
         None
     );
+}
+
+fn a_release_before_the_first_verification_is_named_in_the_page(team: &Team<'_>) {
+    team.write_deployment(MANIFEST);
+    team.install_folder("app");
+    team.wait_for_good_pods();
+    team.expect_listed(team.name, |listed| {
+        listed["health"] == "Healthy" && listed["sync"] == "Synced" && listed["message"] == ""
+    });
+    let release = Release::push(&team.repository, MANIFEST, CRASHING);
+    team.expect_page(&format!("applied {}", &release.head[..8]));
+    team.expect_page(CRASHING);
 }
 
 fn a_bad_image_in_a_plain_folder_is_reverted(team: &Team<'_>) {
@@ -129,7 +160,7 @@ fn one_revert_repairs_the_hub_and_a_cluster_that_it_deploys_to(team: &Team<'_>) 
         .deploy(folder, &team.repository.url)
         .unwrap();
     team.expect_listed(name, |listed| listed["cluster"] == "edge");
-    team.expect_shared_revert(name, MANIFEST);
+    team.expect_shared_revert(name, &team.repository, MANIFEST);
 }
 
 fn invalid_manifests_block_the_application_and_leave_its_pods(team: &Team<'_>) {

@@ -71,7 +71,16 @@ fn values_are_reverted_in_the_parent(team: &Team<'_>) {
 }
 
 fn a_release_that_helm_rolls_back_and_retries_is_reverted(team: &Team<'_>) {
-    revert_values(team, json!({"remediation": {"retries": 3}}));
+    let mut child = helm_release(team);
+    child["spec"]["upgrade"] = json!({"remediation": {"retries": 3}});
+    child["spec"]["values"] = json!({"tag": GOOD});
+    install_with_parent(team, child);
+    let release = team.release_before(CHILD, CRASHING, || {
+        team.wait_for_object("HelmRelease", team.name, |release| {
+            release["status"]["upgradeFailures"].as_u64() > Some(1)
+        });
+    });
+    team.expect_revert(&release);
 }
 
 fn a_release_that_helm_never_rolls_back_is_reverted(team: &Team<'_>) {

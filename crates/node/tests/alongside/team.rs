@@ -138,7 +138,12 @@ impl<'a> Team<'a> {
 
     /// The same, but regraft is suspended until the obstacle to the repair is there. On a busy machine it would be quicker.
     #[track_caller]
-    pub(crate) fn release_before(&self, tag: &str, obstacle: impl FnOnce()) -> Release<'_> {
+    pub(crate) fn release_before<'r>(
+        &'r self,
+        file: &'r str,
+        tag: &str,
+        obstacle: impl FnOnce(),
+    ) -> Release<'r> {
         let tell = |command| {
             if let Some(regraft) = &self.world.regraft {
                 regraft.regraft(&[command, self.name]).unwrap();
@@ -146,7 +151,7 @@ impl<'a> Team<'a> {
         };
         self.expect_verified();
         tell("suspend");
-        let release = Release::push(&self.repository, MANIFEST, tag);
+        let release = Release::push(&self.repository, file, tag);
         self.wait_until_applied(tag);
         obstacle();
         tell("resume");

@@ -14,8 +14,10 @@ use crate::both;
 use crate::team::Team;
 
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// These plays set up an obstacle after the bad release has arrived, so regraft confirms their failures later.
-const PATIENT: [&str; 7] = [
+/// These plays set up an obstacle after the bad release has arrived, or wait for two applications, so regraft confirms their
+/// failures later.
+const PATIENT: [&str; 8] = [
+    "turned*",
     "suspended",
     "source-suspended",
     "skipped",
@@ -87,9 +89,11 @@ impl World {
         let rules = json!([
             {"names": ["observed"], "ignore": true},
             {"names": PATIENT, "mode": "auto", "policy": "patient"},
+            {"names": ["unverified"], "mode": "auto", "policy": "slow"},
             {"mode": "auto"},
         ]);
-        let policies = alongside::policy("default", 3) + &alongside::policy("patient", 15);
+        let slow = alongside::policy("slow", 3).replace("verifyFor: 5s", "verifyFor: 1h");
+        let policies = alongside::policy("default", 3) + &alongside::policy("patient", 15) + &slow;
         let has_member = std::env::var_os("REGRAFT_BY_HAND").is_none();
         Self {
             regraft: has_member.then(|| site.start_healer(&rules, &policies).unwrap()),

@@ -29,7 +29,7 @@ use regraft_model::{Commit, Edit, Incident, Outcome, Plan};
 use std::collections::BTreeSet;
 
 /// The reason of the page after a second revert that has worked.
-pub(crate) const BOT_REPEATS: &str = "BotRepeats";
+pub const BOT_REPEATS: &str = "BotRepeats";
 
 /// The reason with which an incident ends when a bot undoes its rollback.
 pub const UNDONE_BY_BOT: &str = "UndoneByBot";

@@ -160,7 +160,8 @@ pub(super) fn advice(author: &str, version: &Version) -> String {
         )
     } else if author.contains("argo") {
         format!(
-            "add `- \"{tag}\"` to `commonUpdateSettings.ignoreTags` of {name} in its ImageUpdater"
+            "add `- \"{tag}\"` to `commonUpdateSettings.ignoreTags` of {name} in its ImageUpdater; with annotations, add \
+             `{UPDATER}/ALIAS.ignore-tags: \"{tag}\"` to the Application"
         )
     } else {
         format!("make the bot skip {version}")

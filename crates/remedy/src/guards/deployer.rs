@@ -16,7 +16,7 @@ use crate::pipeline::Change;
 use crate::revert::Revert;
 use regraft_model::deployer::{DeployerStatus, ObstacleKind, word_marks};
 use regraft_model::plan::Action;
-use regraft_model::{Edit, Guard, GuardResult};
+use regraft_model::{Edit, Guard, GuardResult, finding};
 use std::collections::BTreeSet;
 
 /// The reason of the page for a change that came from no commit.
@@ -58,7 +58,7 @@ pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult>
     })
 }
 
-/// The page for a failure whose change regraft cannot find in Git.
+/// The page for a failure whose change regraft has seen in the cluster, but cannot revert.
 pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
     let deployer = reported(case)?;
     let failing = findings(case).flat_map(|(_, finding)| suspect_objects(finding));
@@ -75,9 +75,23 @@ pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
             ),
         ));
     }
-    let has_suspect = findings(case).any(|(_, finding)| {
-        finding.change == regraft_model::finding::Change::Changed && finding.outside.is_empty()
-    });
+    let has = |change| {
+        findings(case).any(|(_, finding)| finding.change == change && finding.outside.is_empty())
+    };
+    let (reason, why) = if has(finding::Change::Changed) {
+        deployer
+            .repository
+            .is_none()
+            .then(|| ("NoRepository", deployer.unread.clone()))?
+    } else if has(finding::Change::Unknown) && !changes.is_empty() {
+        let window = case.application.policy.verify_for;
+        (
+            "NoVerifiedRevision",
+            format!("regraft knows no earlier revision that was healthy for {window}"),
+        )
+    } else {
+        return None;
+    };
     let (tool, revision) = (
         case.application.deployer.as_ref()?.tool,
         case.incident.seen_at.short(),
@@ -86,9 +100,12 @@ pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
         .first()
         .map(|(key, change)| format!(": {key} {}", change.summary))
         .unwrap_or_default();
-    (deployer.repository.is_none() && has_suspect).then(|| {
-        Stop::escalate("NoRepository", format!("it fails since {tool} applied {revision}{change}; revert that yourself, because {}", deployer.unread))
-    })
+    Some(Stop::escalate(
+        reason,
+        format!(
+            "it fails since {tool} applied {revision}{change}; revert that yourself, because {why}"
+        ),
+    ))
 }
 
 /// Why regraft cannot commit a drafted action for another tool's application.

@@ -210,7 +210,9 @@ fn reader_state(case: &Case<'_>, reader: &Reader) -> ReaderState {
             return (case.now >= since.plus(application.policy.confirm_for))
                 .then_some(ReaderState::Healthy);
         }
-        Some(if restored_in(status, reader).is_empty() {
+        Some(if status.unbuilt_verified().is_some() {
+            ReaderState::Unknown
+        } else if restored_in(status, reader).is_empty() {
             ReaderState::FailsOtherwise
         } else {
             ReaderState::Repaired

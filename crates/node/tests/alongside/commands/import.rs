@@ -92,6 +92,41 @@ pub(super) fn play(person: &Newcomer) {
     );
 }
 
+/// An application runs a tag of its own repository, which needs a password.
+pub(super) fn play_tag(person: &Newcomer) {
+    let (site, name) = (&person.site, "tagged");
+    let repository = site.add_repository(name).unwrap();
+    let (clone, url) = (&repository.person, &repository.url);
+    clone.git(["remote", "add", "forge", url]).unwrap();
+    clone
+        .write("tagged/web.yaml", &deployment(name, "1"))
+        .unwrap();
+    repository.publish("Release 1").unwrap();
+    repository.bare.git(["tag", "v1", "main"]).unwrap();
+    let objects = match site.client().deployer() {
+        Deployer::Flux => {
+            let mut source = flux::git_repository(name, url);
+            source["spec"]["ref"] = json!({"tag": "v1"});
+            vec![source, flux::kustomization(folder(name), name)]
+        }
+        Deployer::ArgoCd => {
+            let mut application = argocd::application(folder(name), url);
+            application["spec"]["source"]["targetRevision"] = json!("v1");
+            vec![application]
+        }
+    };
+    for object in &objects {
+        site.client().create(object).unwrap();
+    }
+    until("the tag runs", || site.runs("shop", name, "1"));
+    let (_, text) = person.run(clone.path(), IMPORT);
+    assert!(text.contains("tagged: same as the cluster"), "{text}");
+    assert!(
+        clone.path().join(".regraft/locks/tagged.lock").exists(),
+        "{text}"
+    );
+}
+
 fn folder(name: &str) -> Folder<'_> {
     Folder {
         name,

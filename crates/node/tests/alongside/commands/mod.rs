@@ -24,6 +24,9 @@ pub(crate) fn play(deployer: Deployer) {
         let (newcomer, mut chain) = (Newcomer { site, home }, Chain::default());
         chain.run("an import builds what runs", || import::play(&newcomer));
         chain.run("two commands lead to a proposal", || up::play(&newcomer));
+        chain.run("an import uses the credentials of `up`", || {
+            import::play_tag(&newcomer)
+        });
         chain.finish();
     });
 }

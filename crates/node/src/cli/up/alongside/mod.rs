@@ -200,8 +200,7 @@ fn prove_access(
 
 /// What the member will do, and the command that lets it do more.
 fn next_step(args: &UpArgs, deployed: &Deployed, section: &Section<'_>) -> String {
-    const WAIT: &str =
-        "It can revert to a revision once `regraft get applications -o wide` shows it as VERIFIED.";
+    const WAIT: &str = "It reverts to the last revision that stayed healthy, also before this start. `regraft get applications -o wide` shows it as VERIFIED.";
     let dir = args
         .dir
         .as_deref()
