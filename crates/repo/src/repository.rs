@@ -183,7 +183,8 @@ impl Repository {
         self.with_view(|view| view.read(at, path))
     }
 
-    /// A revision, to be read path by path.
+    /// A revision, to be read path by path. Drop it before the thread reads through this repository again: a new clone waits
+    /// for the first read, and the second would wait for that clone.
     ///
     /// # Errors
     /// [`Error::RevisionMissing`], [`Error::Corrupt`].

@@ -74,13 +74,11 @@ impl Reading<'_> {
     }
 
     fn generator_files(&self) -> Result<Blobs, Error> {
-        let (patterns, tree) = (
-            &self.recipe.generator_files,
-            self.repository.tree(self.revision)?,
-        );
+        let patterns = &self.recipe.generator_files;
         let mut files = self.files_below(&Vec::from_iter(
             patterns.iter().map(|pattern| before_wildcard(pattern)),
         ))?;
+        let tree = self.repository.tree(self.revision)?;
         files.retain(|path, _| patterns.iter().any(|pattern| matches(pattern, path)));
         let by_path = definition::closest(
             self.unit,
