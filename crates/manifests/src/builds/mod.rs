@@ -66,11 +66,14 @@ pub struct Made {
 }
 
 impl Builds {
-    /// Whether an application certainly needs no build. It waits for no helper.
-    pub fn is_plain(tree: Tree<'_>, application: &Application) -> bool {
-        application.deployer.is_none()
-            && application.build.is_nothing()
-            && matches!(tool_of(&Revision(tree), &application.path), Ok(None))
+    /// Removes the applications that certainly need no build. It waits for no helper.
+    pub fn remove_plain(tree: Tree<'_>, applications: &mut Vec<&Application>) {
+        let revision = Revision(tree);
+        applications.retain(|application| {
+            application.deployer.is_some()
+                || !application.build.is_nothing()
+                || !matches!(tool_of(&revision, &application.path), Ok(None))
+        });
     }
 
     /// Builds the folder of an application; nothing where that has plain manifests. A chart gets the release of this name.
@@ -143,13 +146,11 @@ impl Builds {
         let (chart_reads, assumed) = context.unwrap_or_default();
         let (built, inputs) = match built {
             Ok(built) => {
-                let objects = built.objects.iter();
-                let objects = objects.map(|it| (it.object.clone(), it.location.clone()));
-                let (objects, problems) = (objects.collect(), built.problems.clone());
-                (
-                    Built { objects, problems },
-                    files.inputs(built.inputs.clone()),
-                )
+                let built = Arc::unwrap_or_clone(built);
+                let objects = built.objects.into_iter();
+                let objects = objects.map(|it| (it.object, it.location));
+                let (objects, problems) = (objects.collect(), built.problems);
+                (Built { objects, problems }, files.inputs(built.inputs))
             }
             Err(error @ regraft_build::Error::Files { .. }) => return Err(error),
             // The other applications can be looked at all the same.

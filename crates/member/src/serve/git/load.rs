@@ -100,10 +100,7 @@ impl Worker {
         let configured = configured.filter(|one| !previous.is_still_plain(&snapshot, one));
         let mut applications = Vec::from_iter(configured.chain(&recorded));
         // Plain manifests must not wait behind slow builds.
-        applications.retain(|one| {
-            let tree = self.repository.tree(revision);
-            !tree.is_ok_and(|tree| Builds::is_plain(tree, one))
-        });
+        Builds::remove_plain(self.repository.tree(revision)?, &mut applications);
         applications.sort_by_cached_key(|one| previous.has_same_folder(&snapshot, one));
 
         self.note_head(revision);
