@@ -4,6 +4,7 @@
 mod history;
 mod load;
 mod loaded;
+mod newest;
 mod read;
 mod reload;
 mod replay;
@@ -39,8 +40,6 @@ use tokio::sync::oneshot;
 
 /// Work that waits for one repository: a read of each of a thousand applications. A queue takes its room at once, so it holds boxes.
 const QUEUE_WORK: usize = 1024;
-/// Loads that wait. The engine repeats its request every 15 s while a load takes longer.
-const QUEUE_LOADS: usize = 256;
 
 /// Folder of the clones, below the data folder.
 const CLONES: &str = "git";
@@ -132,7 +131,8 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
         ..talker.clone()
     };
     let mut loader = reader.clone();
-    let (loads, loading) = mpsc::sync_channel(QUEUE_LOADS);
+    // The engine repeats its request while a load is slow. Each holds all applications, and only the newest counts.
+    let (loads, loading) = newest::channel::<Work>();
     thread(format!("load-{}", config.name), move || {
         while let Some(work) = loader.next_load(&loading) {
             let _open = loader.repository.keep_open();
@@ -154,11 +154,14 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
             .map(|work| *work)
             .filter(|work| !work.is_abandoned())
         {
-            let is_here = |revision: &Revision| talker.ensure(revision).is_ok();
-            match work.reads().is_some_and(is_here) {
-                true if matches!(work, Work::Load { .. }) => talker.hand_on(&loads, work),
-                true => talker.hand_on(&reads, work),
-                false => talker.perform(work),
+            let ensured = work.reads().map(|revision| talker.ensure(revision));
+            match (ensured, work) {
+                (Some(Ok(())), work @ Work::Load { .. }) => loads.send(work),
+                (Some(Err(error)), Work::Load { revision, .. }) => {
+                    talker.fail_load(revision, error)
+                }
+                (Some(Ok(())), work) => talker.hand_on(&reads, work),
+                (_, work) => talker.perform(work),
             }
         }
     })?;
@@ -298,7 +301,7 @@ struct Worker {
     repository: Repository,
     /// Whether the engine knows of branches for proposals.
     has_proposals: bool,
-    /// The newest load, if it lacked a source. Both threads load.
+    /// The newest load, if it lacked a source.
     incomplete: Arc<Mutex<Option<reload::Incomplete>>>,
     heads: Arc<Mutex<read::Heads>>,
     previous: Arc<Mutex<Option<load::Previous>>>,
@@ -318,6 +321,17 @@ impl Worker {
         if let Some(event) = work.refused(&self.name, BUSY) {
             self.engine.tell_blocking(event);
         }
+    }
+
+    /// Reports a revision that cannot be fetched. This thread never loads: its snapshots could overtake those of the loader.
+    fn fail_load(&mut self, revision: Revision, error: Error) {
+        *self.incomplete() = None;
+        let outcome = self.counted(GitOperation::Load, |_| Err(error));
+        self.engine.tell_blocking(Event::Loaded {
+            repository: self.name.clone(),
+            revision,
+            outcome,
+        });
     }
 
     fn perform(&mut self, work: Work) {

@@ -1,10 +1,10 @@
 //! Loads the newest revision again when a source that it lacked has arrived. Until then, this member has another id for the
 //! inputs of that application than the members that have the source.
 
-use super::{Work, Worker};
+use super::{Work, Worker, newest};
 use regraft_model::config::Application;
 use regraft_model::source::Revision;
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::mpsc::RecvTimeoutError;
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -22,19 +22,21 @@ pub(super) struct Incomplete {
 }
 
 impl Worker {
-    /// Waits for the next work of the thread that loads; none when the member stops.
-    pub(super) fn next_load(&self, queue: &Receiver<Box<Work>>) -> Option<Work> {
+    /// Waits for the next work of the thread that loads; none when the member stops. A new head goes before a reload.
+    pub(super) fn next_load(&self, queue: &newest::Receiver<Work>) -> Option<Work> {
+        let mut timeout = Duration::ZERO;
         loop {
+            match queue.recv_timeout(timeout) {
+                Err(RecvTimeoutError::Timeout) => {}
+                work => return work.ok(),
+            }
             let progress = self.builds.fetcher.progress();
             if let Some(due) = self.incomplete().take_if(|it| it.progress != progress) {
                 let (revision, recorded) = (due.revision, due.recorded);
                 return Some(Work::Load { revision, recorded });
             }
             let is_waiting = self.incomplete().is_some();
-            match queue.recv_timeout(if is_waiting { LOOK_EVERY } else { LOOK_RARELY }) {
-                Err(RecvTimeoutError::Timeout) => {}
-                work => return work.ok().map(|work| *work),
-            }
+            timeout = if is_waiting { LOOK_EVERY } else { LOOK_RARELY };
         }
     }
 
