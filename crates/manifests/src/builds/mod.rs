@@ -213,6 +213,23 @@ impl Made {
         self
     }
 
+    /// Whether it succeeded, and depends on no file outside of the application's folder.
+    pub fn is_self_contained(&self, application: &Application) -> bool {
+        let is_own = |path: &str| is_within(path, &application.path);
+        let is_own_input = |(path, input): (&String, &Input)| match input {
+            Input::File { at, .. } | Input::Folder { at } | Input::Names { at, .. } => {
+                is_own(path) && is_own(at)
+            }
+            Input::Absent => is_own(path),
+            Input::Lost => false,
+        };
+        let mut problems = self.built.problems.iter();
+        !self.method.is_empty()
+            && application.build.sources.is_nothing()
+            && problems.all(|problem| problem.severity != Severity::Error)
+            && self.inputs.0.iter().all(is_own_input)
+    }
+
     /// The files that it was made from.
     pub fn reads(&self) -> impl Iterator<Item = (&String, &String)> {
         let inputs = self.inputs.0.values();

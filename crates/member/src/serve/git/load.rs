@@ -3,7 +3,10 @@
 //! Expected flow: snapshot -> builds, changed folders first -> `Loaded`. While slow builds run, the engine gets snapshots that
 //! name them as unbuilt, and applies the other applications.
 //! Guarantees: the last snapshot of a load is whole. A commit costs no parsing of an unchanged configuration, and no look into an
-//! unchanged folder of plain manifests.
+//! unchanged folder of plain manifests, or of a build that reads nothing else.
+
+#[cfg(test)]
+mod tests;
 
 use super::reload::Incomplete;
 use super::{Loaded, Reader, Worker};
@@ -12,13 +15,15 @@ use regraft_engine::Event;
 use regraft_manifests::Builds;
 use regraft_model::config::{Application, Fleet};
 use regraft_model::git::Snapshot;
-use regraft_model::id::RepositoryName;
+use regraft_model::id::{ApplicationName, RepositoryName};
 use regraft_model::problem::Problem;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::sources::is_unavailable;
 use regraft_process::clock;
 use regraft_render::configuration;
-use regraft_repo::Error;
+use regraft_repo::{Error, Repository};
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, PoisonError};
@@ -34,12 +39,33 @@ pub(super) struct Previous {
     snapshot: Snapshot,
     fleet: Fleet,
     problems: Vec<Problem>,
+    needs: BTreeMap<ApplicationName, Needs>,
 }
 
 /// The inputs of a built application.
 struct Build {
     id: TreeId,
-    lacks_source: bool,
+    needs: Needs,
+}
+
+/// What the result of a build depends on, besides the configuration.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Needs {
+    OwnFolder,
+    /// Other files, or another try.
+    More,
+    /// A source that is not downloaded yet.
+    Source,
+}
+
+impl Build {
+    /// Its readers get the reason; the other applications go on.
+    fn failed(revision: &Revision) -> Self {
+        Self {
+            id: TreeId(revision.0.clone()),
+            needs: Needs::More,
+        }
+    }
 }
 
 impl Previous {
@@ -55,8 +81,42 @@ impl Previous {
                 snapshot: Snapshot::default(),
                 fleet,
                 problems,
+                needs: BTreeMap::new(),
             }
         })
+    }
+
+    /// Fills in the builds of a snapshot, and becomes its load. Returns whether a build lacks a source.
+    fn complete(
+        &mut self,
+        snapshot: &mut Snapshot,
+        recorded: &[Application],
+        repository: &Repository,
+        build: impl Fn(&Application) -> Option<Build> + Sync,
+        announce: impl FnMut(&Snapshot),
+    ) -> Result<bool, Error> {
+        let mut applications = Vec::new();
+        for (name, application) in &self.fleet.applications {
+            let is_same = self.has_same_folder(snapshot, application);
+            match self.snapshot.built.get(name) {
+                // Without options, only its own folder decides whether an application is built.
+                None if is_same && application.build.is_nothing() => {}
+                Some(id) if is_same && self.needs.get(name) == Some(&Needs::OwnFolder) => {
+                    snapshot.built.insert(name.clone(), id.clone());
+                }
+                _ => applications.push(application),
+            }
+        }
+        applications.extend(recorded);
+        // Plain manifests must not wait behind slow builds.
+        Builds::remove_plain(repository.tree(&snapshot.revision)?, &mut applications);
+        applications.sort_by_cached_key(|one| self.has_same_folder(snapshot, one));
+
+        let needs = build_all(&applications, snapshot, build, announce);
+        let lacks_source = needs.values().any(|needs| *needs == Needs::Source);
+        self.needs.extend(needs);
+        self.follow(snapshot);
+        Ok(lacks_source)
     }
 
     fn has_same_folder(&self, snapshot: &Snapshot, application: &Application) -> bool {
@@ -64,14 +124,9 @@ impl Previous {
         before.is_some() && before == snapshot.trees.get(&application.path)
     }
 
-    /// Without options, only its own folder decides whether an application is built.
-    fn is_still_plain(&self, snapshot: &Snapshot, application: &Application) -> bool {
-        application.build.is_nothing()
-            && !self.snapshot.built.contains_key(&application.name)
-            && self.has_same_folder(snapshot, application)
-    }
-
     fn follow(&mut self, snapshot: &Snapshot) {
+        self.needs
+            .retain(|name, _| snapshot.built.contains_key(name));
         self.snapshot.trees.clone_from(&snapshot.trees);
         self.snapshot.built.clone_from(&snapshot.built);
         self.snapshot.config.id.clone_from(&snapshot.config.id);
@@ -96,69 +151,27 @@ impl Worker {
         let mut previous = Previous::or_parse(kept, &self.name, &snapshot.config);
         let fleet = &previous.fleet;
         recorded.retain(|kept| !fleet.applications.contains_key(&kept.name));
-        let configured = fleet.applications.values();
-        let configured = configured.filter(|one| !previous.is_still_plain(&snapshot, one));
-        let mut applications = Vec::from_iter(configured.chain(&recorded));
-        // Plain manifests must not wait behind slow builds.
-        Builds::remove_plain(self.repository.tree(revision)?, &mut applications);
-        applications.sort_by_cached_key(|one| previous.has_same_folder(&snapshot, one));
 
         self.note_head(revision);
-        let progress = self.builds.fetcher.progress();
-        let lacks_source = self.build_all(&applications, &mut snapshot);
+        let (reader, progress) = (self.reader(), self.builds.fetcher.progress());
+        let lacks_source = previous.complete(
+            &mut snapshot,
+            &recorded,
+            &self.repository,
+            |application| reader.inputs(revision, application),
+            |partial| self.announce(partial),
+        )?;
         *self.incomplete() = lacks_source.then(|| Incomplete {
             revision: revision.clone(),
             recorded,
             progress,
         });
         if let Some(last) = &self.loaded {
-            let loaded = Arc::new(Loaded::of(&snapshot, fleet, &previous.problems));
+            let loaded = Arc::new(Loaded::of(&snapshot, &previous.fleet, &previous.problems));
             *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(loaded);
         }
-        previous.follow(&snapshot);
         *self.previous.lock().unwrap_or_else(PoisonError::into_inner) = Some(previous);
         Ok(snapshot)
-    }
-
-    /// Fills in the builds, on one thread for each helper. Returns whether one of them lacks a source.
-    fn build_all(&self, applications: &[&Application], snapshot: &mut Snapshot) -> bool {
-        let (reader, revision) = (self.reader(), snapshot.revision.clone());
-        snapshot.unbuilt = applications.iter().map(|one| one.name.clone()).collect();
-        let (next, (sender, results)) = (AtomicUsize::new(0), mpsc::channel());
-        let work = |sender: mpsc::Sender<_>| {
-            while let Some(application) = applications.get(next.fetch_add(1, Ordering::Relaxed)) {
-                // The receiver outlives the threads.
-                let _ = sender.send((&application.name, reader.inputs(&revision, application)));
-            }
-        };
-        std::thread::scope(|scope| {
-            for sender in std::iter::repeat_n(sender, Limits::default().processes) {
-                scope.spawn(|| work(sender));
-            }
-            let (mut lacks_source, mut announced) = (false, None);
-            let (mut pause, mut due) = (FIRST_PAUSE, clock::instant() + FIRST_PAUSE);
-            loop {
-                match results.recv_timeout(due.saturating_duration_since(clock::instant())) {
-                    Ok((name, build)) => {
-                        snapshot.unbuilt.remove(name);
-                        if let Some(build) = build {
-                            snapshot.built.insert(name.clone(), build.id);
-                            lacks_source |= build.lacks_source;
-                        }
-                    }
-                    Err(RecvTimeoutError::Disconnected) => return lacks_source,
-                    Err(RecvTimeoutError::Timeout) => {}
-                }
-                if clock::instant() >= due {
-                    let left = snapshot.unbuilt.len();
-                    if left > 0 && announced.replace(left) != Some(left) {
-                        self.announce(snapshot);
-                    }
-                    pause = LONGEST_PAUSE.min(pause * 2);
-                    due = clock::instant() + pause;
-                }
-            }
-        })
     }
 
     fn announce(&self, snapshot: &Snapshot) {
@@ -170,18 +183,72 @@ impl Worker {
     }
 }
 
+/// Fills in the builds, on one thread for each helper, and announces the snapshot while some of them still run.
+fn build_all(
+    applications: &[&Application],
+    snapshot: &mut Snapshot,
+    build: impl Fn(&Application) -> Option<Build> + Sync,
+    mut announce: impl FnMut(&Snapshot),
+) -> BTreeMap<ApplicationName, Needs> {
+    let revision = snapshot.revision.clone();
+    snapshot.unbuilt = applications.iter().map(|one| one.name.clone()).collect();
+    let next = AtomicUsize::new(0);
+    let (sender, results) = mpsc::channel::<(ApplicationName, Option<Build>)>();
+    let work = |sender: mpsc::Sender<(ApplicationName, Option<Build>)>| {
+        while let Some(&application) = applications.get(next.fetch_add(1, Ordering::Relaxed)) {
+            let ended = catch_unwind(AssertUnwindSafe(|| build(application)));
+            let ended = ended.unwrap_or_else(|_| Some(Build::failed(&revision)));
+            // The receiver outlives the threads.
+            let _ = sender.send((application.name.clone(), ended));
+        }
+    };
+    std::thread::scope(|scope| {
+        for sender in std::iter::repeat_n(sender, Limits::default().processes) {
+            scope.spawn(|| work(sender));
+        }
+        let (mut needs, mut announced) = (BTreeMap::new(), None);
+        let (mut pause, mut due) = (FIRST_PAUSE, clock::instant() + FIRST_PAUSE);
+        loop {
+            match results.recv_timeout(due.saturating_duration_since(clock::instant())) {
+                Ok((name, ended)) => {
+                    snapshot.unbuilt.remove(&name);
+                    if let Some(ended) = ended {
+                        needs.insert(name.clone(), ended.needs);
+                        snapshot.built.insert(name, ended.id);
+                    }
+                }
+                Err(RecvTimeoutError::Disconnected) => return needs,
+                Err(RecvTimeoutError::Timeout) => {}
+            }
+            if clock::instant() >= due {
+                let left = snapshot.unbuilt.len();
+                if left > 0 && announced.replace(left) != Some(left) {
+                    announce(snapshot);
+                }
+                pause = LONGEST_PAUSE.min(pause * 2);
+                due = clock::instant() + pause;
+            }
+        }
+    })
+}
+
 impl Reader<'_> {
     /// None for plain manifests.
     fn inputs(&self, revision: &Revision, application: &Application) -> Option<Build> {
-        let (id, lacks_source) = if application.deployer.is_some() {
-            (self.source(revision, application).ok()?.0, false)
-        } else {
-            match self.build(revision, application).transpose()? {
-                Ok(made) => (made.id, made.built.problems.iter().any(is_unavailable)),
-                // Its readers get the reason; the others go on.
-                Err(_) => (TreeId(revision.0.clone()), false),
-            }
+        if application.deployer.is_some() {
+            let (id, needs) = (self.source(revision, application).ok()?.0, Needs::More);
+            return Some(Build { id, needs });
+        }
+        let Ok(made) = self.build(revision, application).transpose()? else {
+            return Some(Build::failed(revision));
         };
-        Some(Build { id, lacks_source })
+        let needs = if made.built.problems.iter().any(is_unavailable) {
+            Needs::Source
+        } else if made.is_self_contained(application) {
+            Needs::OwnFolder
+        } else {
+            Needs::More
+        };
+        Some(Build { id: made.id, needs })
     }
 }
