@@ -34,12 +34,16 @@ use regraft_process::clock;
 use regraft_process::failure::{self, Exit, Failure};
 use regraft_repo::{Credentials, Error, Fetched, Permit, Repository};
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use tokio::sync::oneshot;
 
 /// Work that waits for one repository: a read of each of a thousand applications. A queue takes its room at once, so it holds boxes.
 const QUEUE_WORK: usize = 1024;
+
+/// The answer to work that panicked.
+const PANICKED: &str = "regraft has a bug. Report it, with the panic from the member's log.";
 
 /// Folder of the clones, below the data folder.
 const CLONES: &str = "git";
@@ -334,7 +338,12 @@ impl Worker {
         });
     }
 
+    /// A panic must not end the thread: nobody would start another. The engine repeats a request that gets no answer.
     fn perform(&mut self, work: Work) {
+        let _ = catch_unwind(AssertUnwindSafe(|| self.answer(work)));
+    }
+
+    fn answer(&mut self, work: Work) {
         let repository = self.name.clone();
         let event = match work {
             Work::Fetch { known } => {
@@ -463,7 +472,10 @@ impl Worker {
         operation: GitOperation,
         work: impl FnOnce(&mut Self) -> Result<T, Error>,
     ) -> Result<T, String> {
-        let outcome = work(self);
+        let Ok(outcome) = catch_unwind(AssertUnwindSafe(|| work(self))) else {
+            self.metrics.git(&self.name, operation, GitResult::Failed);
+            return Err(PANICKED.to_owned());
+        };
         if outcome.as_ref().is_err_and(Error::is_refused_login) {
             self.source.note_refusal();
         }
