@@ -11,6 +11,7 @@
 mod agent;
 mod client;
 mod error;
+mod forward;
 mod proxy;
 
 pub use agent::{Patience, agent, is_loopback};
