@@ -120,7 +120,16 @@ impl Connection {
         &self,
         operation: impl FnOnce(&Beat) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
-        watched(self.config.patience, &self.abandoned, operation)
+        watched(self.config.patience, &self.abandoned, operation).map_err(|failure| {
+            let url = self.address.url();
+            let is_plain = matches!(address::place(url), Some((Transport::Plain, ..)));
+            // For `http://`, libgit2 writes its request for the proxy, but connects to the server.
+            if is_plain && self.config.proxy.for_server(url).is_some() {
+                failure.with_unused_proxy()
+            } else {
+                failure
+            }
+        })
     }
 
     fn heads_now(

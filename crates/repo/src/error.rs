@@ -8,6 +8,9 @@ use std::path::PathBuf;
 /// Forges take a personal token only as a password.
 pub(crate) const BEARER_REFUSED: &str = "the server refuses the token";
 
+/// The likely cause if a server behind a proxy is out of reach.
+const PROXY_UNUSED: &str = "a proxy is set, but regraft cannot use one for Git over `http://`";
+
 /// An operation that failed, with its subject.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say what the fields are")]
@@ -222,6 +225,20 @@ impl Error {
 }
 
 impl Failure {
+    /// Adds that the connection went past the proxy, unless the server answered.
+    pub(crate) fn with_unused_proxy(self) -> Self {
+        let is_unconnected = |text: &str| {
+            text.contains("failed to connect") || text.contains("failed to resolve address")
+        };
+        match &self {
+            Self::Timeout(_) => Self::Unreachable(format!("{self}; {PROXY_UNUSED}")),
+            Self::Unreachable(text) if is_unconnected(text) => {
+                Self::Unreachable(format!("{text}; {PROXY_UNUSED}"))
+            }
+            _ => self,
+        }
+    }
+
     fn reason(&self) -> &'static str {
         match self {
             Self::Authentication(_) => "AuthenticationFailed",
@@ -261,6 +278,9 @@ impl Failure {
             Self::NotFound(_) => "Check the URL, and that the credentials may see the repository.",
             Self::Unreachable(text) if text.contains(OTHER_OWNER) => {
                 "Run the member as that user, or give the repository to the member's (`chown -R`)."
+            }
+            Self::Unreachable(text) if text.contains(PROXY_UNUSED) => {
+                "Use the repository's `https://` URL. If the server needs no proxy, check that it is up, and add it to `NO_PROXY`."
             }
             Self::Unreachable(_) | Self::Timeout(_) => {
                 "Check that the server is up and can be reached from the member."

@@ -1,0 +1,49 @@
+//! Git over plain HTTP goes past a proxy, and a failure says so.
+
+#![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
+
+use regraft_repo::{Config, Proxy, Repository};
+use std::net::TcpListener;
+use std::process::Command;
+
+const TEST: &str = "an_unreachable_plain_server_names_the_unused_proxy";
+/// Set in the process whose home has the proxy setting.
+const IS_CHILD: &str = "REGRAFT_TEST_HAS_PROXY";
+
+#[test]
+fn an_unreachable_plain_server_names_the_unused_proxy() {
+    let folder = tempfile::tempdir().unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let closed = listener.local_addr().unwrap();
+    drop(listener);
+    if std::env::var_os(IS_CHILD).is_none() {
+        // Unlike `HTTP_PROXY`, Git's setting also holds for loopback.
+        let settings = format!("[http]\nproxy = http://bot:s3cret@{closed}\n");
+        std::fs::write(folder.path().join(".gitconfig"), settings).unwrap();
+        let child = Command::new(std::env::current_exe().unwrap())
+            .arg(TEST)
+            .env(IS_CHILD, "1")
+            .env("no_proxy", "*")
+            .env("HOME", folder.path())
+            .output()
+            .unwrap();
+        let printed = String::from_utf8_lossy(&child.stdout);
+        assert!(printed.contains("ok. 1 passed"), "{printed}");
+        return;
+    }
+    for (scheme, proxy, is_named) in [
+        ("http", Proxy::Environment, true),
+        ("http", Proxy::Direct, false),
+        ("https", Proxy::Environment, false),
+    ] {
+        let url = format!("{scheme}://{closed}/fleet.git");
+        let clone = folder.path().join(format!("{scheme}-{is_named}"));
+        let mut config = Config::new("fleet", url, "main", clone);
+        config.proxy = proxy;
+        let error = Repository::open(config).unwrap().fetch(None).unwrap_err();
+        let (cause, next) = (error.chain(), error.next_action());
+        assert_eq!(cause.contains("a proxy is set"), is_named, "{cause}");
+        assert_eq!(next.contains("`https://` URL"), is_named, "{next}");
+        assert!(!cause.contains("s3cret"), "{cause}");
+    }
+}
