@@ -103,14 +103,15 @@ impl Failure {
     }
 }
 
-impl From<Refusal> for Failed {
-    fn from(refusal: Refusal) -> Self {
-        Failure::Unavailable.because(refusal.problem.message)
+impl Failed {
+    /// A failed call. The error itself names only the server.
+    pub(super) fn at_endpoint(endpoint: &str, error: &regraft_outbound::Error) -> Self {
+        Failure::ProviderFailed.because(format!("the {endpoint} endpoint failed: {error}"))
     }
 }
 
-impl From<regraft_outbound::Error> for Failed {
-    fn from(error: regraft_outbound::Error) -> Self {
-        Failure::ProviderFailed.because(error)
+impl From<Refusal> for Failed {
+    fn from(refusal: Refusal) -> Self {
+        Failure::Unavailable.because(refusal.problem.message)
     }
 }

@@ -121,7 +121,7 @@ impl Provider {
         let discovery = self.discover(now)?;
         let tokens = self.exchange(&discovery, grant)?;
         // Sign-ins are rare. Each reads the keys anew, so a new key counts at once, and a withdrawn one no longer.
-        let keys: Keys = self.get(&discovery.jwks_uri, None)?;
+        let keys: Keys = self.get("keys", &discovery.jwks_uri, None)?;
         let expected = Expected {
             issuer: &discovery.issuer,
             client_id: &self.oidc.client_id,
@@ -133,19 +133,30 @@ impl Provider {
         if let (Some(url), Some(access)) = (&discovery.userinfo_endpoint, tokens.access_token)
             && claims.is_incomplete(&self.oidc)
         {
-            match self.get(url, Some(&access.into())) {
+            match self.get("userinfo", url, Some(&access.into())) {
                 Ok(more) => claims.complete(more)?,
-                Err(Failed { why, .. }) if claims.identify(&self.oidc).is_ok() => {
-                    // Rules only add rights, so missing groups cannot raise a role.
-                    tracing::warn!(
-                        why,
-                        "the userinfo endpoint failed; the ID token alone decides the person's role"
-                    );
-                }
-                Err(failed) => return Err(failed),
+                Err(failed) => self.do_without_userinfo(&claims, failed)?,
             }
         }
         Ok(claims)
+    }
+
+    /// Whether the ID token is enough after the userinfo call has failed.
+    fn do_without_userinfo(&self, claims: &Claims, failed: Failed) -> Result<(), Failed> {
+        match claims.identify(&self.oidc) {
+            Ok(_) => {
+                // Rules only add rights, so missing groups cannot raise a role.
+                let why = failed.why;
+                tracing::warn!(why, "the ID token alone decides the person's role");
+                Ok(())
+            }
+            // Entra ID's userinfo has no groups, so a working endpoint would not help.
+            Err(Failed {
+                failure: Failure::GroupOverage,
+                why,
+            }) => Err(Failure::GroupOverage.because(format!("{why}; {}", failed.why))),
+            Err(_) => Err(failed),
+        }
     }
 
     fn discover(&self, now: Timestamp) -> Result<Arc<Discovery>, Failed> {
@@ -156,7 +167,7 @@ impl Provider {
         }
         let issuer = self.oidc.issuer.as_str().trim_end_matches('/');
         let url = format!("{issuer}/.well-known/openid-configuration");
-        let discovery: Arc<Discovery> = Arc::new(self.get(&url, None)?);
+        let discovery: Arc<Discovery> = Arc::new(self.get("discovery", &url, None)?);
         if discovery.issuer.trim_end_matches('/') != issuer {
             let named = &discovery.issuer;
             let why = format!("the provider calls itself `{named}`, not `{issuer}`");
@@ -194,7 +205,8 @@ impl Provider {
         let request = request
             .header("accept", "application/json")
             .body("application/x-www-form-urlencoded", form.finish().into());
-        let answer = self.client.send(&request)?;
+        let failed = |error| Failed::at_endpoint("token", &error);
+        let answer = self.client.send(&request).map_err(failed)?;
         let told = answer.json::<Value>().unwrap_or_default();
         if let Some(error) = TOKEN_ERRORS.iter().find(|it| told["error"] == **it) {
             // A provider may quote the request, and the log must hold none of its secrets.
@@ -208,18 +220,22 @@ impl Provider {
                 .filter(|text| !secrets.iter().any(|secret| text.contains(secret.as_str())));
             return Err(Failure::ProviderFailed.answered("token", error, description));
         }
-        Ok(answer.success()?.json()?)
+        let tokens = answer.success().and_then(|answer| answer.json());
+        tokens.map_err(failed)
     }
 
     fn get<T: DeserializeOwned>(
         &self,
+        endpoint: &str,
         url: &str,
         token: Option<&SecretString>,
     ) -> Result<T, Failed> {
         let request = Request::new(Method::GET, self.endpoint(url)?);
         let request = token.into_iter().fold(request, Request::bearer);
         let request = request.header("accept", "application/json");
-        Ok(self.client.send(&request)?.success()?.json()?)
+        let answer = self.client.send(&request);
+        let document = answer.and_then(|answer| answer.success()?.json());
+        document.map_err(|error| Failed::at_endpoint(endpoint, &error))
     }
 
     /// Secrets and keys travel only by TLS, unless the provider itself runs on this machine without it.

@@ -123,7 +123,12 @@ async fn entra_ids_refusals_are_named() {
     let mut claims = entra_claims("ada@example.com", "other");
     claims["_claim_names"] = json!({"groups": "src1"});
     claims["_claim_sources"] = json!({"src1": {"endpoint": stage.provider.issuer}});
+    assert_eq!(stage.with_claims(claims.clone()).await, "GroupOverage");
+    stage.provider.script().userinfo = Value::Null;
+    log::take();
     assert_eq!(stage.with_claims(claims).await, "GroupOverage");
+    let logged = log::take();
+    assert!(logged.contains("the userinfo endpoint failed"), "{logged}");
 
     for (description, is_logged) in [
         ("AADSTS7000222: expired", true),
