@@ -5,7 +5,7 @@ use super::parse::location;
 use super::{Repository, schema};
 use crate::spanned::Spanned;
 use regraft_forge::owners::{Owner, REVIEWERS_MAX};
-use regraft_forge::{Kind, Project};
+use regraft_forge::{Credential, Kind, Project};
 use regraft_model::problem::{Problem, Severity};
 use regraft_outbound::{Client, is_loopback};
 use regraft_process::failure;
@@ -61,6 +61,8 @@ pub struct Forge {
     /// Whether the file names the root of the API.
     has_api: bool,
     token: SecretSource,
+    /// The setting that the token comes from.
+    pub credential: Credential,
     ca: Option<PathBuf>,
     /// Labels for regraft's pull requests.
     pub labels: Vec<String>,
@@ -83,6 +85,11 @@ impl Forge {
             Some(&self.project.api).filter(|_| self.has_api),
         )?;
         project.is_well_formed().then_some(Self { project, ..self })
+    }
+
+    /// What a person does about a failed call.
+    pub fn next_action(&self, error: &regraft_forge::Error) -> &'static str {
+        error.next_action_with(self.project.kind, self.credential)
     }
 
     /// A client that reads the token again for each call.
@@ -108,8 +115,25 @@ pub(super) fn read(
         forge_labels(check, written),
         forge_reviewers(check, written),
     );
+    let has_app = given.credentials.github_app.is_some();
+    // The App proves that GitHub has the branches, so no other forge can open pull requests for them.
+    if has_app && written.kind.value != Kind::GitHub {
+        let kind = written.kind.value;
+        let message =
+            format!("`credentials.githubApp` works only with GitHub, but `forge.kind` is `{kind}`");
+        let action = "set `forge.kind` to `github`, or replace `githubApp` with `passwordFile`";
+        check.wrong(&written.kind, "Ambiguous", message, action);
+        return None;
+    }
     let project = forge_project(check, written, &read.url)?;
     let is_same_server = project.is_served_by(&read.url);
+    let credential = if written.token_file.is_some() || written.token_env.is_some() {
+        Credential::ForgeToken
+    } else if has_app {
+        Credential::GitHubApp
+    } else {
+        Credential::RepositorySecret
+    };
     let ca = match &written.ca_file {
         Some(file) => Some(check.file("authority's certificate", file)),
         None => read.ca.clone().filter(|_| is_same_server),
@@ -121,7 +145,17 @@ pub(super) fn read(
         | CredentialsSource::Bearer { token: secret } => Some(secret),
         CredentialsSource::None | CredentialsSource::Ssh { .. } => None,
     };
-    let token = forge_token(check, written, shared.filter(|_| is_same_server))?;
+    let token = match (credential, &written.url) {
+        (Credential::GitHubApp, Some(url)) if !is_same_server => {
+            let message = "the GitHub App's token goes only to the repository's own server";
+            let action = "remove `forge.url`, or set it to that server's API";
+            check.wrong(url, "BadUrl", message, action);
+            return None;
+        }
+        // An App that gives no token has its own problem already.
+        (Credential::GitHubApp, _) => shared.filter(|_| is_same_server)?.clone(),
+        _ => forge_token(check, written, shared.filter(|_| is_same_server))?,
+    };
     if project.api.scheme() == "http" && !is_loopback(&project.api) {
         check.warnings.push(Problem {
             location: location(check.file, &written.kind.referenced),
@@ -135,6 +169,7 @@ pub(super) fn read(
         project,
         has_api: written.url.is_some(),
         token,
+        credential,
         ca,
         labels,
         reviewers,
@@ -258,16 +293,36 @@ fn forge_list(check: &mut Check<'_>, items: &[Spanned<String>], most: usize, wha
 
 #[cfg(test)]
 mod tests {
+    use super::Forge;
     use crate::{Purpose, read};
+    use regraft_forge::Error;
+
+    const PASSWORD: &str = "{username: regraft, passwordFile: password}";
+    const APP: &str = "{githubApp: {appId: 1, privateKeyFile: app.pem}}";
+    const GITHUB: &str = "https://github.com/acme/fleet.git";
 
     /// The project and the token's file, or the problems.
     fn check(url: &str, forge: &str) -> String {
+        let credentials = if url.starts_with("http") {
+            PASSWORD
+        } else {
+            "{}"
+        };
+        check_with(url, credentials, forge, |forge| {
+            let project = &forge.project;
+            format!("{} {} {:?}", project.api, project.path, forge.token)
+        })
+    }
+
+    /// What `show` says of the forge and the reasons of the warnings, or the problems.
+    fn check_with(
+        url: &str,
+        credentials: &str,
+        forge: &str,
+        show: impl Fn(&Forge) -> String,
+    ) -> String {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("member.yaml");
-        let credentials = match url.starts_with("http") {
-            true => "{username: regraft, passwordFile: password}",
-            false => "{}",
-        };
         let text = format!(
             "member: {{id: 1}}\ncluster: demo\ndataDir: data\nrepositories:\n  - name: fleet\n    url: {url}\n    \
              branch: main\n    credentials: {credentials}\n    forge: {forge}\n"
@@ -275,13 +330,9 @@ mod tests {
         std::fs::write(&path, text).unwrap();
         let told = match read(&path, Purpose::Ask) {
             Ok(config) => {
-                let forge = config.repositories[0].forge.clone().unwrap();
+                let shown = show(config.repositories[0].forge.as_ref().unwrap());
                 let warnings = config.warnings.iter().map(|it| format!(" {}", it.reason));
-                let (project, warnings) = (forge.project, warnings.collect::<String>());
-                format!(
-                    "{} {} {:?}{warnings}",
-                    project.api, project.path, forge.token
-                )
+                format!("{shown}{}", warnings.collect::<String>())
             }
             Err(problems) => problems
                 .iter()
@@ -290,6 +341,61 @@ mod tests {
                 .join("\n"),
         };
         told.replace(&format!("{}/", folder.path().display()), "")
+    }
+
+    #[test]
+    fn a_hint_names_the_credential_in_use() {
+        let refused = |status| Error::Refused {
+            action: "read the project",
+            status,
+            said: String::new(),
+        };
+        let errors = [
+            Error::Token(String::new()),
+            refused(401),
+            refused(403),
+            refused(404),
+        ];
+        let hint = |credentials: &str, forge: &str, error: &Error| {
+            check_with(GITHUB, credentials, forge, |forge| {
+                forge.next_action(error).to_owned()
+            })
+        };
+        for error in &errors {
+            let told = hint(APP, "{kind: github}", error);
+            assert!(
+                told.contains("App") && !told.contains("tokenFile"),
+                "{told}"
+            );
+        }
+        for error in &errors[..2] {
+            let told = hint(APP, "{kind: github, tokenFile: token}", error);
+            assert!(
+                told.contains("tokenFile") && !told.contains("App"),
+                "{told}"
+            );
+            let told = hint(PASSWORD, "{kind: github}", error);
+            assert!(told.contains("the repository's `credentials`"), "{told}");
+        }
+    }
+
+    #[test]
+    fn a_github_app_fits_only_the_forge_of_its_repository() {
+        let other_kind = "member.yaml:9:19: Ambiguous: `credentials.githubApp` works only";
+        for (forge, expected) in [
+            ("{kind: gitlab}", other_kind),
+            ("{kind: gitea, tokenFile: token}", other_kind),
+            (
+                "{kind: github, url: 'https://other.example.com'}",
+                "own server",
+            ),
+        ] {
+            let told = check_with(GITHUB, APP, forge, |_| String::new());
+            assert!(
+                told.contains(expected) && !told.contains("tokenFile"),
+                "{told}"
+            );
+        }
     }
 
     #[test]

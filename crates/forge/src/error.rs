@@ -56,6 +56,17 @@ pub enum Error {
     },
 }
 
+/// The setting that gives a forge its token.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Credential {
+    /// `forge.tokenFile` or `forge.tokenEnv`.
+    ForgeToken,
+    /// The password or token in the repository's `credentials`.
+    RepositorySecret,
+    /// `credentials.githubApp`.
+    GitHubApp,
+}
+
 impl Error {
     /// The HTTP status of a refusal.
     #[must_use]
@@ -84,13 +95,41 @@ impl Error {
         Some(Timestamp(now.0 + pause_ms.clamp(PAUSE_MS.0, PAUSE_MS.1)))
     }
 
-    /// The one next action.
+    /// The one next action, for the credential in use.
+    #[must_use]
+    pub fn next_action_with(&self, kind: Kind, credential: Credential) -> &'static str {
+        use Credential::{GitHubApp, RepositorySecret};
+        match (credential, self) {
+            (RepositorySecret, Self::Token(_)) => {
+                "correct the password or token in the repository's `credentials`"
+            }
+            (RepositorySecret, Self::Refused { status: 401, .. }) => {
+                "the token is wrong or has expired: renew it in the repository's `credentials`, or give the API its own with `forge.tokenFile`"
+            }
+            (GitHubApp, Self::Token(_)) => {
+                "check `credentials.githubApp`, `credentials.caFile`, the App's installation and this machine's clock"
+            }
+            (GitHubApp, Self::Limited { .. }) => {
+                "regraft waits for the limit to end; if this happens often, give it an App of its own"
+            }
+            (GitHubApp, Self::Refused { status: 401, .. }) => {
+                "check that the App is still installed, and that `forge.url` and `githubApp.apiUrl` name the same API; regraft renews the App's token"
+            }
+            (GitHubApp, Self::Refused { status: 403, .. }) => {
+                "let the App write contents, pull requests and commit statuses, and accept these permissions in its installation"
+            }
+            (GitHubApp, Self::Refused { status: 404, .. }) => {
+                "check `forge.project`, that `forge.url` is the address of the API, and that the App is installed for this repository"
+            }
+            _ => self.next_action(kind),
+        }
+    }
+
+    /// The one next action, for a [`Credential::ForgeToken`].
     #[must_use]
     pub fn next_action(&self, kind: Kind) -> &'static str {
         match self {
-            Self::Token(_) => {
-                "correct `forge.tokenFile` or `forge.tokenEnv`; with a GitHub App, `credentials.githubApp` and `caFile`"
-            }
+            Self::Token(_) => "correct `forge.tokenFile` or `forge.tokenEnv`",
             Self::Limited { .. } => {
                 "regraft waits for the limit to end; if this happens often, give it a token of its own"
             }
@@ -110,7 +149,7 @@ impl Error {
                     "regraft follows no redirect: if the project has moved, correct `forge.url` or `forge.project`"
                 }
                 (401, _) => {
-                    "the token is wrong or has expired: put a new one into `forge.tokenFile`; a GitHub App renews its own"
+                    "the token is wrong or has expired: put a new one into `forge.tokenFile` or `forge.tokenEnv`"
                 }
                 (403, Kind::GitHub) => {
                     "let the token read contents, and write pull requests and commit statuses"

@@ -22,5 +22,5 @@ pub mod text;
 
 pub use app::{AppTokens, GitHubApp};
 pub use client::{Account, Comment, Forge, Pull, PullState, Token};
-pub use error::Error;
+pub use error::{Credential, Error};
 pub use project::{Kind, Project};

@@ -1,6 +1,7 @@
 //! Tries a forge and a receiver, for `regraft doctor` and the commands that test one of them. Both block.
 
 use regraft_config::Repository;
+use regraft_forge::Credential;
 use regraft_notify::{Due, Error, Message, Receiver, Record, Status, Style, Subject, Turn};
 use regraft_process::{clock, failure};
 
@@ -9,7 +10,8 @@ pub type Objection = (String, String);
 
 /// The forge's name for the token's user, and whether that user may open pull requests; none without a forge.
 pub fn forge(repository: &Repository) -> Option<(String, Result<(), Objection>)> {
-    let (forge, mut user) = (repository.forge.as_ref()?.client(), String::new());
+    let settings = repository.forge.as_ref()?;
+    let (forge, mut user) = (settings.client(), String::new());
     let mut ask = || -> Result<Option<bool>, regraft_forge::Error> {
         user = forge.account()?.unwrap_or_default().name;
         let may_write = forge.may_write()?;
@@ -17,6 +19,11 @@ pub fn forge(repository: &Repository) -> Option<(String, Result<(), Objection>)>
         Ok(may_write)
     };
     let result = match ask() {
+        Ok(Some(false)) if settings.credential == Credential::GitHubApp => Err((
+            "the project is archived or has no pull requests, or the App may only read it"
+                .to_owned(),
+            "check the project's settings and the App's permissions".to_owned(),
+        )),
         Ok(Some(false)) => Err((
             "the token's user may only read the project, or it is archived or has no pull requests"
                 .to_owned(),
@@ -25,7 +32,7 @@ pub fn forge(repository: &Repository) -> Option<(String, Result<(), Objection>)>
         Ok(_) => Ok(()),
         Err(error) => Err((
             failure::chain(&error),
-            error.next_action(forge.project().kind).to_string(),
+            settings.next_action(&error).to_owned(),
         )),
     };
     Some((user, result))

@@ -94,7 +94,7 @@ impl Link {
                 .forge_failed(&self.repository.name, work.as_str());
             let trouble = Trouble {
                 error: failure::chain(&error),
-                next: error.next_action(self.settings.project.kind),
+                next: self.settings.next_action(&error),
                 is_objection: error.is_objection(),
             };
             if let Some(until) = error.silence_until(clock::now()) {
