@@ -5,7 +5,7 @@ use serde_json::Value;
 
 /// Values, and a part of the message.
 const TYPOS: [(&str, &str); 18] = [
-    ("caBundle: {subjectHashes: [12345678]}", "subjectHashes"),
+    ("caBundle: {configMap: a}", "'configMap'"),
     ("extraContainers: [{name: a}]", "image"),
     ("grafanaDashboard: {enabled: true, labels: null}", "labels"),
     ("dashboard: {url: 'https://h/regraft'}", "url"),

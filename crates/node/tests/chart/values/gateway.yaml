@@ -9,4 +9,4 @@ dashboard:
 webhook:
   httpRoute: { enabled: true, parentRefs: [{ name: public }], hostnames: [hooks.example.com], annotations: { a: b } }
 networkPolicy: { from: { dashboard: anywhere, webhook: anywhere } }
-caBundle: { configMapName: authorities, subjectHashes: ["1a2b3c4d", "01234567"] }
+caBundle: { configMapName: authorities }
