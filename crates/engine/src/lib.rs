@@ -258,6 +258,7 @@ impl Engine {
 
     /// Brings Git, the assignments, the watches and the metrics up to date. Then packs the objects that nobody read.
     fn resync(&mut self, now: Timestamp) {
+        self.out.queue.resync_soon = false;
         self.discover(now);
         let (state, sources, out) = (&self.state, &mut self.sources, &mut self.out);
         sources.refresh(state, now, out);

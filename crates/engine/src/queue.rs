@@ -34,7 +34,7 @@ pub(crate) struct WorkQueue {
     pub(crate) resync: bool,
     /// Targets change their member, or members their role.
     pub(crate) resync_now: bool,
-    /// A full resync at the next tick: a thousand answers in a row share one.
+    /// A full resync at the next tick, or the next periodic one of a large fleet: a thousand answers in a row share one.
     pub(crate) resync_soon: bool,
     /// Applications of other members that are being read, and the targets that wait for them.
     pub(crate) neighbours: BTreeSet<ApplicationName>,
@@ -61,6 +61,11 @@ impl WorkQueue {
     /// Takes a target out of the queue until its periodic resync.
     pub(crate) fn begin(&mut self, target: &TargetKey, now: Timestamp) {
         self.reschedule(target, Timestamp(now.0 + REQUEUE_MS));
+    }
+
+    /// Leaves out a reconcile. The next one comes no later than the periodic resync of a target that is not healthy.
+    pub(crate) fn skip(&mut self, target: &TargetKey, now: Timestamp) {
+        self.add_at(target, Timestamp(now.0 + REQUEUE_MS));
     }
 
     /// Delays the resync of a healthy target, unless a part has asked for an earlier one. It takes turns with so many targets.

@@ -99,14 +99,15 @@ impl Engine {
         if assignment.member != self.state.member {
             return self.forget_target(key);
         }
-        // Its status would only flap. The end of its build queues it again.
-        if self.sources.is_building(&key.application)
-            && let Some(parts) = self.targets.get_mut(key)
+        let is_unread = self.sources.read_if_outdated(&self.state, &key.application);
+        let is_building = self.sources.is_building(&key.application);
+        // Its status would only flap. The end of its build or its read queues it again.
+        if let Some(parts) = self.targets.get_mut(key)
+            && (is_building || (is_unread && parts.follower.is_none()))
             && std::mem::take(&mut parts.is_at_rest)
         {
-            return;
+            return self.out.queue.skip(key, now);
         }
-        let is_unread = self.sources.read_if_outdated(&self.state, &key.application);
         if let Some(observed) = self.cache.observed.get(&key.cluster) {
             let has_pods = |object: &ObjectKey| observed.has_operator_pods(object);
             self.sources.rendered.find_operated(key, has_pods);

@@ -7,8 +7,8 @@ use regraft_model::apply::{ApplyOutcome, ClusterEvent, Written};
 use regraft_model::{ClusterName, ObjectKey, TargetKey, Timestamp};
 use std::collections::BTreeSet;
 
-/// Pod changes within this time share one reconcile of the keeper.
-const POD_DEBOUNCE_MS: i64 = 1000;
+/// Changes within this time share one reconcile: those of pods for the keeper, and those of a target's objects during its apply.
+const DEBOUNCE_MS: i64 = 1000;
 
 impl Engine {
     pub(crate) fn cluster_event(
@@ -56,14 +56,20 @@ impl Engine {
         let others = |affected: &Affected| matches!(affected, Affected::Applications(names) if !names.is_empty());
         self.out.queue.resync |= lost || (inventories && others(&affected));
         let affected = self.affected_targets(cluster, affected, key.as_ref());
-        if let (Some(key), true) = (&key, gone) {
-            for target in &affected {
-                if let Some(parts) = self.targets.get_mut(target) {
+        for target in affected {
+            if let (Some(key), Some(parts)) = (&key, self.targets.get_mut(&target)) {
+                if gone {
                     parts.sync.evict(key);
                 }
+                // Most likely the apply caused this event, and its result queues the target anyway.
+                if parts.sync.rollout().is_applying {
+                    let due = Timestamp(now.0 + DEBOUNCE_MS);
+                    self.out.queue.add_at(&target, due);
+                    continue;
+                }
             }
+            self.out.queue.targets.insert(target);
         }
-        self.out.queue.targets.extend(affected);
     }
 
     /// The targets that an event affects, including those that declare its object.
@@ -123,7 +129,7 @@ impl Engine {
         if let Some(target) = keeper.map(|name| TargetKey::new(name, cluster)) {
             self.out
                 .queue
-                .add_at(&target, Timestamp(now.0 + POD_DEBOUNCE_MS));
+                .add_at(&target, Timestamp(now.0 + DEBOUNCE_MS));
         }
     }
 }

@@ -38,7 +38,9 @@ impl Engine {
                 .sources
                 .at_head(&self.state, &rendered.application.repository)?;
             let is_same = *tracked.tree(&rendered.application)? == rendered.tree;
-            Some(is_same && self.targets.get(target)?.is_at_rest)
+            let parts = self.targets.get(target)?;
+            // The result of an apply queues its target.
+            Some(is_same && (parts.is_at_rest || parts.sync.rollout().is_applying))
         };
         let affected = self
             .state

@@ -16,6 +16,8 @@ use regraft_model::Timestamp;
 /// Periods of the full resync while something is in progress, and otherwise. Its cost grows with the applications.
 const RESYNC_BUSY_MS: i64 = 1000;
 const RESYNC_IDLE_MS: i64 = 10_000;
+/// In a large fleet, the busy period is so many times the delay of a requested resync.
+const DELAYS_A_BUSY_PERIOD: i64 = 4;
 /// An idle member with many applications resyncs only so often in each round of their turns.
 const RESYNCS_A_ROUND: i64 = 6;
 
@@ -205,16 +207,18 @@ impl Engine {
     /// Due work runs at each tick. A full resync, which makes up for lost events, runs once in a while.
     fn tick(&mut self, now: Timestamp) {
         self.out.proposals.expire(now);
-        let period_ms = if self.is_idle(now) {
+        let (is_wanted, delay_ms) = (self.out.queue.resync_soon, self.resync_delay_ms());
+        let period_ms = if is_wanted && delay_ms == 0 {
+            0
+        } else if !is_wanted && self.is_idle(now) {
             let followed = self.state.discovered.applications.len();
             let turns = followed.max(own_turns(&self.state));
             RESYNC_IDLE_MS.max(round_ms(turns) / RESYNCS_A_ROUND)
         } else {
-            RESYNC_BUSY_MS.max(self.resync_delay_ms())
+            RESYNC_BUSY_MS.max(DELAYS_A_BUSY_PERIOD * delay_ms)
         };
         let queue = &mut self.out.queue;
         queue.tick = true;
-        queue.resync |= std::mem::take(&mut queue.resync_soon);
         queue.resync_now |= now.millis_since(self.resynced_at) >= period_ms;
     }
 

@@ -106,6 +106,16 @@ fn an_application_that_is_being_built_is_neither_read_nor_missing() {
 }
 
 #[test]
+fn a_synced_target_reports_a_read_only_if_that_is_slow() {
+    let mut world = before_the_load();
+    assert_eq!(reads(&load_second(&mut world, &[])), ["web".into()].into());
+    world.wait(5);
+    assert_eq!(world.status().sync.reason, "Synced");
+    world.wait(6);
+    assert_eq!(world.status().sync.reason, "NotReadYet");
+}
+
+#[test]
 fn in_a_large_fleet_neither_a_new_head_nor_the_next_read_waits_for_a_resync() {
     let (mut world, first) = many();
     let answer = Event::SourceRead {
