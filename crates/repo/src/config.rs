@@ -75,20 +75,13 @@ pub enum Proxy {
 }
 
 impl Proxy {
-    /// The proxy for a server: Git's `http.proxy`, else that of the environment.
+    /// The proxy for a server. A person's `http.proxy` does not count, like the rest of Git's configuration.
     pub(crate) fn for_server(&self, server: &str) -> Option<String> {
         if *self == Self::Direct {
             return None;
         }
-        let of_git = git2::Config::open_default().and_then(|git| git.get_string("http.proxy"));
-        let of_environment = || {
-            let environment = regraft_outbound::ProxyEnvironment::own();
-            Some(environment.proxy_for(&server.parse().ok()?)?.to_owned())
-        };
-        let proxy = of_git
-            .ok()
-            .or_else(of_environment)
-            .filter(|proxy| !proxy.is_empty())?;
+        let environment = regraft_outbound::ProxyEnvironment::own();
+        let proxy = environment.proxy_for(&server.parse().ok()?)?;
         let scheme = if proxy.contains("://") { "" } else { "http://" };
         Some(format!("{scheme}{proxy}"))
     }

@@ -121,10 +121,7 @@ impl Connection {
         operation: impl FnOnce(&Beat) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
         watched(self.config.patience, &self.abandoned, operation).map_err(|failure| {
-            let url = self.address.url();
-            let is_plain = matches!(address::place(url), Some((Transport::Plain, ..)));
-            // For `http://`, libgit2 writes its request for the proxy, but connects to the server.
-            if is_plain && self.config.proxy.for_server(url).is_some() {
+            if self.is_plain() && self.config.proxy.for_server(self.address.url()).is_some() {
                 failure.with_unused_proxy()
             } else {
                 failure
@@ -372,12 +369,16 @@ impl Connection {
         }
     }
 
+    fn is_plain(&self) -> bool {
+        let place = address::place(self.address.url());
+        matches!(place, Some((Transport::Plain, ..)))
+    }
+
+    /// libgit2 would read `NO_PROXY` by rules of its own. For `http://`, it would send the server what is meant for the proxy.
     fn proxy(&self) -> ProxyOptions<'_> {
         let mut options = ProxyOptions::new();
-        // libgit2 would read `NO_PROXY` by rules of its own.
-        if self.config.proxy == crate::Proxy::Environment && has_proxy_settings() {
-            options.auto();
-        } else if let Address::Http { .. } = self.address
+        if let Address::Http { .. } = self.address
+            && !self.is_plain()
             && let Some(proxy) = self.config.proxy.for_server(self.address.url())
         {
             options.url(&proxy);
@@ -485,13 +486,6 @@ impl Notes {
             .collect();
         lines.join("; ")
     }
-}
-
-/// Whether Git's configuration names a proxy, perhaps for a single URL.
-fn has_proxy_settings() -> bool {
-    let found = git2::Config::open_default()
-        .and_then(|git| Ok(git.entries(Some(r"^http\..*proxy$"))?.next().is_some()));
-    found.unwrap_or(false)
 }
 
 fn is_progress(line: &str) -> bool {

@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use std::process::Command;
 
 const TEST: &str = "an_unreachable_plain_server_names_the_unused_proxy";
-/// Set in the process whose home has the proxy setting.
+/// Set in the process whose environment names the proxy.
 const IS_CHILD: &str = "REGRAFT_TEST_HAS_PROXY";
 
 #[test]
@@ -17,14 +17,13 @@ fn an_unreachable_plain_server_names_the_unused_proxy() {
     let closed = listener.local_addr().unwrap();
     drop(listener);
     if std::env::var_os(IS_CHILD).is_none() {
-        // Unlike `HTTP_PROXY`, Git's setting also holds for loopback.
-        let settings = format!("[http]\nproxy = http://bot:s3cret@{closed}\n");
-        std::fs::write(folder.path().join(".gitconfig"), settings).unwrap();
+        let proxy = format!("http://bot:s3cret@{closed}");
         let child = Command::new(std::env::current_exe().unwrap())
             .arg(TEST)
             .env(IS_CHILD, "1")
-            .env("no_proxy", "*")
-            .env("HOME", folder.path())
+            .envs([("HTTP_PROXY", &proxy), ("HTTPS_PROXY", &proxy)])
+            .env_remove("NO_PROXY")
+            .env_remove("no_proxy")
             .output()
             .unwrap();
         let printed = String::from_utf8_lossy(&child.stdout);
@@ -36,7 +35,8 @@ fn an_unreachable_plain_server_names_the_unused_proxy() {
         ("http", Proxy::Direct, false),
         ("https", Proxy::Environment, false),
     ] {
-        let url = format!("{scheme}://{closed}/fleet.git");
+        // This address also means this machine, but loopback would never use a proxy.
+        let url = format!("{scheme}://0.0.0.0:{}/fleet.git", closed.port());
         let clone = folder.path().join(format!("{scheme}-{is_named}"));
         let mut config = Config::new("fleet", url, "main", clone);
         config.proxy = proxy;
