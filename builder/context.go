@@ -15,7 +15,6 @@ import (
 	"helm.sh/helm/v4/pkg/chart/common"
 	chart "helm.sh/helm/v4/pkg/chart/v2"
 	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
-	"sigs.k8s.io/yaml"
 )
 
 // chartContext is the release and the cluster that a chart is built for. Its zero value is a build without a cluster.
@@ -163,7 +162,8 @@ func (h *helmBuild) ownAPIs() []string {
 				}
 			}
 			// `definitions` reports what is wrong with it.
-			_ = yaml.Unmarshal([]byte(document), &crd)
+			converted, _ := yamlToJSON(document)
+			_ = json.Unmarshal(converted, &crd)
 			for _, version := range crd.Spec.Versions {
 				if name := crd.Spec.Group + "/" + version.Name; version.Served {
 					apis[name] = append(apis[name], crd.Spec.Names.Kind)

@@ -51,6 +51,9 @@ func tooManyValuesAt(at place) *problem {
 
 // checkLimits checks the YAML or JSON of a file. It leaves other mistakes to the reader of the file.
 func checkLimits(file string, content []byte) *problem {
+	if _, isWithinLimits := blockToJSON(string(content)); isWithinLimits {
+		return nil
+	}
 	expansion := expansion{file: file, anchors: map[*yaml.Node]extent{}}
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	for {
@@ -164,6 +167,9 @@ func checkChartFiles(folder string, files []*archive.BufferedFile) *problem {
 
 // renderedToJSON converts one document of a chart within the limits. Few documents need the second parse that checks those.
 func renderedToJSON(at place, document string) (converted []byte, wrong *problem, err error) {
+	if converted, isRead := blockToJSON(document + "\n"); isRead {
+		return converted, nil, nil
+	}
 	if mayHaveAliases(document) {
 		if wrong := checkEmbedded(at, document); wrong != nil {
 			return nil, wrong, nil
