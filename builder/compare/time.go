@@ -17,8 +17,10 @@ import (
 )
 
 const (
-	// timedRuns is how often each side builds a chart. The fastest run counts.
-	timedRuns = 3
+	// timedRuns is how often each side builds a chart. The mean counts, because the time to find an RSA key is luck.
+	timedRuns = 8
+	// maxRepeats bounds the further runs of Helm that show which texts are random.
+	maxRepeats = 2
 	// maxRatio is the goal for the builder's processor time, as a multiple of Helm's.
 	maxRatio = 1.2
 )
@@ -38,87 +40,115 @@ func timeCharts(roots []string) bool {
 }
 
 func timeChart(folder string) bool {
-	var real, ours []timedBuild
-	for range timedRuns {
-		byHelm, helmErr := timeHelm(folder)
-		byBuilder, builderErr := timeBuilder(folder)
+	byHelm, byBuilder, err := timeBoth(folder)
+	real, helmErr := printedObjects(byHelm.printed)
+	ours, builderErr := byName(byBuilder.objects)
+	var verdict string
+	if err = errors.Join(err, helmErr, builderErr); err == nil {
+		verdict, err = compareObjects(folder, real, ours)
+	}
+	if err != nil {
+		fmt.Printf("| %s | | | | | FAILED: %s |\n", filepath.Base(folder), short(err))
+		return false
+	}
+	ratio := byBuilder.processorTime.Seconds() / byHelm.processorTime.Seconds()
+	fmt.Printf("| %s | %d | %d ms | %d ms | %.2f | %s |\n", filepath.Base(folder), len(ours),
+		byHelm.processorTime.Milliseconds(), byBuilder.processorTime.Milliseconds(), ratio, verdict)
+	return (verdict == equal || verdict == random) && ratio <= maxRatio
+}
+
+// timeBoth returns the mean time of each side, with the output of its first run.
+func timeBoth(folder string) (byHelm, byBuilder timedBuild, err error) {
+	for run := range timedRuns {
+		real, helmErr := timeHelm(folder, releaseName(run))
+		ours, builderErr := timeBuilder(folder, releaseName(run))
 		if err := errors.Join(helmErr, builderErr); err != nil {
-			fmt.Printf("| %s | | | | | FAILED: %s |\n", filepath.Base(folder), short(err))
-			return false
+			return byHelm, byBuilder, err
 		}
-		real, ours = append(real, byHelm), append(ours, byBuilder)
-	}
-	verdict := equal
-	if len(differences(real[0].objects, ours[0].objects)) > 0 {
-		verdict = random
-		for _, again := range real[1:] {
-			withoutRandom(real[0].objects, again.objects, ours[0].objects)
+		if run == 0 {
+			byHelm.printed, byBuilder.objects = real.printed, ours.objects
 		}
+		byHelm.processorTime += real.processorTime / timedRuns
+		byBuilder.processorTime += ours.processorTime / timedRuns
 	}
-	details := differences(real[0].objects, ours[0].objects)
+	return byHelm, byBuilder, nil
+}
+
+// releaseName differs in each run. The builder derives keys from the name, so it searches for other primes each time, as Helm does.
+func releaseName(run int) string { return fmt.Sprintf("release-%d", run) }
+
+// compareObjects returns the verdict on the objects of the first run.
+func compareObjects(folder string, real, ours map[string]any) (string, error) {
+	verdict, details := equal, differences(real, ours)
+	for repeat := 0; len(details) > 0 && repeat < maxRepeats; repeat++ {
+		build, helmErr := timeHelm(folder, releaseName(0))
+		again, err := printedObjects(build.printed)
+		if err := errors.Join(helmErr, err); err != nil {
+			return "", err
+		}
+		withoutRandom(real, again, ours)
+		verdict, details = random, differences(real, ours)
+	}
 	if len(details) > 0 {
 		verdict = fmt.Sprintf("%s in %d objects: %s", differs, len(details), details[0])
 	}
-	helmTime, ourTime := fastest(real), fastest(ours)
-	ratio := ourTime.Seconds() / helmTime.Seconds()
-	fmt.Printf("| %s | %d | %d ms | %d ms | %.2f | %s |\n",
-		filepath.Base(folder), len(ours[0].objects), helmTime.Milliseconds(), ourTime.Milliseconds(), ratio, verdict)
-	return len(details) == 0 && ratio <= maxRatio
+	return verdict, nil
 }
 
-// timedBuild is the result of one process.
+// timedBuild is the result of one process. Helm prints YAML, and the builder gives objects.
 type timedBuild struct {
-	objects       map[string]any
+	printed       []byte
+	objects       []json.RawMessage
 	processorTime time.Duration
 }
 
-func fastest(builds []timedBuild) time.Duration {
-	least := builds[0].processorTime
-	for _, build := range builds {
-		least = min(least, build.processorTime)
-	}
-	return least
+func processorTime(ended *os.ProcessState) time.Duration {
+	return ended.UserTime() + ended.SystemTime()
 }
 
-func newTimedBuild(ended *os.ProcessState, objects []json.RawMessage) (timedBuild, error) {
-	build := timedBuild{objects: map[string]any{}, processorTime: ended.UserTime() + ended.SystemTime()}
+func byName(objects []json.RawMessage) (map[string]any, error) {
+	named := map[string]any{}
 	for len(objects) > 0 {
 		var object map[string]any
 		var list struct{ Items []json.RawMessage }
 		if err := errors.Join(json.Unmarshal(objects[0], &object), json.Unmarshal(objects[0], &list)); err != nil {
-			return build, err
+			return nil, err
 		}
 		objects = append(objects[1:], list.Items...)
 		if object != nil && list.Items == nil {
-			build.objects[nameOf(object)] = object
+			named[nameOf(object)] = object
 		}
 	}
-	return build, nil
+	return named, nil
 }
 
-func timeHelm(folder string) (timedBuild, error) {
-	var errorOutput bytes.Buffer
-	command := exec.Command(*helm, helmArguments(folder)...)
-	command.Stderr = &errorOutput
-	printed, err := command.Output()
-	if err != nil {
-		return timedBuild{}, fmt.Errorf("helm: %w: %s", err, errorOutput.String())
-	}
+func printedObjects(printed []byte) (map[string]any, error) {
 	var objects []json.RawMessage
 	for _, part := range separator.Split(string(printed), -1) {
 		object, err := yaml.YAMLToJSON([]byte(part))
 		if err != nil {
-			return timedBuild{}, err
+			return nil, err
 		}
 		if !removalHook.Match(object) {
 			objects = append(objects, object)
 		}
 	}
-	return newTimedBuild(command.ProcessState, objects)
+	return byName(objects)
+}
+
+func timeHelm(folder, release string) (timedBuild, error) {
+	var errorOutput bytes.Buffer
+	command := exec.Command(*helm, append(helmArguments(folder), "--name-template", release)...)
+	command.Stderr = &errorOutput
+	printed, err := command.Output()
+	if err != nil {
+		return timedBuild{}, fmt.Errorf("helm: %w: %s", err, errorOutput.String())
+	}
+	return timedBuild{printed: printed, processorTime: processorTime(command.ProcessState)}, nil
 }
 
 // timeBuilder starts a builder for one chart, with an empty environment as regraft does.
-func timeBuilder(folder string) (timedBuild, error) {
+func timeBuilder(folder, release string) (timedBuild, error) {
 	command := exec.Command(*builder)
 	command.Env = []string{}
 	to, inErr := command.StdinPipe()
@@ -126,15 +156,15 @@ func timeBuilder(folder string) (timedBuild, error) {
 	if err := errors.Join(inErr, outErr, command.Start()); err != nil {
 		return timedBuild{}, err
 	}
-	objects, err := serveChart(folder, to, from)
+	objects, err := serveChart(folder, release, to, from)
 	if err := errors.Join(err, to.Close(), command.Wait()); err != nil {
 		return timedBuild{}, fmt.Errorf("builder: %w", err)
 	}
-	return newTimedBuild(command.ProcessState, objects)
+	return timedBuild{objects: objects, processorTime: processorTime(command.ProcessState)}, nil
 }
 
 // serveChart plays regraft's part of the protocol in ../wire.go, with the chart's parent folder as the repository.
-func serveChart(folder string, to io.Writer, from io.Reader) ([]json.RawMessage, error) {
+func serveChart(folder, release string, to io.Writer, from io.Reader) ([]json.RawMessage, error) {
 	folder, err := filepath.Abs(folder)
 	for err == nil {
 		var message struct {
@@ -171,7 +201,7 @@ func serveChart(folder string, to io.Writer, from io.Reader) ([]json.RawMessage,
 		default:
 			err = send(to, map[string]any{
 				"path": filepath.Base(folder), "tool": "helm", "patienceMs": time.Minute.Milliseconds(),
-				"helm": map[string]any{"kubeVersion": *kubeVersion},
+				"helm": map[string]any{"release": release, "kubeVersion": *kubeVersion},
 			})
 		}
 	}
