@@ -2,10 +2,12 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // protocol rises when a message changes its meaning; the other side refuses what it does not know.
@@ -131,16 +133,43 @@ func receive(from *bufio.Reader) ([]byte, error) {
 }
 
 func send(to io.Writer, what message) error {
-	body, err := json.Marshal(what)
+	parts, err := encode(what)
 	if err != nil {
 		return err
 	}
-	if len(body) > maxMessage {
+	length := 0
+	for _, part := range parts {
+		length += len(part)
+	}
+	if length > maxMessage {
 		return errTooLong
 	}
-	framed := binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(body)), uint32(len(body)))
-	_, err = to.Write(append(framed, body...))
+	_, err = to.Write(slices.Concat(slices.Insert(parts, 0, binary.BigEndian.AppendUint32(nil, uint32(length)))...))
 	return err
+}
+
+// encode returns the JSON of a message in parts. Objects are JSON already, and json.Marshal would check each of their bytes.
+func encode(what message) ([][]byte, error) {
+	if what.Built == nil || len(what.Built.Objects) == 0 {
+		whole, err := json.Marshal(what)
+		return [][]byte{whole}, err
+	}
+	var parts [][]byte
+	before := `{"built":{"objects":[`
+	for _, built := range what.Built.Objects {
+		if built.Object == nil {
+			built.Object = []byte("null")
+		}
+		// A place is always JSON.
+		origin, _ := json.Marshal(built.Origin)
+		parts = append(parts, []byte(before+`{"object":`), built.Object, fmt.Appendf(nil, `,"origin":%s}`, origin))
+		before = ","
+	}
+	rest := *what.Built
+	rest.Objects = nil
+	// It has at least the field `reads`.
+	fields, err := json.Marshal(rest)
+	return append(parts, fmt.Appendf(nil, "],%s}", bytes.TrimPrefix(fields, []byte("{")))), err
 }
 
 var errTooLong = fmt.Errorf("the answer is longer than %d bytes", maxMessage)
