@@ -14,9 +14,12 @@ func build(asked request, files *files, running func(file string)) built {
 	reseeded.seedSuffix = " again"
 	answer := first.run()
 	answer.Reads, answer.Assumed = first.reads, first.assumed
-	if slices.ContainsFunc(answer.Problems, isPredictable) && !first.showsSecret(answer.Objects) &&
-		!needsSeed(answer.Objects, reseeded.run().Objects) {
-		answer.Problems = slices.DeleteFunc(answer.Problems, isPredictable)
+	if slices.ContainsFunc(answer.Problems, isPredictable) && !first.showsSecret(answer.Objects) {
+		probe := newPass(asked.Decryption)
+		probe.seedSuffix, probe.isProbe = reseeded.seedSuffix, true
+		if !needsSeed(answer.Objects, probe.run().Objects) {
+			answer.Problems = slices.DeleteFunc(answer.Problems, isPredictable)
+		}
 	}
 	if len(first.decrypter.opened) == 0 {
 		return answer
@@ -46,6 +49,8 @@ type pass struct {
 	assumed string
 	// seed is the secret behind the random values of a chart. A seedSuffix gives other values.
 	seed, seedSuffix string
+	// isProbe is true if the objects are only compared with others, and then dropped.
+	isProbe bool
 	// generated are the texts that the chart drew from the seed.
 	generated []string
 	ledger    ledger

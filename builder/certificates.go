@@ -40,6 +40,9 @@ const (
 	bitsOfKey         = 4096
 )
 
+// bitsOfProbe is the smallest size that crypto/rsa signs with. Such a key is quick to find, and never leaves the process.
+const bitsOfProbe = 1024
+
 // certificates are Helm's functions by name. They draw from rand.Reader.
 func certificates() map[string]any {
 	return map[string]any{
@@ -97,6 +100,9 @@ const maxKnown = 256
 // rsaKey draws a key. crypto/rsa takes no seed.
 func rsaKey(bits int) (*rsa.PrivateKey, error) {
 	from := primes{bits: bits}
+	if _, isProbe := rand.Reader.(probeReader); isProbe {
+		from.bits = bitsOfProbe
+	}
 	if _, err := io.ReadFull(rand.Reader, from.seed[:]); err != nil {
 		return nil, err
 	}

@@ -96,6 +96,7 @@ func (h *helmBuild) run() ([]object, []problem) {
 	}
 	random := newRandom(p.seed+p.seedSuffix, h.chart.Name(), options.Release, options.Namespace)
 	h.random, random.firstAlias, random.prefix = random, h.firstAlias, h.drawPrefix
+	random.isProbe = p.isProbe
 	functions := random.functions()
 	maps.Copy(functions, yamlWriters())
 	maps.Copy(functions, clocks(options.Context.now()))

@@ -40,6 +40,8 @@ type random struct {
 	firstAlias map[string]string
 	// files have run, and authorityTemplates have called `genCA`.
 	files, authorityTemplates map[string]bool
+	// isProbe is that of the pass.
+	isProbe bool
 }
 
 // run is one run of a file's template.
@@ -197,8 +199,14 @@ func (r *random) drawAt(file, place string, repetition uint64, salt string) (res
 	mac.Write([]byte(salt))
 	before := rand.Reader
 	rand.Reader = chance.NewChaCha8([sha256.Size]byte(mac.Sum(nil)))
+	if r.isProbe {
+		rand.Reader = probeReader{rand.Reader}
+	}
 	return func() { rand.Reader = before }
 }
+
+// probeReader gives the numbers of a probe. Its values only have to differ from those of the first pass.
+type probeReader struct{ io.Reader }
 
 // source gives the drawn numbers to math/rand.
 type source struct{}

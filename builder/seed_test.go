@@ -96,3 +96,23 @@ func TestAPasswordInAnObjectNeedsNoSecondPassForItsWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRunThatLooksForUsedSecretsSearchesNoFullSizeKey(t *testing.T) {
+	for data, isWarned := range map[string]bool{
+		`none`: false, `{{ $ca.Key | sha256sum }}`: true, `{{ (genSignedCert "b" nil nil 1 $ca).Cert | sha256sum }}`: true,
+	} {
+		clear(known)
+		chart := bareChart + "-- app/templates/a.yaml --\n{{ $ca := genCA \"a\" 1 }}{kind: Secret, stringData: {a: \"" + data + `"}}`
+		found := told(t, folderOf(t, chart), request{Tool: toolHelm})
+		if !strings.Contains(found, "stringData") || strings.Contains(found, predictableSecret) != isWarned {
+			t.Errorf("%s: %s", data, found)
+		}
+		searches := map[int]int{}
+		for searched := range known {
+			searches[searched.bits]++
+		}
+		if searches[bitsOfCertificate] == 0 || searches[bitsOfProbe] != searches[bitsOfCertificate] {
+			t.Errorf("%s: the searches by size are %v", data, searches)
+		}
+	}
+}
