@@ -123,10 +123,10 @@ fn one_commit_brings_pods_before_the_wave_and_another_takes_them_back_after_it()
     for 30m.
 
     To veto, `git revert` this commit; regraft then does not repeat it until
-    the next day. Details: `regraft describe incident web-31`.
+    the next day. Details: `regraft describe incident web-30`.
 
-    Regraft-Plan: web-31.1
-    Regraft-Incident: web-31
+    Regraft-Plan: web-30.1
+    Regraft-Incident: web-30
     Regraft-Installation: i
     Regraft-Action: scale ahead
     ");
@@ -201,10 +201,10 @@ fn a_schedule_raises_replicas_at_its_start_and_gives_them_back_at_its_end() {
     regraft scales back when the schedule ends.
 
     To veto, `git revert` this commit; regraft then does not repeat it until
-    the schedule starts again. Details: `regraft describe incident web-28`.
+    the schedule starts again. Details: `regraft describe incident web-26`.
 
-    Regraft-Plan: web-28.1
-    Regraft-Incident: web-28
+    Regraft-Plan: web-26.1
+    Regraft-Incident: web-26
     Regraft-Installation: i
     Regraft-Action: scale ahead
     ");
@@ -224,10 +224,10 @@ fn a_schedule_raises_replicas_at_its_start_and_gives_them_back_at_its_end() {
     more.
 
     To veto, `git revert` this commit; regraft then does not repeat it while
-    Git asks for 6 replicas. Details: `regraft describe incident web-40`.
+    Git asks for 6 replicas. Details: `regraft describe incident web-37`.
 
-    Regraft-Plan: web-40.1
-    Regraft-Incident: web-40
+    Regraft-Plan: web-37.1
+    Regraft-Incident: web-37
     Regraft-Installation: i
     Regraft-Action: scale back
     ");
@@ -266,10 +266,10 @@ fn a_schedule_raises_the_minimum_of_an_autoscaler_as_far_as_the_policy_allows() 
     scales back when the schedule ends.
 
     To veto, `git revert` this commit; regraft then does not repeat it until
-    the schedule starts again. Details: `regraft describe incident web-29`.
+    the schedule starts again. Details: `regraft describe incident web-27`.
 
-    Regraft-Plan: web-29.1
-    Regraft-Incident: web-29
+    Regraft-Plan: web-27.1
+    Regraft-Incident: web-27
     Regraft-Installation: i
     Regraft-Action: scale ahead
     ");

@@ -183,10 +183,10 @@ fn memory_that_leaks_is_told_a_day_ahead_and_replaced_before_it_is_full() {
     until you fix the program.
 
     To veto, `git revert` this commit; regraft then does not repeat it while
-    the images are web:1. Details: `regraft describe incident web-22`.
+    the images are web:1. Details: `regraft describe incident web-21`.
 
-    Regraft-Plan: web-22.1
-    Regraft-Incident: web-22
+    Regraft-Plan: web-21.1
+    Regraft-Incident: web-21
     Regraft-Installation: i
     Regraft-Action: restart
     ");
@@ -222,10 +222,10 @@ fn a_container_that_is_killed_for_its_memory_gets_more_of_it() {
     The limit of container web stays until a person changes it.
 
     To veto, `git revert` this commit; regraft then does not repeat it while
-    the limit in Git is 512Mi. Details: `regraft describe incident web-28`.
+    the limit in Git is 512Mi. Details: `regraft describe incident web-26`.
 
-    Regraft-Plan: web-28.1
-    Regraft-Incident: web-28
+    Regraft-Plan: web-26.1
+    Regraft-Incident: web-26
     Regraft-Installation: i
     Regraft-Action: raise memory limit
     ");

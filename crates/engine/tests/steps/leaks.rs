@@ -102,10 +102,10 @@ fn a_leak_that_came_with_a_commit_goes_with_it() {
         33333333 Release leaky (Ada <ada@example.com>)
 
     To veto, `git revert` this commit; regraft then never repeats this
-    repair. Details: `regraft describe incident web-34`.
+    repair. Details: `regraft describe incident web-31`.
 
-    Regraft-Plan: web-34.1
-    Regraft-Incident: web-34
+    Regraft-Plan: web-31.1
+    Regraft-Incident: web-31
     Regraft-Installation: i
     Regraft-Action: rollback
     Regraft-Reverts: 3333333333333333333333333333333333333333

@@ -141,10 +141,10 @@ fn a_surge_is_answered_by_a_commit_that_raises_replicas_and_taken_back_by_anothe
     regraft scales back once the load has been low for 30m.
 
     To veto, `git revert` this commit; regraft then does not repeat it while
-    Git asks for 2 replicas. Details: `regraft describe incident web-30`.
+    Git asks for 2 replicas. Details: `regraft describe incident web-28`.
 
-    Regraft-Plan: web-30.1
-    Regraft-Incident: web-30
+    Regraft-Plan: web-28.1
+    Regraft-Incident: web-28
     Regraft-Installation: i
     Regraft-Action: scale up
     ");

@@ -406,8 +406,7 @@ fn an_apply_is_not_reported_object_by_object() {
     let before = reports(&world);
     world.see_staged();
     world.apply_succeeds();
-    // Healthy, then synced.
-    assert_eq!(reports(&world) - before, 2);
+    assert_eq!(reports(&world) - before, 1);
     assert_eq!(
         world.view().statuses[&target()].sync.state,
         SyncState::Synced

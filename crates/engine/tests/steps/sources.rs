@@ -228,7 +228,9 @@ fn a_folder_that_is_gone_deletes_nothing_and_says_what_to_do() {
     let mut world = World::new();
     world.start();
     world.apply_succeeds();
-    let effects = world.move_on(THIRD, &[("apps/WEB", "t2")]);
+    let mut effects = world.move_on(THIRD, &[("apps/WEB", "t2")]);
+    // The message does not depend on the answer to the read.
+    effects.extend(world.wait(11));
     assert!(!is_applying(&effects), "{effects:?}");
     let (state, told) = world.sync(&target());
     assert_eq!(state, SyncState::Blocked);
