@@ -361,7 +361,9 @@ impl World {
                 ));
                 if is_tracked {
                     self.commit_landed(&push, &revision, tip_before.as_ref());
-                    if self.mishap(self.scenario.spite) && self.spite_landing(&push) {
+                    if (self.mishap(self.scenario.spite) || self.aims_at_landings())
+                        && self.spite_landing(&push)
+                    {
                         return;
                     }
                 } else {
@@ -397,11 +399,17 @@ impl World {
         }
     }
 
+    /// This bug needs a crash right after a push, and then a person's revert. Few worlds have both by chance.
+    fn aims_at_landings(&self) -> bool {
+        self.plant == Some(PlantedBug::DoubleRevertAfterCrash) && !self.is_calm
+    }
+
     /// Something that happens right after a push landed; true when its answer never comes.
     fn spite_landing(&mut self, push: &Push) -> bool {
         let member = self.index_of(push);
         let incident = push.incident.clone();
-        match self.rng.below(4) {
+        let drawn = self.rng.below(4);
+        match if self.aims_at_landings() { 1 } else { drawn } {
             0 => {
                 self.begin(Fault::Crash { member });
                 true

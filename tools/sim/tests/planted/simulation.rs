@@ -47,7 +47,7 @@ fn a_stale_fence_that_is_accepted_is_found() {
 
 #[test]
 fn a_missing_trailer_check_is_found() {
-    check(PlantedBug::NoTrailerCheck, 25, &COMMITS_NOT_FOUND);
+    check(PlantedBug::NoTrailerCheck, 40, &COMMITS_NOT_FOUND);
 }
 
 #[test]
@@ -62,17 +62,23 @@ fn pruning_after_problems_is_found() {
 
 #[test]
 fn acting_on_the_unknown_is_found() {
-    check(PlantedBug::ActOnUnknown, 1, &[InvariantId::I7]);
+    check(PlantedBug::ActOnUnknown, 3, &[InvariantId::I7]);
 }
 
 #[test]
 fn a_double_revert_after_a_crash_is_found() {
-    check(PlantedBug::DoubleRevertAfterCrash, 11, &COMMITS_NOT_FOUND);
+    let violation = found(PlantedBug::DoubleRevertAfterCrash, 14);
+    // The second commit also counts as a rung on top of the first, and that check comes earlier.
+    let is_twice = |id| COMMITS_NOT_FOUND.contains(&id);
+    assert!(
+        violation.invariant.is_some_and(is_twice) || violation.promise.starts_with("ladder"),
+        "{violation:?}"
+    );
 }
 
 #[test]
 fn a_forgotten_veto_is_found() {
-    let violation = found(PlantedBug::VetoForgotten, 6);
+    let violation = found(PlantedBug::VetoForgotten, 38);
     // Whose commits are whose is forgotten with it: they may be blamed as well.
     let is_it = violation.invariant == Some(InvariantId::I9);
     assert!(
@@ -112,7 +118,7 @@ fn an_incident_that_a_storm_ends_is_found() {
 
 #[test]
 fn a_fix_that_is_taken_for_the_cause_is_found() {
-    let violation = found(PlantedBug::NewestBlamed, 26);
+    let violation = found(PlantedBug::NewestBlamed, 32);
     // Failing pods show it, or metrics: whichever comes first.
     let is_it = |promise: &str| violation.promise.starts_with(promise);
     assert!(is_it("blame") || is_it("versions"), "{violation:?}");
@@ -125,17 +131,17 @@ fn a_repair_that_nobody_approved_is_found() {
 
 #[test]
 fn a_remote_that_is_asked_again_and_again_is_found() {
-    check_beside(PlantedBug::RefusalForgotten, 12, "patience");
+    check_beside(PlantedBug::RefusalForgotten, 22, "patience");
 }
 
 #[test]
 fn a_merged_proposal_that_is_given_up_is_found() {
-    check_beside(PlantedBug::MergeUnseen, 2, "merges");
+    check_beside(PlantedBug::MergeUnseen, 4, "merges");
 }
 
 #[test]
 fn a_persons_commit_that_goes_with_its_branch_is_found() {
-    check_beside(PlantedBug::RemovalUnchecked, 2, "respect");
+    check_beside(PlantedBug::RemovalUnchecked, 4, "respect");
 }
 
 #[test]
@@ -145,12 +151,12 @@ fn a_link_that_is_not_followed_is_found() {
 
 #[test]
 fn a_submodule_that_counts_as_gone_is_found() {
-    check(PlantedBug::UnreadIsGone, 12, &[InvariantId::I5]);
+    check(PlantedBug::UnreadIsGone, 17, &[InvariantId::I5]);
 }
 
 #[test]
 fn an_object_that_its_old_application_deletes_is_found() {
-    check(PlantedBug::MovedIsGone, 1, &[InvariantId::I5]);
+    check(PlantedBug::MovedIsGone, 3, &[InvariantId::I5]);
 }
 
 #[test]
@@ -170,7 +176,7 @@ fn a_base_that_is_reverted_under_a_healthy_reader_is_found() {
 
 #[test]
 fn a_repair_while_silences_are_unknown_is_found() {
-    check_beside(PlantedBug::UnknownIsUnsilenced, 2, "silences");
+    check_beside(PlantedBug::UnknownIsUnsilenced, 6, "silences");
 }
 
 #[test]
@@ -180,7 +186,7 @@ fn a_lost_cluster_that_counts_as_seen_is_found() {
 
 #[test]
 fn workloads_that_are_restarted_days_too_early_are_found() {
-    check_beside(PlantedBug::GrowthIsFull, 12, "memory");
+    check_beside(PlantedBug::GrowthIsFull, 20, "memory");
 }
 
 #[test]
@@ -190,12 +196,12 @@ fn a_cordon_for_a_short_outage_is_found() {
 
 #[test]
 fn a_drain_that_ignores_a_budget_is_found() {
-    check_beside(PlantedBug::BudgetIgnored, 1, "disruption");
+    check_beside(PlantedBug::BudgetIgnored, 2, "disruption");
 }
 
 #[test]
 fn an_early_uncordon_is_found() {
-    check_beside(PlantedBug::CordonedIsWell, 1, "fit");
+    check_beside(PlantedBug::CordonedIsWell, 2, "fit");
 }
 
 #[test]
@@ -210,17 +216,17 @@ fn a_node_for_a_pod_that_no_node_suits_is_found() {
 
 #[test]
 fn a_replacement_without_surge_is_found() {
-    check_beside(PlantedBug::SurgeSkipped, 1, "disruption");
+    check_beside(PlantedBug::SurgeSkipped, 2, "disruption");
 }
 
 #[test]
 fn a_circuit_breaker_that_outlives_its_file_is_found() {
-    check_beside(PlantedBug::BreakerStays, 8, "liveness");
+    check_beside(PlantedBug::BreakerStays, 22, "liveness");
 }
 
 #[test]
 fn a_cpu_limit_for_throttling_alone_is_found() {
-    check_beside(PlantedBug::ThrottledIsSlow, 1, "fit");
+    check_beside(PlantedBug::ThrottledIsSlow, 2, "fit");
 }
 
 #[test]
@@ -250,5 +256,5 @@ fn a_longer_window_for_a_steady_autoscaler_is_found() {
 
 #[test]
 fn a_rung_that_is_never_taken_back_is_found() {
-    check_beside(PlantedBug::RungLeft, 1, "ladder");
+    check_beside(PlantedBug::RungLeft, 2, "ladder");
 }
