@@ -34,7 +34,7 @@ const FLUX_CONTROLLERS: [&str; 3] = [
 ];
 /// The compiler optimises as in Flux's releases, because `bench peers` measures these programs.
 const FLUX_FLAGS: &str = "-ldflags=-s -w";
-const FLUX_BUILD_TIME: Duration = Duration::from_secs(5 * 60);
+const FLUX_BUILD_TIME: Duration = Duration::from_secs(12 * 60);
 
 /// The tool that applies Git to a cluster instead of regraft.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
