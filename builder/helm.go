@@ -415,6 +415,9 @@ func (h *helmBuild) documents(name, text string) ([]object, []problem) {
 		// It also drops the white space before the first line, except in `crds/`.
 		if strings.Contains(name, "/templates/") {
 			part = strings.TrimLeftFunc(part, unicode.IsSpace)
+		} else if i < len(parts)-1 {
+			// Helm does not split those files, so only their last document gets that line.
+			part = strings.TrimSuffix(part, "\n")
 		}
 		converted, wrong, err := renderedToJSON(at, part)
 		if wrong != nil {

@@ -79,6 +79,24 @@ app/charts/db/crds/b.yaml:1:1 {"kind":"CustomResourceDefinition","metadata":{"na
 `)
 }
 
+func TestATextBeforeTheSeparatorOfDefinitionsKeepsItsLines(t *testing.T) {
+	found := helmed(t, `
+-- app/Chart.yaml --
+{apiVersion: v2, name: shop, version: 1.0.0}
+-- app/crds/box.yaml --
+kind: CustomResourceDefinition
+metadata: {name: boxes}
+spec: |+
+  a
+
+---
+{kind: CustomResourceDefinition, metadata: {name: tables}}
+`, helmOptions{})
+	if !strings.Contains(found, `"spec":"a\n\n"`) {
+		t.Error(found)
+	}
+}
+
 func TestInlineValuesWinOverFilesAndFilesOverTheChart(t *testing.T) {
 	options := helmOptions{Release: "eu", Namespace: "shop", ValuesFiles: []string{"/prod.yaml"}, SkipCRDs: true}
 	if found := helmed(t, chartOfShop, options); !strings.Contains(found, `"replicas":3`) || strings.Contains(found, "boxes") {
