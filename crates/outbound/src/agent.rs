@@ -27,6 +27,18 @@ pub fn agent(url: &Url, ca: Option<&Path>, patience: Patience) -> Result<ureq::A
     agent_through(environment.proxy_for(url), url, ca, patience)
 }
 
+/// Whether the agent for `url` goes through a proxy.
+pub(crate) fn uses_proxy(url: &Url) -> bool {
+    usable(ProxyEnvironment::with_fallbacks().proxy_for(url)).is_some()
+}
+
+/// Only clusters can use a SOCKS proxy. ureq would panic.
+fn usable(proxy: Option<&str>) -> Option<ureq::Proxy> {
+    proxy
+        .and_then(|proxy| ureq::Proxy::new(proxy).ok())
+        .filter(|proxy| matches!(proxy.protocol(), ProxyProtocol::Http | ProxyProtocol::Https))
+}
+
 fn agent_through(
     proxy: Option<&str>,
     url: &Url,
@@ -37,10 +49,7 @@ fn agent_through(
     let tls = TlsConfig::builder()
         .root_certs(authorities(ca)?)
         .unversioned_rustls_crypto_provider(provider);
-    // Only clusters can use a SOCKS proxy. ureq would panic.
-    let proxy = proxy
-        .and_then(|proxy| ureq::Proxy::new(proxy).ok())
-        .filter(|proxy| matches!(proxy.protocol(), ProxyProtocol::Http | ProxyProtocol::Https));
+    let proxy = usable(proxy);
     let config = ureq::Agent::config_builder()
         .tls_config(tls.build())
         .user_agent(concat!("regraft/", env!("CARGO_PKG_VERSION")))

@@ -1,6 +1,6 @@
 //! One call and its answer.
 
-use crate::agent::{Patience, agent};
+use crate::agent::{Patience, agent, uses_proxy};
 use crate::error::Error;
 use secrecy::{ExposeSecret as _, SecretString};
 use serde::de::DeserializeOwned;
@@ -56,6 +56,14 @@ impl Client {
     /// # Errors
     /// Any [`Error`] but [`Error::Status`].
     pub fn send(&self, request: &Request) -> Result<Answer, Error> {
+        let outcome = self.exchange(request);
+        match uses_proxy(&request.url) {
+            true => naming_the_proxy(outcome),
+            false => outcome,
+        }
+    }
+
+    fn exchange(&self, request: &Request) -> Result<Answer, Error> {
         let origin = request.url.origin().ascii_serialization();
         let patience = Patience {
             answer: self.timeout / 2,
@@ -111,6 +119,22 @@ impl Client {
             _ => Error::Unanswered { origin, why },
         }
     }
+}
+
+/// A proxy's failure would otherwise look like the server's.
+fn naming_the_proxy(outcome: Result<Answer, Error>) -> Result<Answer, Error> {
+    let (origin, why) = match outcome {
+        Ok(answer) if answer.status == http::StatusCode::PROXY_AUTHENTICATION_REQUIRED => (
+            answer.origin,
+            "the proxy wants a valid user and password".to_owned(),
+        ),
+        Err(Error::Unreachable { origin, why }) => (origin, why),
+        other => return other,
+    };
+    let why = format!(
+        "{why} (the call uses a proxy: see `HTTP_PROXY`, `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY`)"
+    );
+    Err(Error::Unreachable { origin, why })
 }
 
 /// `openssl req -x509` marks its certificate as an authority. Git accepts that for a server, and rustls does not.
@@ -213,5 +237,33 @@ impl Answer {
                 why: format!("{what} (line {}, column {})", error.line(), error.column()),
             }
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn answer(status: u16) -> Answer {
+        Answer {
+            status,
+            body: Vec::new(),
+            origin: "http://hook".to_owned(),
+            headers: HeaderMap::new(),
+        }
+    }
+
+    #[test]
+    fn a_failure_at_the_proxy_names_it_and_an_answer_of_the_server_stays() {
+        let dead = Error::Unreachable {
+            origin: "http://hook".to_owned(),
+            why: "Connection refused".to_owned(),
+        };
+        for (outcome, cause) in [(Ok(answer(407)), "password"), (Err(dead), "refused")] {
+            let text = naming_the_proxy(outcome).unwrap_err().to_string();
+            assert!(text.contains(cause), "{text}");
+            assert!(text.contains("`HTTP_PROXY`"), "{text}");
+        }
+        assert_eq!(naming_the_proxy(Ok(answer(403))).unwrap().status, 403);
     }
 }
