@@ -116,6 +116,18 @@ fn a_synced_target_reports_a_read_only_if_that_is_slow() {
 }
 
 #[test]
+fn a_synced_target_reports_a_failed_read_at_once() {
+    let mut world = before_the_load();
+    load_second(&mut world, &[]);
+    world.send(Event::SourceRead {
+        application: "web".into(),
+        revision: SECOND.into(),
+        outcome: Err("unreadable".to_owned()),
+    });
+    assert_eq!(world.status().sync.reason, "SourceUnreadable");
+}
+
+#[test]
 fn in_a_large_fleet_neither_a_new_head_nor_the_next_read_waits_for_a_resync() {
     let (mut world, first) = many();
     let answer = Event::SourceRead {

@@ -22,6 +22,12 @@ fn check(bug: PlantedBug, seed: u64, expected: &[InvariantId]) {
 /// The first promise that a bug breaks.
 #[track_caller]
 fn found(bug: PlantedBug, seed: u64) -> Violation {
+    found_with_report(bug, seed).0
+}
+
+/// The same, and the report. Its trace names every promise that broke in that step.
+#[track_caller]
+fn found_with_report(bug: PlantedBug, seed: u64) -> (Violation, String) {
     let options = Options {
         plant: Some(bug),
         ..Options::default()
@@ -37,7 +43,7 @@ fn found(bug: PlantedBug, seed: u64) -> Violation {
         report.contains("cargo xtask sim --seed ") && report.contains(&line),
         "{report}"
     );
-    violation.clone()
+    (violation.clone(), report)
 }
 
 #[test]
@@ -67,13 +73,10 @@ fn acting_on_the_unknown_is_found() {
 
 #[test]
 fn a_double_revert_after_a_crash_is_found() {
-    let violation = found(PlantedBug::DoubleRevertAfterCrash, 14);
-    // The second commit also counts as a rung on top of the first, and that check comes earlier.
-    let is_twice = |id| COMMITS_NOT_FOUND.contains(&id);
-    assert!(
-        violation.invariant.is_some_and(is_twice) || violation.promise.starts_with("ladder"),
-        "{violation:?}"
-    );
+    let (_, report) = found_with_report(PlantedBug::DoubleRevertAfterCrash, 14);
+    // The second commit also breaks the ladder, and that check comes first.
+    let is_broken = |id: &InvariantId| report.contains(&format!("BROKEN {id:?}:"));
+    assert!(COMMITS_NOT_FOUND.iter().any(is_broken), "{report}");
 }
 
 #[test]
