@@ -18,7 +18,8 @@ use programs::{Door, client_paths, connect};
 use prost::Message as _;
 use regraft_replica::certs::ClientRole;
 use regraft_replica::{
-    Error, Machine, MemberChange, MembersError, Replica, StateMachine, StoreLimits, Tls,
+    Error, Machine, MemberChange, MembersError, ProposeError, Replica, StateMachine, StoreLimits,
+    Tls,
 };
 use regraft_state::command::{COMMAND_FORMAT, Envelope, NEWEST_FORMAT, OPERATION_FORMAT};
 use regraft_state::operation::{NoteMembers, Operation, Request};
@@ -193,6 +194,17 @@ async fn a_lost_member_is_replaced_by_a_new_one_that_has_everything() {
     );
     kill(back).await;
     kill_all(members.into_values().chain([asked])).await;
+}
+
+/// The index of a new note. A busy machine can cause an election at any time, and nothing is proposed meanwhile.
+async fn propose_note(member: &Replica) -> u64 {
+    until("a member leads", async || {
+        match member.propose(note()).await {
+            Err(error @ ProposeError::NotLeader { .. }) => Err(error.to_string()),
+            proposed => Ok(proposed.unwrap().index),
+        }
+    })
+    .await
 }
 
 /// A command that any member of this version applies.
@@ -387,18 +399,14 @@ async fn leadership_goes_where_a_person_wants_it() {
 
 /// Has member 1 lead and hear of all, and gives why it refuses the newest format: member 3 knows this one only.
 async fn refused_for_the_third(members: &BTreeMap<u64, Replica>, known: u32) -> String {
-    // Whoever leads has to hear it from member 3: an old leader raises nothing.
-    change(&members[&1], MemberChange::Lead { id: 1 })
-        .await
-        .unwrap();
-    until("the leader has heard of all", async || {
-        match members[&1].status().contact_ms.len() {
-            2 => Ok(()),
-            _ => Err(format!("{:?}", members[&1].status())),
-        }
-    })
-    .await;
     until("the refusal names member 3", async || {
+        // Whoever leads has to hear it from member 3: an old leader raises nothing.
+        let leads = change(&members[&1], MemberChange::Lead { id: 1 }).await;
+        leads.unwrap();
+        let status = members[&1].status();
+        if status.contact_ms.len() != 2 {
+            return Err(format!("the leader has not heard of all: {status:?}"));
+        }
         let Err(error) = members[&1].check_format(NEWEST_FORMAT) else {
             panic!("a newer format may be proposed");
         };
@@ -435,7 +443,7 @@ async fn two_upgraded_members_keep_to_the_format_of_the_third() {
     }
     refused_for_the_third(&members, OPERATION_FORMAT).await;
     // What all three read goes on, and nothing newer gets into the log with it.
-    let last = members[&1].propose(note()).await.unwrap().index;
+    let last = propose_note(&members[&1]).await;
     for member in members.values() {
         applied(member, last).await;
     }
@@ -555,7 +563,7 @@ async fn a_trio_of_the_version_before_is_upgraded_one_by_one_with_what_it_has() 
         }
     }
     assert!(kept >= ANSWERS_KEPT, "{kept} of {}", stored.len());
-    let last = members[&2].propose(note()).await.unwrap().index;
+    let last = propose_note(&members[&2]).await;
     let mut states = Vec::new();
     for member in members.values() {
         applied(member, last).await;
