@@ -42,6 +42,12 @@ pub(crate) fn is_read(manager: &str) -> bool {
         || predecessor::is_manager(manager)
 }
 
+/// Whether regraft has applied the object, and shares it with controllers at most. No later apply needs an adoption then.
+pub(crate) fn is_complete(entries: &[Entry]) -> bool {
+    let is_kept = |entry: &Entry| entry.is_ours() || !is_read(&entry.manager);
+    entries.iter().any(Entry::is_ours) && entries.iter().all(is_kept)
+}
+
 pub(crate) fn is_client(manager: &str) -> bool {
     let begins = |name: &str| {
         let rest = manager

@@ -7,7 +7,7 @@
 //! ([`siblings`]); nothing is pruned after a failure; an object that the server's defaults make equal is not written
 //! (I6); whatever may exist because of us is in the inventory before it exists. Dropping the future at any point leaves
 //! a state that a later run completes. Assumptions: one run at a time per target. Errors: all of them end up in
-//! `failures`, by object.
+//! `failures`, by object. A stage of one object often needs no dry run ([`direct`]).
 
 use crate::attempt::{Tried, try_out};
 use crate::classify::{failure, failure_of};
@@ -16,7 +16,7 @@ use crate::digest::digest;
 use crate::error::Error;
 use crate::request::{self, Effect, Ownership};
 use crate::traffic::{MAX_STAGE_IN_FLIGHT, Verb};
-use crate::{hook, inventory, release, replace, siblings, stuck, trim, wait};
+use crate::{direct, hook, inventory, release, replace, siblings, stuck, trim, wait};
 use futures::{StreamExt, stream};
 use regraft_model::apply::{
     ApplyFailure, ApplyOutcome, ApplyRequest, Inventory, Stage, StageWait, StagedObject, Written,
@@ -115,6 +115,24 @@ async fn run_stage(
     objects: &mut Vec<(Object, Written)>,
 ) -> Result<(), Vec<ApplyFailure>> {
     hook::clear_leftovers(connection, stage).await?;
+    let first = objects.len();
+    let written = direct::write(connection, target, stage).await;
+    match written.map_err(|failure| vec![failure])? {
+        Some(object) => objects.push((object, Written::Written)),
+        None => write_after_dry_runs(connection, target, stage, objects).await?,
+    }
+    match stage.then {
+        StageWait::Nothing => Ok(()),
+        StageWait::Established => wait::established(connection, &objects[first..]).await,
+    }
+}
+
+async fn write_after_dry_runs(
+    connection: &Connection,
+    target: &TargetKey,
+    stage: &Stage,
+    objects: &mut Vec<(Object, Written)>,
+) -> Result<(), Vec<ApplyFailure>> {
     let before = connection.stuck.of(target);
     let (first, standing) = stuck::parted(&stage.objects, &before);
     let mut refused = dry_run_all(connection, first).await.1;
@@ -127,7 +145,6 @@ async fn run_stage(
         refused.extend(standing);
         return Err(refused);
     }
-    let first = objects.len();
     let (tried, refused) = try_together(connection, stage, objects).await;
     connection.stuck.note(target, &stage.objects, &refused);
     if !refused.iter().all(siblings::waits_for_its_kind) {
@@ -135,12 +152,9 @@ async fn run_stage(
     }
     let mut failures = write_all(connection, tried, objects).await;
     failures.extend(refused);
-    if !failures.is_empty() {
-        return Err(failures);
-    }
-    match stage.then {
-        StageWait::Nothing => Ok(()),
-        StageWait::Established => wait::established(connection, &objects[first..]).await,
+    match failures.is_empty() {
+        true => Ok(()),
+        false => Err(failures),
     }
 }
 

@@ -42,6 +42,23 @@ pub(crate) struct Tried {
     pub(crate) answer: Value,
 }
 
+/// The resource and the path of an object that the application may write.
+pub(crate) async fn locate(
+    connection: &Connection,
+    object: &Object,
+) -> Result<(Arc<Resource>, String), ApplyFailure> {
+    let key = object.key();
+    let to_failure = |error: Error| failure_of(&object.0, Some(object.key()), &error);
+    let kind = KindVersion::of(object);
+    let resource = connection.discovery.find(connection, &kind).await;
+    let resource = resource.map_err(to_failure)?;
+    if let Some(refusal) = access::refusal(&key, resource.scope) {
+        return Err(refusal);
+    }
+    let path = request::object_path(&resource, &key).map_err(to_failure)?;
+    Ok((resource, path))
+}
+
 /// Asks the server what it would make of an object; `then` says whether it is to be written afterwards.
 pub(crate) async fn try_out(
     connection: &Connection,
@@ -50,16 +67,7 @@ pub(crate) async fn try_out(
 ) -> Result<Tried, ApplyFailure> {
     let key = staged.object.key();
     let to_failure = |error: Error| failure_of(&staged.object.0, Some(staged.object.key()), &error);
-    let kind = KindVersion::of(&staged.object);
-    let resource = connection
-        .discovery
-        .find(connection, &kind)
-        .await
-        .map_err(to_failure)?;
-    if let Some(refusal) = access::refusal(&key, resource.scope) {
-        return Err(refusal);
-    }
-    let path = request::object_path(&resource, &key).map_err(to_failure)?;
+    let (resource, path) = locate(connection, &staged.object).await?;
     let settled = conflict::settle(connection, (&resource, &path), staged).await;
     let conflict::Settled {
         staged: merged,

@@ -49,8 +49,7 @@ pub(crate) async fn settle(
         }
     };
     let mut live = None;
-    if staged.object.annotation(LEFT_FIELDS_ANNOTATION).is_some() {
-        // regraft may be the only owner of these fields, so no conflict would show them.
+    if needs_live(staged) {
         live = connection.find(path, subject).await?.map(Object);
     }
     let mut object = merged(staged, live.as_ref());
@@ -97,7 +96,13 @@ pub(crate) fn is_ours(desired: &Object, live: &Value) -> bool {
     installation.is_some() && installation == applied_by
 }
 
-fn merged(staged: &StagedObject, live: Option<&Object>) -> Object {
+/// Whether regraft has left fields to a controller. It may be their only owner, so no conflict would show them.
+pub(crate) fn needs_live(staged: &StagedObject) -> bool {
+    staged.object.annotation(LEFT_FIELDS_ANNOTATION).is_some()
+}
+
+/// The object to apply, with the values that controllers keep in the live one.
+pub(crate) fn merged(staged: &StagedObject, live: Option<&Object>) -> Object {
     let desired = &staged.object;
     let Some(live) = live else {
         return to_apply(desired, None, &staged.leave);

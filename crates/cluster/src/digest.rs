@@ -1,15 +1,16 @@
 //! A short fingerprint of every object we own, as the watch saw it, to find what a dry run would change.
 //!
-//! Expected flow: watches put, dry runs ask. Guarantees: equal fingerprints at an equal resource version mean equal
+//! Expected flow: watches put, applies ask. Guarantees: equal fingerprints at an equal resource version mean equal
 //! objects but for the server's bookkeeping and the status. Assumptions: a dry run answers with the resource
 //! version of the object it was tried on.
 
 use crate::task::locked;
-use regraft_model::ObjectKey;
+use regraft_model::object::DIGEST_ANNOTATION;
 use regraft_model::ownership::APPLIED_FIELDS_ANNOTATION;
+use regraft_model::{Object, ObjectKey};
 use serde_json::Value;
 use std::collections::HashMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash, Hasher};
 use std::sync::Mutex;
 
 /// Most fingerprints kept (about 200 bytes each); objects beyond it are compared by reading them.
@@ -26,15 +27,28 @@ pub(crate) fn digest(object: &Value) -> u64 {
 /// Fingerprints by object.
 #[derive(Default)]
 pub(crate) struct Digests {
-    known: Mutex<HashMap<ObjectKey, (Box<str>, u64)>>,
+    known: Mutex<HashMap<ObjectKey, Known>>,
+}
+
+struct Known {
+    resource_version: Box<str>,
+    digest: u64,
+    /// Identifies what regraft applied last. None if a further apply may have to adopt fields.
+    applied: Option<u64>,
 }
 
 impl Digests {
     /// Takes note of an object as the server has it.
-    pub(crate) fn put(&self, key: ObjectKey, resource_version: &str, digest: u64) {
+    pub(crate) fn put(&self, object: &Object, is_adopted: bool) {
+        let entry = Known {
+            resource_version: object.resource_version().into(),
+            digest: digest(&object.0),
+            applied: applied(object).filter(|_| is_adopted),
+        };
+        let key = object.key();
         let mut known = locked(&self.known);
         if known.len() < MAX_DIGESTS || known.contains_key(&key) {
-            known.insert(key, (resource_version.into(), digest));
+            known.insert(key, entry);
         }
     }
 
@@ -47,9 +61,25 @@ impl Digests {
     pub(crate) fn at(&self, key: &ObjectKey, resource_version: &str) -> Option<u64> {
         locked(&self.known)
             .get(key)
-            .filter(|(version, _)| version.as_ref() == resource_version)
-            .map(|(_, digest)| *digest)
+            .filter(|known| known.resource_version.as_ref() == resource_version)
+            .map(|known| known.digest)
     }
+
+    /// The resource version at which the watch saw this object with other content, and without fields to adopt. Only the
+    /// first caller gets a version: its write outdates it.
+    pub(crate) fn claim_update(&self, desired: &Object) -> Option<String> {
+        let (key, desired) = (desired.key(), applied(desired)?);
+        let mut known = locked(&self.known);
+        let known = known.get_mut(&key)?;
+        known.applied.take_if(|live| *live != desired)?;
+        Some(known.resource_version.to_string())
+    }
+}
+
+/// A hash of the annotation that tells one desired content from another.
+fn applied(object: &Object) -> Option<u64> {
+    let annotation = object.annotation(DIGEST_ANNOTATION)?;
+    Some(BuildHasherDefault::<DefaultHasher>::new().hash_one(annotation))
 }
 
 fn hash_root(object: &Value, hasher: &mut DefaultHasher) {
@@ -147,9 +177,10 @@ mod tests {
     #[test]
     fn a_fingerprint_is_only_given_for_the_version_asked() {
         let digests = Digests::default();
-        let key = ObjectKey::default();
-        digests.put(key.clone(), "7", 42);
-        assert_eq!(digests.at(&key, "7"), Some(42));
+        let object = Object(json!({"metadata": {"name": "x", "resourceVersion": "7"}}));
+        let key = object.key();
+        digests.put(&object, false);
+        assert_eq!(digests.at(&key, "7"), Some(digest(&object.0)));
         assert_eq!(digests.at(&key, "8"), None);
         digests.remove(&key);
         assert_eq!(digests.at(&key, "7"), None);

@@ -9,7 +9,6 @@
 
 use crate::Events;
 use crate::connection::Connection;
-use crate::digest::digest;
 use crate::discovery::Resource;
 use crate::error::{Error, chain, status_text};
 use crate::foreign::Foreign;
@@ -272,7 +271,7 @@ impl KindWatch {
         match event {
             Event::Init => listing.begin(),
             Event::InitApply(object) | Event::Apply(object) => {
-                let object = self.trimmed(object.value);
+                let object = self.trimmed(object);
                 // Other controllers keep writing times and other fields that trimming drops.
                 let hasher = BuildHasherDefault::<DefaultHasher>::new();
                 let content = self.is_foreign().then(|| hasher.hash_one(&object.0));
@@ -295,16 +294,13 @@ impl KindWatch {
     }
 
     /// The object as it is reported; its fingerprint is taken before anything is left out.
-    fn trimmed(&self, value: Value) -> Object {
-        let mut object = typed(&self.kind, value);
+    fn trimmed(&self, watched: Watched) -> Object {
+        let mut object = typed(&self.kind, watched.value);
         if let Selection::Foreign(row) = self.selection {
             return Object(row.trim(object.0));
         }
         if matches!(self.selection, Selection::Ours) || trim::is_ours(&object.0) {
-            let digest = digest(&object.0);
-            self.connection
-                .digests
-                .put(object.key(), object.resource_version(), digest);
+            self.connection.digests.put(&object, watched.is_adopted);
         }
         trim::trim(&self.kind.kind, &mut object.0);
         object

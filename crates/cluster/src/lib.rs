@@ -26,6 +26,7 @@ mod conflict;
 mod connection;
 mod credentials;
 mod digest;
+mod direct;
 mod discovery;
 mod error;
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! An object on its way through a watch: JSON with no more of `managedFields` than is read, so that the rest is never
 //! even built in memory.
 
-use crate::{managed, writers};
+use crate::{adopt, managed, writers};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::core::DynamicResourceScope;
 use kube::core::discovery::ApiResource;
@@ -10,6 +10,7 @@ use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, Visitor};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
+use std::cell::Cell;
 use std::fmt;
 
 /// An object as the server sent it, less most of `metadata.managedFields`.
@@ -19,6 +20,8 @@ pub(crate) struct Watched {
     meta: ObjectMeta,
     /// The object.
     pub(crate) value: Value,
+    /// Whether the object is ours, and no client or predecessor owns a field of it.
+    pub(crate) is_adopted: bool,
 }
 
 impl fmt::Debug for Watched {
@@ -65,7 +68,12 @@ impl kube::Resource for Watched {
 
 impl<'de> Deserialize<'de> for Watched {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let value = Value::Object(deserializer.deserialize_map(Fields::Root)?);
+        let is_adopted = Cell::new(false);
+        let root = Fields {
+            level: Level::Root,
+            is_adopted: &is_adopted,
+        };
+        let value = Value::Object(deserializer.deserialize_map(root)?);
         let text = |pointer: &str| {
             value
                 .pointer(pointer)
@@ -78,18 +86,28 @@ impl<'de> Deserialize<'de> for Watched {
             resource_version: text("/metadata/resourceVersion"),
             ..ObjectMeta::default()
         };
-        Ok(Self { meta, value })
+        Ok(Self {
+            meta,
+            value,
+            is_adopted: is_adopted.get(),
+        })
     }
 }
 
 /// Reads a map of fields, leaving out what nobody reads.
 #[derive(Clone, Copy)]
-enum Fields {
+struct Fields<'a> {
+    level: Level,
+    is_adopted: &'a Cell<bool>,
+}
+
+#[derive(Clone, Copy)]
+enum Level {
     Root,
     Metadata,
 }
 
-impl<'de> Visitor<'de> for Fields {
+impl<'de> Visitor<'de> for Fields<'_> {
     type Value = Map<String, Value>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -99,12 +117,13 @@ impl<'de> Visitor<'de> for Fields {
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Self::Value, A::Error> {
         let mut fields = Map::new();
         while let Some(name) = access.next_key::<String>()? {
-            match (self, name.as_str()) {
-                (Fields::Root, "metadata") => {
-                    let metadata = access.next_value_seed(Fields::Metadata)?;
+            match (self.level, name.as_str()) {
+                (Level::Root, "metadata") => {
+                    let level = Level::Metadata;
+                    let metadata = access.next_value_seed(Self { level, ..self })?;
                     fields.insert(name, Value::Object(metadata));
                 }
-                (Fields::Metadata, "managedFields") => {
+                (Level::Metadata, "managedFields") => {
                     // The server writes the labels first. Most objects are pods, whose writers do not matter.
                     let labels: Option<&Value> = fields.get("labels");
                     let is_ours = labels.is_some_and(|all| all[APPLICATION_LABEL].is_string());
@@ -113,6 +132,7 @@ impl<'de> Visitor<'de> for Fields {
                     } else {
                         access.next_value()?
                     };
+                    self.is_adopted.set(adopt::is_complete(&entries));
                     if let Some(writer) = managed::last_writer(&entries).filter(|_| !is_ours) {
                         fields.insert(
                             regraft_model::deployer::LAST_WRITER.to_owned(),
@@ -132,7 +152,7 @@ impl<'de> Visitor<'de> for Fields {
     }
 }
 
-impl<'de> DeserializeSeed<'de> for Fields {
+impl<'de> DeserializeSeed<'de> for Fields<'_> {
     type Value = Map<String, Value>;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {

@@ -142,7 +142,7 @@ pub enum ClusterEvent {
     },
 }
 
-/// Work for one target. The edge runs the stages in order; within a stage all objects are dry-run before any is
+/// Work for one target. The edge runs the stages in order. In a stage of several objects, all are dry-run before any is
 /// written.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ApplyRequest {
@@ -244,7 +244,7 @@ pub struct ApplyOutcome {
     pub failures: Vec<ApplyFailure>,
 }
 
-/// Whether the dry run found a change to write.
+/// Whether the object had a change to write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Written {
     /// It was written.

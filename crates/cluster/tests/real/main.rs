@@ -12,6 +12,7 @@ mod adopting;
 mod applying;
 mod connection;
 mod controllers;
+mod direct;
 mod foreign;
 mod letting_go;
 mod moving_in;

@@ -10,6 +10,9 @@ use crate::fleet::{self, NAMESPACE};
 
 /// Requests under way at a time; regraft has as many for each cluster.
 const IN_FLIGHT: usize = 32;
+/// The ends of an apply's query.
+const DRY_RUN: &str = "&dryRun=All";
+const WRITE: &str = "";
 /// The objects of an application, in the order of its manifests.
 pub(crate) const RESOURCES: [(&str, &str); 4] = [
     ("api/v1", "serviceaccounts"),
@@ -46,7 +49,7 @@ pub(crate) fn for_all(apps: u32, requests: impl Fn(&str) -> Result<()> + Sync) -
 /// All objects, and a ConfigMap in the place of the inventory.
 pub(crate) fn first_apply(api: &ApiClient, name: &str) -> Result<()> {
     let manifests = fleet::manifests(name, &fleet::image(1));
-    apply(api, name, &manifests, |_| true)?;
+    apply(api, name, &manifests, &[DRY_RUN, WRITE], |_| true)?;
     let inventory = json!({"metadata": {"name": name}, "data": {"entries": manifests}});
     api.create(
         &format!("/api/v1/namespaces/{NAMESPACE}/configmaps"),
@@ -55,16 +58,32 @@ pub(crate) fn first_apply(api: &ApiClient, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// The Deployment with another image.
+/// The Deployment with another image, after a dry run.
 pub(crate) fn new_image(api: &ApiClient, name: &str) -> Result<()> {
     let manifests = fleet::manifests(name, &fleet::image(2));
-    apply(api, name, &manifests, |resource| resource == "deployments")
+    apply(api, name, &manifests, &[DRY_RUN, WRITE], is_deployment)
 }
 
-/// A dry run of the changed objects, then their apply.
-fn apply(api: &ApiClient, name: &str, manifests: &str, is_changed: fn(&str) -> bool) -> Result<()> {
+/// The same without a dry run, as regraft sends it.
+pub(crate) fn new_image_at_once(api: &ApiClient, name: &str) -> Result<()> {
+    let manifests = fleet::manifests(name, &fleet::image(3));
+    apply(api, name, &manifests, &[WRITE], is_deployment)
+}
+
+fn is_deployment(resource: &str) -> bool {
+    resource == "deployments"
+}
+
+/// Sends the changed objects once for each effect.
+fn apply(
+    api: &ApiClient,
+    name: &str,
+    manifests: &str,
+    effects: &[&str],
+    is_changed: fn(&str) -> bool,
+) -> Result<()> {
     let manifests = manifests.replace("\nmetadata:\n", &marked(name));
-    for effect in ["&dryRun=All", ""] {
+    for effect in effects {
         let objects = RESOURCES.iter().zip(manifests.split("---\n"));
         for ((group, resource), manifest) in objects.filter(|((_, it), _)| is_changed(it)) {
             let path = format!(

@@ -30,6 +30,7 @@ const POLL_INTERVAL_S: u64 = 30;
 
 const SERVER_ALONE: &str = "server alone: first apply";
 const IMAGES_ALONE: &str = "server alone: every image";
+const WRITES_ALONE: &str = "the same without dry runs";
 const FIRST_APPLY: &str = "first apply";
 const EVERY_IMAGE: &str = "every image changed";
 const ONE_IMAGE: &str = "one image changed";
@@ -93,9 +94,10 @@ pub(crate) fn reconcile(dir: &Path, shape: Shape, rounds: u32) -> Result<()> {
 /// control plane of its own, so that it starts from the same state as regraft.
 fn server_alone(dir: &Path, apps: u32) -> Result<Vec<Figure>> {
     let cluster = start_cluster(dir)?;
-    let steps: [(_, alone::Requests); 2] = [
+    let steps: [(_, alone::Requests); 3] = [
         (SERVER_ALONE, alone::first_apply),
         (IMAGES_ALONE, alone::new_image),
+        (WRITES_ALONE, alone::new_image_at_once),
     ];
     let mut figures = Vec::new();
     for (title, requests) in steps {
@@ -465,6 +467,7 @@ fn print_medians(figures: &[Figure], rounds: u32) {
     for title in [
         SERVER_ALONE,
         IMAGES_ALONE,
+        WRITES_ALONE,
         FIRST_APPLY,
         EVERY_IMAGE,
         ONE_IMAGE,
@@ -488,10 +491,14 @@ fn print_medians(figures: &[Figure], rounds: u32) {
         figures.map(|figure| figure.seconds)
     };
     println!();
-    for (ours, alone) in [(FIRST_APPLY, SERVER_ALONE), (EVERY_IMAGE, IMAGES_ALONE)] {
+    for (ours, alone, requests) in [
+        (FIRST_APPLY, SERVER_ALONE, "dry runs and writes"),
+        (EVERY_IMAGE, IMAGES_ALONE, "dry runs and writes"),
+        (EVERY_IMAGE, WRITES_ALONE, "the writes alone"),
+    ] {
         let ratios = seconds(ours).zip(seconds(alone));
         let ratio = median(ratios.map(|(ours, alone)| ours / alone).collect());
-        println!("{ours}: {ratio:.2} times the API server's own time for the same requests");
+        println!("{ours}: {ratio:.2} times the API server's own time for {requests}");
     }
 }
 
