@@ -1,5 +1,6 @@
 //! Signs in as a GitHub App: its private key signs a JWT, which buys a token of its installation for one hour.
 
+use crate::client::calls::said;
 use openssl::hash::MessageDigest;
 use openssl::pkey::{PKey, Private};
 use openssl::sign::Signer;
@@ -164,16 +165,16 @@ impl GitHubApp {
             .client
             .send(&request)
             .map_err(|error| error.to_string())?;
-        match answer.status {
-            401 => Err(
-                "GitHub refuses the sign-in: the id or the key is wrong, or the clock is off"
-                    .to_owned(),
-            ),
-            _ => answer
-                .success()
-                .and_then(|answer| answer.json())
-                .map_err(|error| error.to_string()),
-        }
+        let said = Some(said(&answer, jwt)).filter(|said| !said.is_empty());
+        let quote = said.map(|said| format!(" ({said})")).unwrap_or_default();
+        let action = match answer.status {
+            401 => "; the id or the key is wrong, or the clock is off",
+            404 => "; check `apiUrl` and `installationId`",
+            _ => "",
+        };
+        let answer = answer.success();
+        let answer = answer.map_err(|error| format!("{error}{quote}{action}"))?;
+        answer.json().map_err(|error| error.to_string())
     }
 }
 

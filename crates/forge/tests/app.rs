@@ -95,7 +95,7 @@ fn answer(letter: &Letter, key: &PKey<Private>) -> (u16, Value) {
             201,
             json!({"token": format!("minute {}", (issued + 60 - START_S) / 60)}),
         ),
-        _ => (404, json!({})),
+        _ => (404, json!({"message": "Not Found"})),
     }
 }
 
@@ -126,6 +126,15 @@ fn a_token_outlasts_a_short_outage_of_the_api() {
     assert!(scene.token_at(56).unwrap_err().ends_with("answers 503"));
     scene.is_down.store(false, Ordering::SeqCst);
     assert_eq!(scene.token_at(56).unwrap(), "minute 56");
+}
+
+#[test]
+fn a_refusal_quotes_github_and_names_the_settings() {
+    let mut scene = Scene::new();
+    scene.app.installation = Some(8);
+    let error = scene.token_at(0).unwrap_err();
+    let end = "answers 404 (Not Found); check `apiUrl` and `installationId`";
+    assert!(error.ends_with(end), "{error}");
 }
 
 #[test]

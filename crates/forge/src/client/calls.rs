@@ -216,7 +216,7 @@ fn reset(answer: &Answer) -> Option<Timestamp> {
 }
 
 /// The words in a refusal's JSON. A page of HTML is not quoted.
-fn said(answer: &Answer, token: &SecretString) -> String {
+pub(crate) fn said(answer: &Answer, token: &SecretString) -> String {
     let body: Value = answer.json().unwrap_or_default();
     let parts = [
         &body["message"],

@@ -1,6 +1,6 @@
 //! One project in one forge. The forges' own JSON stops here.
 
-mod calls;
+pub(crate) mod calls;
 mod gitea;
 mod github;
 mod gitlab;
