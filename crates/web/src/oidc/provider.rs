@@ -220,8 +220,13 @@ impl Provider {
                 .filter(|text| !secrets.iter().any(|secret| text.contains(secret.as_str())));
             return Err(Failure::ProviderFailed.answered("token", error, description));
         }
-        let tokens = answer.success().and_then(|answer| answer.json());
-        tokens.map_err(failed)
+        let answer = answer.success().map_err(failed)?;
+        if told.is_object() && !told["id_token"].is_string() {
+            let why =
+                "the token endpoint sent no `id_token`; allow the scope `openid` for this client";
+            return Err(Failure::ProviderFailed.because(why));
+        }
+        answer.json().map_err(failed)
     }
 
     fn get<T: DeserializeOwned>(

@@ -172,6 +172,15 @@ async fn every_claim_of_an_id_token_is_checked() {
 }
 
 #[tokio::test]
+async fn a_missing_id_token_is_named() {
+    let stage = Stage::start().await;
+    let none = |_: &Value| crate::provider::NO_ID_TOKEN.to_owned();
+    assert_eq!(stage.outcome(json!({}), none).await, "ProviderFailed");
+    let logged = crate::log::take();
+    assert!(logged.contains("sent no `id_token`"), "{logged}");
+}
+
+#[tokio::test]
 async fn only_a_key_that_the_provider_lists_now_may_sign() {
     let stage = Stage::start().await;
     let (forged, second) = (Key::new("first"), Key::new("second"));

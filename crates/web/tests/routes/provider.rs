@@ -17,6 +17,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 
+/// A grant of this token is answered without the field `id_token`.
+pub(crate) const NO_ID_TOKEN: &str = "no ID token";
+
 pub(crate) const CLIENT_SECRET: &str = "only for:tests";
 
 pub(crate) struct Provider {
@@ -168,7 +171,10 @@ async fn answer(
                 && BASE64URL_NOPAD.encode(verifier.as_ref()) == challenge
                 && form["code"] == "the-code"
                 && form["redirect_uri"] == "https://regraft.example.com/auth/callback";
-            let tokens = json!({"id_token": token, "access_token": "access"});
+            let tokens = match token == NO_ID_TOKEN {
+                true => json!({"access_token": "access"}),
+                false => json!({"id_token": token, "access_token": "access"}),
+            };
             is_good.then_some(tokens).ok_or(StatusCode::UNAUTHORIZED)?
         }
         _ => return Err(StatusCode::NOT_FOUND),
