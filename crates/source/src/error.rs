@@ -42,7 +42,7 @@ impl Error {
         let action = match self {
             Self::Fetching => "wait",
             Self::Unreachable(_) => {
-                "check that this machine reaches the server and trusts its certificate"
+                "check that this machine reaches the server, also through its proxy, and trusts its certificate"
             }
             Self::RateLimited(_) => {
                 "wait for the rate limit to end, or add credentials under `sources` in regraft.yaml"
