@@ -14,8 +14,6 @@ const WAITING_MS_A_TARGET: i64 = 4;
 const TURN_MS: i64 = 300;
 /// So many of regraft's own targets share one turn: theirs cost less.
 const OWN_TARGETS_A_TURN: usize = 10;
-/// Fewer of them do, if they have more objects than this together.
-const OBJECTS_A_TURN: usize = 30;
 /// The longest time between two turns of one target.
 const MAX_ROUND_MS: i64 = 600_000;
 
@@ -128,12 +126,6 @@ pub(crate) fn own_turns(state: &MemberState) -> usize {
     state.assignments.len() / OWN_TARGETS_A_TURN
 }
 
-/// The turns that the objects of so many targets need, if all are as large as one of `own` objects. A large target among
-/// small ones is no large fleet, so the live objects of its cluster are the limit.
-pub(crate) fn object_turns(targets: usize, own: usize, live: usize) -> usize {
-    targets.saturating_mul(own).min(live) / OBJECTS_A_TURN
-}
-
 /// The time in which each of so many healthy targets has its turn.
 pub(crate) fn round_ms(targets: usize) -> i64 {
     let targets = i64::try_from(targets).unwrap_or(i64::MAX);
@@ -185,14 +177,6 @@ mod tests {
     #[test]
     fn a_few_healthy_targets_are_reconciled_each_minute() {
         assert_eq!(reconciles_a_minute(200), [200; 20]);
-    }
-
-    #[test]
-    fn only_many_objects_of_many_targets_lengthen_the_round() {
-        let round_s = |targets, own, live| round_ms(object_turns(targets, own, live)) / 1000;
-        assert_eq!(round_s(1000, 10, 12_000), 99);
-        assert_eq!(round_s(160, 500, 2000), 60, "a large one among small ones");
-        assert_eq!(round_s(5, 10, 50_000), 60, "a few in a large cluster");
     }
 
     #[test]

@@ -29,7 +29,7 @@ pub(crate) use unsettled::{recovered_since, well_since_for};
 use crate::deployed::{Rollout, SyncResult};
 use crate::experiments::experiments;
 use crate::metrics::reportable_signals;
-use crate::queue::{object_turns, own_turns};
+use crate::queue::own_turns;
 use crate::{Feature, Intent, Level, Outbox, Target};
 use nodes::claim;
 use regraft_detect::Dwell;
@@ -209,10 +209,7 @@ impl Assessor {
             let peers = if followed.contains_key(&target.key.application) {
                 followed.len()
             } else if status.operations.is_empty() {
-                let own = target.inventory().map_or(0, |it| it.entries.len());
-                let live = target.observed.map_or(0, |it| it.live.len());
-                let targets = target.state.assignments.len();
-                own_turns(target.state).max(object_turns(targets, own, live))
+                own_turns(target.state)
             } else {
                 // Operations end by the clock alone.
                 1

@@ -33,10 +33,6 @@ impl Live {
         self.entries.get(key).map(|entry| self.open(entry))
     }
 
-    pub(crate) fn len(&self) -> usize {
-        self.entries.len()
-    }
-
     pub(crate) fn contains_key(&self, key: &ObjectKey) -> bool {
         self.entries.contains_key(key)
     }
