@@ -62,7 +62,7 @@ pub(crate) async fn run(connection: &Connection, request: ApplyRequest) -> Apply
         return outcome;
     }
     for stage in &request.stages {
-        let ran = run_stage(connection, &request.target, stage, &mut outcome.objects);
+        let ran = run_stage(connection, &request, stage, &mut outcome.objects);
         if let Err(failures) = ran.await {
             outcome.failures = failures;
             note_made(connection, &request, &wide, &mut outcome).await;
@@ -110,16 +110,16 @@ async fn note_made(
 
 async fn run_stage(
     connection: &Connection,
-    target: &TargetKey,
+    request: &ApplyRequest,
     stage: &Stage,
     objects: &mut Vec<(Object, Written)>,
 ) -> Result<(), Vec<ApplyFailure>> {
     hook::clear_leftovers(connection, stage).await?;
     let first = objects.len();
-    let written = direct::write(connection, target, stage).await;
+    let written = direct::write(connection, request, stage).await;
     match written.map_err(|failure| vec![failure])? {
         Some(object) => objects.push((object, Written::Written)),
-        None => write_after_dry_runs(connection, target, stage, objects).await?,
+        None => write_after_dry_runs(connection, &request.target, stage, objects).await?,
     }
     match stage.then {
         StageWait::Nothing => Ok(()),

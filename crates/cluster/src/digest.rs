@@ -57,6 +57,11 @@ impl Digests {
         locked(&self.known).remove(key);
     }
 
+    /// Whether a watch has shown the object.
+    pub(crate) fn has(&self, key: &ObjectKey) -> bool {
+        locked(&self.known).contains_key(key)
+    }
+
     /// The fingerprint at exactly this resource version.
     pub(crate) fn at(&self, key: &ObjectKey, resource_version: &str) -> Option<u64> {
         locked(&self.known)

@@ -1,8 +1,8 @@
 //! Writes the only object of a stage without a dry run. Most commits change one object of an application, such as an image.
 //!
 //! The server takes such a stage as a whole or not at all, so the write is its own test.
-//! Guarantees: the write uses no force. It names the resource version at which the watch saw that the object differs (I6),
-//! and has no fields to adopt. So the server refuses it if the watch lags.
+//! Guarantees: the write uses no force, and names a resource version, so the server refuses it if regraft's view is wrong.
+//! For a change, that is the version at which the watch saw that the object differs (I6), and has no fields to adopt.
 
 use crate::attempt::{body, locate};
 use crate::classify::failure_of;
@@ -13,26 +13,35 @@ use crate::request::{self, Effect, Ownership};
 use crate::traffic::Verb;
 use crate::trim;
 use regraft_model::Object;
-use regraft_model::apply::{ApplyFailure, Stage};
-use regraft_model::id::TargetKey;
+use regraft_model::apply::{ApplyFailure, ApplyRequest, Stage};
 use regraft_model::object::FIELD_MANAGER;
+
+/// No object has this resource version, because an empty etcd has it. The server compares a version only with an object that
+/// exists, so an apply that names this one can only create.
+const VERSION_OF_NO_OBJECT: &str = "1";
 
 /// The written object. None if the stage needs its dry runs after all: they resolve conflicts and explain refusals.
 pub(crate) async fn write(
     connection: &Connection,
-    target: &TargetKey,
+    request: &ApplyRequest,
     stage: &Stage,
 ) -> Result<Option<Object>, ApplyFailure> {
     let [staged] = stage.objects.as_slice() else {
         return Ok(None);
     };
-    if conflict::needs_live(staged) || !connection.stuck.of(target).is_empty() {
+    if conflict::needs_live(staged) || !connection.stuck.of(&request.target).is_empty() {
         return Ok(None);
     }
-    let Some(version) = connection.digests.claim_update(&staged.object) else {
+    let key = staged.object.key();
+    let is_new =
+        !request.inventory_before.entries.contains_key(&key) && !connection.digests.has(&key);
+    let version = match is_new {
+        true => Some(VERSION_OF_NO_OBJECT.to_owned()),
+        false => connection.digests.claim_update(&staged.object),
+    };
+    let Some(version) = version else {
         return Ok(None);
     };
-    let key = staged.object.key();
     let (resource, path) = locate(connection, &staged.object).await?;
     let mut object = conflict::merged(staged, None);
     object.0["metadata"]["resourceVersion"] = version.into();
@@ -95,7 +104,7 @@ mod tests {
             ..Stage::default()
         };
         for _ in 0..2 {
-            let written = write(&connection, &TargetKey::default(), &stage).await;
+            let written = write(&connection, &ApplyRequest::default(), &stage).await;
             assert_eq!(written, Ok(None));
             assert_eq!(server.asked("PATCH").len(), 1);
         }

@@ -1,4 +1,4 @@
-//! A stage of one changed object, which needs no dry run.
+//! A stage of one new or changed object, which needs no dry run.
 
 use crate::world::{
     Shared, World, config_map, done, failures, inventory, namespace, request, shared,
@@ -60,12 +60,17 @@ impl Site {
     }
 
     async fn apply(&self) -> Applied {
+        self.apply_one(&self.git).await
+    }
+
+    /// Applies the watched ConfigMap, or a further object of its application.
+    async fn apply_one(&self, object: &Object) -> Applied {
         let name = self.git.namespace();
-        let listed = inventory(&[namespace(name, name), self.git.clone()]);
+        let (home, git) = (namespace(name, name), self.git.clone());
         let request = ApplyRequest {
-            inventory: listed.clone(),
-            inventory_before: listed,
-            ..request(name, std::slice::from_ref(&self.git))
+            inventory: inventory(&[home.clone(), git.clone(), object.clone()]),
+            inventory_before: inventory(&[home, git]),
+            ..request(name, std::slice::from_ref(object))
         };
         let before = self.world.cluster.stats();
         let outcome = self.world.cluster.apply(request).await;
@@ -88,6 +93,32 @@ async fn a_change_takes_one_request_and_its_repeat_no_write() {
     assert_eq!(site.live()["data"], json!({"key": "new"}));
     assert_eq!(done(&same.outcome)[0].1, Written::Unchanged);
     assert_eq!(same.writes, 0);
+}
+
+#[tokio::test]
+async fn a_new_object_takes_no_dry_run_unless_a_person_has_made_it() {
+    let name = "direct-new";
+    let site = Site::start(name).await;
+    let api = site.plane.api();
+    let path = |object: &str| format!("/api/v1/namespaces/{name}/configmaps/{object}");
+
+    let created = site.apply_one(&config_map(name, (name, "new"), "1")).await;
+    assert_eq!(done(&created.outcome)[0].1, Written::Written);
+    assert_eq!(created.dry_runs, 0);
+    assert_eq!(api.get(&path("new")).unwrap()["data"], json!({"key": "1"}));
+
+    // Without a conflict, only the resource version keeps the first write from leaving kubectl's key behind.
+    let git = config_map(name, (name, "by-hand"), "1");
+    let by_hand = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "by-hand"},
+        "data": {"key": "1", "old": "1"}});
+    let as_kubectl = format!("{}?fieldManager=kubectl", path("by-hand"));
+    let body = by_hand.to_string();
+    let body = Some(("application/apply-patch+yaml", body.as_str()));
+    assert_eq!(api.request("PATCH", &as_kubectl, body).unwrap().status, 201);
+    let taken = site.apply_one(&git).await;
+    done(&taken.outcome);
+    assert!(taken.dry_runs > 0);
+    assert_eq!(api.get(&path("by-hand")).unwrap()["data"], git.0["data"]);
 }
 
 #[tokio::test]
