@@ -25,7 +25,7 @@ pub(crate) fn of(
     };
     let server = url::Url::parse(&server.to_string()).ok();
     let proxy = server.and_then(|server| environment.proxy_for(&server));
-    proxy.map(|proxy| parsed(proxy, name)).transpose()
+    proxy.map(|proxy| parsed(&proxy, name)).transpose()
 }
 
 /// A proxy without a scheme is asked by HTTP.

@@ -3,6 +3,7 @@
 use super::check::Check;
 use super::schema;
 use crate::spanned::Spanned;
+use regraft_outbound::ProxyEnvironment;
 use regraft_repo::SecretSource;
 use regraft_telemetry::Credentials;
 use secrecy::SecretString;
@@ -22,6 +23,7 @@ pub struct MetricsService {
     headers: BTreeMap<String, SecretString>,
     authority: Option<PathBuf>,
     certificate: Option<(PathBuf, PathBuf)>,
+    proxy: Option<SecretString>,
 }
 
 impl MetricsService {
@@ -46,8 +48,16 @@ impl MetricsService {
             headers: self.headers.clone(),
             authority: self.authority.clone(),
             certificate: self.certificate.clone(),
+            proxy: self.proxy.clone(),
         })
     }
+}
+
+/// The proxy for a service that asks for one. Without `proxyFromEnvironment`, regraft connects directly, as Prometheus does.
+fn proxy(given: &schema::Metrics) -> Option<SecretString> {
+    let server = given.url.value.parse().ok();
+    let server = server.filter(|_| given.proxy_from_environment)?;
+    ProxyEnvironment::own().proxy_for(&server).map(Into::into)
 }
 
 /// Whether the end of a URL leads where it seems to lead.
@@ -84,6 +94,7 @@ impl Check<'_> {
                 let certificate = self.certificate(&given);
                 let authority = given.ca_file.as_ref();
                 MetricsService {
+                    proxy: proxy(&given),
                     authority: authority.map(|it| self.file("authority's certificate", it)),
                     url: given.url.value.trim_end_matches('/').to_owned(),
                     name: given.name.value,
@@ -151,6 +162,7 @@ mod tests {
             headers: BTreeMap::new(),
             authority: None,
             certificate: None,
+            proxy: None,
         };
         for (url, expected) in [
             ("https://mimir.example.com/prometheus", true),

@@ -375,6 +375,9 @@ pub(super) struct Metrics {
     pub(super) cert_file: Option<Spanned<String>>,
     /// Its key. Example: `regraft-key.pem`.
     pub(super) key_file: Option<Spanned<String>>,
+    /// Whether regraft reaches the service through the proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` choose. Example: `true`.
+    #[serde(default)]
+    pub(super) proxy_from_environment: bool,
 }
 
 /// Takes metrics from senders, by OTLP (gRPC, and HTTP at `/v1/metrics`) and Prometheus' remote write (`/api/v1/write`). They

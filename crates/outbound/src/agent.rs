@@ -1,12 +1,14 @@
 //! Connections: authorities, proxy and time-outs.
 
+use crate::authorities::{certificates, machine_authorities};
 use crate::forward::ForwardProxy;
 use crate::{Error, ProxyEnvironment};
+use rustls::pki_types::CertificateDer;
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use ureq::ProxyProtocol;
-use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig};
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
 use url::{Host, Url};
 
 /// How long a call may take.
@@ -24,12 +26,12 @@ pub struct Patience {
 /// [`Error::Authority`].
 pub fn agent(url: &Url, ca: Option<&Path>, patience: Patience) -> Result<ureq::Agent, Error> {
     let environment = ProxyEnvironment::with_fallbacks();
-    agent_through(environment.proxy_for(url), url, ca, patience)
+    agent_through(environment.proxy_for(url).as_deref(), url, ca, patience)
 }
 
 /// Whether the agent for `url` goes through a proxy.
 pub(crate) fn uses_proxy(url: &Url) -> bool {
-    usable(ProxyEnvironment::with_fallbacks().proxy_for(url)).is_some()
+    usable(ProxyEnvironment::with_fallbacks().proxy_for(url).as_deref()).is_some()
 }
 
 /// Only clusters can use a SOCKS proxy. ureq would panic.
@@ -79,10 +81,7 @@ pub fn is_loopback(url: &Url) -> bool {
 }
 
 fn authorities(ca: Option<&Path>) -> Result<RootCerts, Error> {
-    static OF_MACHINE: LazyLock<RootCerts> = LazyLock::new(|| {
-        let found = rustls_native_certs::load_native_certs().certs;
-        RootCerts::from(found.iter().map(|it| Certificate::from_der(it).to_owned()))
-    });
+    static OF_MACHINE: LazyLock<RootCerts> = LazyLock::new(|| roots(&machine_authorities()));
     let Some(file) = ca else {
         return Ok(OF_MACHINE.clone());
     };
@@ -90,13 +89,15 @@ fn authorities(ca: Option<&Path>) -> Result<RootCerts, Error> {
         file: file.to_owned(),
         why: error.to_string(),
     })?;
-    // Some editors write a byte-order mark.
-    let pem = pem.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&pem);
-    let certificates = ureq::tls::parse_pem(pem).filter_map(|item| match item {
-        Ok(PemItem::Certificate(certificate)) => Some(certificate),
-        _ => None,
-    });
-    Ok(RootCerts::from(certificates))
+    Ok(roots(&certificates(&pem)))
+}
+
+fn roots(certificates: &[CertificateDer<'_>]) -> RootCerts {
+    RootCerts::from(
+        certificates
+            .iter()
+            .map(|it| Certificate::from_der(it).to_owned()),
+    )
 }
 
 #[cfg(test)]

@@ -9,12 +9,14 @@
 #![forbid(unsafe_code)]
 
 mod agent;
+mod authorities;
 mod client;
 mod error;
 mod forward;
 mod proxy;
 
 pub use agent::{Patience, agent, is_loopback};
+pub use authorities::machine_authorities;
 pub use client::{Answer, Client, Request};
 pub use error::{Error, Retry};
 pub use proxy::ProxyEnvironment;

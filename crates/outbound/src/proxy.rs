@@ -36,16 +36,17 @@ impl ProxyEnvironment {
         }
     }
 
-    /// The proxy as it is written; none for a direct connection.
+    /// The URL of the proxy; none for a direct connection. A proxy without a scheme speaks HTTP.
     #[must_use]
-    pub fn proxy_for(&self, server: &Url) -> Option<&str> {
+    pub fn proxy_for(&self, server: &Url) -> Option<String> {
         let proxy = if server.scheme() == "http" {
-            &self.http
+            self.http.trim()
         } else {
-            &self.https
+            self.https.trim()
         };
-        let is_direct = proxy.trim().is_empty() || is_loopback(server) || self.excepts(server);
-        (!is_direct).then(|| proxy.trim())
+        let is_direct = proxy.is_empty() || is_loopback(server) || self.excepts(server);
+        let scheme = if proxy.contains("://") { "" } else { "http://" };
+        (!is_direct).then(|| format!("{scheme}{proxy}"))
     }
 
     fn excepts(&self, server: &Url) -> bool {

@@ -81,9 +81,7 @@ impl Proxy {
             return None;
         }
         let environment = regraft_outbound::ProxyEnvironment::own();
-        let proxy = environment.proxy_for(&server.parse().ok()?)?;
-        let scheme = if proxy.contains("://") { "" } else { "http://" };
-        Some(format!("{scheme}{proxy}"))
+        environment.proxy_for(&server.parse().ok()?)
     }
 }
 

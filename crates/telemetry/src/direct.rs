@@ -36,6 +36,8 @@ pub struct Credentials {
     pub authority: Option<PathBuf>,
     /// PEM files of a certificate for us, and of its key.
     pub certificate: Option<(PathBuf, PathBuf)>,
+    /// URL of the proxy on the way to it, which may hold a password.
+    pub proxy: Option<SecretString>,
 }
 
 /// A way to ask the service at a URL: what stands before `/api/v1`, without a user.
@@ -74,6 +76,7 @@ fn client(url: &str, credentials: &Credentials) -> Result<Client, String> {
     config.default_retry = false;
     config.root_cert_file.clone_from(&credentials.authority);
     config.auth_info = auth_info(credentials);
+    config.proxy_url = credentials.proxy.as_ref().map(proxy).transpose()?;
     for (name, value) in &credentials.headers {
         let header = HeaderName::try_from(name).ok();
         let header = header.zip(HeaderValue::try_from(value.expose_secret()).ok());
@@ -83,6 +86,13 @@ fn client(url: &str, credentials: &Credentials) -> Result<Client, String> {
     }
     let builder = ClientBuilder::try_from(config).map_err(|error| cause(&error))?;
     Ok(builder.build())
+}
+
+/// The error leaves out the URL, because of its password.
+fn proxy(url: &SecretString) -> Result<Uri, String> {
+    let url = url.expose_secret().parse::<Uri>().ok();
+    url.filter(|url| matches!(url.scheme_str(), Some("http" | "https" | "socks5")))
+        .ok_or_else(|| "write its proxy as http://HOST:PORT, https:// or socks5://".to_owned())
 }
 
 fn auth_info(credentials: &Credentials) -> AuthInfo {
@@ -143,15 +153,20 @@ mod tests {
     use std::io::{BufRead as _, BufReader, Write as _};
     use std::net::TcpListener;
 
-    /// A service that answers one request with its head, under this status.
+    /// A service that answers one request with its head, under this status. It is also a proxy to itself.
     fn echo(status: &'static str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/base/", listener.local_addr().unwrap());
         std::thread::spawn(move || {
             let (mut client, _) = listener.accept().unwrap();
             let lines = BufReader::new(client.try_clone().unwrap()).lines();
-            let lines = lines.map_while(Result::ok);
-            let head: Vec<String> = lines.take_while(|it| !it.is_empty()).collect();
+            let mut lines = lines.map_while(Result::ok);
+            let mut next_head = || Vec::from_iter(lines.by_ref().take_while(|it| !it.is_empty()));
+            let mut head = next_head();
+            if head[0].starts_with("CONNECT") {
+                client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").unwrap();
+                head.extend(next_head());
+            }
             let head = head.join("\n");
             let answer = format!(
                 "HTTP/1.1 {status}\r\nContent-Length: {}\r\n\r\n{head}",
@@ -190,6 +205,29 @@ mod tests {
             head.contains("authorization: basic bwu6c2vjcmv0\n"),
             "{head}"
         );
+    }
+
+    #[tokio::test]
+    async fn a_proxy_gets_its_password_and_no_error_shows_it() {
+        let through = |proxy: &str| {
+            let credentials = Credentials {
+                proxy: Some(proxy.into()),
+                ..Credentials::default()
+            };
+            direct("http://mimir.invalid:9009/", &credentials)
+        };
+        let ask = through(&echo("200 OK").replace("//", "//me:secret@")).unwrap();
+        let head = ask("/x".to_owned()).await.unwrap();
+        let head = String::from_utf8_lossy(&head).to_lowercase();
+        assert!(head.starts_with("connect mimir.invalid:9009 "), "{head}");
+        assert!(
+            head.contains("proxy-authorization: basic bwu6c2vjcmv0\n"),
+            "{head}"
+        );
+        assert!(head.contains("\nget /x "), "{head}");
+
+        let refused = through("ftp://me:secret@proxy").err().unwrap();
+        insta::assert_snapshot!(refused.to_string(), @"cannot use http://mimir.invalid:9009/ for metrics: write its proxy as http://HOST:PORT, https:// or socks5://");
     }
 
     #[tokio::test]

@@ -21,7 +21,7 @@ impl Tls {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(match &self.ca {
             Some(file) => certificates(file)?,
-            None => rustls_native_certs::load_native_certs().certs,
+            None => regraft_outbound::machine_authorities(),
         });
         let unusable = |error: rustls::Error| {
             Error::refused(
