@@ -94,7 +94,7 @@ const READ_RETRY_MS: i64 = 2000;
 /// A resync of a thousand targets takes some 10 ms. Its requests wait ten times as long and share one, so that resyncs take a tenth
 /// of the time at most.
 const RESYNC_DELAY_MS_A_THOUSAND: i64 = 100;
-/// The leader finds silent members in a resync.
+/// The delay at the limit of 20,000 applications, with one target each.
 const MAX_RESYNC_DELAY_MS: i64 = 2000;
 
 /// The configuration of an engine.
@@ -192,6 +192,10 @@ impl Engine {
                 Intent::Report(target) => queue.targets.extend([target]),
                 // A target opens one incident at a time, and the next must not wait for its resync.
                 Intent::Open(target) => queue.add_at(&target, Timestamp(now.0 + 1)),
+                // Only a resync proposes these.
+                Intent::Assign | Intent::Configuration(_) | Intent::Discovered => {
+                    queue.resync = true
+                }
                 _ => {}
             }
         }

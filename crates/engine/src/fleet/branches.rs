@@ -106,6 +106,8 @@ impl Leader {
         out: &mut Outbox,
     ) {
         out.in_flight.remove(&format!("remove/{repository}"));
+        // The next stale branch waits for a resync.
+        out.queue.resync_soon = true;
         let key = (repository.clone(), removal.branch.clone());
         let Some(seen) = self
             .branches

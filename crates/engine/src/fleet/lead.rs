@@ -5,7 +5,7 @@ use super::assign::assign_targets;
 use super::branches::Branches;
 use crate::{Effect, Intent, Level, MemberState, Outbox, READ_RETRY_MS, TrackedRepository, compat};
 use regraft_model::git::Relation;
-use regraft_model::{RepositoryName, Revision, Timestamp};
+use regraft_model::{MemberId, RepositoryName, Revision, Timestamp};
 use regraft_state::command::{Command, HeadRelation, NewHead};
 use std::collections::BTreeSet;
 
@@ -21,6 +21,9 @@ pub(crate) struct Leader {
     /// The id that it gives a new installation.
     installation: String,
     pub(super) branches: Branches,
+    /// The live members at its last resync, and whether it had settled then.
+    alive: BTreeSet<MemberId>,
+    had_settled: bool,
 }
 
 impl Leader {
@@ -29,7 +32,15 @@ impl Leader {
         Self {
             installation,
             branches,
+            alive: BTreeSet::new(),
+            had_settled: false,
         }
+    }
+
+    /// Whether the leader has settled since the last resync, or a member has fallen silent or come back. No event says so.
+    pub(crate) fn is_behind(&self, state: &MemberState, now: Timestamp) -> bool {
+        state.is_leader()
+            && (self.alive != state.alive(now) || self.had_settled != state.has_settled(now))
     }
 
     pub(crate) fn lead(
@@ -42,6 +53,7 @@ impl Leader {
         if !state.is_leader() {
             return;
         }
+        (self.alive, self.had_settled) = (state.alive(now), state.has_settled(now));
         if state.installation.is_none() {
             let installation = self.installation.clone();
             let command = Command::Initialise { installation };

@@ -8,7 +8,6 @@ mod replicated;
 
 use crate::assess::has_news;
 use crate::event::Event;
-use crate::fleet::SILENT_MS;
 use crate::queue::{own_turns, round_ms};
 use crate::{Engine, Feature};
 use regraft_model::Timestamp;
@@ -220,15 +219,16 @@ impl Engine {
         let queue = &mut self.out.queue;
         queue.tick = true;
         queue.resync_now |= now.millis_since(self.resynced_at) >= period_ms;
+        queue.resync_now |= self.leader.is_behind(&self.state, now);
     }
 
     /// Whether time alone changes nothing soon: no request is open, no member is silent, and the leader is not new.
     fn is_idle(&self, now: Timestamp) -> bool {
-        let is_responsive = |silent: &u64| *silent < SILENT_MS / 2;
+        let state = &self.state;
         let is_old = |since| now.millis_since(since) > RESYNC_IDLE_MS;
         self.out.in_flight.is_empty()
             && self.sources.are_readable()
-            && self.state.role.silent_ms.values().all(is_responsive)
-            && self.state.leading_since.is_none_or(is_old)
+            && (!state.is_leader() || state.alive(now).len() == state.role.members.len())
+            && state.leading_since.is_none_or(is_old)
     }
 }

@@ -11,6 +11,7 @@ use crate::{Effect, Level, ObservedCluster, Outbox, Sources, Target};
 use regraft_diff::KnownEqual;
 use regraft_model::apply::{ApplyFailure, ApplyOutcome, ApplyRequest, Retry, Written};
 use regraft_model::finding::{SyncState, SyncStatus};
+use regraft_model::object::DIGEST_ANNOTATION;
 use regraft_model::text::truncate;
 use regraft_model::{InvariantId, Location, Object, ObjectKey, SyncReason, Timestamp};
 use std::collections::BTreeSet;
@@ -312,13 +313,17 @@ pub(super) struct Work {
 
 impl Work {
     pub(super) fn new(request: ApplyRequest, out_of_sync: Vec<(ObjectKey, Vec<String>)>) -> Self {
-        let written = out_of_sync
-            .iter()
-            .map(|(key, paths)| match paths.as_slice() {
-                [] => key.to_string(),
-                [path] => format!("{key} ({path})"),
-                [path, ..] => format!("{key} ({path} and more)"),
-            });
+        let written = out_of_sync.iter().map(|(key, paths)| {
+            // The digest changes with every other field, and tells a person nothing.
+            let mut fields = paths
+                .iter()
+                .filter(|path| !path.contains(DIGEST_ANNOTATION));
+            match (fields.next().or(paths.first()), fields.next()) {
+                (None, _) => key.to_string(),
+                (Some(path), None) => format!("{key} ({path})"),
+                (Some(path), Some(_)) => format!("{key} ({path} and more)"),
+            }
+        });
         let pods = request.replace.iter();
         let replaced = pods.map(|pod| format!("replace Pod {}/{}", pod.namespace, pod.name));
         let deleted = request.prune.iter().map(|(key, _)| format!("delete {key}"));
@@ -355,9 +360,10 @@ mod tests {
             name: name.to_owned(),
         };
         let paths = |paths: &[&str]| paths.iter().map(|path| (*path).to_owned()).collect();
+        let digest = format!(".metadata.annotations[\"{DIGEST_ANNOTATION}\"]");
         let differs = [
             (key("new"), paths(&[])),
-            (key("web"), paths(&[".spec.replicas"])),
+            (key("web"), paths(&[&digest, ".spec.replicas"])),
             (key("api"), paths(&[".spec.paused", ".spec.replicas"])),
         ];
         let request = ApplyRequest {

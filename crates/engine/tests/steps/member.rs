@@ -61,6 +61,38 @@ fn writes_stop_when_the_target_goes_to_another_member() {
     assert!(effects.contains(&counted), "{effects:?}");
 }
 
+/// An idle member with 15,000 targets resyncs only every 75 s.
+#[test]
+fn the_targets_of_a_silent_member_move_without_waiting_for_a_periodic_resync() {
+    let mut world = World::new();
+    world.start();
+    world.assign(2);
+    world.wait(75);
+    let owner = |world: &World| world.view().assignments[&target()].member;
+    assert_eq!(owner(&world), MemberId(2));
+    world.unheard = Some(MemberId(2));
+    world.advance(1);
+    assert_eq!(owner(&world), MemberId(1));
+}
+
+#[test]
+fn an_idle_leader_repeats_a_lost_assignment_within_a_second() {
+    let mut world = World::new();
+    world.start();
+    world.assign(2);
+    world.wait(75);
+    world.state.refusal = Some(ProposeOutcome::Unknown("no answer".to_owned()));
+    world.replicate(&Command::Assign {
+        after: world.view().spread,
+        grants: vec![],
+        revoked: vec![target()],
+    });
+    assert!(world.view().assignments.is_empty());
+    world.state.refusal = None;
+    world.wait(1);
+    assert!(world.view().assignments.contains_key(&target()));
+}
+
 #[test]
 fn writes_stop_when_there_is_no_proof_that_the_state_is_current() {
     let mut world = World::new();

@@ -50,9 +50,12 @@ impl World {
     pub(crate) fn advance_behind(&mut self, millis: i64, entries: u64) -> Vec<Effect> {
         self.now += millis;
         let members = Vec::from_iter((1..=self.members).map(MemberId));
+        let heard = members
+            .iter()
+            .filter(|member| Some(**member) != self.unheard);
         let role = Role {
             leader: Some(MemberId(1)),
-            silent_ms: members.iter().map(|member| (*member, 0)).collect(),
+            silent_ms: heard.map(|member| (*member, 0)).collect(),
             members,
             confirmed: Some(Proof {
                 at: Timestamp(self.now),

@@ -97,6 +97,8 @@ pub(crate) struct World {
     pub(crate) now: i64,
     /// The number of members. A single one works on every target.
     pub(crate) members: u64,
+    /// A member that the leader has no contact with. A new leader knows no time of silence for it.
+    pub(crate) unheard: Option<MemberId>,
     /// The configuration that the next commit of [`Self::start`], [`Self::move_on`] or a scenario gets.
     pub(crate) configuration: String,
     /// The subject and the message of each page so far.
@@ -120,6 +122,7 @@ impl World {
             logs: logs::Logs::default(),
             now: 1_700_000_000_000,
             members: 3,
+            unheard: None,
             configuration: CONFIGURATION.to_owned(),
             pages: Vec::new(),
             branch_template: BranchTemplate::default(),
