@@ -230,7 +230,10 @@ pub(super) async fn no_application(member: &Member, view: &View, name: &str) -> 
                 "there is no application `{name}`: no configuration was read from {}: {}",
                 repository.name, repository.message
             ),
-            "correct what keeps it from being read; `regraft status` shows all of it",
+            match repository.message.as_str() {
+                documents::NOT_READ_YET => "wait a moment, and try again",
+                _ => "correct what keeps it from being read; `regraft status` shows all of it",
+            },
         ),
         None => {
             let known = view.fleets().flat_map(|fleet| fleet.applications.keys());

@@ -41,6 +41,9 @@ pub(super) fn obstacles(
         .map(move |git| (std::sync::Arc::clone(&git.config), git.problem(asks)))
 }
 
+/// The message of a repository that has no problem, and no configuration yet.
+pub(super) const NOT_READ_YET: &str = "its configuration is not read yet";
+
 /// Every repository of the member.
 pub(super) fn repositories(
     view: &View,
@@ -63,7 +66,7 @@ pub(super) fn repositories(
             let message = match (&problem, trouble, configuration) {
                 (Some(problem), _, _) => format!("{}; next: {}", problem.message, problem.action),
                 (None, Some(trouble), _) => trouble,
-                (None, None, None) => "its configuration is not read yet".to_owned(),
+                (None, None, None) => NOT_READ_YET.to_owned(),
                 (None, None, Some(_)) => String::new(),
             };
             RepositoryDocument {

@@ -62,11 +62,13 @@ async fn repository(member: &Member, view: &View, git: &Git, may_write: bool) ->
             .find(|row| row.name == *name)
             .map(|row| row.message)
             .unwrap_or_default();
+        let advised = why.rsplit_once("; next: ");
+        let (why, next) = advised.unwrap_or((&why, "check its URL and its credentials"));
         return vec![Check::problem(
             Failed,
             ("git", name),
             format!("regraft has never read it: {why}"),
-            "check its URL and its credentials",
+            next,
         )];
     };
     let mut applications = view.fleets().flat_map(|fleet| fleet.applications.values());
@@ -107,7 +109,7 @@ async fn repository(member: &Member, view: &View, git: &Git, may_write: bool) ->
             ("git", name),
             why,
             format!(
-                "give its credentials the right to push and delete branches `{}`; if a push rule refuses that name, set `proposalBranch`",
+                "give its credentials the right to push and delete branches `{}`; for a push rule, set `proposalBranch`, `commitMessage` or `author`",
                 config.branch_template.name("*")
             ),
         ),
