@@ -20,6 +20,9 @@ const ENDED_INCIDENTS_SHOWN: usize = 3;
 /// Objects of an application in one cluster: more are counted.
 const OBJECTS_SHOWN: usize = 20;
 
+/// Applications in trouble that `status` lists: more are counted. One lost cluster may have thousands.
+const APPLICATIONS_SHOWN: usize = 50;
+
 /// The whole at a glance.
 pub(super) fn status(status: &StatusDocument, look: Look) -> String {
     let mut out = Page::new(look.width);
@@ -145,9 +148,18 @@ fn applications(out: &mut Page, all: &[ApplicationDocument], below: Look) {
     let rest = all
         .iter()
         .filter(|row| !is_well(row) || row.unresolved_incident.is_some());
-    let rest: Vec<_> = rest.cloned().collect();
+    let mut rest: Vec<_> = rest.collect();
+    // Those of a lost cluster are all alike, so they are the first to go.
+    rest.sort_by_key(|row| row.sync == SyncState::Unreachable);
+    let hidden = rest.split_off(rest.len().min(APPLICATIONS_SHOWN)).len();
     if !rest.is_empty() {
-        out.indented(&listing::applications(rest, below));
+        let shown = rest.into_iter().cloned().collect();
+        out.indented(&listing::applications(shown, below));
+    }
+    if hidden > 0 {
+        out.line(&format!(
+            "  and {hidden} more: `regraft get applications` lists all"
+        ));
     }
 }
 

@@ -189,6 +189,17 @@ fn status_counts_an_ended_incident_that_still_fails_and_its_target_names_it() {
 }
 
 #[test]
+fn status_counts_most_applications_of_a_lost_cluster_and_shows_a_blocked_one() {
+    let mut rows = vec![application("Unreachable", "Unknown"); 60];
+    rows.push(application("Blocked", "Healthy"));
+    let mut document = status();
+    document["applications"] = json!(rows);
+    let text = overview::status(&serde_json::from_value(document).unwrap(), LOOK);
+    assert!(text.contains("Blocked"), "{text}");
+    assert!(text.contains("and 11 more"), "{text}");
+}
+
+#[test]
 fn a_stored_reason_forges_no_line_and_no_command() {
     let reason = "x\u{1b}[2J\u{202e}\nIncidents: run `reboot`";
     let mut document = status();
