@@ -69,7 +69,7 @@ pub fn kustomization(file: &str, bytes: &[u8]) -> Kustomization {
     );
     let home = nodes
         .iter()
-        .find_map(|node| node.get("helmGlobals")?.get("chartHome")?.text());
+        .find_map(|node| field_of(field_of(node, "helmGlobals")?, "chartHome")?.text());
     Kustomization {
         bases: texts(["resources", "bases", "components"]),
         plugins: plugins.into_iter().map(|(text, _)| text).collect(),
@@ -78,9 +78,20 @@ pub fn kustomization(file: &str, bytes: &[u8]) -> Kustomization {
     }
 }
 
+/// The value of a field. kustomize and Helm take its name in any case.
+fn field_of<'a>(node: &'a Node, name: &str) -> Option<&'a Node> {
+    let Content::Map(entries) = &node.content else {
+        return None;
+    };
+    let mut named = entries
+        .iter()
+        .filter(|(key, _)| key.text.eq_ignore_ascii_case(name));
+    named.next_back().map(|(_, value)| value)
+}
+
 /// The list in a field of a file.
 fn items<'a>(nodes: &'a [Node], field: &str) -> &'a [Node] {
-    let listed = nodes.iter().find_map(|node| node.get(field));
+    let listed = nodes.iter().find_map(|node| field_of(node, field));
     match listed.map(|node| &node.content) {
         Some(Content::List(items)) => items.as_slice(),
         _ => &[],
@@ -89,7 +100,7 @@ fn items<'a>(nodes: &'a [Node], field: &str) -> &'a [Node] {
 
 /// Reads a list of charts, given the names of its fields.
 fn charts(file: &str, items: &[Node], [name, version, repository]: [&str; 3]) -> Vec<Dependency> {
-    let text = |item: &Node, field: &str| match item.get(field).map(|node| &node.content) {
+    let text = |item: &Node, field: &str| match field_of(item, field).map(|node| &node.content) {
         Some(Content::Text(text)) => text.clone(),
         Some(Content::Number(number)) => number.to_string(),
         _ => String::new(),

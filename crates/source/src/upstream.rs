@@ -38,7 +38,13 @@ pub(crate) fn is_address(name: &str) -> bool {
 /// The content that an address names, and the path in it. kustomize asks the server whether a URL is a file. Members ask
 /// nobody, so the name decides.
 pub(crate) fn parse(address: &str) -> Option<(Upstream, String)> {
-    let (base, query) = address.split_once('?').unwrap_or((address, ""));
+    let address = match address.split_once("://") {
+        Some((scheme, rest)) if !scheme.contains(':') => {
+            format!("{}://{rest}", scheme.to_ascii_lowercase())
+        }
+        _ => address.to_owned(),
+    };
+    let (base, query) = address.split_once('?').unwrap_or((&address, ""));
     let (host, rest) = split_host(base)?;
     let parts = split_path(host, rest);
     let is_manifest = matches!(rest.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")));
@@ -111,6 +117,7 @@ mod tests {
             git@a.example:o/r.git//d?ref=v1 -> ref v1 of git@a.example:o/r.git, d
             ssh://git@a.example:22/r.git/d/ -> HEAD of ssh://git@a.example:22/r.git, d
             file:///srv/r//d -> HEAD of file:///srv/r, d
+            HTTPS://a.example/o/R -> HEAD of https://a.example/o/R,
             https://a.example/o/r -> HEAD of https://a.example/o/r,
             https://a.example/o/r/v1/a.yaml -> file https://a.example/o/r/v1/a.yaml,
             https://a.example/install -> file https://a.example/install,

@@ -105,6 +105,19 @@ fn a_base_at_a_commit_starts_no_download_without_a_lock_file() {
 }
 
 #[test]
+fn keys_and_schemes_may_have_capitals_as_in_kustomize() {
+    let (upstream, world) = (Upstream::start(None), World::new("path: app"));
+    let write = |path, text: &str| upstream.clone.write(path, text).unwrap();
+    write("base/kustomization.yaml", "resources: [a.yaml]");
+    write("base/a.yaml", &config_map("base"));
+    upstream.publish("one");
+    let url = upstream.server.url().replace("http:", "HTTP:");
+    world.write(KUSTOMIZATION, &format!("Resources: ['{url}//base']"));
+    world.lock(Pins::Keep).unwrap();
+    assert_eq!(built(&world).unwrap(), "base");
+}
+
+#[test]
 fn an_unusable_address_is_named_with_its_line() {
     let (upstream, world) = (Upstream::start(None), World::new("path: app"));
     upstream.publish("one");
