@@ -1,7 +1,7 @@
 {{- $ports := include "regraft.ports" . | fromJson }}
 {{- $routes := list }}
 {{- if ((.Values.dashboard).httpRoute).enabled }}
-  {{- $own := dict "suffix" "-dashboard" "path" "/" "port" $ports.http "hostnames" (list (urlParse .Values.dashboard.url).hostname) }}
+  {{- $own := dict "suffix" "-dashboard" "path" "/" "port" $ports.http "hostnames" (list (urlParse (lower .Values.dashboard.url)).hostname) }}
   {{- $routes = append $routes (merge $own .Values.dashboard.httpRoute) }}
 {{- end }}
 {{- if ((.Values.webhook).httpRoute).enabled }}

@@ -1,6 +1,6 @@
 {{- with (.Values.dashboard).ingress }}
 {{- if .enabled -}}
-{{- $url := urlParse $.Values.dashboard.url -}}
+{{- $url := urlParse (lower $.Values.dashboard.url) -}}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -35,7 +35,8 @@ fn the_dashboard_keeps_its_endpoints_without_a_majority() {
 fn the_ingress_has_a_tls_block_unless_it_is_turned_off() {
     let tls = |value: &str| {
         let set = format!("--set=dashboard.ingress.tlsSecretName=,dashboard.ingress.tls={value}");
-        let release = Release::render(&["-f", PEOPLE, &set]);
+        let capitals = "--set=dashboard.url=https://Regraft.Example.com";
+        let release = Release::render(&["-f", PEOPLE, &set, capitals]);
         release.named("Ingress", "regraft-dashboard")["spec"]["tls"].clone()
     };
     assert_eq!(tls("true"), json!([{"hosts": ["regraft.example.com"]}]));

@@ -4,7 +4,7 @@ use crate::helm::{root, template};
 use serde_json::Value;
 
 /// Values, and a part of the message.
-const TYPOS: [(&str, &str); 18] = [
+const TYPOS: [(&str, &str); 21] = [
     ("caBundle: {configMap: a}", "'configMap'"),
     ("extraContainers: [{name: a}]", "image"),
     ("grafanaDashboard: {enabled: true, labels: null}", "labels"),
@@ -19,9 +19,18 @@ const TYPOS: [(&str, &str); 18] = [
     ("role: hub", "role"),
     ("image: {repository: 'regraft:1'}", "repository"),
     ("image: {digest: abc}", "digest"),
+    ("image: {architecture: x86_64}", "architecture"),
     ("rbac: {apply: {preset: admin}}", "preset"),
     ("rbac: {impersonate: [deployer]}", "impersonate"),
     ("repositories: [{name: a}]", "url"),
+    (
+        "repositories: [{name: a, url: b, commitMessage: OPS-1}]",
+        "commitMessage",
+    ),
+    (
+        "repositories: [{name: a, url: b, proposalBranch: 'fix/{plan}'}]",
+        "proposalBranch",
+    ),
     (
         "repositories: [{name: a, url: b, credentials: {secretName: c, password: d}}]",
         "'password'",
