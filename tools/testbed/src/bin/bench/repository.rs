@@ -51,9 +51,13 @@ pub(crate) fn repository(dir: &Path, apps: u32) -> Result<()> {
     bench.idle()
 }
 
-fn measure(dir: &Path, apps: u32) -> Result<([(&'static str, f64); 7], Bench)> {
+fn measure(dir: &Path, apps: u32) -> Result<([(&'static str, f64); 9], Bench)> {
     println!("measuring {apps} applications");
-    let alone_s = servers_alone(&dir.join("alone"), apps)?;
+    let alone_s = servers_alone(&dir.join("alone"), apps, |api, name| {
+        apply_alone(api, name, "&dryRun=All")?;
+        write_alone(api, name)
+    })?;
+    let writes_s = servers_alone(&dir.join("writes"), apps, write_alone)?;
     let mut bench = Bench::start(dir, apps)?;
     write_applications(&bench.person, apps)?;
     let validate_s = validate(bench.person.path())?;
@@ -65,6 +69,8 @@ fn measure(dir: &Path, apps: u32) -> Result<([(&'static str, f64); 7], Bench)> {
         ("first sync, seconds", first_s),
         ("the API servers alone, seconds", alone_s),
         ("first sync over the servers alone", first_s / alone_s),
+        ("their writes alone, seconds", writes_s),
+        ("first sync over the writes alone", first_s / writes_s),
         ("a commit to one, seconds", one_s),
         ("peak memory, MiB", memory),
         ("a restart, seconds", bench.restart()?),
@@ -77,14 +83,18 @@ fn start_clusters(dir: &Path) -> Result<Vec<ControlPlane>> {
     CLUSTERS.iter().map(start).collect()
 }
 
-/// The time that the API servers take for the requests of a first sync.
-fn servers_alone(dir: &Path, apps: u32) -> Result<f64> {
+/// The time that the API servers take for these requests of each application.
+fn servers_alone(
+    dir: &Path,
+    apps: u32,
+    requests: fn(&ApiClient, &str) -> Result<()>,
+) -> Result<f64> {
     let clusters = start_clusters(dir)?;
     let watch = Stopwatch::start();
     std::thread::scope(|scope| {
         let senders = Vec::from_iter(clusters.iter().map(|cluster| {
             let api = cluster.audited_api();
-            scope.spawn(move || alone::send(api, apps / 3, apply_alone))
+            scope.spawn(move || alone::send(api, apps / 3, requests))
         }));
         let mut ends = senders.into_iter().map(|sender| sender.join().ok());
         ends.try_for_each(|end| end.context("a sender ended")?)
@@ -92,18 +102,21 @@ fn servers_alone(dir: &Path, apps: u32) -> Result<f64> {
     Ok(watch.seconds())
 }
 
-/// A dry run, the apply, and a ConfigMap in the place of the inventory.
-fn apply_alone(api: &ApiClient, name: &str) -> Result<()> {
+fn apply_alone(api: &ApiClient, name: &str, effect: &str) -> Result<()> {
     let (list, manifest) = (config_maps(), config_map(name, 1));
-    for effect in ["&dryRun=All", ""] {
-        let path = format!("{list}/{name}?fieldManager=alone&fieldValidation=Strict{effect}");
-        let body = ("application/apply-patch+yaml", manifest.as_str());
-        let answer = api.request("PATCH", &path, Some(body))?;
-        ensure!(answer.status < 300, "{path}: {}", answer.body);
-    }
-    let name = format!("inventory-{name}");
-    let inventory = json!({"metadata": {"name": name}, "data": {"entries": manifest}});
-    api.create(&list, &inventory)?;
+    let path = format!("{list}/{name}?fieldManager=alone&fieldValidation=Strict{effect}");
+    let body = ("application/apply-patch+yaml", manifest.as_str());
+    let answer = api.request("PATCH", &path, Some(body))?;
+    ensure!(answer.status < 300, "{path}: {}", answer.body);
+    Ok(())
+}
+
+/// The apply, and a ConfigMap in the place of the inventory.
+fn write_alone(api: &ApiClient, name: &str) -> Result<()> {
+    apply_alone(api, name, "")?;
+    let metadata = json!({"name": format!("inventory-{name}")});
+    let inventory = json!({"metadata": metadata, "data": {"entries": config_map(name, 1)}});
+    api.create(&config_maps(), &inventory)?;
     Ok(())
 }
 
