@@ -170,6 +170,9 @@ pub(crate) async fn from_file(source: &KubeconfigSource) -> Result<kube::Config,
         })?;
     let environment = proxy::Environment::own();
     config.proxy_url = proxy::of(&config.cluster_url, named.as_deref(), &environment)?;
+    if config.proxy_url.is_some() {
+        config.cluster_url = proxy::destination(&config.cluster_url);
+    }
     Ok(config)
 }
 

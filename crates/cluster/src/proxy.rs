@@ -28,6 +28,14 @@ pub(crate) fn of(
     proxy.map(|proxy| parsed(&proxy, name)).transpose()
 }
 
+/// The server's URL for a tunnel. The library would take port 443 for plain HTTP too.
+pub(crate) fn destination(server: &Uri) -> Uri {
+    let has_no_port = server.scheme_str() == Some("http") && server.port().is_none();
+    let host = server.host().filter(|_| has_no_port);
+    let named = host.and_then(|host| format!("http://{host}:80{}", server.path()).parse().ok());
+    named.unwrap_or_else(|| server.clone())
+}
+
 /// A proxy without a scheme is asked by HTTP.
 fn parsed(proxy: &str, name: &str) -> Result<Uri, Error> {
     let whole = match proxy.contains("://") {
@@ -90,6 +98,14 @@ mod tests {
         ] {
             check(own, None, "", None);
         }
+    }
+
+    #[test]
+    fn a_tunnel_to_plain_http_goes_to_port_80() {
+        let to = |server: &str| destination(&server.parse().unwrap()).to_string();
+        assert_eq!(to("http://a.example/k8s"), "http://a.example:80/k8s");
+        assert_eq!(to("http://a.example:8080/"), "http://a.example:8080/");
+        assert_eq!(to("https://a.example/"), "https://a.example/");
     }
 
     #[test]

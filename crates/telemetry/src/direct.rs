@@ -77,6 +77,9 @@ fn client(url: &str, credentials: &Credentials) -> Result<Client, String> {
     config.root_cert_file.clone_from(&credentials.authority);
     config.auth_info = auth_info(credentials);
     config.proxy_url = credentials.proxy.as_ref().map(proxy).transpose()?;
+    if config.proxy_url.is_some() {
+        config.cluster_url = with_http_port(config.cluster_url);
+    }
     for (name, value) in &credentials.headers {
         let header = HeaderName::try_from(name).ok();
         let header = header.zip(HeaderValue::try_from(value.expose_secret()).ok());
@@ -86,6 +89,16 @@ fn client(url: &str, credentials: &Credentials) -> Result<Client, String> {
     }
     let builder = ClientBuilder::try_from(config).map_err(|error| cause(&error))?;
     Ok(builder.build())
+}
+
+/// The library's tunnel through a proxy goes to port 443 for any URL without a port.
+fn with_http_port(url: Uri) -> Uri {
+    match (url.scheme_str(), url.host(), url.port()) {
+        (Some("http"), Some(host), None) => format!("http://{host}:80{}", url.path())
+            .parse()
+            .unwrap_or(url),
+        _ => url,
+    }
 }
 
 /// The error leaves out the URL, because of its password.
@@ -228,6 +241,19 @@ mod tests {
 
         let refused = through("ftp://me:secret@proxy").err().unwrap();
         insta::assert_snapshot!(refused.to_string(), @"cannot use http://mimir.invalid:9009/ for metrics: write its proxy as http://HOST:PORT, https:// or socks5://");
+    }
+
+    #[tokio::test]
+    async fn a_tunnel_to_plain_http_goes_to_port_80() {
+        let credentials = Credentials {
+            proxy: Some(echo("200 OK").into()),
+            ..Credentials::default()
+        };
+        let ask = direct("http://mimir.invalid/base", &credentials).unwrap();
+        let head = ask("/x".to_owned()).await.unwrap();
+        let head = String::from_utf8_lossy(&head).to_lowercase();
+        assert!(head.starts_with("connect mimir.invalid:80 "), "{head}");
+        assert!(head.contains("\nget /base/x "), "{head}");
     }
 
     #[tokio::test]
