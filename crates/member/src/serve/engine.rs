@@ -1,5 +1,6 @@
 //! The one loop over events. It has a thread of its own: deciding is computation, and must delay nobody's network.
 
+use super::inbox::{self, Inbox, Input};
 use regraft_engine::alerts::Alertmanager;
 use regraft_engine::{Effect, Event, ObjectHealth, Report, Scope, ServiceMetrics, SyncPreview};
 use regraft_model::Object;
@@ -8,14 +9,8 @@ use regraft_model::drill::DrillGround;
 use regraft_model::id::{ClusterName, TargetKey};
 use regraft_process::clock;
 use regraft_process::failure::{Exit, Failure};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
-
-/// Events that wait; then their senders wait. One may hold all objects of an application.
-const QUEUE_EVENTS: usize = 128;
-
-/// Events that are decided on together when they wait: one look at what changed serves all of them.
-const BATCH_EVENTS: usize = 128;
 
 /// A rollback waits ten seconds at most for the engine to read the head.
 const READING_LOOKS: usize = 100;
@@ -23,25 +18,15 @@ const READING_PAUSE: std::time::Duration = std::time::Duration::from_millis(100)
 
 /// Where events go.
 #[derive(Clone)]
-pub(super) struct Engine(mpsc::Sender<Input>);
-
-/// The receiving end, until the loop starts.
-pub(super) struct Inputs(mpsc::Receiver<Input>);
+pub(super) struct Engine(inbox::Sender);
 
 /// What was learned of each cluster's metrics.
 pub(super) type Kept = Vec<(ClusterName, Vec<u8>)>;
 
-enum Input {
-    Event(Box<Event>),
-    /// Runs between two batches of events.
-    Call(Box<dyn FnOnce(&mut regraft_engine::Engine) + Send>),
-    End,
-}
-
 /// A channel to a loop that starts later.
-pub(super) fn channel() -> (Engine, Inputs) {
-    let (sender, receiver) = mpsc::channel(QUEUE_EVENTS);
-    (Engine(sender), Inputs(receiver))
+pub(super) fn channel() -> (Engine, Inbox) {
+    let (sender, inbox) = inbox::channel();
+    (Engine(sender), inbox)
 }
 
 /// Starts the loop with its `first` events. `ended` is cancelled when it ends, also by a panic. `perform` must not block; what it
@@ -49,13 +34,13 @@ pub(super) fn channel() -> (Engine, Inputs) {
 pub(super) fn start(
     engine: regraft_engine::Engine,
     first: Vec<Event>,
-    inputs: Inputs,
+    inbox: Inbox,
     ended: CancellationToken,
     perform: impl FnMut(Effect) -> Option<Event> + Send + 'static,
 ) -> Result<(), Failure> {
     clock::start_thread("engine", move || {
         let _ended = ended.drop_guard();
-        run(engine, first, inputs, perform);
+        run(engine, first, inbox, perform);
     })
     .map(drop)
     .map_err(|error| {
@@ -71,23 +56,23 @@ pub(super) fn start(
 impl Engine {
     /// Hands an event over, waiting for room. Events after the loop's end go nowhere.
     pub(super) async fn tell(&self, event: Event) {
-        let _ = self.0.send(Input::Event(Box::new(event))).await;
+        self.0.send(Input::Event(Box::new(event))).await;
     }
 
     /// Hands an event over from a thread that may block.
     pub(super) fn tell_blocking(&self, event: Event) {
-        let _ = self.0.blocking_send(Input::Event(Box::new(event)));
+        self.0.send_blocking(Input::Event(Box::new(event)));
     }
 
     /// Hands over what is known of the Alertmanagers, waiting for room.
     pub(super) async fn hear(&self, alertmanagers: Vec<Alertmanager>) {
         let hear = |engine: &mut regraft_engine::Engine| engine.hear(alertmanagers);
-        let _ = self.0.send(Input::Call(Box::new(hear))).await;
+        self.0.send(Input::Call(Box::new(hear))).await;
     }
 
     /// Ends the loop, and with it everything that effects go to.
     pub(super) async fn end(&self) {
-        let _ = self.0.send(Input::End).await;
+        self.0.send(Input::End).await;
     }
 
     /// What the engine waits for.
@@ -179,26 +164,21 @@ impl Engine {
         let (reply, answer) = oneshot::channel();
         // The caller may have gone.
         let call = |engine: &mut regraft_engine::Engine| drop(reply.send(query(engine)));
-        let stopping = || "the answering member is stopping".to_owned();
-        let sent = self.0.send(Input::Call(Box::new(call))).await;
-        sent.map_err(|_| stopping())?;
-        answer.await.map_err(|_| stopping())
+        self.0.send(Input::Call(Box::new(call))).await;
+        let stopping = |_| "the answering member is stopping".to_owned();
+        answer.await.map_err(stopping)
     }
 }
 
 fn run(
     mut engine: regraft_engine::Engine,
     mut events: Vec<Event>,
-    Inputs(mut inputs): Inputs,
+    mut inbox: Inbox,
     mut perform: impl FnMut(Effect) -> Option<Event>,
 ) {
-    while let Some(input) = inputs.blocking_recv() {
-        let mut next = Some(input);
-        while let Some(Input::Event(event)) = next {
-            events.push(*event);
-            let room = events.len() < BATCH_EVENTS;
-            next = room.then(|| inputs.try_recv().ok()).flatten();
-        }
+    loop {
+        let batch = inbox.next_batch();
+        events.extend(batch.events);
         if let Some(by_ms) = clock::follow() {
             tracing::warn!(
                 by_ms,
@@ -210,10 +190,11 @@ fn run(
             let effects = engine.on(events.drain(..), clock::now());
             events.extend(effects.into_iter().filter_map(&mut perform));
         }
-        match next {
-            Some(Input::Call(call)) => call(&mut engine),
-            Some(Input::End) => return,
-            Some(Input::Event(_)) | None => {}
+        if let Some(call) = batch.call {
+            call(&mut engine);
+        }
+        if batch.is_last {
+            return;
         }
     }
 }

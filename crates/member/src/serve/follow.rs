@@ -109,7 +109,7 @@ pub(super) async fn role(member: Arc<Member>) {
     }
 }
 
-/// Ticks. A busy loop misses some.
+/// Ticks. A busy loop takes several as one.
 pub(super) async fn ticks(member: Arc<Member>) {
     let mut period = clock::ticker(TICK_PERIOD);
     loop {

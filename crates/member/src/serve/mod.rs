@@ -28,6 +28,7 @@ mod generated;
 mod git;
 mod hand;
 mod http;
+mod inbox;
 mod intake;
 mod keep;
 mod live;

@@ -273,7 +273,7 @@ fn build(
     stop: &CancellationToken,
     ended: &CancellationToken,
 ) -> Result<Arc<Member>, Failure> {
-    let (engine, inputs) = engine::channel();
+    let (engine, inbox) = engine::channel();
     let metrics = Metrics::new();
     let alerts = Alerts::start(&config.alertmanagers, stop)?;
 
@@ -320,7 +320,7 @@ fn build(
     engine::start(
         deciding,
         keep::read_back(&config.data_dir),
-        inputs,
+        inbox,
         ended.clone(),
         move |effect| runner.perform(effect),
     )?;
