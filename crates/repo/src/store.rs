@@ -121,13 +121,14 @@ impl Store {
             .map_err(|error| self.unusable(io::Error::other(said(&error))))
     }
 
-    /// Ends what a crash between the renames of `swap` left behind.
+    /// Removes what a crash left behind: a half-done `swap`, and the locks of references.
     fn clean_up(&self) -> io::Result<()> {
         let old = self.beside("old");
         if !self.folder.exists() && old.exists() {
             std::fs::rename(&old, &self.folder)?;
         }
         remove(&old)?;
+        remove_locks(&self.folder.join("refs"))?;
         remove(&self.beside("new"))
     }
 
@@ -214,6 +215,20 @@ fn packs(folder: &Path) -> usize {
         .filter_map(Result::ok)
         .filter(|entry| entry.path().extension().is_some_and(|ext| ext == "pack"))
         .count()
+}
+
+/// A process that dies while it moves a reference leaves its lock. No fetch could move that reference again.
+fn remove_locks(folder: &Path) -> io::Result<()> {
+    for entry in std::fs::read_dir(folder).into_iter().flatten() {
+        let entry = entry?;
+        let path = entry.path();
+        if entry.file_type()?.is_dir() {
+            remove_locks(&path)?;
+        } else if path.extension().is_some_and(|ending| ending == "lock") {
+            std::fs::remove_file(path)?;
+        }
+    }
+    Ok(())
 }
 
 fn remove(path: &Path) -> io::Result<()> {

@@ -201,3 +201,17 @@ fn a_clone_that_cannot_be_made_says_where() {
     assert_eq!(error.reason(), "FolderUnusable");
     assert!(error.chain().contains("clones/fleet"), "{}", error.chain());
 }
+
+#[test]
+fn the_lock_of_a_killed_process_stops_no_fetch_after_the_next_start() {
+    let world = World::new();
+    world.change("a", b"1");
+    let mut killed = Repository::open(world.config()).unwrap();
+    killed.fetch(None).unwrap();
+    let lock = world.clone_folder().join("refs/remotes/origin/main.lock");
+    std::fs::write(lock, "").unwrap();
+    let second = world.change("a", b"2");
+    killed.fetch(None).unwrap_err();
+    let mut restarted = Repository::open(world.config()).unwrap();
+    assert_eq!(restarted.fetch(None).unwrap(), head(&second));
+}
