@@ -5,7 +5,7 @@ use crate::error::{Error, chain};
 use crate::proxy;
 use http::Uri;
 use kube::config::{
-    AuthInfo, Cluster, KubeConfigOptions, Kubeconfig, KubeconfigError, LoadDataError,
+    AuthInfo, Cluster, ExecAuthCluster, Kubeconfig, KubeconfigError, LoadDataError,
 };
 use regraft_model::text::redact;
 use std::path::{Path, PathBuf};
@@ -148,32 +148,49 @@ fn missing_file(cluster: &Cluster, user: Option<&AuthInfo>) -> Option<String> {
 }
 
 /// The configuration of a client for one context; the current one where none is named.
-pub(crate) async fn from_file(source: &KubeconfigSource) -> Result<kube::Config, Error> {
-    let options = KubeConfigOptions {
-        context: source.context.clone(),
-        ..KubeConfigOptions::default()
-    };
+///
+/// The library's loader would read `HTTPS_PROXY` and `NO_PROXY` by rules of its own. It fails on a comma at the end.
+pub(crate) fn from_file(source: &KubeconfigSource) -> Result<kube::Config, Error> {
     let kubeconfig = read(&source.path)?;
     let (cluster, user) = source.named(&kubeconfig)?;
-    if let Some(reason) = missing_file(cluster, user) {
-        return Err(Error::Kubeconfig {
-            path: source.path.clone(),
-            reason,
-        });
-    }
-    let named = cluster.proxy_url.clone();
-    let mut config = kube::Config::from_custom_kubeconfig(kubeconfig, &options)
-        .await
-        .map_err(|error| Error::Kubeconfig {
-            path: source.path.clone(),
-            reason: in_words(&error),
-        })?;
-    let environment = proxy::Environment::own();
-    config.proxy_url = proxy::of(&config.cluster_url, named.as_deref(), &environment)?;
-    if config.proxy_url.is_some() {
-        config.cluster_url = proxy::destination(&config.cluster_url);
+    let mut config = without_proxy(cluster, user).map_err(|reason| Error::Kubeconfig {
+        path: source.path.clone(),
+        reason,
+    })?;
+    let (named, environment) = (cluster.proxy_url.as_deref(), proxy::Environment::own());
+    if let Some(tunnel) = proxy::of(&config.cluster_url, named, &environment)? {
+        (config.proxy_url, config.cluster_url) = (Some(tunnel.proxy), tunnel.server);
     }
     Ok(config)
+}
+
+fn without_proxy(cluster: &Cluster, user: Option<&AuthInfo>) -> Result<kube::Config, String> {
+    if let Some(reason) = missing_file(cluster, user) {
+        return Err(reason);
+    }
+    // This conversion loads the authority from its data or its file.
+    let loaded = ExecAuthCluster::try_from(cluster).map_err(|error| in_words(&error))?;
+    let server = cluster.server.as_deref().unwrap_or_default();
+    let mut config = kube::Config::new(server.parse::<Uri>().map_err(|error| chain(&error))?);
+    let authority = loaded.certificate_authority_data.as_deref();
+    config.root_cert = authority.map(certificates).transpose()?;
+    config.accept_invalid_certs = cluster.insecure_skip_tls_verify.unwrap_or_default();
+    config.disable_compression = cluster.disable_compression.unwrap_or_default();
+    config.tls_server_name.clone_from(&cluster.tls_server_name);
+    config.auth_info = user.cloned().unwrap_or_default();
+    if let Some(plugin) = &mut config.auth_info.exec
+        && plugin.provide_cluster_info
+    {
+        plugin.cluster = Some(loaded);
+    }
+    Ok(config)
+}
+
+fn certificates(authority: &[u8]) -> Result<Vec<Vec<u8>>, String> {
+    let mut blocks = pem::parse_many(authority)
+        .map_err(|error| format!("its certificate authority is not PEM: {error}"))?;
+    blocks.retain(|block| block.tag() == "CERTIFICATE");
+    Ok(blocks.into_iter().map(pem::Pem::into_contents).collect())
 }
 
 fn in_words(error: &KubeconfigError) -> String {
@@ -349,8 +366,32 @@ users:
         assert!(read("token: abc\n").is_err());
     }
 
-    #[tokio::test]
-    async fn data_that_is_not_base64_is_named() {
+    /// The variables belong to the whole process, so this test starts itself again with them.
+    #[test]
+    fn no_proxy_may_end_with_a_comma_and_a_malformed_proxy_is_named() {
+        const NO_PROXY: &str = "10.0.0.0/8, a.example,";
+        if std::env::var("NO_PROXY").as_deref() != Ok(NO_PROXY) {
+            let child = std::process::Command::new(std::env::current_exe().unwrap())
+                .arg("no_proxy_may_end_with_a_comma")
+                .envs([("HTTPS_PROXY", "http://pro xy"), ("NO_PROXY", NO_PROXY)])
+                .output();
+            let printed = String::from_utf8(child.unwrap().stdout).unwrap();
+            return assert!(printed.contains("ok. 1 passed"), "{printed}");
+        }
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let load = |from: &str, to: &str| {
+            std::fs::write(&file, TWO.replace(from, to)).unwrap();
+            from_file(&at(file.path()))
+        };
+        assert_eq!(load("", "").unwrap().proxy_url, None);
+        let named = load("{server:", "{proxy-url: 'http://near:3128', server:");
+        assert_eq!(named.unwrap().proxy_url.unwrap(), "http://near:3128/");
+        let error = load("a.example", "c.example").unwrap_err().to_string();
+        assert!(error.contains("HTTPS_PROXY is not a URL"), "{error}");
+    }
+
+    #[test]
+    fn data_that_is_not_base64_is_named() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("kubeconfig");
         let text = TWO.replace(
@@ -358,27 +399,27 @@ users:
             "certificate-authority-data: 'ä', server: 'https://a",
         );
         std::fs::write(&path, text).unwrap();
-        let error = from_file(&at(&path)).await.unwrap_err().to_string();
+        let error = from_file(&at(&path)).unwrap_err().to_string();
         let (_, told) = error.split_once("kubeconfig: ").unwrap();
         insta::assert_snapshot!(told, @"its `certificate-authority-data` is not base64; encode the PEM file again");
     }
 
-    #[tokio::test]
-    async fn a_file_that_a_kubeconfig_names_and_that_is_not_there_is_named() {
+    #[test]
+    fn a_file_that_a_kubeconfig_names_and_that_is_not_there_is_named() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("kubeconfig");
         let named = "certificate-authority: nowhere.crt, server: 'https://a";
         std::fs::write(&path, TWO.replace("server: 'https://a", named)).unwrap();
-        let error = from_file(&at(&path)).await.unwrap_err().to_string();
+        let error = from_file(&at(&path)).unwrap_err().to_string();
         assert!(error.contains("its certificate-authority"), "{error}");
         assert!(error.contains("nowhere.crt cannot be read"), "{error}");
     }
 
-    #[tokio::test]
-    async fn a_kubeconfig_that_is_not_there_is_told() {
+    #[test]
+    fn a_kubeconfig_that_is_not_there_is_told() {
         let folder = tempfile::tempdir().unwrap();
         let missing = folder.path().join("none");
-        let error = from_file(&at(&missing)).await.unwrap_err().to_string();
+        let error = from_file(&at(&missing)).unwrap_err().to_string();
         assert!(error.contains("No such file"), "{error}");
     }
 }

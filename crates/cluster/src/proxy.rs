@@ -6,54 +6,29 @@
 use crate::error::Error;
 use http::Uri;
 pub(crate) use regraft_outbound::ProxyEnvironment as Environment;
+use regraft_outbound::Tunnel;
 
-/// What a client takes as a proxy.
-const SCHEMES: &[&str] = &["http", "https", "socks5"];
-
-/// The proxy for a server; none where it is reached without. Errors: what is named is no proxy.
+/// The tunnel to a server; none for a direct connection.
 pub(crate) fn of(
     server: &Uri,
     named: Option<&str>,
     environment: &Environment,
-) -> Result<Option<Uri>, Error> {
+) -> Result<Option<Tunnel>, Error> {
+    let tunnel = |proxy: &str, origin: &str| {
+        Tunnel::new(proxy, server).map_err(|malformed| Error::Client {
+            reason: format!("{origin} {malformed}"),
+        })
+    };
     if let Some(named) = named.map(str::trim).filter(|named| !named.is_empty()) {
-        return parsed(named, "the kubeconfig's proxy-url").map(Some);
+        return tunnel(named, "the kubeconfig's proxy-url").map(Some);
     }
-    let name = match server.scheme_str() {
+    let variable = match server.scheme_str() {
         Some("http") => "HTTP_PROXY",
         _ => "HTTPS_PROXY",
     };
-    let server = url::Url::parse(&server.to_string()).ok();
-    let proxy = server.and_then(|server| environment.proxy_for(&server));
-    proxy.map(|proxy| parsed(&proxy, name)).transpose()
-}
-
-/// The server's URL for a tunnel. The library would take port 443 for plain HTTP too.
-pub(crate) fn destination(server: &Uri) -> Uri {
-    let has_no_port = server.scheme_str() == Some("http") && server.port().is_none();
-    let host = server.host().filter(|_| has_no_port);
-    let named = host.and_then(|host| format!("http://{host}:80{}", server.path()).parse().ok());
-    named.unwrap_or_else(|| server.clone())
-}
-
-/// A proxy without a scheme is asked by HTTP.
-fn parsed(proxy: &str, name: &str) -> Result<Uri, Error> {
-    let whole = match proxy.contains("://") {
-        true => proxy.to_owned(),
-        false => format!("http://{proxy}"),
-    };
-    let uri: Option<Uri> = whole.parse().ok();
-    let uri = uri.filter(|uri| {
-        SCHEMES
-            .iter()
-            .any(|scheme| uri.scheme_str() == Some(scheme))
-    });
-    // Its words stay out of the message: they may hold a password.
-    uri.ok_or_else(|| Error::Client {
-        reason: format!(
-            "{name} is not a URL of a proxy: write it as http://HOST:PORT, https:// or socks5://"
-        ),
-    })
+    let url = url::Url::parse(&server.to_string()).ok();
+    let proxy = url.and_then(|url| environment.proxy_for(&url));
+    proxy.map(|proxy| tunnel(&proxy, variable)).transpose()
 }
 
 #[cfg(test)]
@@ -69,7 +44,7 @@ mod tests {
         };
         let found = of(&server.parse().unwrap(), named, &environment).unwrap();
         assert_eq!(
-            found.map(|it| it.to_string()).as_deref(),
+            found.map(|tunnel| tunnel.proxy.to_string()).as_deref(),
             expected,
             "{server} {no}"
         );
@@ -101,18 +76,12 @@ mod tests {
     }
 
     #[test]
-    fn a_tunnel_to_plain_http_goes_to_port_80() {
-        let to = |server: &str| destination(&server.parse().unwrap()).to_string();
-        assert_eq!(to("http://a.example/k8s"), "http://a.example:80/k8s");
-        assert_eq!(to("http://a.example:8080/"), "http://a.example:8080/");
-        assert_eq!(to("https://a.example/"), "https://a.example/");
-    }
-
-    #[test]
     fn what_is_no_proxy_is_refused_without_its_password() {
         let server = "https://a.example".parse().unwrap();
         for wrong in ["ftp://me:hunter2@proxy", "http://me:hunter2@pro xy"] {
-            let error = of(&server, Some(wrong), &Environment::default()).unwrap_err();
+            let error = of(&server, Some(wrong), &Environment::default())
+                .err()
+                .unwrap();
             let text = error.to_string();
             assert!(
                 text.contains("proxy-url") && !text.contains("hunter2"),

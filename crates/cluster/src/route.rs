@@ -112,7 +112,7 @@ impl Route {
     pub(crate) async fn direct(source: &KubeconfigSource, answers: Answers) -> Result<Self, Error> {
         // Before they are read: what changes meanwhile is read again.
         let files = stamped(source.files());
-        let mut config = from_file(source).await?;
+        let mut config = from_file(source)?;
         let given = plugin::replace(&mut config.auth_info).await?;
         let proof = Proof::of(&config.auth_info, given, &source.path);
         read_token(&mut config.auth_info)?;

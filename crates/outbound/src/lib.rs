@@ -14,10 +14,12 @@ mod client;
 mod error;
 mod forward;
 mod proxy;
+mod tunnel;
 
 pub use agent::{Patience, agent, is_loopback};
 pub use authorities::machine_authorities;
 pub use client::{Answer, Client, Request};
 pub use error::{Error, Retry};
 pub use proxy::ProxyEnvironment;
+pub use tunnel::{MalformedProxy, Tunnel};
 pub use ureq::http::Method;

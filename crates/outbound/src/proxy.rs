@@ -45,8 +45,7 @@ impl ProxyEnvironment {
             self.https.trim()
         };
         let is_direct = proxy.is_empty() || is_loopback(server) || self.excepts(server);
-        let scheme = if proxy.contains("://") { "" } else { "http://" };
-        (!is_direct).then(|| format!("{scheme}{proxy}"))
+        (!is_direct).then(|| with_scheme(proxy))
     }
 
     fn excepts(&self, server: &Url) -> bool {
@@ -63,6 +62,12 @@ impl ProxyEnvironment {
         let origin = server.origin().ascii_serialization().parse();
         origin.is_ok_and(|origin| matcher.intercept(&origin).is_none())
     }
+}
+
+/// A proxy without a scheme speaks HTTP.
+pub(crate) fn with_scheme(proxy: &str) -> String {
+    let scheme = if proxy.contains("://") { "" } else { "http://" };
+    format!("{scheme}{proxy}")
 }
 
 /// The first of these variables that has a value.

@@ -9,6 +9,7 @@ use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use kube::client::{Body, ClientBuilder};
 use kube::config::AuthInfo;
 use kube::{Client, Config};
+use regraft_outbound::Tunnel;
 use secrecy::{ExposeSecret as _, SecretString};
 use std::collections::BTreeMap;
 use std::error::Error as StdError;
@@ -45,26 +46,27 @@ pub struct Credentials {
 /// # Errors
 /// [`Error::Address`] where the URL cannot be used. Must be called inside a tokio runtime.
 pub fn direct(url: &str, credentials: &Credentials) -> Result<Ask, Error> {
-    let client = client(url, credentials).map_err(|reason| Error::Address {
+    let (client, proxy) = client(url, credentials).map_err(|reason| Error::Address {
         url: regraft_model::text::redact(url),
         reason,
     })?;
     Ok(Arc::new(move |path| {
-        let client = client.clone();
+        let (client, proxy) = (client.clone(), proxy.clone());
         async move {
-            let answer = tokio::time::timeout(ANSWER_WITHIN, get(client, path)).await;
-            answer.unwrap_or_else(|_elapsed| {
-                Err(AskError::NoAnswer {
-                    reason: format!("nothing came within {} s", ANSWER_WITHIN.as_secs()),
-                })
-            })
+            let mut reason = match tokio::time::timeout(ANSWER_WITHIN, get(client, path)).await {
+                Ok(Err(AskError::NoAnswer { reason })) => reason,
+                Ok(answer) => return answer,
+                Err(_) => format!("nothing came within {} s", ANSWER_WITHIN.as_secs()),
+            };
+            reason.extend(proxy.map(|proxy| format!(", through the proxy {proxy}")));
+            Err(AskError::NoAnswer { reason })
         }
         .boxed()
     }))
 }
 
-/// The client of Kubernetes' API is one for HTTP, with all kinds of credentials.
-fn client(url: &str, credentials: &Credentials) -> Result<Client, String> {
+/// The client of Kubernetes' API is one for HTTP, with all kinds of credentials. Also returns the address of its proxy.
+fn client(url: &str, credentials: &Credentials) -> Result<(Client, Option<String>), String> {
     let url: Uri = url.parse().map_err(|error| cause(&error))?;
     let is_web = matches!(url.scheme_str(), Some("http" | "https"));
     if !is_web || url.authority().is_none_or(|it| it.as_str().contains('@')) {
@@ -76,9 +78,12 @@ fn client(url: &str, credentials: &Credentials) -> Result<Client, String> {
     config.default_retry = false;
     config.root_cert_file.clone_from(&credentials.authority);
     config.auth_info = auth_info(credentials);
-    config.proxy_url = credentials.proxy.as_ref().map(proxy).transpose()?;
-    if config.proxy_url.is_some() {
-        config.cluster_url = with_http_port(config.cluster_url);
+    let mut proxy_address = None;
+    if let Some(proxy) = &credentials.proxy {
+        let tunnel = Tunnel::new(proxy.expose_secret(), &config.cluster_url)
+            .map_err(|malformed| format!("HTTPS_PROXY or HTTP_PROXY {malformed}"))?;
+        proxy_address = Some(tunnel.proxy_address().to_owned());
+        (config.proxy_url, config.cluster_url) = (Some(tunnel.proxy), tunnel.server);
     }
     for (name, value) in &credentials.headers {
         let header = HeaderName::try_from(name).ok();
@@ -88,24 +93,7 @@ fn client(url: &str, credentials: &Credentials) -> Result<Client, String> {
         config.headers.push((name, value));
     }
     let builder = ClientBuilder::try_from(config).map_err(|error| cause(&error))?;
-    Ok(builder.build())
-}
-
-/// The library's tunnel through a proxy goes to port 443 for any URL without a port.
-fn with_http_port(url: Uri) -> Uri {
-    match (url.scheme_str(), url.host(), url.port()) {
-        (Some("http"), Some(host), None) => format!("http://{host}:80{}", url.path())
-            .parse()
-            .unwrap_or(url),
-        _ => url,
-    }
-}
-
-/// The error leaves out the URL, because of its password.
-fn proxy(url: &SecretString) -> Result<Uri, String> {
-    let url = url.expose_secret().parse::<Uri>().ok();
-    url.filter(|url| matches!(url.scheme_str(), Some("http" | "https" | "socks5")))
-        .ok_or_else(|| "write its proxy as http://HOST:PORT, https:// or socks5://".to_owned())
+    Ok((builder.build(), proxy_address))
 }
 
 fn auth_info(credentials: &Credentials) -> AuthInfo {
@@ -239,8 +227,16 @@ mod tests {
         );
         assert!(head.contains("\nget /x "), "{head}");
 
+        let nobody = regraft_testbed::Port::reserve().unwrap();
+        let down = format!("127.0.0.1:{}", nobody.number());
+        let ask = through(&format!("http://me:secret@{down}")).unwrap();
+        assert_eq!(
+            ask("/x".to_owned()).await.unwrap_err().to_string(),
+            format!("Connection refused (os error 111), through the proxy {down}")
+        );
+
         let refused = through("ftp://me:secret@proxy").err().unwrap();
-        insta::assert_snapshot!(refused.to_string(), @"cannot use http://mimir.invalid:9009/ for metrics: write its proxy as http://HOST:PORT, https:// or socks5://");
+        insta::assert_snapshot!(refused.to_string(), @"cannot use http://mimir.invalid:9009/ for metrics: HTTPS_PROXY or HTTP_PROXY is not a URL of a proxy: write it as http://HOST:PORT, https:// or socks5://");
     }
 
     #[tokio::test]

@@ -478,7 +478,7 @@ fn after_loss(place: &Place, reason: &str) -> &'static str {
             "read the log of `regraft agent` in that cluster; it dials again by itself"
         }
         true => {
-            "correct the kubeconfig, or install what it names on this machine; it is tried again by itself"
+            "correct the kubeconfig or the variable in the reason, or install what it names on this machine; it is tried again by itself"
         }
         false => {
             "see whether the API server is up, and whether the kubeconfig's address and credentials are right; it is tried again by itself"
