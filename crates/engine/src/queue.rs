@@ -77,7 +77,7 @@ impl WorkQueue {
 
     /// Delays the resync of a target that waits for a read or an apply, in a fleet of so many targets. The answer queues it again.
     pub(crate) fn await_answer(&mut self, target: &TargetKey, now: Timestamp, targets: usize) {
-        let pause_ms = i64::try_from(targets).unwrap_or_default() * WAITING_MS_A_TARGET;
+        let pause_ms = answer_wait_ms(targets);
         if pause_ms > REQUEUE_MS && self.due.get(target) == Some(&Timestamp(now.0 + REQUEUE_MS)) {
             self.reschedule(target, Timestamp(now.0 + pause_ms));
         }
@@ -119,6 +119,11 @@ impl WorkQueue {
         self.resync = true;
         self.targets.extend(state.my_targets().cloned());
     }
+}
+
+/// How long a read or an apply may wait behind the others, in a fleet of so many targets.
+pub(crate) fn answer_wait_ms(targets: usize) -> i64 {
+    i64::try_from(targets).unwrap_or_default() * WAITING_MS_A_TARGET
 }
 
 /// The turns in a round of regraft's own targets.

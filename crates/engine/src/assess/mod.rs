@@ -29,7 +29,7 @@ pub(crate) use unsettled::{recovered_since, well_since_for};
 use crate::deployed::{Rollout, SyncResult};
 use crate::experiments::experiments;
 use crate::metrics::reportable_signals;
-use crate::queue::own_turns;
+use crate::queue::{answer_wait_ms, own_turns};
 use crate::{Feature, Intent, Level, Outbox, Target};
 use nodes::claim;
 use regraft_detect::Dwell;
@@ -49,6 +49,9 @@ const REPORT_GROWTH: f64 = 1.25;
 
 /// A status with only a new message is reported after this. Pod counts change all the time, and reports are replicated.
 const MESSAGE_REFRESH_MS: i64 = 5_000;
+
+/// From so many targets on, the first report of a target waits for its first sync.
+const MANY_TARGETS: usize = 1000;
 
 /// Assesses one target. All of its state can be lost.
 #[derive(Debug, Default)]
@@ -72,6 +75,8 @@ pub(crate) struct Assessor {
     is_paged: bool,
     /// When it was last reported.
     reported_at: Timestamp,
+    /// Since when its first report waits.
+    unreported_since: Option<Timestamp>,
 }
 
 impl Assessor {
@@ -163,18 +168,41 @@ impl Assessor {
         self.notice(target, before, status, out);
         status.experiments = experiments(target);
         claim(target, status);
-        let has_changed = !is_equivalent(before, status);
+        let intent = Intent::Report(target.key.clone());
+        // A report in flight will replace `before`.
+        let has_changed =
+            out.proposals.is_pending(target.now, &intent) || !is_equivalent(before, status);
         self.warn_of_leaks(status, out);
         self.page(target, status, out);
+        if self.awaits_first_sync(target, status, out) {
+            return;
+        }
         if has_changed || self.is_message_stale(target, before, status, out) {
             self.reported_at = target.now;
             let status = Box::new(status.clone());
-            out.propose(
-                target.now,
-                Intent::Report(target.key.clone()),
-                Command::Report { status },
-            );
+            out.propose(target.now, intent, Command::Report { status });
         }
+    }
+
+    /// Whether the first report still waits. "Being read" and "applying" would triple the log entries of a large first sync.
+    fn awaits_first_sync(
+        &mut self,
+        target: Target<'_>,
+        status: &TargetStatus,
+        out: &mut Outbox,
+    ) -> bool {
+        let targets = target.state.assignments.len();
+        let is_only_queued = status.operations.is_empty()
+            && (status.sync.is(SyncReason::NotReadYet) || status.sync.is(SyncReason::Applying));
+        if targets < MANY_TARGETS || !is_only_queued || target.reported().is_some() {
+            return false;
+        }
+        let since = self.unreported_since.get_or_insert(target.now);
+        let due = Timestamp(since.0 + answer_wait_ms(targets));
+        if target.now < due {
+            out.queue.add_at(target.key, due);
+        }
+        target.now < due
     }
 
     /// Whether the reported message is stale, although nothing has changed that a decision reads.
@@ -302,6 +330,7 @@ impl Assessor {
     /// The clock jumped.
     pub(crate) fn reset(&mut self, now: Timestamp) {
         self.reported_at = self.reported_at.min(now);
+        self.unreported_since = None;
     }
 
     /// Pods cannot be seen, so earlier observations are no evidence (I7).

@@ -159,6 +159,10 @@ impl Engine {
         {
             remediation.record_rejection(now, rejection);
         }
+        // A member that comes back may have lost thousands of targets. The counter shows that.
+        if matches!(intent, Intent::Report(_)) && rejection.reason == RejectionReason::StaleFence {
+            return;
+        }
         let message = format!("{}: {}", rejection.reason, rejection.message);
         self.out.log(level, &intent.to_string(), message);
     }

@@ -15,7 +15,7 @@ use regraft_model::incident::{OutcomeKind, Phase};
 use regraft_model::plan::Guard;
 use regraft_model::source::{Revision, SourceTree};
 use regraft_model::time::Seconds;
-use regraft_state::command::{Command, NewHead};
+use regraft_state::command::{Command, NewHead, Rejection, RejectionReason, Response};
 use regraft_state::record::{Confirmation, Subject};
 use serde_json::json;
 
@@ -490,6 +490,38 @@ fn a_proof_holds_only_for_what_was_told_up_to_its_index() {
     // An apply goes on while the next proof is ahead for a moment.
     assert!(!is_stopped(&world.advance_behind(1000, BEHIND)));
     assert!(is_stopped(&world.advance_behind(5000, BEHIND)));
+}
+
+#[test]
+fn a_status_that_changes_back_while_its_report_is_in_flight_is_reported_again() {
+    let mut world = World::new();
+    world.start();
+    world.apply_succeeds();
+    let (index, response) = (world.state.index + 1, Response::Done);
+    world.state.refusal = Some(ProposeOutcome::Answered { index, response });
+    world.cluster_event(gone("v1", "ConfigMap", config_map()));
+    world.state.refusal = None;
+    world.apply_succeeds();
+    let late = world.state.proposed.pop().unwrap();
+    assert!(matches!(&late, Command::Report { status } if status.health == Health::Missing));
+    world.replicate(&late);
+    assert_eq!(world.status().health, Health::Healthy);
+}
+
+#[test]
+fn the_report_of_a_lost_target_is_counted_and_not_logged() {
+    let mut world = World::new();
+    world.start();
+    let response = Response::Rejected(Rejection {
+        reason: RejectionReason::StaleFence,
+        message: String::new(),
+    });
+    world.state.refusal = Some(ProposeOutcome::Answered { index: 0, response });
+    let effects = world.apply_succeeds();
+    let is_counted = |effect: &Effect| matches!(effect, Effect::Prevented { invariant } if *invariant == InvariantId::I2);
+    let is_logged = |effect: &Effect| matches!(effect, Effect::Say { .. });
+    assert!(effects.iter().any(is_counted), "{effects:?}");
+    assert!(!effects.iter().any(is_logged), "{effects:?}");
 }
 
 #[test]

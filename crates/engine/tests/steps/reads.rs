@@ -23,14 +23,18 @@ fn reads(effects: &[Effect]) -> BTreeSet<ApplicationName> {
     names.collect()
 }
 
+fn with_many(configuration: &str) -> String {
+    let (_, application) = CONFIGURATION.split_once("---").unwrap();
+    (0..APPLICATIONS).fold(configuration.to_owned(), |text, number| {
+        text + "---" + &application.replace("{name: web}", &format!("{{name: web-{number}}}"))
+    })
+}
+
 /// A world with many applications, and the reads that it has requested first.
 fn many() -> (World, BTreeSet<ApplicationName>) {
     let mut world = World::new();
     world.members = 1;
-    let (cluster, application) = CONFIGURATION.split_once("---").unwrap();
-    world.configuration = (0..APPLICATIONS).fold(cluster.to_owned(), |text, number| {
-        text + "---" + &application.replace("{name: web}", &format!("{{name: web-{number}}}"))
-    });
+    world.configuration = with_many(CONFIGURATION.split_once("---").unwrap().0);
     world.commit_as(FIRST, TREE, "", "");
     world.wait(1);
     let mut effects = world.deliver_head();
@@ -145,6 +149,24 @@ fn in_a_large_fleet_neither_a_new_head_nor_the_next_read_waits_for_a_resync() {
             .iter()
             .any(|effect| matches!(effect, Effect::Load { .. }))
     );
+}
+
+#[test]
+fn new_targets_of_a_large_fleet_report_a_failure_at_once_and_a_wait_only_if_it_lasts() {
+    let mut world = before_the_load();
+    world.configuration = with_many(&world.configuration);
+    load_second(&mut world, &[]);
+    world.wait(2);
+    assert_eq!(world.view().assignments.len(), APPLICATIONS + 1);
+    assert_eq!(world.view().statuses.len(), 1);
+    world.send(Event::SourceRead {
+        application: "web-0".into(),
+        revision: SECOND.into(),
+        outcome: Err("it is too large".to_owned()),
+    });
+    assert_eq!(world.view().statuses.len(), 2);
+    world.wait(5);
+    assert_eq!(world.view().statuses.len(), APPLICATIONS + 1);
 }
 
 #[test]

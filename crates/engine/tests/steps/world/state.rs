@@ -16,7 +16,7 @@ const MAX_PROPOSALS: usize = 5000;
 #[derive(Default)]
 pub(crate) struct ReplicatedState {
     pub(crate) store: Memory,
-    pub(super) index: u64,
+    pub(crate) index: u64,
     /// How far the clock that stamps entries is behind the member's.
     pub(crate) clock_lag_ms: i64,
     /// If set, every proposal gets this answer and is not applied.
