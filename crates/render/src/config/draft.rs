@@ -98,7 +98,9 @@ pub(super) fn draft<'n>(
 
 /// Corrects a misspelled kind, so that references to the object are not reported as unknown.
 fn meant(kind: &str) -> &str {
-    closest(kind, KINDS.iter().map(|known| known.name)).unwrap_or(kind)
+    let names = KINDS.iter().map(|known| known.name);
+    let exact = names.clone().find(|name| *name == kind);
+    exact.or_else(|| closest(kind, names)).unwrap_or(kind)
 }
 
 fn known_kinds() -> String {
