@@ -18,8 +18,9 @@ const WRITE_BUFFER_BYTES: usize = 4 << 20;
 const WRITE_BUFFERS_MAX: i32 = 2;
 /// Index, filter and data blocks together.
 const BLOCK_CACHE_BYTES: usize = 8 << 20;
-/// One in a hundred keys that are not there is looked for in vain.
-const FILTER_BITS_PER_KEY: f64 = 10.0;
+/// About one in 5,000 reads of a missing key loads a block. That block may hold a configuration of many megabytes, which the
+/// cache does not keep.
+const FILTER_BITS_PER_KEY: f64 = 20.0;
 const OPEN_FILES_MAX: i32 = 64;
 /// Write-ahead logs beyond this make RocksDB flush.
 const WAL_BYTES_MAX: u64 = 32 << 20;
