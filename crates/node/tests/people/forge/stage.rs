@@ -14,7 +14,8 @@ use std::time::Duration;
 pub(crate) const DASHBOARD: &str = "https://regraft.example.com";
 /// Only a webhook or the forge's word makes the leader fetch within a test.
 const POLL_INTERVAL_S: u64 = 3600;
-pub(crate) const BOUND: Duration = Duration::from_secs(90);
+/// One wait may cover seven pushes and seven new pull requests. On a busy machine, Gitea takes up to 20 s for each.
+pub(crate) const BOUND: Duration = Duration::from_secs(300);
 /// A look costs a process, or Git commands of Gitea's.
 const LOOK_INTERVAL: Duration = Duration::from_millis(400);
 
@@ -38,6 +39,18 @@ pub(crate) fn manifest(application: &str) -> String {
 /// Waits until a look gives a value.
 pub(crate) fn until<T>(what: &str, look: impl FnMut() -> Result<T, String>) -> T {
     wait::until_every(LOOK_INTERVAL, what, BOUND, look).unwrap_or_else(|error| panic!("{error}"))
+}
+
+/// The state of an incident and its steps, the newest first.
+fn timeline(incident: &Value) -> String {
+    let line = |value: &Value, keys: &[&str]| {
+        Vec::from_iter(keys.iter().map(|key| value[key].to_string())).join(" ")
+    };
+    let steps = list(&incident["steps"]).map(|step| line(step, &["at", "reason", "message"]));
+    let mut lines = Vec::from_iter(steps);
+    lines.push(line(incident, &["id", "phase", "executor", "waitsFor"]));
+    lines.reverse();
+    lines.join("\n")
 }
 
 impl Stage {
@@ -144,7 +157,7 @@ impl Stage {
                 );
                 is_so
                     .then(|| incident.clone())
-                    .ok_or(format!("{incident:#}"))
+                    .ok_or_else(|| timeline(incident))
             };
             applications.iter().map(found).collect()
         })
