@@ -22,7 +22,10 @@ impl Tunnel {
     /// # Errors
     /// [`MalformedProxy`].
     pub fn new(proxy: &str, server: &Uri) -> Result<Self, MalformedProxy> {
-        let proxy: Uri = with_scheme(proxy).parse().map_err(|_| MalformedProxy)?;
+        // `kube` would end a password at its first `@`.
+        let in_password = proxy.matches('@').count().saturating_sub(1);
+        let proxy = with_scheme(proxy).replacen('@', "%40", in_password);
+        let proxy: Uri = proxy.parse().map_err(|_| MalformedProxy)?;
         if !matches!(proxy.scheme_str(), Some("http" | "https" | "socks5")) {
             return Err(MalformedProxy);
         }
@@ -47,6 +50,13 @@ impl Tunnel {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_password_may_have_an_at_sign() {
+        let tunnel = Tunnel::new("me:p@ss@proxy:3128", &Uri::from_static("https://a")).unwrap();
+        assert_eq!(tunnel.proxy, "http://me:p%40ss@proxy:3128/");
+        assert_eq!(tunnel.proxy_address(), "proxy:3128");
+    }
 
     #[test]
     fn a_tunnel_to_plain_http_goes_to_port_80() {
