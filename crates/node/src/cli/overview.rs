@@ -126,12 +126,13 @@ fn repositories(out: &mut Page, status: &StatusDocument, look: Look) {
             );
         }
     }
-    for repository in status.repositories.iter().filter(|it| !it.configured) {
-        out.line(&format!(
-            "  ! no configuration was read from {}{}",
-            repository.name,
-            after_colon(&repository.message)
-        ));
+    for repository in &status.repositories {
+        let (name, why) = (&repository.name, after_colon(&repository.message));
+        if !repository.configured {
+            out.line(&format!("  ! no configuration was read from {name}{why}"));
+        } else if repository.problem.is_some() {
+            out.line(&format!("  ! regraft cannot read {name}{why}"));
+        }
     }
     out.notes("  ", &listing::refused(&status.applications));
 }

@@ -10,6 +10,7 @@ mod agent;
 mod backup;
 mod certificates;
 mod data;
+mod git_outage;
 mod github_app;
 mod health;
 mod keys;

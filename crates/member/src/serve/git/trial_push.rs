@@ -1,4 +1,4 @@
-//! Pushes a commit to a scratch branch, as a proposal is pushed, and deletes the branch again.
+//! The trials of `regraft doctor`: a read, and a push to a scratch branch that it then deletes.
 
 use super::{BUSY, Git, Work, Worker};
 use regraft_model::git::{
@@ -8,12 +8,23 @@ use regraft_model::plan::Part;
 use regraft_model::source::FileMode;
 use regraft_model::{Edit, Revision};
 use regraft_process::clock;
+use regraft_repo::{Credentials, Error};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
 const TEXT: &str = "`regraft doctor` tries whether it may push. It deletes this branch at once.\n";
 
 impl Git {
+    /// Lists the remote's branches now, and returns the error. Only the leader polls, so another member would not know it.
+    pub(in crate::serve) async fn trial_read(&self) -> Option<Error> {
+        let (mut repository, config) = (self.reader(), Arc::clone(&self.config));
+        let listed = tokio::task::spawn_blocking(move || {
+            repository.replace_credentials(Credentials::load(&config.credentials)?)?;
+            repository.default_branch()
+        });
+        listed.await.ok()?.err()
+    }
+
     /// Tries a push on top of the head. The error says what failed.
     pub(in crate::serve) async fn trial_push(
         &self,
