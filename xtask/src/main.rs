@@ -32,6 +32,7 @@ mod run;
 mod say;
 mod sim;
 mod sim_replica;
+mod source_times;
 mod test;
 mod trial;
 mod verify;
@@ -250,6 +251,9 @@ fn main() -> std::process::ExitCode {
 
 fn act(cli: &Cli) -> Result<()> {
     let workspace = Workspace::find()?;
+    if let Some(shared) = workspace.shared_target_dir() {
+        source_times::restore(&workspace.root, &shared)?;
+    }
     match &cli.command {
         Command::Demo {
             keep,

@@ -32,16 +32,17 @@ impl Workspace {
         Ok(Self { root, cache })
     }
 
-    /// The target folder of every cargo that xtask starts. A fresh clone in CI
-    /// would be cold in its own, so there it shares the one in the cache.
+    /// The target folder of every cargo that xtask starts.
     pub(crate) fn target_dir(&self) -> PathBuf {
-        if let Some(folder) = std::env::var_os("CARGO_TARGET_DIR") {
-            return self.root.join(folder);
-        }
-        if std::env::var_os("CI").is_some_and(|ci| ci == "true") {
-            return self.cache.join("target");
-        }
-        self.root.join("target")
+        let own = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
+        self.shared_target_dir()
+            .unwrap_or_else(|| self.root.join(own))
+    }
+
+    /// The target folder in the cache, if this is CI. A fresh clone would be cold in its own.
+    pub(crate) fn shared_target_dir(&self) -> Option<PathBuf> {
+        let is_ci = std::env::var_os("CI").is_some_and(|ci| ci == "true");
+        (is_ci && std::env::var_os("CARGO_TARGET_DIR").is_none()).then(|| self.cache.join("target"))
     }
 
     /// The version of a package in Cargo.lock (the first, where there are several).
