@@ -25,8 +25,14 @@ impl Tunnel {
         // `kube` would end a password at its first `@`.
         let in_password = proxy.matches('@').count().saturating_sub(1);
         let proxy = with_scheme(proxy).replacen('@', "%40", in_password);
+        let has_user = proxy.contains('@');
         let proxy: Uri = proxy.parse().map_err(|_| MalformedProxy)?;
-        if !matches!(proxy.scheme_str(), Some("http" | "https" | "socks5")) {
+        // After a `/`, `?` or `#` in a password, its start would pass for the address, and appear in messages.
+        let is_cut = has_user
+            && proxy
+                .authority()
+                .is_none_or(|found| !found.as_str().contains('@'));
+        if is_cut || !matches!(proxy.scheme_str(), Some("http" | "https" | "socks5")) {
             return Err(MalformedProxy);
         }
         let with_port = match (server.scheme_str(), server.host(), server.port()) {
@@ -50,6 +56,14 @@ impl Tunnel {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_start_of_a_password_never_passes_for_the_address() {
+        for proxy in ["me:12/34@proxy", "me:12?34@proxy", "me:12#34@proxy"] {
+            let tunnel = Tunnel::new(proxy, &Uri::from_static("https://a"));
+            assert_eq!(tunnel.err(), Some(MalformedProxy), "{proxy}");
+        }
+    }
 
     #[test]
     fn a_password_may_have_an_at_sign() {
