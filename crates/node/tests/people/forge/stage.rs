@@ -14,8 +14,9 @@ use std::time::Duration;
 pub(crate) const DASHBOARD: &str = "https://regraft.example.com";
 /// Only a webhook or the forge's word makes the leader fetch within a test.
 const POLL_INTERVAL_S: u64 = 3600;
+pub(crate) const BOUND: Duration = Duration::from_secs(90);
 /// One wait may cover seven pushes and seven new pull requests. On a busy machine, Gitea takes up to 20 s for each.
-pub(crate) const BOUND: Duration = Duration::from_secs(300);
+const PROPOSALS_BOUND: Duration = Duration::from_secs(300);
 /// A look costs a process, or Git commands of Gitea's.
 const LOOK_INTERVAL: Duration = Duration::from_millis(400);
 
@@ -38,7 +39,11 @@ pub(crate) fn manifest(application: &str) -> String {
 
 /// Waits until a look gives a value.
 pub(crate) fn until<T>(what: &str, look: impl FnMut() -> Result<T, String>) -> T {
-    wait::until_every(LOOK_INTERVAL, what, BOUND, look).unwrap_or_else(|error| panic!("{error}"))
+    within(BOUND, what, look)
+}
+
+fn within<T>(bound: Duration, what: &str, look: impl FnMut() -> Result<T, String>) -> T {
+    wait::until_every(LOOK_INTERVAL, what, bound, look).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// The state of an incident and its steps, the newest first.
@@ -142,7 +147,12 @@ impl Stage {
 
     /// Waits until the newest incidents of these applications have a phase or an outcome.
     pub(crate) fn wait_for(&self, applications: &[&str], word: &str) -> Vec<Value> {
-        until(word, || {
+        let bound = if applications.len() > 1 {
+            PROPOSALS_BOUND
+        } else {
+            BOUND
+        };
+        within(bound, word, || {
             let incidents = self
                 .installation
                 .json(&["get", "incidents"])
@@ -169,7 +179,7 @@ impl Stage {
             "/pulls/main/regraft%2F{}",
             incident["plan"]["id"].as_str().unwrap()
         );
-        until("there is a pull request", || {
+        within(PROPOSALS_BOUND, "there is a pull request", || {
             self.call("GET", &path, &Value::Null)
         })
     }
