@@ -48,7 +48,7 @@ impl RaftStateMachine<Types> for Applier {
             let (entries, responders): (Vec<_>, Vec<_>) = chunk.into_iter().unzip();
             let applied = match self.state.apply(&entries, Patience::None) {
                 Ok(applied) => applied,
-                // The engine's own thread must not wait for the disk: no heartbeat would be sent meanwhile.
+                // The engine's own thread must not wait for the disk, nor work long: no heartbeat would be sent meanwhile.
                 Err(_) => self.apply_patiently(entries).await?,
             };
             for (responder, answer) in responders.into_iter().zip(applied.answers) {

@@ -15,6 +15,7 @@
 //! - Errors: [`Halt`] of the machine and failed writes stop applying for good; but what only finds no room on the disk is
 //!   not done, and can be done again.
 
+mod budget;
 pub(crate) mod engine;
 pub(crate) mod frames;
 pub(crate) mod generation;
@@ -31,6 +32,7 @@ use crate::types::{
     Entry, LogId, Payload, SnapshotMeta, StoredMembership, log_id_from_wire, log_id_to_wire,
     stored_membership_from_wire, stored_membership_to_wire,
 };
+use budget::{Budget, Metered};
 use generation::{Generation, Generations};
 use pending::Pending;
 use prost::Message as _;
@@ -63,7 +65,7 @@ pub(crate) struct Position {
     pub(crate) membership: StoredMembership,
 }
 
-/// Whether a write may wait until the database has made room for it.
+/// Whether applying may take long: for large records, or until the database has made room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Patience {
     /// No.
@@ -92,7 +94,7 @@ impl Default for AppliedEntries {
 /// Nothing was applied, and it may be tried again.
 #[derive(Debug)]
 pub(crate) enum NotApplied {
-    /// The database would have to be waited for.
+    /// It would take too long without patience.
     Busy,
     /// There is no room on the disk.
     NoRoom(io::Error),
@@ -169,7 +171,7 @@ impl StateStore {
     /// Applies committed entries in order.
     ///
     /// # Errors
-    /// None was applied: without patience also where the database would have to be waited for.
+    /// None was applied: without patience also if the database is busy, or the work exceeds its [`budget`].
     pub(crate) fn apply(
         &self,
         entries: &[Entry],
@@ -185,8 +187,18 @@ impl StateStore {
         let mut pending = Pending::over(View::live(&generation.db));
         let mut changes = Vec::new();
         let mut halt = None;
+        let budget = Budget::new(match patience {
+            Patience::None => budget::RAFT_THREAD_BYTES,
+            Patience::Waits => usize::MAX,
+        });
         for entry in entries {
-            match self.apply_one(&pending, entry, &mut position) {
+            let view = Metered {
+                state: &pending,
+                budget: &budget,
+            };
+            let outcome = self.apply_one(&view, entry, &mut position);
+            budget.check().map_err(|_| NotApplied::Busy)?;
+            match outcome {
                 Ok(one) => {
                     pending.add(&one.batch);
                     changes.push((entry.log_id.index, one.batch.writes));
@@ -248,7 +260,7 @@ impl StateStore {
 
     fn apply_one(
         &self,
-        view: &dyn Read,
+        view: &Metered<'_>,
         entry: &Entry,
         position: &mut Position,
     ) -> Result<Applied, Halt> {
@@ -258,7 +270,10 @@ impl StateStore {
                 position.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
                 Applied::default()
             }
-            Payload::Normal(command) => self.machine.apply(view, entry.log_id.index, &command.0)?,
+            Payload::Normal(command) => {
+                view.budget.spend(command.0.len())?;
+                self.machine.apply(view, entry.log_id.index, &command.0)?
+            }
         };
         position.applied = Some(entry.log_id);
         Ok(applied)

@@ -340,3 +340,21 @@ fn received(into: &Snapshots, stream: &[u8]) -> SnapshotFile {
     file.write_at(0, stream).unwrap();
     file
 }
+
+#[test]
+fn large_commands_and_reads_of_large_records_leave_the_raft_thread() {
+    let dir = tempfile::tempdir().unwrap();
+    let state = open_state(dir.path());
+    let large = format!("large={}", "x".repeat(budget::RAFT_THREAD_BYTES));
+    for (index, text) in [(1, large.as_str()), (3, "large=small")] {
+        let entries = [command(index, "a=1"), command(index + 1, text)];
+        let before = state.position();
+        let refused = state.apply(&entries, Patience::None);
+        assert!(matches!(refused, Err(NotApplied::Busy)), "{index}");
+        assert_eq!((state.position(), state.halted()), (before, None));
+        let applied = state.apply(&entries, Patience::Waits).unwrap();
+        assert_eq!(applied.answers.len(), 2);
+    }
+    let applied = state.apply(&[command(5, "large")], Patience::None).unwrap();
+    assert_eq!(applied.answers, [b"small"]);
+}
