@@ -12,6 +12,9 @@ use tokio::sync::watch;
 const KEPT_CHANGES_MAX: usize = 16_384;
 /// Keys and values of the changes kept, so that large records do not fill the memory.
 const KEPT_BYTES_MAX: usize = 4 << 20;
+/// The most that one change counts. A large configuration would otherwise push out all changes, itself included, and every
+/// subscriber would list again.
+const COUNTED_BYTES_MAX: usize = KEPT_BYTES_MAX / 2;
 
 /// Something changed in the applied state.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -156,13 +159,13 @@ impl Changes {
 
 impl Kept {
     fn push(&mut self, index: u64, writes: Arc<[Write]>) {
-        self.bytes += size_of(&writes);
+        self.bytes += counted_bytes(&writes);
         self.changes.push_back((index, writes));
         while self.changes.len() > KEPT_CHANGES_MAX || self.bytes > KEPT_BYTES_MAX {
             let Some((index, writes)) = self.changes.pop_front() else {
                 break;
             };
-            self.bytes -= size_of(&writes);
+            self.bytes -= counted_bytes(&writes);
             self.after = index;
         }
     }
@@ -192,12 +195,12 @@ impl Kept {
     }
 }
 
-fn size_of(writes: &[Write]) -> usize {
+fn counted_bytes(writes: &[Write]) -> usize {
     let bytes = writes.iter().map(|write| match write {
         Write::Put { key, value } => key.len() + value.len(),
         Write::Delete { key } => key.len(),
     });
-    bytes.sum()
+    COUNTED_BYTES_MAX.min(bytes.sum())
 }
 
 fn lock(kept: &Mutex<Kept>) -> MutexGuard<'_, Kept> {
@@ -246,6 +249,20 @@ mod tests {
         }
         assert_eq!(slow.next().await, Err(ChangesError::Lagged { missed: 1 }));
         assert_eq!(slow.next().await, Ok(applied(6, KEPT_BYTES_MAX / 2)));
+    }
+
+    #[tokio::test]
+    async fn a_change_above_the_limit_reaches_subscribers_with_its_neighbours() {
+        let changes = Changes::new(4);
+        let mut following = changes.subscribe();
+        let sizes = [(5, 1), (6, 3 * KEPT_BYTES_MAX), (7, 1)];
+        changes.publish(sizes.map(|(index, bytes)| (index, vec![put(bytes)])).into());
+        for (index, bytes) in sizes {
+            assert!(
+                following.next().await == Ok(applied(index, bytes)),
+                "{index}"
+            );
+        }
     }
 
     #[tokio::test]

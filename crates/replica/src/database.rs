@@ -21,6 +21,9 @@ const BLOCK_CACHE_BYTES: usize = 8 << 20;
 /// About one in 5,000 reads of a missing key loads a block. That block may hold a configuration of many megabytes, which the
 /// cache does not keep.
 const FILTER_BITS_PER_KEY: f64 = 20.0;
+/// Closes a block before a value that does not fit. By default, a large configuration would join the small records before it,
+/// and each read of those would unpack it. The bindings have no setter for this.
+const LARGE_VALUES_ALONE: &str = "block_based_table_factory={block_size_deviation=99}";
 const OPEN_FILES_MAX: i32 = 64;
 /// Write-ahead logs beyond this make RocksDB flush.
 const WAL_BYTES_MAX: u64 = 32 << 20;
@@ -95,7 +98,7 @@ pub(crate) fn open(path: &Path, keeps: Keeps) -> Result<DB, Error> {
             source,
         })?;
     }
-    let db = DB::open(&options(keeps), path).map_err(failed)?;
+    let db = DB::open(&options(keeps).map_err(failed)?, path).map_err(failed)?;
     match db.get(FORMAT_KEY).map_err(failed)? {
         None => {
             // Past its own log: one that is not empty is replaced with the first memory table, and where that finds no
@@ -129,7 +132,8 @@ pub(crate) fn open(path: &Path, keeps: Keeps) -> Result<DB, Error> {
 
 /// Opens a database that nobody writes any more.
 pub(crate) fn open_to_read(path: &Path) -> io::Result<DB> {
-    DB::open_for_read_only(&options(Keeps::AllUpToSomePoint), path, false).map_err(failure)
+    let options = options(Keeps::AllUpToSomePoint).map_err(failure)?;
+    DB::open_for_read_only(&options, path, false).map_err(failure)
 }
 
 /// Converts an error of RocksDB to an I/O error. RocksDB's own kinds of errors do not identify a full disk.
@@ -185,7 +189,7 @@ pub(crate) fn sync_dir(path: &Path) -> io::Result<()> {
     std::fs::File::open(path)?.sync_all()
 }
 
-fn options(keeps: Keeps) -> Options {
+fn options(keeps: Keeps) -> Result<Options, rocksdb::Error> {
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(&Cache::new_lru_cache(BLOCK_CACHE_BYTES));
     table.set_cache_index_and_filter_blocks(true);
@@ -210,12 +214,32 @@ fn options(keeps: Keeps) -> Options {
     // Nothing wakes up in an idle member.
     options.set_stats_dump_period_sec(0);
     options.set_stats_persist_period_sec(0);
-    options
+    options.get_options_from_string(LARGE_VALUES_ALONE)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rocksdb::perf;
+
+    #[test]
+    fn a_read_of_a_small_record_does_not_unpack_its_large_neighbour() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = open(dir.path(), Keeps::AllSynced).unwrap();
+        db.put("clusters/eu", [1; 100]).unwrap();
+        db.put("configurations/fleet", vec![2; 4 << 20]).unwrap();
+        db.flush().unwrap();
+        perf::set_perf_stats(perf::PerfStatsLevel::EnableCount);
+        let mut counts = perf::PerfContext::default();
+        counts.reset();
+        assert!(db.get("clusters/eu").unwrap().is_some());
+        // The filter answers for a missing key.
+        assert!(db.get("clusters/us").unwrap().is_none());
+        let read_bytes = counts.metric(perf::PerfMetric::BlockReadByte);
+        assert!((1..1024).contains(&read_bytes), "{read_bytes}");
+        let capacity = db.property_int_value("rocksdb.block-cache-capacity");
+        assert_eq!(capacity.unwrap(), Some(BLOCK_CACHE_BYTES as u64));
+    }
 
     #[test]
     fn a_damaged_database_is_not_one_in_use() {
