@@ -229,9 +229,8 @@ fn retire_removed_targets(
             },
         )?;
     }
-    for (name, application) in &after.applications {
-        let key = table::application(prefix::RETIRING, name);
-        let Some(mut retiring) = transaction.get::<Retiring>(&key)? else {
+    for (key, mut retiring) in transaction.all::<Retiring>(prefix::RETIRING)? {
+        let Some(application) = after.applications.get(&retiring.application.name) else {
             continue;
         };
         retiring
