@@ -190,13 +190,13 @@ pub(crate) fn check_cluster_identity(target: Target<'_>, out: &mut Outbox) -> Op
     }
 }
 
-/// An earlier name under which the same cluster is registered.
+/// The first name under which the same cluster was registered, if that is another one.
 fn same_cluster<'a>(target: Target<'a>, known: &ClusterIdentity) -> Option<&'a ClusterName> {
-    let order = |identity: &ClusterIdentity| (identity.since, identity.cluster.clone());
-    let mut all = target.state.clusters.values();
-    let before =
-        all.find(|identity| identity.uid == known.uid && order(identity) < order(known))?;
-    Some(&before.cluster)
+    let all = target.state.clusters.values();
+    let first = all
+        .filter(|identity| identity.uid == known.uid)
+        .min_by_key(|identity| (identity.since, &identity.cluster))?;
+    (first.cluster != known.cluster).then_some(&first.cluster)
 }
 
 /// Whether both the live and the desired state of a target are known.

@@ -109,3 +109,18 @@ fn a_renamed_cluster_is_written_to_once_its_old_name_is_forgotten() {
     });
     assert!(is_applying(&world.advance(10_000)));
 }
+
+#[test]
+fn every_further_name_of_a_cluster_points_to_the_first() {
+    let mut world = with_another_name();
+    world.wait(1);
+    world.replicate(&Command::RegisterCluster {
+        cluster: "central".into(),
+        uid: UID.to_owned(),
+    });
+    world.assign_target(renamed(), 1);
+    world.read(FIRST);
+    world.reconnect_as("eu-west");
+    let message = told(&world, &renamed());
+    assert!(message.contains("registered as eu:"), "{message}");
+}
