@@ -20,6 +20,6 @@ pub use agent::{Patience, agent, is_loopback};
 pub use authorities::machine_authorities;
 pub use client::{Answer, Client, Request};
 pub use error::{Error, Retry};
-pub use proxy::ProxyEnvironment;
+pub use proxy::{ProxyEnvironment, escaped_proxy};
 pub use tunnel::{MalformedProxy, Tunnel};
 pub use ureq::http::Method;

@@ -64,8 +64,15 @@ impl ProxyEnvironment {
     }
 }
 
+/// The URL of a proxy for libraries that would end its password at the first `@`.
+#[must_use]
+pub fn escaped_proxy(proxy: &str) -> String {
+    let in_password = proxy.matches('@').count().saturating_sub(1);
+    with_scheme(proxy).replacen('@', "%40", in_password)
+}
+
 /// A proxy without a scheme speaks HTTP.
-pub(crate) fn with_scheme(proxy: &str) -> String {
+fn with_scheme(proxy: &str) -> String {
     let scheme = if proxy.contains("://") { "" } else { "http://" };
     format!("{scheme}{proxy}")
 }

@@ -1,6 +1,6 @@
 //! The addresses of a tunnel through a proxy, for the clients that the `kube` crate builds.
 
-use crate::proxy::with_scheme;
+use crate::proxy::escaped_proxy;
 use ureq::http::Uri;
 
 /// The way to a server through a proxy. It has no `Debug`, because the proxy may hold a password.
@@ -22,9 +22,7 @@ impl Tunnel {
     /// # Errors
     /// [`MalformedProxy`].
     pub fn new(proxy: &str, server: &Uri) -> Result<Self, MalformedProxy> {
-        // `kube` would end a password at its first `@`.
-        let in_password = proxy.matches('@').count().saturating_sub(1);
-        let proxy = with_scheme(proxy).replacen('@', "%40", in_password);
+        let proxy = escaped_proxy(proxy);
         let has_user = proxy.contains('@');
         let proxy: Uri = proxy.parse().map_err(|_| MalformedProxy)?;
         // After a `/`, `?` or `#` in a password, its start would pass for the address, and appear in messages.

@@ -4,7 +4,7 @@ use crate::address::{self, Address, Transport};
 use crate::certificate::{SentChain, Server};
 use crate::config::Config;
 use crate::credentials::Credentials;
-use crate::error::{BEARER_REFUSED, Failure, OTHER_OWNER};
+use crate::error::{BEARER_REFUSED, Failure, OTHER_OWNER, PROXY_REFUSES};
 use crate::host_keys;
 use crate::known_hosts::{self, Offered};
 use crate::ls_refs::QuickPoll;
@@ -121,10 +121,10 @@ impl Connection {
         operation: impl FnOnce(&Beat) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
         watched(self.config.patience, &self.abandoned, operation).map_err(|failure| {
-            if self.is_plain() && self.config.proxy.for_server(self.address.url()).is_some() {
-                failure.with_unused_proxy()
-            } else {
-                failure
+            match self.configured_proxy() {
+                Some(_) if self.is_plain() => failure.with_unused_proxy(),
+                Some(_) => failure.with_used_proxy(),
+                None => failure,
             }
         })
     }
@@ -374,14 +374,18 @@ impl Connection {
         matches!(place, Some((Transport::Plain, ..)))
     }
 
+    fn configured_proxy(&self) -> Option<String> {
+        let proxy = self.config.proxy.for_server(self.address.url());
+        proxy.filter(|_| matches!(self.address, Address::Http { .. }))
+    }
+
     /// libgit2 would read `NO_PROXY` by rules of its own. For `http://`, it would send the server what is meant for the proxy.
     fn proxy(&self) -> ProxyOptions<'_> {
         let mut options = ProxyOptions::new();
-        if let Address::Http { .. } = self.address
-            && !self.is_plain()
-            && let Some(proxy) = self.config.proxy.for_server(self.address.url())
+        if !self.is_plain()
+            && let Some(proxy) = self.configured_proxy()
         {
-            options.url(&proxy);
+            options.url(&regraft_outbound::escaped_proxy(&proxy));
         }
         options
     }
@@ -398,11 +402,11 @@ impl Connection {
 
     /// The failure of an exchange: what a callback found out, else what libgit2 says.
     pub(crate) fn failure(&self, error: &git2::Error, notes: &Notes) -> Failure {
-        let failure = notes
-            .failure
-            .take()
-            .unwrap_or_else(|| classify(error, &notes.said()));
-        match failure {
+        // A callback's words are our own. A gap in them would give a short secret away.
+        if let Some(failure) = notes.failure.take() {
+            return failure;
+        }
+        match classify(error, &notes.said()) {
             Failure::Local(text) if text.contains(NOT_OWNED) => {
                 Failure::Unreachable(self.of_another_user().unwrap_or(text))
             }
@@ -511,6 +515,9 @@ fn classify(error: &git2::Error, server: &str) -> Failure {
     match (error.code(), error.class()) {
         _ if has(&["object format", "unsupported extension name"]) => {
             Failure::UnsupportedFormat(text)
+        }
+        _ if has(&["proxy authentication required"]) => {
+            Failure::Unreachable(PROXY_REFUSES.to_owned())
         }
         (ErrorCode::Auth, _) => Failure::Authentication(text),
         (ErrorCode::Certificate, _) => Failure::Certificate(text),

@@ -11,6 +11,12 @@ pub(crate) const BEARER_REFUSED: &str = "the server refuses the token";
 /// The likely cause if a server behind a proxy is out of reach.
 const PROXY_UNUSED: &str = "a proxy is set, but regraft cannot use one for Git over `http://`";
 
+/// libgit2 names the host that it cannot reach, but not that this is the proxy.
+const PROXY_USED: &str = "regraft connects through the proxy in `HTTPS_PROXY`";
+
+/// The proxy has answered 407, so the repository's credentials are not the cause.
+pub(crate) const PROXY_REFUSES: &str = "the proxy wants a valid user and password";
+
 /// An operation that failed, with its subject.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say what the fields are")]
@@ -239,6 +245,14 @@ impl Failure {
         }
     }
 
+    /// Adds that a proxy is on the way, if no usable answer came.
+    pub(crate) fn with_used_proxy(self) -> Self {
+        match self {
+            Self::Unreachable(text) => Self::Unreachable(format!("{text}; {PROXY_USED}")),
+            other => other,
+        }
+    }
+
     fn reason(&self) -> &'static str {
         match self {
             Self::Authentication(_) => "AuthenticationFailed",
@@ -281,6 +295,12 @@ impl Failure {
             }
             Self::Unreachable(text) if text.contains(PROXY_UNUSED) => {
                 "Use the repository's `https://` URL. If the server needs no proxy, check that it is up, and add it to `NO_PROXY`."
+            }
+            Self::Unreachable(text) if text.contains(PROXY_REFUSES) => {
+                "Set `HTTPS_PROXY` to `http://USER:PASSWORD@HOST:PORT`."
+            }
+            Self::Unreachable(text) if text.contains(PROXY_USED) => {
+                "Check that the proxy and the server are up. If the server needs no proxy, add it to `NO_PROXY`."
             }
             Self::Unreachable(_) | Self::Timeout(_) => {
                 "Check that the server is up and can be reached from the member."

@@ -1,4 +1,4 @@
-//! Git over plain HTTP goes past a proxy, and a failure says so.
+//! Git over plain HTTP goes past a proxy, and Git over HTTPS goes through it. A failure says which.
 
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
@@ -6,12 +6,12 @@ use regraft_repo::{Config, Proxy, Repository};
 use std::net::TcpListener;
 use std::process::Command;
 
-const TEST: &str = "an_unreachable_plain_server_names_the_unused_proxy";
+const TEST: &str = "a_failure_says_whether_the_proxy_was_used";
 /// Set in the process whose environment names the proxy.
 const IS_CHILD: &str = "REGRAFT_TEST_HAS_PROXY";
 
 #[test]
-fn an_unreachable_plain_server_names_the_unused_proxy() {
+fn a_failure_says_whether_the_proxy_was_used() {
     let folder = tempfile::tempdir().unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let closed = listener.local_addr().unwrap();
@@ -44,6 +44,9 @@ fn an_unreachable_plain_server_names_the_unused_proxy() {
         let (cause, next) = (error.chain(), error.next_action());
         assert_eq!(cause.contains("a proxy is set"), is_named, "{cause}");
         assert_eq!(next.contains("`https://` URL"), is_named, "{next}");
+        let is_used = scheme == "https";
+        assert_eq!(cause.contains("through the proxy"), is_used, "{cause}");
+        assert_eq!(next.contains("Check that the proxy"), is_used, "{next}");
         assert!(!cause.contains("s3cret"), "{cause}");
     }
 }

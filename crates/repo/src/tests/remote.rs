@@ -132,6 +132,19 @@ fn every_way_a_server_can_refuse_has_its_word() {
 }
 
 #[test]
+fn a_short_token_leaves_no_gap_in_our_own_words() {
+    let world = World::new();
+    let challenge = "WWW-Authenticate: Basic realm=\"x\"\r\n";
+    let server = Server::answering(&status("401 Unauthorized", challenge));
+    let mut config = config(&world, format!("http://{}/fleet.git", server.address));
+    let token = SecretString::from("tok");
+    config.credentials = Credentials::Bearer { token };
+    let error = ask(config);
+    assert!(error.chain().ends_with("refuses the token"), "{error:?}");
+    assert!(error.next_action().contains("`passwordFile`"));
+}
+
+#[test]
 fn a_bearer_token_is_sent_and_shown_nowhere() {
     let world = World::new();
     let server = Server::answering(&status("404 Not Found", ""));
@@ -387,4 +400,27 @@ fn certificate(
     let signing_key = signer.map_or(&key, |(_, key)| key);
     builder.sign(signing_key, MessageDigest::sha256()).unwrap();
     (builder.build(), key)
+}
+
+/// The variables belong to the whole process, so this test starts itself again with them.
+#[test]
+fn a_proxy_gets_a_password_with_an_at_sign_and_its_refusal_is_named() {
+    if std::env::var("HTTPS_PROXY").is_ok_and(|proxy| proxy.contains("s3cret@1")) {
+        let world = World::new();
+        let mut config = config(&world, "https://git.example/fleet.git".to_owned());
+        config.proxy = crate::Proxy::Environment;
+        let error = ask(config);
+        return assert!(error.next_action().contains("USER:PASSWORD"), "{error:?}");
+    }
+    let challenge = "Proxy-Authenticate: Basic realm=\"x\"\r\n";
+    let proxy = Server::answering(&status("407 Proxy Authentication Required", challenge));
+    let child = std::process::Command::new(std::env::current_exe().unwrap())
+        .arg("a_proxy_gets_a_password_with_an_at_sign")
+        .env("HTTPS_PROXY", format!("me:s3cret@1@{}", proxy.address))
+        .env("NO_PROXY", "other.example")
+        .output();
+    let printed = String::from_utf8(child.unwrap().stdout).unwrap();
+    assert!(printed.contains("ok. 1 passed"), "{printed}");
+    let login = openssl::base64::encode_block(b"me:s3cret@1");
+    assert!(proxy.heard.lock().unwrap().contains(&login));
 }
