@@ -82,6 +82,21 @@ impl Source {
         }
     }
 
+    /// Why a connection failed. Without an answer, the proxy may be the cause, so the text names it.
+    pub(crate) fn explain(&self, error: &Error) -> String {
+        let mut reason = chain(error);
+        if let Self::Kubeconfig(source) = self
+            && error.is_interruption()
+            && let Ok(config) = from_file(source)
+            && let Some(proxy) = config.proxy_url
+        {
+            let server = config.cluster_url;
+            reason.push_str(", through the proxy ");
+            reason.push_str(regraft_outbound::Tunnel { proxy, server }.proxy_address());
+        }
+        reason
+    }
+
     /// Its files as they are now.
     pub(crate) fn stamps(&self) -> Stamps {
         match self {
@@ -196,4 +211,35 @@ fn stamped(files: impl IntoIterator<Item = PathBuf>) -> Stamps {
     };
     let files = files.into_iter();
     files.map(|file| (file.clone(), stamp(&file))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::connection::Connection;
+
+    #[tokio::test]
+    async fn a_proxy_that_is_down_is_named_without_its_password() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let closed = listener.local_addr().unwrap();
+        drop(listener);
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let kubeconfig = format!(
+            "current-context: a\ncontexts: [{{name: a, context: {{cluster: a, user: a}}}}]\nusers: [{{name: a, user: {{}}}}]\n\
+             clusters: [{{name: a, cluster: {{server: 'http://a.example', proxy-url: 'http://me:hunter2@{closed}'}}}}]"
+        );
+        std::fs::write(&file, kubeconfig).unwrap();
+        let source = Source::Kubeconfig(KubeconfigSource {
+            path: file.path().to_owned(),
+            context: None,
+            namespace: None,
+        });
+        let opened = Connection::open(&source, &std::sync::Arc::default()).await;
+        let reason = source.explain(&opened.err().unwrap());
+        let end = format!(", through the proxy {closed}");
+        assert!(
+            reason.ends_with(&end) && !reason.contains("hunter2"),
+            "{reason}"
+        );
+    }
 }

@@ -96,7 +96,7 @@ impl Session {
                         .await
                 }
                 Err(error) => Ok(Loss {
-                    reason: chain(&error),
+                    reason: self.source.explain(&error),
                     is_silence: error.is_interruption(),
                 }),
             };

@@ -108,7 +108,7 @@ fn of_cluster(row: &ClusterDocument) -> Vec<Check> {
             Failed,
             ("cluster", name),
             message,
-            "check its kubeconfig or its agent",
+            "check its kubeconfig or its agent, and any proxy on the way",
         )];
     }
     let without = "regraft sees no failing requests and no load";
