@@ -94,9 +94,17 @@ pub(super) async fn confirmations(member: Arc<Member>) {
 pub(super) async fn role(member: Arc<Member>) {
     let mut status = member.replica.watch_status();
     let mut confirmed = member.confirmed.subscribe();
+    let mut logged_term = None;
     loop {
         status.mark_unchanged();
-        let role = role_of(&member.replica.status(), *member.confirmed.borrow());
+        let current = member.replica.status();
+        if let Some(leader) = current.leader
+            && current.voters.len() > 1
+            && logged_term.replace(current.term) != Some(current.term)
+        {
+            tracing::info!(leader, term = current.term, "the members elected a leader");
+        }
+        let role = role_of(&current, *member.confirmed.borrow());
         member.engine.tell(Event::Role(role)).await;
         tokio::select! {
             changed = status.changed() => {
