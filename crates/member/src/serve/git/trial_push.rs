@@ -7,22 +7,29 @@ use regraft_model::git::{
 use regraft_model::plan::Part;
 use regraft_model::source::FileMode;
 use regraft_model::{Edit, Revision};
-use regraft_process::clock;
-use regraft_repo::{Credentials, Error};
+use regraft_process::{clock, failure};
+use regraft_repo::Credentials;
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
 const TEXT: &str = "`regraft doctor` tries whether it may push. It deletes this branch at once.\n";
 
 impl Git {
-    /// Lists the remote's branches now, and returns the error. Only the leader polls, so another member would not know it.
-    pub(in crate::serve) async fn trial_read(&self) -> Option<Error> {
+    /// Lists the remote's branches now, because only the leader polls. The error has the cause and the next action.
+    pub(in crate::serve) async fn trial_read(&self) -> Result<(), (String, &'static str)> {
         let (mut repository, config) = (self.reader(), Arc::clone(&self.config));
         let listed = tokio::task::spawn_blocking(move || {
             repository.replace_credentials(Credentials::load(&config.credentials)?)?;
             repository.default_branch()
         });
-        listed.await.ok()?.err()
+        match listed.await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(error)) => Err((failure::chain(&error), error.next_action())),
+            Err(_) => Err((
+                "the trial read ended by a fault of regraft".to_owned(),
+                "see the member's log for the panic",
+            )),
+        }
     }
 
     /// Tries a push on top of the head. The error says what failed.

@@ -8,7 +8,7 @@ use regraft_api::CheckResult::{Failed, Warning};
 use regraft_model::Mode;
 use regraft_model::text::counted;
 use regraft_notify::Subject;
-use regraft_process::{clock, failure};
+use regraft_process::clock;
 use regraft_state::view::View;
 use std::sync::Arc;
 
@@ -71,8 +71,7 @@ async fn repository(member: &Member, view: &View, git: &Git, may_write: bool) ->
             next,
         )];
     };
-    if let Some(error) = git.trial_read().await {
-        let (why, next) = (failure::chain(&error), error.next_action());
+    if let Err((why, next)) = git.trial_read().await {
         return vec![Check::problem(Failed, ("git", name), why, next)];
     }
     let mut applications = view.fleets().flat_map(|fleet| fleet.applications.values());
