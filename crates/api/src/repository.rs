@@ -27,7 +27,7 @@ pub struct RepositoryDocument {
     pub configured: bool,
     /// Why healing is frozen.
     pub frozen: Option<String>,
-    /// Why it cannot be read just now. The leader asks remotes, so only it can tell that one is away.
+    /// Why it cannot be read just now. Only the leader polls, so a stale answer of another member may lack it.
     #[serde(default)]
     pub problem: Option<ProblemDocument>,
     /// What is in the way of reading it, or its newest configuration; empty when nothing is.

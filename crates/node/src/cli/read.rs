@@ -238,6 +238,7 @@ pub(super) async fn status_document(
     freshness: Freshness,
 ) -> Result<Value, Failure> {
     let request = wire::StatusRequest {
+        omit_state: false,
         consistency: consistency(freshness),
     };
     document(client.status(request).await)

@@ -1,12 +1,12 @@
 //! The commands say so when a repository goes out of reach.
 
-use crate::support::Single;
+use crate::support::Trio;
 use regraft_testbed::{GitServer, HttpOptions, wait};
 use serde_json::json;
 use std::time::Duration;
 
 #[test]
-fn status_and_doctor_report_a_git_server_that_has_gone() {
+fn status_and_doctor_of_every_member_report_a_git_server_that_has_gone() {
     let folder = tempfile::tempdir().unwrap();
     let git = GitServer::http(folder.path(), HttpOptions::default()).unwrap();
     let files = folder.path().join("files");
@@ -16,19 +16,22 @@ fn status_and_doctor_report_a_git_server_that_has_gone() {
     git.seed(&files).unwrap();
     let repository =
         json!({"name": "fleet", "url": git.url(), "branch": "main", "pollInterval": "1s"});
-    let mut single = Single::start_with(&format!("repositories: [{repository}]\n"));
-    single.wait_ready();
-    let wait_for = |command: &[&str], words: &str| {
+    let trio = Trio::start_with(&format!("repositories: [{repository}]\n"));
+    let wait_for = |member: usize, command: &[&str], words: &str| {
         let found = wait::until(words, Duration::from_secs(90), || {
-            let printed = single.regraft(command).out;
+            let printed = trio.regraft(member, command).out;
             printed.contains(words).then_some(()).ok_or(printed)
         });
         found.unwrap();
     };
-    wait_for(&["doctor", "--read-only"], "regraft reads main");
+    for member in 1..=3 {
+        wait_for(member, &["doctor", "--read-only"], "regraft reads main");
+    }
     drop(git);
-    wait_for(&["status"], "! regraft cannot read fleet");
-    let checks = single.regraft(&["doctor", "--read-only"]).out;
-    assert!(!checks.contains("regraft reads main"), "{checks}");
-    assert!(checks.contains("Check that the server is up"), "{checks}");
+    for member in 1..=3 {
+        wait_for(member, &["status"], "! regraft cannot read fleet");
+        let checks = trio.regraft(member, &["doctor", "--read-only"]).out;
+        assert!(!checks.contains("regraft reads main"), "{checks}");
+        assert!(checks.contains("Check that the server is up"), "{checks}");
+    }
 }

@@ -17,6 +17,9 @@ pub struct Document {
 pub struct StatusRequest {
     #[prost(enumeration = "Consistency", tag = "1")]
     pub consistency: i32,
+    /// Leaves out the replicated state, which is large. Members set it to get the leader's problems with repositories.
+    #[prost(bool, tag = "2")]
+    pub omit_state: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ListRequest {

@@ -1,4 +1,4 @@
-//! Only the leader polls remotes. Other members forward webhooks to it, and ask it why it refuses a head.
+//! Only the leader polls remotes. Other members forward webhooks to it, and ask it for its problems with them.
 
 use super::caller::Caller;
 use super::peers;
@@ -53,8 +53,8 @@ pub(super) async fn fetch(
     Ok(wire::Accepted::default())
 }
 
-/// Adds the leader's problems to the repositories that are verified.
-pub(in crate::serve) async fn add_refusals(
+/// Adds the leader's problems: a remote that it cannot read, or a head that it refuses.
+pub(in crate::serve) async fn add_problems(
     member: &Member,
     repositories: &mut [RepositoryDocument],
 ) {
@@ -62,9 +62,7 @@ pub(in crate::serve) async fn add_refusals(
         let mut configured = member.config.repositories.iter();
         configured.any(|it| it.name == *name && it.trust.verify.is_some())
     };
-    let open = repositories
-        .iter_mut()
-        .filter(|it| it.problem.is_none() && is_verified(&it.name));
+    let open = repositories.iter_mut().filter(|own| own.problem.is_none());
     let open: Vec<_> = open.collect();
     if open.is_empty() {
         return;
@@ -79,7 +77,7 @@ pub(in crate::serve) async fn add_refusals(
                 own.problem.clone_from(&theirs.problem);
                 own.message.clone_from(&theirs.message);
             }
-            Err(why) if own.message.is_empty() => {
+            Err(why) if own.message.is_empty() && is_verified(&own.name) => {
                 own.message =
                     format!("only the leader knows whether the newest commit is verified: {why}");
             }
@@ -93,8 +91,11 @@ async fn repositories_of_leader(member: &Member) -> Result<Vec<RepositoryDocumen
         return Ok(Vec::new());
     };
     // A member never passes a stale question on, so no circle can form.
-    let consistency = wire::Consistency::Stale.into();
-    let answer = leader.status(wire::StatusRequest { consistency }).await;
+    let request = wire::StatusRequest {
+        consistency: wire::Consistency::Stale.into(),
+        omit_state: true,
+    };
+    let answer = leader.status(request).await;
     peers::decode(answer).map(|status: StatusDocument| status.repositories)
 }
 

@@ -23,12 +23,17 @@ pub(super) async fn status(
     rights: &Rights,
     request: wire::StatusRequest,
 ) -> Result<wire::Document, Refusal> {
-    let view = fresh(member, rights, request.consistency).await?;
+    let view = if request.omit_state && rights.sees_all() {
+        wait(member, request.consistency).await?;
+        View::default()
+    } else {
+        fresh(member, rights, request.consistency).await?
+    };
     let report = report(member, &view).await;
     let asked = asked(request.consistency);
     let mut status = documents::status(&view, member, asked, report);
     if request.consistency() == wire::Consistency::Linearizable && !view.is_restricted {
-        leader::add_refusals(member, &mut status.repositories).await;
+        leader::add_problems(member, &mut status.repositories).await;
     }
     document(member, &status)
 }

@@ -93,7 +93,7 @@ async fn troubles(member: &Member, viewers: &Viewers) {
         let report = member.engine.report().await;
         let report = report.unwrap_or_default();
         let mut refused = documents::repositories(&View::default(), member, Some(&report));
-        admin::leader::add_refusals(member, &mut refused).await;
+        admin::leader::add_problems(member, &mut refused).await;
         refused.retain(|it| it.problem.is_some());
         let messages: Vec<String> = refused.iter().map(|it| it.message.clone()).collect();
         let found = (messages, report.problems.clone());
