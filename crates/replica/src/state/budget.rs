@@ -6,7 +6,7 @@
 use regraft_state::store::{Read, ReadError, Walk};
 use std::cell::Cell;
 
-/// Commands and the records that they read. The machine handles this much JSON in some 10 ms.
+/// Commands and the records that they read. Their parsing must end well within a heartbeat.
 pub(super) const RAFT_THREAD_BYTES: usize = 512 << 10;
 
 /// The bytes that are left; none once it is exceeded.

@@ -1,4 +1,4 @@
-//! Only the leader polls remotes. Other members forward webhooks to it, and ask it for its problems with them.
+//! Only the leader polls remotes. Other members forward webhooks to it, and ask it why a poll failed.
 
 use super::caller::Caller;
 use super::peers;
