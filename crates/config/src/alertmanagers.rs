@@ -2,7 +2,7 @@
 
 use super::check::Check;
 use crate::spanned::Spanned;
-use regraft_engine::alerts::{Coverage, WhenUnreachable};
+use regraft_detect::alerts::{Coverage, WhenUnreachable};
 use regraft_model::id::ClusterName;
 use regraft_model::time::Seconds;
 use regraft_repo::SecretSource;

@@ -83,9 +83,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Trailer of the commits that begin and end a drill.
 pub const DRILL_TRAILER: &str = "Regraft-Drill";
 
-/// Lifetime of a proof that this member's state is the majority's. Less than [`fleet::SILENT_MS`], so a partitioned member
-/// stops before its work is reassigned.
-pub const CONFIRMED_MS: i64 = 3000;
+pub use regraft_state::CONFIRMED_MS;
 /// Time after which an unanswered effect is requested again.
 const REQUEST_TIMEOUT_MS: i64 = 15_000;
 /// Pause before a failed read is retried.

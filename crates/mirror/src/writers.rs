@@ -31,7 +31,7 @@ pub struct Writers {
 
 /// Whether a proof of the majority still allows writes.
 pub fn is_fresh(proof: Option<Timestamp>) -> bool {
-    proof.is_some_and(|at| clock::now().millis_since(at) <= regraft_engine::CONFIRMED_MS)
+    proof.is_some_and(|at| clock::now().millis_since(at) <= regraft_state::CONFIRMED_MS)
 }
 
 impl Writers {

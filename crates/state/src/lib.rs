@@ -43,3 +43,7 @@ pub mod view;
 
 pub use incident::MAX_ENDED_INCIDENTS;
 pub use machine::{Applied, Halt, apply};
+
+/// Lifetime of a proof that a member's state is the majority's. Less than `engine::fleet::SILENT_MS`, so a partitioned member
+/// stops before its work is reassigned.
+pub const CONFIRMED_MS: i64 = 3000;

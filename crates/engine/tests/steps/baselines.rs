@@ -217,6 +217,27 @@ fn a_new_cluster_foretells_its_first_day_from_what_others_shared() {
 }
 
 #[test]
+fn a_peer_gets_the_summary_and_the_band_of_the_watch_that_shared() {
+    let mut machine = Machine::new();
+    let mut watch = empty();
+    observe(&mut watch, NEW, -14 * DAY..0);
+    for command in machine.share(NEW, &watch) {
+        assert_eq!(machine.run(&command), Response::Done);
+    }
+    let peers = machine.peers("us");
+    assert_eq!(peers, [watch.summary()]);
+    // Two hours are too few for one that has no peers.
+    assert_eq!(begun(26, &[]).band(0, at(26 + DAY / 4)), None);
+    let [band, known] =
+        [begun(26, &peers), watch].map(|watch| watch.band(0, at(26 + DAY / 4)).unwrap());
+    let (_, size) = SIZES[0];
+    assert!(
+        (band.middle - known.middle).abs() < 0.3 * size,
+        "{band:?} {known:?}"
+    );
+}
+
+#[test]
 fn in_any_order_and_again_the_same_is_shared() {
     let commands = fortnight(&Machine::new());
     let count = commands.len();

@@ -1,21 +1,8 @@
 //! Who may connect, and how much may be asked: every listener refuses what is not mutual TLS 1.3 by the cluster's
 //! authority, whose certificates are replaced while programs go on.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-#![expect(
-    dead_code,
-    reason = "the other tests use more of what they have in common"
-)]
-
-#[path = "support/programs.rs"]
-mod programs;
-mod support;
-
-use programs::{Door, Secure, client_paths};
+use crate::programs::{Door, Secure, client_paths};
+use crate::support::{Fleet, LIMIT, kill, kill_all, leader_of, now_ms, until};
 use regraft_client::{Client, Session, Settings};
 use regraft_replica::certs::{Authority, ClientRole, Overwrite};
 use regraft_replica::{Replica, StateMachine, StoreLimits, Tls, TlsPaths};
@@ -30,7 +17,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use support::{Fleet, LIMIT, kill, kill_all, leader_of, now_ms, until};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -166,7 +152,7 @@ async fn what_is_too_large_is_refused_and_the_connection_goes_on() {
     let (member, door) = single(&fleet, StoreLimits::default()).await;
     let paths = client_paths(&fleet.authority, "tester", ClientRole::Operator);
     let tls = Arc::new(Tls::load(paths).unwrap());
-    let channel = programs::connect(tls, 1, door.address.to_string()).await;
+    let channel = crate::programs::connect(tls, 1, door.address.to_string()).await;
     let mut client = StoreClient::new(channel.unwrap());
     let session = until("sessions are known", async || {
         let opened = client.open_session(OpenSessionRequest { ttl_ms: 60_000 });
@@ -207,7 +193,7 @@ async fn a_client_that_asks_too_often_is_told_so_and_the_others_are_answered() {
     let client = async |name: &str| {
         let paths = client_paths(&fleet.authority, name, ClientRole::Viewer);
         let tls = Arc::new(Tls::load(paths).unwrap());
-        let channel = programs::connect(tls, 1, door.address.to_string()).await;
+        let channel = crate::programs::connect(tls, 1, door.address.to_string()).await;
         StoreClient::new(channel.unwrap())
     };
     let mut greedy = client("greedy").await;
@@ -241,7 +227,7 @@ async fn a_page_of_a_list_counts_as_many_requests() {
     let (member, door) = single(&fleet, limits).await;
     let paths = client_paths(&fleet.authority, "reader", ClientRole::Viewer);
     let tls = Arc::new(Tls::load(paths).unwrap());
-    let channel = programs::connect(tls, 1, door.address.to_string()).await;
+    let channel = crate::programs::connect(tls, 1, door.address.to_string()).await;
     let mut reader = StoreClient::new(channel.unwrap());
     for _ in 0..20 {
         reader.status(StatusRequest {}).await.unwrap();
@@ -371,7 +357,7 @@ async fn certificates_and_the_authority_are_replaced_while_programs_write() {
     let paths = client_paths(old, "veteran", ClientRole::Viewer);
     let veteran = Arc::new(Tls::load(paths).unwrap());
     let address = rotating.doors[&1].address.to_string();
-    let channel = programs::connect(Arc::clone(&veteran), 1, address.clone()).await;
+    let channel = crate::programs::connect(Arc::clone(&veteran), 1, address.clone()).await;
     let mut kept = StoreClient::new(channel.unwrap());
 
     rotating.take(old);
@@ -394,7 +380,7 @@ async fn certificates_and_the_authority_are_replaced_while_programs_write() {
     rotating.reload().await;
     // What the old authority signed is trusted no more, not even where it was connected before.
     ask(&mut kept).await.unwrap_err();
-    let again = programs::connect(veteran, 1, address).await;
+    let again = crate::programs::connect(veteran, 1, address).await;
     assert!(again.is_err() || ask(&mut StoreClient::new(again.unwrap())).await.is_err());
     until("the leader has no trouble with anybody", async || {
         let leader = leader_of(&rotating.members).await;

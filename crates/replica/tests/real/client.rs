@@ -1,20 +1,7 @@
 //! The client at three real members, while they stop, start and hand leadership over.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-#![expect(
-    dead_code,
-    reason = "the other tests use more of what they have in common"
-)]
-
-#[path = "support/programs.rs"]
-mod programs;
-mod support;
-
-use programs::{Door, Secure, client_paths};
+use crate::programs::{Door, Secure, client_paths};
+use crate::support::{Fleet, kill, kill_all, leader_of, until};
 use regraft_client::{Changed, Client, Consistency, Error, LockRequest, Session, Settings, Start};
 use regraft_replica::certs::ClientRole;
 use regraft_replica::{Replica, StateMachine, StoreLimits, Tls};
@@ -23,7 +10,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
-use support::{Fleet, kill, kill_all, leader_of, until};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;

@@ -1,18 +1,10 @@
 //! Members agree, fail over, restart and catch up.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-
-mod support;
-
+use crate::support::{Fleet, LIMIT, applied, get, kill, kill_all, leader_of, put, until};
 use regraft_replica::{COMMAND_BYTES_MAX, Change, Error, ProposeError, Replica, Role};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use support::{Fleet, LIMIT, applied, get, kill, kill_all, leader_of, put, until};
 
 fn others(members: &BTreeMap<u64, Replica>, leader: u64) -> Vec<u64> {
     members.keys().copied().filter(|id| *id != leader).collect()

@@ -1,20 +1,7 @@
 //! Programs at three members: records, sessions, locks, watches, over gRPC and mutual TLS.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-#![expect(
-    dead_code,
-    reason = "the other tests use more of what they have in common"
-)]
-
-#[path = "support/programs.rs"]
-mod programs;
-mod support;
-
-use programs::{Door, client_paths};
+use crate::programs::{Door, client_paths};
+use crate::support::{Fleet, kill, kill_all, leader_of, until};
 use regraft_replica::certs::ClientRole;
 use regraft_replica::{Replica, StateMachine, StoreLimits, Tls, TlsPaths};
 use regraft_wire::store::v1::change::Change;
@@ -24,7 +11,6 @@ use regraft_wire::store::v1::*;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use support::{Fleet, kill, kill_all, leader_of, until};
 use tonic::Code;
 use tonic::transport::Channel;
 
@@ -89,7 +75,7 @@ impl Served {
 
     async fn connect_as(&self, tls: Arc<Tls>, id: u64) -> StoreClient<Channel> {
         let address = self.doors[&id].address.to_string();
-        StoreClient::new(programs::connect(tls, id, address).await.unwrap())
+        StoreClient::new(crate::programs::connect(tls, id, address).await.unwrap())
     }
 
     async fn program(&self, id: u64, ttl_ms: u64) -> Program {

@@ -1,16 +1,9 @@
 //! A member whose disk is full accepts nothing, stays readable, and goes on by itself when there is room.
 //!
-//! Each test runs again in a process that alone sees its mounts, so that the kernel takes them away with it. Where that
-//! cannot be had (neither root nor user namespaces), it says that it is skipped.
+//! Each test runs again in a process that alone sees its mounts, so that the kernel takes them away with it. That needs
+//! root or user namespaces.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-
-mod support;
-
+use crate::support::{Fleet, Puts, applied, get, kill, kill_all, leader_of, put, until};
 use regraft_replica::{Error, Machine, MemberChange, Replica};
 use regraft_state::store::{Batch, Read, Write};
 use regraft_state::{Applied, Halt};
@@ -19,9 +12,8 @@ use std::error::Error as _;
 use std::fs::File;
 use std::io::Write as _;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::sync::Arc;
-use support::{Fleet, Puts, applied, get, kill, kill_all, leader_of, put, until};
 
 /// Set in the process that has mounts of its own.
 const OWN_MOUNTS: &str = "REGRAFT_TEST_OWN_MOUNTS";
@@ -111,10 +103,15 @@ fn alone(test: &str, run: impl AsyncFnOnce()) {
     let rights = rights.expect("a process may have mounts of its own");
     let ended = unshare(rights)
         .arg(std::env::current_exe().unwrap())
-        .args(["--include-ignored", "--exact", test, "--nocapture"])
+        .args(["--include-ignored", "--exact", "--nocapture"])
+        .arg(format!("full_disk::{test}"))
         .env(OWN_MOUNTS, "1")
-        .status();
-    assert!(ended.unwrap().success());
+        .stderr(Stdio::inherit())
+        .output()
+        .unwrap();
+    let report = String::from_utf8_lossy(&ended.stdout);
+    // A name that matches no test would pass too.
+    assert!(report.contains("test result: ok. 1 passed"), "{report}");
 }
 
 fn counting() -> Fleet {

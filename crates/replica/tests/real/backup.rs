@@ -1,23 +1,11 @@
 //! A state that is taken into a file, and goes on in other members.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-#![expect(
-    dead_code,
-    reason = "the other tests use more of what they have in common"
-)]
-
-mod support;
-
+use crate::support::{Fleet, get, kill, kill_all, leader_of, put, until};
 use futures::StreamExt as _;
 use regraft_replica::backup::{self, BackupInfo, ClusterName, restore};
 use regraft_replica::{BackupError, Config, Error, MemberChange, Replica};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use support::{Fleet, get, kill, kill_all, leader_of, put, until};
 
 /// Where the log of a restored state begins above the backup's last entry.
 const GAP: u64 = 1_000_000_000_000;

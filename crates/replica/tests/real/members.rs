@@ -1,20 +1,7 @@
 //! Members that come, go and are upgraded while the others run.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-#![expect(
-    dead_code,
-    reason = "the other tests use more of what they have in common"
-)]
-
-#[path = "support/programs.rs"]
-mod programs;
-mod support;
-
-use programs::{Door, client_paths, connect};
+use crate::programs::{Door, client_paths, connect};
+use crate::support::{Fleet, applied, kill, kill_all, leader_of, until};
 use prost::Message as _;
 use regraft_replica::certs::ClientRole;
 use regraft_replica::{
@@ -32,11 +19,10 @@ use regraft_wire::store::v1::store_client::StoreClient;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use support::{Fleet, applied, kill, kill_all, leader_of, until};
 
 const WHO: &str = "user/alice";
 /// What members of the version before format 2 were asked: lines `entry TIME CLIENT SEQUENCE ACTOR COMMAND`, and others.
-const STORED: &str = include_str!("../../state/tests/machine/format-1.txt");
+const STORED: &str = include_str!("../../../state/tests/machine/format-1.txt");
 
 /// So many of the answers are kept, in whichever format they were asked for.
 const ANSWERS_KEPT: usize = 40;

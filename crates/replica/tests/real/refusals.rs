@@ -1,13 +1,6 @@
 //! Who is not the member it should be is refused, and told why.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    reason = "a test that cannot go on has failed"
-)]
-
-mod support;
-
+use crate::support::{Fleet, applied, get, kill, kill_all, leader_of, now_ms, put, until};
 use hyper_util::rt::TokioIo;
 use regraft_replica::certs::{Authority, ClientRole, Identity, Overwrite};
 use regraft_replica::{Config, PeerAddress, Replica, Tls, TlsPaths};
@@ -18,7 +11,6 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use support::{Fleet, applied, get, kill, kill_all, leader_of, now_ms, put, until};
 use tokio::net::TcpStream;
 use tonic::transport::Endpoint;
 
