@@ -1,10 +1,11 @@
 //! Losing a cluster and getting it back. These kill servers, so each has a control plane of its own.
 
 use crate::world::{World, brief, config_map, done, inventory, namespace, request};
+use futures::FutureExt as _;
 use regraft_model::apply::{ApplyRequest, ClusterEvent};
 use regraft_testbed::{ControlPlane, StartOptions, TestDir};
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::timeout;
 
 /// A frozen server is noticed by probes: three of 5 s each, and the pauses between them.
 const FROZEN_BOUND: Duration = Duration::from_secs(40);
@@ -28,13 +29,9 @@ async fn a_lost_cluster_is_told_once_refuses_at_once_and_tells_everything_anew_w
         reason.contains("refused") || reason.contains("closed"),
         "{reason}"
     );
-    let asked = Instant::now();
-    let outcome = world.cluster.apply(request("app", &objects)).await;
+    let outcome = world.cluster.apply(request("app", &objects)).now_or_never();
+    let outcome = outcome.expect("a lost cluster lets nobody wait");
     assert_eq!(outcome.failures[0].reason, "Unreachable");
-    assert!(
-        asked.elapsed() < Duration::from_millis(100),
-        "a lost cluster delays nobody"
-    );
 
     plane.restart().unwrap();
     // As a person would while regraft is cut off: the watch never saw it.
@@ -89,11 +86,12 @@ async fn a_cluster_that_hangs_is_lost_within_a_bound_and_comes_back() {
     let plane = ControlPlane::start(dir.path(), &StartOptions::named("north")).unwrap();
     let mut world = World::ready(plane.regraft_kubeconfig(), &[]).await;
     plane.freeze();
-    let frozen = Instant::now();
     let request = request("app", &[namespace("app", "app")]);
     let cluster = world.cluster.clone();
-    let (outcome, _) = tokio::join!(cluster.apply(request), world.lost());
-    assert!(frozen.elapsed() < FROZEN_BOUND, "{:?}", frozen.elapsed());
+    let noticed = async { tokio::join!(cluster.apply(request), world.lost()) };
+    let (outcome, _) = timeout(FROZEN_BOUND, noticed)
+        .await
+        .expect("the probes give up");
     assert!(
         matches!(
             outcome.failures[0].reason.as_str(),

@@ -156,7 +156,7 @@ impl<'a> Mounted<'a> {
             .arg(path)
             .status()
             .unwrap();
-        assert!(mounted.success());
+        assert!(mounted.success(), "only root can mount a file system");
         Self(path)
     }
 }
@@ -169,11 +169,8 @@ impl Drop for Mounted<'_> {
 }
 
 #[test]
+#[ignore = "skipped without the right to mount: `cargo xtask test` runs it if it has that"]
 fn a_real_full_disk_refuses_stays_readable_and_goes_on_when_there_is_room() {
-    if !rustix::process::geteuid().is_root() {
-        eprintln!("left out: only root can mount one");
-        return;
-    }
     let folder = tempfile::tempdir().unwrap();
     let disk = Mounted::new(folder.path());
     let others = disk.0.join("others");
