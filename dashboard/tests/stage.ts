@@ -21,7 +21,7 @@ type Request =
 
 const { REGRAFT_STAGE, REGRAFT_STAGE_PORT } = process.env;
 if (!REGRAFT_STAGE) {
-  throw new Error("these tests need members: run `cargo test --workspace --test people browser`");
+  throw new Error("these tests need members: run `cargo xtask test people::browser`");
 }
 
 export const stage: Stage = JSON.parse(REGRAFT_STAGE);

@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::Result;
 use clap::Subcommand;
 
-use crate::bootstrap::{self, Parts};
+use crate::bootstrap::{self, Part, Parts};
 use crate::drive::{self, Profile};
 use crate::package;
 use crate::workspace::Workspace;
@@ -28,7 +28,7 @@ pub(crate) enum What {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
-    /// Upgrade three members of the released version to this one under load, roll back, and restore
+    /// Upgrade three members of each released version to this one under load, roll back, and restore
     Upgrade {
         /// Arguments of the driver, such as -o json
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
@@ -40,7 +40,13 @@ pub(crate) fn accept(workspace: &Workspace, what: &What) -> Result<()> {
     match what {
         What::Chart { args } => chart(workspace, args),
         What::Debian { profile, args } => debian(workspace, *profile, args),
-        What::Upgrade { args } => upgrade(workspace, args),
+        What::Upgrade { args } => drive::drive(
+            workspace,
+            "upgrade",
+            Profile::Dev,
+            Parts::Demo.and([Part::Released]),
+            args,
+        ),
     }
 }
 
@@ -48,20 +54,7 @@ fn chart(workspace: &Workspace, args: &[String]) -> Result<()> {
     const DRIVER: &str = "chart";
     let prepared = bootstrap::prepare(workspace, Parts::Node)?;
     let programs = ["regraft", "ship", DRIVER];
-    let binaries = drive::build_only(workspace, &prepared, Profile::Dev, &programs)?;
-    let mut command = Command::new(binaries.join(DRIVER));
-    command
-        .args(args)
-        .env("REGRAFT_BINARY", binaries.join("regraft"));
-    drive::run_alone(workspace, &prepared, DRIVER, command, args)
-}
-
-fn upgrade(workspace: &Workspace, args: &[String]) -> Result<()> {
-    const DRIVER: &str = "upgrade";
-    let mut prepared = bootstrap::prepare(workspace, Parts::Demo)?;
-    let released = bootstrap::released::build(workspace, &prepared.environment)?;
-    prepared.environment.push(released);
-    let binaries = drive::build_only(workspace, &prepared, Profile::Dev, &["regraft", DRIVER])?;
+    let binaries = drive::build(workspace, &prepared, Profile::Dev, &programs)?;
     let mut command = Command::new(binaries.join(DRIVER));
     command
         .args(args)
@@ -71,7 +64,7 @@ fn upgrade(workspace: &Workspace, args: &[String]) -> Result<()> {
 
 fn debian(workspace: &Workspace, profile: Profile, args: &[String]) -> Result<()> {
     const DRIVER: &str = "debian";
-    let prepared = bootstrap::prepare(workspace, Parts::Demo)?;
+    let prepared = bootstrap::prepare(workspace, Parts::Demo.and([Part::SystemTools]))?;
     let root = bootstrap::debian::root(workspace)?;
     let options = package::Options {
         profile,
@@ -79,7 +72,7 @@ fn debian(workspace: &Workspace, profile: Profile, args: &[String]) -> Result<()
         name: None,
     };
     let dist = package::package(workspace, &options)?;
-    let binaries = drive::build_only(workspace, &prepared, Profile::Dev, &[DRIVER])?;
+    let binaries = drive::build(workspace, &prepared, Profile::Dev, &[DRIVER])?;
     let mut command = Command::new(binaries.join(DRIVER));
     command.arg("--root").arg(root).arg("--dist").arg(dist);
     command.args(args);

@@ -1,11 +1,13 @@
-//! Cargo as xtask starts it: always with the prebuilt parts, one target folder, and clippy as the compiler of our crates.
+//! Cargo as xtask starts it: always with the prebuilt parts, and clippy as the compiler of our crates.
 
 use std::ffi::OsStr;
 use std::process::Command;
 
-use crate::bootstrap::Prepared;
-use crate::leftovers;
+use anyhow::Result;
+
+use crate::bootstrap::{Prepared, compiler};
 use crate::workspace::Workspace;
+use crate::{costs, leftovers, run};
 
 /// rustc with clippy's lints.
 pub(crate) const CLIPPY: &str = "clippy-driver";
@@ -29,7 +31,33 @@ pub(crate) const UNOPTIMISED: [&str; 4] = [
     "--config=profile.dev.package.\"*\".opt-level=0",
 ];
 
-/// `cargo ARGS...` in the root of the workspace.
+/// Makes a development build as a step of this name; gives what cargo writes to its standard output.
+pub(crate) fn dev_build(
+    workspace: &Workspace,
+    prepared: &Prepared,
+    step: &str,
+    args: &[&str],
+) -> Result<String> {
+    let mut cargo = dev_command(workspace, prepared, args)?;
+    compiler::record_crates(workspace, |times| {
+        costs::step(step, || run::captured_with_progress(cargo.envs([times])))
+    })
+}
+
+/// `cargo ARGS...` in the build that all checkouts share. It must not change sources: it sees only their copy.
+pub(crate) fn dev_command(
+    workspace: &Workspace,
+    prepared: &Prepared,
+    args: &[&str],
+) -> Result<Command> {
+    let mut cargo = command(workspace, prepared, args);
+    cargo
+        .current_dir(workspace.dev_sources()?)
+        .env("CARGO_TARGET_DIR", workspace.dev_target_dir());
+    Ok(cargo)
+}
+
+/// `cargo ARGS...` in the checkout, with its own target folder.
 pub(crate) fn command(workspace: &Workspace, prepared: &Prepared, args: &[&str]) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command
@@ -41,7 +69,9 @@ pub(crate) fn command(workspace: &Workspace, prepared: &Prepared, args: &[&str])
     for (name, _) in std::env::vars_os().filter(|(name, _)| describes_xtask(name)) {
         command.env_remove(name);
     }
-    command.envs(prepared.environment.iter().map(|(key, value)| (key, value)));
+    // `env.sh` sets it, and it must not reach a release.
+    command.env_remove("JEMALLOC_OVERRIDE");
+    command.envs(prepared.environment());
     command
 }
 

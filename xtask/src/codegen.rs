@@ -8,8 +8,8 @@ use std::process::Command;
 use anyhow::{Context as _, Result};
 
 use crate::bootstrap::Prepared;
-use crate::cargo;
 use crate::dashboard::{bundle, types};
+use crate::drive::{self, Profile};
 use crate::run;
 use crate::say;
 use crate::workspace::Workspace;
@@ -52,11 +52,8 @@ pub(crate) fn differing(
     Ok(differing)
 }
 
-/// Builds a program. Of the whole workspace, as everything else is built: what it is made of is built once.
 fn build(workspace: &Workspace, prepared: &Prepared, name: &str) -> Result<PathBuf> {
-    let build = ["build", "--quiet", "--workspace", "--bin", name];
-    run::captured(&mut cargo::command(workspace, prepared, &build))?;
-    Ok(workspace.target_dir().join("debug").join(name))
+    Ok(drive::build(workspace, prepared, Profile::Dev, &[name])?.join(name))
 }
 
 fn reference(workspace: &Workspace, prepared: &Prepared) -> Result<BTreeMap<PathBuf, String>> {

@@ -22,9 +22,17 @@ pub(crate) fn types(
     workspace: &Workspace,
     prepared: &Prepared,
 ) -> Result<BTreeMap<PathBuf, String>> {
-    let build = ["build", "--quiet", "--workspace", "--example", EXAMPLE];
-    run::captured(&mut cargo::command(workspace, prepared, &build))?;
-    let example = workspace.target_dir().join("debug/examples").join(EXAMPLE);
+    let build = ["build", "--locked", "--workspace", "--example", EXAMPLE];
+    cargo::dev_build(
+        workspace,
+        prepared,
+        "build the types of the dashboard",
+        &build,
+    )?;
+    let example = workspace
+        .dev_target_dir()
+        .join("debug/examples")
+        .join(EXAMPLE);
     let text = run::captured(script(workspace, "types")?.arg("--").arg(example))?;
     let home = workspace.root.join(TYPES);
     let differs = std::fs::read_to_string(&home).unwrap_or_default() != text;

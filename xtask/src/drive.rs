@@ -5,51 +5,56 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, bail};
 
-use crate::bootstrap::{self, Deployer, Parts, Prepared};
-use crate::cargo;
+use crate::bootstrap::{self, Deployer, Part, Prepared};
 use crate::leftovers;
 use crate::run;
 use crate::workspace::Workspace;
+use crate::{cargo, costs};
 
 /// Which build is driven.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Profile {
-    /// The one of tests: our code hardly optimised, dependencies wholly
-    #[default]
+    /// The one of tests: quick to build, and hardly optimised
     Dev,
     /// What is shipped
+    #[default]
     Release,
 }
 
-/// Builds the binaries of the workspace; returns their folder. All at once, as the tests do: cargo joins the features of
-/// what it is asked for, so that another selection would build dependencies anew.
+/// The product: its package and its program.
+pub(crate) const PRODUCT: &str = "regraft";
+
+/// Builds the named programs; returns their folder.
 pub(crate) fn build(
     workspace: &Workspace,
     prepared: &Prepared,
     profile: Profile,
+    programs: &[&str],
 ) -> Result<PathBuf> {
-    build_only(workspace, prepared, profile, &[])
+    if profile == Profile::Dev {
+        // Cargo joins the features of the selected packages, so any other selection would build dependencies anew.
+        let mut args = vec!["build", "--locked", "--workspace"];
+        args.extend(programs.iter().flat_map(|name| ["--bin", name]));
+        let step = format!("build {}", programs.join(", "));
+        cargo::dev_build(workspace, prepared, &step, &args)?;
+        return Ok(workspace.dev_target_dir().join("debug"));
+    }
+    let prepared = bootstrap::for_release(workspace)?;
+    for program in programs {
+        let mut cargo = cargo::command(workspace, &prepared, &["build", "--locked", "--release"]);
+        cargo.args([release_selection(program), "--bin", program]);
+        costs::step(&format!("build {program}"), || run::shown(&mut cargo))?;
+    }
+    Ok(workspace.target_dir().join("release"))
 }
 
-/// The same for the named binaries; for all if none is named. The features stay those of the whole workspace.
-pub(crate) fn build_only(
-    workspace: &Workspace,
-    prepared: &Prepared,
-    profile: Profile,
-    binaries: &[&str],
-) -> Result<PathBuf> {
-    let mut build = vec!["build", "--workspace", "--locked"];
-    build.extend(binaries.iter().flat_map(|name| ["--bin", name]));
-    build.extend(binaries.is_empty().then_some("--bins"));
-    let folder = match profile {
-        Profile::Dev => "debug",
-        Profile::Release => {
-            build.push("--release");
-            "release"
-        }
-    };
-    run::shown(&mut cargo::command(workspace, prepared, &build))?;
-    Ok(workspace.target_dir().join(folder))
+/// The product is built alone, because the workspace would add the simulation's planted bugs.
+pub(crate) fn release_selection(program: &str) -> &'static str {
+    if program == PRODUCT {
+        "--package=regraft"
+    } else {
+        "--workspace"
+    }
 }
 
 /// Prepares, builds and runs a driver with these arguments.
@@ -57,27 +62,21 @@ pub(crate) fn drive(
     workspace: &Workspace,
     driver: &str,
     profile: Profile,
-    parts: Parts,
+    parts: impl Into<Vec<Part>>,
     args: &[String],
 ) -> Result<()> {
-    let prepared = bootstrap::prepare_with(workspace, parts, Deployer::named_in(args))?;
-    drive_prepared(workspace, &prepared, driver, profile, args)
-}
-
-/// Builds and runs a driver with parts that the caller has prepared.
-pub(crate) fn drive_prepared(
-    workspace: &Workspace,
-    prepared: &Prepared,
-    driver: &str,
-    profile: Profile,
-    args: &[String],
-) -> Result<()> {
-    let binaries = build_only(workspace, prepared, profile, &["regraft", driver])?;
+    let mut parts = parts.into();
+    if let Some(deployer) = Deployer::named_in(args) {
+        parts.extend(deployer.require(workspace)?);
+    }
+    let (prepared, binaries) = bootstrap::prepare_beside(workspace, parts, |prepared| {
+        build(workspace, prepared, profile, &[PRODUCT, driver])
+    })?;
     let mut command = Command::new(binaries.join(driver));
     command
         .args(args)
-        .env("REGRAFT_BINARY", binaries.join("regraft"));
-    run_alone(workspace, prepared, driver, command, args)
+        .env("REGRAFT_BINARY", binaries.join(PRODUCT));
+    run_alone(workspace, &prepared, driver, command, args)
 }
 
 /// Runs a driver, which must leave nothing running unless it is told to keep it.
@@ -92,7 +91,7 @@ pub(crate) fn run_alone(
     command
         .current_dir(&workspace.root)
         .envs([leftovers::mark()]);
-    command.envs(prepared.environment.iter().map(|(key, value)| (key, value)));
+    command.envs(prepared.environment());
     let status = command
         .status()
         .with_context(|| format!("start {driver}"))?;

@@ -128,7 +128,7 @@ fn build(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     for (variable, _) in cargo::LINTING {
         command.env_remove(variable);
     }
-    command.envs(prepared.environment.iter().map(|(key, value)| (key, value)));
+    command.envs(prepared.environment());
     run::shown(&mut command)
 }
 

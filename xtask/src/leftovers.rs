@@ -37,8 +37,7 @@ pub(crate) fn none_since(
 /// Processes of this run whose program is one of ours.
 pub(crate) fn running(workspace: &Workspace, prepared: &Prepared) -> BTreeSet<(u32, String)> {
     let mut programs: Vec<PathBuf> = prepared
-        .environment
-        .iter()
+        .environment()
         .map(|(_, path)| path.clone())
         .collect();
     for program in [

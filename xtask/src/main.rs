@@ -18,6 +18,7 @@ mod bootstrap;
 mod cargo;
 mod clock;
 mod codegen;
+mod costs;
 mod dashboard;
 mod drive;
 mod figures;
@@ -30,9 +31,9 @@ mod progress;
 mod quality;
 mod run;
 mod say;
+mod shared_sources;
 mod sim;
 mod sim_replica;
-mod source_times;
 mod test;
 mod trial;
 mod verify;
@@ -43,8 +44,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result, bail};
 use clap::{Parser, Subcommand, ValueEnum as _};
 
-use crate::bootstrap::{Deployer, Parts};
-use crate::drive::Profile;
+use crate::bootstrap::{Deployer, Part, Parts, Prepared};
+use crate::drive::{PRODUCT, Profile};
 use crate::forests::Output;
 use crate::workspace::Workspace;
 
@@ -83,7 +84,7 @@ enum Command {
         #[command(subcommand)]
         what: accept::What,
     },
-    /// Build the `regraft` binary with the cached RocksDB, and `regraft-builder` beside it, and say where they are
+    /// Build the `regraft` binary, and `regraft-builder` beside it, and say where they are
     Build {
         /// As it is shipped
         #[arg(long)]
@@ -91,7 +92,7 @@ enum Command {
     },
     /// Build what is shipped into target/dist: image, SBOM, tarball, Debian package and chart
     Package(package::Options),
-    /// Run every check, test and a bounded simulation; what continuous integration runs
+    /// Run the checks and tests; what continuous integration runs
     Test(test::Options),
     /// Check habits: purity, lints, generated code, licences, formatting, no warning of rustc or clippy; no source changes
     Verify {
@@ -107,7 +108,7 @@ enum Command {
     Bench {
         #[command(subcommand)]
         what: Bench,
-        /// Which build is measured [default: dev; of peers, release; of raft, failover, size and isotree it is always release]
+        /// Which build is measured [default: release; of build, raft, failover, size and isotree always]
         #[arg(long, value_enum, global = true)]
         profile: Option<Profile>,
     },
@@ -130,7 +131,7 @@ enum Command {
     },
     /// Give every decoder any bytes for a while (libFuzzer), and tell what broke a promise
     Fuzz(fuzz::Options),
-    /// Check tools, install missing packages, build RocksDB and the control plane into the cache
+    /// Check tools, install missing packages, put RocksDB and the servers into the cache
     Bootstrap {
         /// What to prepare
         #[arg(long, value_enum, default_value_t = Parts::All)]
@@ -251,9 +252,6 @@ fn main() -> std::process::ExitCode {
 
 fn act(cli: &Cli) -> Result<()> {
     let workspace = Workspace::find()?;
-    if let Some(shared) = workspace.shared_target_dir() {
-        source_times::restore(&workspace.root, &shared)?;
-    }
     match &cli.command {
         Command::Demo {
             keep,
@@ -278,23 +276,8 @@ fn act(cli: &Cli) -> Result<()> {
             drive::drive(&workspace, "incidents", Profile::Dev, parts, args)
         }
         Command::Accept { what } => accept::accept(&workspace, what),
-        Command::Build { release } => {
-            let profile = match release {
-                true => Profile::Release,
-                false => Profile::Dev,
-            };
-            let prepared = bootstrap::prepare(&workspace, Parts::Build)?;
-            let binaries = drive::build_only(&workspace, &prepared, profile, &["regraft"])?;
-            say::line(&format!("{} is built", binaries.join("regraft").display()));
-            let beside = binaries.join("regraft-builder");
-            match bootstrap::builder(&workspace).and_then(|it| copy(&it, &beside)) {
-                Ok(()) => say::line(&format!("{} is built", beside.display())),
-                Err(error) => say::note(&format!(
-                    "without regraft-builder it reads no kustomize and no Helm: {error:#}"
-                )),
-            }
-            Ok(())
-        }
+        Command::Build { release: true } => build(&workspace, Profile::Release),
+        Command::Build { release: false } => build(&workspace, Profile::Dev),
         Command::Package(options) => package::package(&workspace, options).map(drop),
         Command::Test(options) => test::test(&workspace, options),
         Command::Verify { api: true } => verify::api::compare(&workspace),
@@ -315,9 +298,35 @@ fn act(cli: &Cli) -> Result<()> {
         Command::Torture { args } => trial::torture(&workspace, args),
         Command::Fuzz(options) => fuzz::fuzz(&workspace, options),
         Command::Bootstrap { parts, deployer } => {
-            bootstrap::prepare_with(&workspace, *parts, *deployer).map(drop)
+            let more = deployer
+                .map(|deployer| deployer.require(&workspace))
+                .transpose()?;
+            bootstrap::prepare(&workspace, parts.and(more.into_iter().flatten())).map(drop)
         }
     }
+}
+
+/// Puts regraft and its builder into the checkout's target folder.
+fn build(workspace: &Workspace, profile: Profile) -> Result<()> {
+    let folder = match profile {
+        Profile::Release => drive::build(workspace, &Prepared::default(), profile, &[PRODUCT])?,
+        Profile::Dev => {
+            let prepared = bootstrap::prepare(workspace, Parts::Build)?;
+            let shared = drive::build(workspace, &prepared, profile, &[PRODUCT])?;
+            let own = workspace.target_dir().join("debug");
+            copy(&shared.join(PRODUCT), &own.join(PRODUCT))?;
+            own
+        }
+    };
+    say::line(&format!("{} is built", folder.join(PRODUCT).display()));
+    let beside = folder.join("regraft-builder");
+    match bootstrap::builder(workspace).and_then(|builder| copy(&builder, &beside)) {
+        Ok(()) => say::line(&format!("{} is built", beside.display())),
+        Err(error) => say::note(&format!(
+            "without regraft-builder it reads no kustomize and no Helm: {error:#}"
+        )),
+    }
+    Ok(())
 }
 
 /// Puts a program in a place where an old one may be running.
@@ -329,11 +338,7 @@ fn copy(program: &Path, place: &Path) -> Result<()> {
 
 /// How fast kustomize and Helm folders are built.
 fn bench_build(workspace: &Workspace) -> Result<()> {
-    let mut prepared = bootstrap::prepare(workspace, Parts::Build)?;
-    let program = bootstrap::builder(workspace)?;
-    prepared
-        .environment
-        .push(("REGRAFT_BUILDER".to_owned(), program));
+    let prepared = bootstrap::prepare(workspace, [Part::Builder])?;
     let speed = [
         "run",
         "--release",
@@ -346,29 +351,32 @@ fn bench_build(workspace: &Workspace) -> Result<()> {
     run::shown(&mut cargo::command(workspace, &prepared, &speed))
 }
 
-/// Prepares only the named deployers. Their builds are optimised, so regraft's is a release by default.
+/// Prepares only the named tools.
 fn bench_peers(
     workspace: &Workspace,
     apps: u32,
     tools: &[String],
     profile: Option<Profile>,
 ) -> Result<()> {
-    let mut prepared = bootstrap::prepare(workspace, Parts::Demo)?;
+    let mut parts = Vec::from(Parts::Demo);
     for tool in tools {
-        prepared
-            .environment
-            .push(match Deployer::from_str(tool, false) {
-                Ok(deployer) => deployer.require(workspace)?,
-                Err(_) => ("REGRAFT_BUILDER".to_owned(), bootstrap::builder(workspace)?),
-            });
+        match Deployer::from_str(tool, false) {
+            Ok(deployer) => parts.extend(deployer.require(workspace)?),
+            Err(_) => parts.push(Part::Builder),
+        }
     }
     let args = [
         "peers".to_owned(),
         format!("--apps={apps}"),
         format!("--tools={}", tools.join(",")),
     ];
-    let profile = profile.unwrap_or(Profile::Release);
-    drive::drive_prepared(workspace, &prepared, "bench", profile, &args)
+    drive::drive(
+        workspace,
+        "bench",
+        profile.unwrap_or_default(),
+        parts,
+        &args,
+    )
 }
 
 fn bench(workspace: &Workspace, what: &Bench, profile: Option<Profile>) -> Result<()> {
@@ -432,7 +440,13 @@ fn bench(workspace: &Workspace, what: &Bench, profile: Option<Profile>) -> Resul
         Bench::Isotree { rounds, output } => return forests::bench(workspace, *rounds, *output),
     };
     let profile = profile.unwrap_or_default();
-    drive::drive(workspace, "bench", profile, Parts::All, &args)
+    drive::drive(
+        workspace,
+        "bench",
+        profile,
+        Parts::Demo.and([Part::Builder]),
+        &args,
+    )
 }
 
 fn fix(workspace: &Workspace) -> Result<()> {

@@ -39,6 +39,9 @@ pub(crate) struct Package {
 pub(crate) struct Target {
     pub(crate) name: String,
     pub(crate) kind: Vec<String>,
+    pub(crate) src_path: PathBuf,
+    /// Whether `cargo test` builds a test program of it.
+    pub(crate) test: bool,
 }
 
 #[derive(Deserialize)]

@@ -1,15 +1,12 @@
-//! Progress of long builds: a bar on a terminal, a line now and then elsewhere.
+//! Progress of long work, as a line now and then. Lines stay readable in a log, and beside the output of cargo.
 
-use std::io::IsTerminal as _;
 use std::time::Duration;
-
-use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::clock::{Stopwatch, human};
 use crate::say;
 
-/// How often a line is written where there is no terminal.
-const LINE_INTERVAL: Duration = Duration::from_secs(30);
+/// How often a line is written.
+const LINE_INTERVAL: Duration = Duration::from_secs(15);
 /// Below this share of the work an estimate from it says nothing.
 const LEAST_SHARE_FOR_ESTIMATE: f64 = 0.05;
 
@@ -19,28 +16,17 @@ pub(crate) struct Progress {
     usual: Duration,
     watch: Stopwatch,
     next_line: Duration,
-    bar: Option<ProgressBar>,
 }
 
 impl Progress {
     /// `usual` is how long it takes on two cores; the estimate until the work itself tells better.
     pub(crate) fn start(title: &str, usual: Duration) -> Self {
-        let bar = std::io::stderr().is_terminal().then(|| {
-            let bar = ProgressBar::new_spinner();
-            if let Ok(style) = ProgressStyle::with_template("{spinner} {msg}") {
-                bar.set_style(style);
-            }
-            bar
-        });
-        if bar.is_none() {
-            say::note(&format!("{title} (usually {} on two cores)", human(usual)));
-        }
+        say::note(&format!("{title} (usually {} on two cores)", human(usual)));
         Self {
             title: title.to_owned(),
             usual,
             watch: Stopwatch::start(),
             next_line: LINE_INTERVAL,
-            bar,
         }
     }
 
@@ -48,10 +34,7 @@ impl Progress {
     pub(crate) fn tick(&mut self, share: Option<f64>) {
         let elapsed = self.watch.elapsed();
         let left = remaining(elapsed, self.usual, share);
-        if let Some(bar) = &self.bar {
-            bar.set_message(format!("{}: {}, {left}", self.title, human(elapsed)));
-            bar.tick();
-        } else if elapsed >= self.next_line {
+        if elapsed >= self.next_line {
             self.next_line = elapsed + LINE_INTERVAL;
             say::note(&format!("  {}: {}, {left}", self.title, human(elapsed)));
         }
@@ -59,9 +42,6 @@ impl Progress {
 
     /// The work is done.
     pub(crate) fn finish(self) {
-        if let Some(bar) = &self.bar {
-            bar.finish_and_clear();
-        }
         say::note(&format!(
             "{}: done in {}",
             self.title,

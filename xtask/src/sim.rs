@@ -1,27 +1,17 @@
 //! `cargo xtask sim`: seeded worlds; the simulator's own words and exit code are passed on.
 
+use std::process::Command;
+
 use anyhow::Result;
 
-use crate::bootstrap::Prepared;
-use crate::cargo;
-use crate::run;
+use crate::drive::{self, Profile};
 use crate::workspace::Workspace;
+use crate::{bootstrap, run};
+
+const PROGRAM: &str = "sim";
 
 pub(crate) fn run(workspace: &Workspace, args: &[String]) -> Result<()> {
-    // It links pure crates only: nothing has to be prepared.
-    let mut command = cargo::command(
-        workspace,
-        &Prepared::default(),
-        &[
-            "run",
-            "--quiet",
-            "--locked",
-            "--package",
-            "regraft-sim",
-            "--bin",
-            "sim",
-            "--",
-        ],
-    );
-    run::shown(command.args(args))
+    let prepared = bootstrap::prepare(workspace, [])?;
+    let binaries = drive::build(workspace, &prepared, Profile::Dev, &[PROGRAM])?;
+    run::shown(Command::new(binaries.join(PROGRAM)).args(args))
 }

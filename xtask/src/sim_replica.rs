@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader, Read};
-use std::path::PathBuf;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
 
@@ -14,14 +14,14 @@ use anyhow::{Context as _, Result, bail};
 use clap::Args;
 use serde::Deserialize;
 
-use crate::bootstrap::{self, Parts, Prepared};
-use crate::cargo;
+use crate::bootstrap::{self, Parts};
 use crate::clock::{Stopwatch, human};
 use crate::say;
+use crate::test;
 use crate::workspace::Workspace;
 
-/// The library whose tests they are.
-const LIBRARY: &str = "regraft_replica";
+/// The test program that holds them.
+const SUITE: &str = "replica/lib";
 const TEST: &str = "simulation::tests::members_keep_their_promises_whatever_happens";
 const SUM_MARK: &str = "sum: ";
 const BROKEN_MARK: &str = "broken: ";
@@ -68,20 +68,9 @@ enum Said {
     Broken(String),
 }
 
-#[derive(Deserialize)]
-struct Built {
-    target: Option<Target>,
-    executable: Option<PathBuf>,
-}
-
-#[derive(Deserialize)]
-struct Target {
-    name: String,
-}
-
 pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     let prepared = bootstrap::prepare(workspace, Parts::Build)?;
-    let program = build(workspace, &prepared)?;
+    let program = test::program(workspace, &prepared, SUITE)?;
     let watch = Stopwatch::start();
     let shares = shares(options);
     let sums = std::thread::scope(|scope| {
@@ -121,39 +110,6 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Builds the tests of all libraries, as every other test run does, and finds the one.
-fn build(workspace: &Workspace, prepared: &Prepared) -> Result<PathBuf> {
-    let args = [
-        "test",
-        "--quiet",
-        "--locked",
-        "--workspace",
-        "--lib",
-        "--no-run",
-        "--message-format=json-render-diagnostics",
-    ];
-    let output = cargo::command(workspace, prepared, &args)
-        .stdin(Stdio::null())
-        .stderr(Stdio::inherit())
-        .output()
-        .context("start cargo")?;
-    if !output.status.success() {
-        bail!("the tests were not built");
-    }
-    let text = String::from_utf8_lossy(&output.stdout);
-    let built = text
-        .lines()
-        .filter_map(|line| serde_json::from_str(line).ok());
-    let ours = |built: Built| {
-        built.target.filter(|target| target.name == LIBRARY)?;
-        built.executable
-    };
-    built
-        .filter_map(ours)
-        .next_back()
-        .with_context(|| format!("cargo does not tell where the tests of {LIBRARY} are"))
-}
-
 /// First seed and count of each process.
 fn shares(options: &Options) -> Vec<(u64, u64)> {
     let jobs = options.jobs.min(options.seeds);
@@ -169,7 +125,7 @@ fn shares(options: &Options) -> Vec<(u64, u64)> {
 }
 
 /// Runs one process to its end. It ends with an error where a seed is broken, which is told; anything else is a failure.
-fn simulate(program: &PathBuf, (first, count): (u64, u64), tell: &dyn Fn(Said)) -> Result<()> {
+fn simulate(program: &Path, (first, count): (u64, u64), tell: &dyn Fn(Said)) -> Result<()> {
     let mut child = Command::new(program)
         .args(["--exact", TEST, "--nocapture"])
         .env("SIMULATION_SEED", first.to_string())

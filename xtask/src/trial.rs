@@ -6,10 +6,8 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::bootstrap::{self, Parts, Prepared};
-use crate::cargo;
+use crate::bootstrap::{self, Part, Parts, Prepared};
 use crate::drive::{self, Profile};
-use crate::run;
 use crate::say;
 use crate::workspace::Workspace;
 
@@ -18,18 +16,16 @@ const TRIAL: &str = "trial";
 
 /// Builds the members as a release, and runs this of the trial with these arguments.
 pub(crate) fn bench(workspace: &Workspace, what: &str, args: &[String]) -> Result<()> {
-    let prepared = bootstrap::prepare(workspace, Parts::All)?;
+    let prepared = bootstrap::prepare(workspace, [Part::SystemTools, Part::ControlPlane])?;
     say::note("members and their driver are built as a release");
-    let build = ["build", "--release", "--locked", "-p", "regraft-trial"];
-    run::shown(&mut cargo::command(workspace, &prepared, &build))?;
-    let binaries = workspace.target_dir().join("release");
+    let binaries = drive::build(workspace, &prepared, Profile::Release, &[TRIAL])?;
     run(workspace, &prepared, &binaries, what, args)
 }
 
 /// Builds the members as the tests do, with their own checks, and tortures them.
 pub(crate) fn torture(workspace: &Workspace, args: &[String]) -> Result<()> {
-    let prepared = bootstrap::prepare(workspace, Parts::Build)?;
-    let binaries = drive::build(workspace, &prepared, Profile::Dev)?;
+    let prepared = bootstrap::prepare(workspace, Parts::Build.and([Part::SystemTools]))?;
+    let binaries = drive::build(workspace, &prepared, Profile::Dev, &[TRIAL])?;
     run(workspace, &prepared, &binaries, "torture", args)
 }
 

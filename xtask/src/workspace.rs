@@ -1,8 +1,12 @@
 //! Where things are: the checkout, the cache that outlives it, the locked versions.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context as _, Result};
+
+use crate::shared_sources;
 
 /// The checkout and its cache.
 pub(crate) struct Workspace {
@@ -10,11 +14,12 @@ pub(crate) struct Workspace {
     pub(crate) root: PathBuf,
     /// What is built once per machine: `$REGRAFT_CACHE` or `~/.cache/regraft`.
     pub(crate) cache: PathBuf,
+    /// Keeps other checkouts out of the shared build, from its first use on.
+    claim: Mutex<Option<File>>,
 }
 
 impl Workspace {
     pub(crate) fn find() -> Result<Self> {
-        // Cargo says it at run time: checkouts that share a target folder share the binary.
         let xtask = std::env::var_os("CARGO_MANIFEST_DIR")
             .context("CARGO_MANIFEST_DIR is not set: start it as `cargo xtask`")?;
         let root = Path::new(&xtask)
@@ -29,20 +34,45 @@ impl Workspace {
             .join(".cache/regraft"),
         };
         std::fs::create_dir_all(&cache).with_context(|| format!("create {}", cache.display()))?;
-        Ok(Self { root, cache })
+        let cache = cache
+            .canonicalize()
+            .context("resolve the path of the cache")?;
+        Ok(Self {
+            root,
+            cache,
+            claim: Mutex::default(),
+        })
     }
 
-    /// The target folder of every cargo that xtask starts.
+    /// The checkout's own target folder: release builds, packages, and what a check writes aside.
     pub(crate) fn target_dir(&self) -> PathBuf {
         let own = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
-        self.shared_target_dir()
-            .unwrap_or_else(|| self.root.join(own))
+        self.root.join(own)
     }
 
-    /// The target folder in the cache, if this is CI. A fresh clone would be cold in its own.
-    pub(crate) fn shared_target_dir(&self) -> Option<PathBuf> {
-        let is_ci = std::env::var_os("CI").is_some_and(|ci| ci == "true");
-        (is_ci && std::env::var_os("CARGO_TARGET_DIR").is_none()).then(|| self.cache.join("target"))
+    /// The target folder of development builds. All checkouts share it, unless `CARGO_TARGET_DIR` names another.
+    pub(crate) fn dev_target_dir(&self) -> PathBuf {
+        self.shared()
+            .map_or_else(|| self.target_dir(), |shared| shared.join("target"))
+    }
+
+    /// The folder from which development builds are compiled, with the checkout's current content.
+    pub(crate) fn dev_sources(&self) -> Result<PathBuf> {
+        let Some(shared) = self.shared() else {
+            return Ok(self.root.clone());
+        };
+        let mut claim = self.claim.lock().unwrap_or_else(PoisonError::into_inner);
+        if claim.is_none() {
+            *claim = Some(shared_sources::claim(&shared, &self.root)?);
+        }
+        let sources = shared.join("sources");
+        shared_sources::update(&self.root, &sources, &self.cache)?;
+        Ok(sources)
+    }
+
+    fn shared(&self) -> Option<PathBuf> {
+        let has_own = std::env::var_os("CARGO_TARGET_DIR").is_some();
+        (!has_own).then(|| self.cache.join("build"))
     }
 
     /// The version of a package in Cargo.lock (the first, where there are several).

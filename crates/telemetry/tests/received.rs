@@ -6,7 +6,7 @@ use regraft_model::measure::Series;
 use regraft_model::{Seconds, Timestamp};
 use regraft_telemetry::received::{Format, Message, Received};
 use regraft_telemetry::{Credentials, Prometheus, Range, direct};
-use regraft_testbed::{ControlPlane, Past, StartOptions, TestDir, unix_time_s};
+use regraft_testbed::{ControlPlane, Past, TestDir, unix_time_s};
 use regraft_wire::prometheus::v1;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,7 +66,7 @@ fn what_is_sent_gives_what_a_prometheus_with_the_same_samples_says() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let _inside = runtime.enter();
     let dir = TestDir::new("received").unwrap();
-    let plane = ControlPlane::start(dir.path(), &StartOptions::named("east")).unwrap();
+    let plane = ControlPlane::shared(dir.path(), "east").unwrap();
     let (past, samples) = remembered();
     let scrapes = Duration::from_secs(15);
     let server =

@@ -1,5 +1,5 @@
 # All plain manifests use these values, and then those of the file with their name.
-# `REGRAFT_UPDATE_MANIFESTS=1 cargo test --workspace --test chart manifests` renders them again.
+# `REGRAFT_UPDATE_MANIFESTS=1 cargo xtask test chart::manifests` renders them again.
 plainManifests: true
 image:
   repository: registry.example.com/regraft

@@ -50,7 +50,7 @@ pub enum Binary {
 }
 
 impl Binary {
-    /// Its path: the environment's word, else where the bootstrap or cargo puts it.
+    /// Its path: the one in the environment; for regraft, else where cargo puts it.
     ///
     /// # Errors
     /// `MissingBinary` when it is not there.
@@ -77,45 +77,21 @@ impl Binary {
             Self::Regraft => ("regraft", "REGRAFT_BINARY"),
             Self::Builder => ("regraft-builder", "REGRAFT_BUILDER"),
         };
-        let path = std::env::var_os(variable).map_or_else(|| self.usual_path(), PathBuf::from);
-        if path.exists() {
-            Ok(path)
-        } else {
-            Err(Error::MissingBinary { name, path })
-        }
-    }
-
-    fn usual_path(self) -> PathBuf {
-        match self {
-            Self::ControlPlane => cache().join("current/controlplane"),
-            Self::Kwok => cache().join("current/kwok"),
-            Self::Sshd => cache().join("current/sshd"),
-            Self::Prometheus => cache().join("current/prometheus"),
-            Self::Promtool => cache().join("current/promtool"),
-            Self::Alertmanager => cache().join("current/alertmanager"),
-            Self::Kubelet => cache().join("current/kubelet"),
-            Self::Containerd => cache().join("current/containerd"),
-            Self::KubeProxy => cache().join("current/kube-proxy"),
-            Self::Redis => cache().join("current/redis-check-rdb"),
-            Self::Shop => cache().join("current/shop"),
-            Self::CoreDns => cache().join("current/coredns"),
-            Self::Helm => cache().join("current/helm"),
-            Self::Gitea => cache().join("current/gitea"),
-            Self::Kafka => cache().join("current/kafka.jar"),
-            Self::Aiosmtpd => cache().join("current/smtp.py"),
-            Self::Flux => cache().join("current/source-controller"),
-            Self::ArgoCd => cache().join("current/argocd"),
-            Self::Regraft => target().join("regraft"),
-            Self::Builder => cache().join("current/regraft-builder"),
-        }
+        let built = || (self == Self::Regraft).then(|| target().join(name));
+        let path = std::env::var_os(variable).map(PathBuf::from).or_else(built);
+        path.filter(|path| path.exists())
+            .ok_or(Error::MissingBinary { name, variable })
     }
 }
 
-fn cache() -> PathBuf {
-    match std::env::var_os("REGRAFT_CACHE") {
-        Some(folder) => PathBuf::from(folder),
-        None => PathBuf::from(std::env::var_os("HOME").unwrap_or_default()).join(".cache/regraft"),
-    }
+/// The root of the checkout under test. At compile time, `CARGO_MANIFEST_DIR` may name a copy that tests must not write to.
+///
+/// # Panics
+/// If neither cargo nor xtask has started the test.
+#[must_use]
+pub fn checkout() -> PathBuf {
+    let folder = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo and xtask set it");
+    PathBuf::from(folder).join("../..")
 }
 
 /// The folder of cargo's binaries: tests run from its `deps`, the demo from itself.

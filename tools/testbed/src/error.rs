@@ -57,13 +57,13 @@ pub enum Error {
     },
     /// A binary that the bootstrap builds is not there.
     #[error(
-        "{name} is not at {path}: run `cargo xtask test` (or `cargo xtask bootstrap`, then source its env.sh)"
+        "{variable} names no {name}: add the test to xtask/src/test/needs.rs; for plain cargo, run `cargo xtask bootstrap` and source its env.sh"
     )]
     MissingBinary {
         /// The binary.
         name: &'static str,
-        /// Where it was looked for.
-        path: PathBuf,
+        /// It should hold the path.
+        variable: &'static str,
     },
     /// The machine cannot do what is asked.
     #[error("this machine has no {lacks}: {next}")]

@@ -10,7 +10,7 @@ use serde_json::Value;
 use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
 
 use crate::error::Error;
-use crate::pki::{Authority, Identity};
+use crate::pki::Identity;
 
 /// As many as look or write at the same time.
 const IDLE_CONNECTIONS: usize = 32;
@@ -38,13 +38,13 @@ pub struct Response {
 }
 
 impl ApiClient {
-    pub(crate) fn new(port: u16, authority: &Authority, client: &Identity) -> Result<Self, Error> {
+    pub(crate) fn new(port: u16, authority_pem: &str, client: &Identity) -> Result<Self, Error> {
         let server = format!("https://127.0.0.1:{port}");
         let failed = |source| Error::Tls {
             server: server.clone(),
             source: Box::new(source),
         };
-        let root = Certificate::from_pem(authority.certificate_pem.as_bytes()).map_err(failed)?;
+        let root = Certificate::from_pem(authority_pem.as_bytes()).map_err(failed)?;
         let own = Certificate::from_pem(client.certificate_pem.as_bytes()).map_err(failed)?;
         let key = PrivateKey::from_pem(client.key_pem.as_bytes()).map_err(failed)?;
         let tls = TlsConfig::builder()

@@ -52,11 +52,11 @@ pub mod wait;
 mod webhook;
 
 pub use alertmanager::Alertmanager;
-pub use binaries::Binary;
+pub use binaries::{Binary, checkout};
 pub use chain::Chain;
 pub use clock::{Stopwatch, unix_time_s};
 pub use controlplane::{
-    ApiRequests, AuditMark, ControlPlane, StartOptions, WriteAttempt, start_fleet,
+    ApiRequests, AuditMark, ControlPlane, StartOptions, WriteAttempt, serve_pool, start_fleet,
 };
 pub use dir::TestDir;
 pub use error::Error;

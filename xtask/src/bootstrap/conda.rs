@@ -1,4 +1,4 @@
-//! Ready programs from conda-forge, where `micromamba` is at hand. The caller builds a missing one, or does without.
+//! Ready programs and libraries from conda-forge, where `micromamba` is at hand. The caller builds a missing one, or does without.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,18 +9,19 @@ use super::cache;
 use crate::workspace::Workspace;
 use crate::{run, say};
 
-/// Programs that need only libraries of the system, so their packages come without dependencies.
+/// Programs and archives that need only libraries of the system, so their packages come without dependencies.
 pub(super) struct Download {
     /// Their folder in the cache.
     pub(super) name: &'static str,
     /// Each with its version.
     pub(super) packages: &'static [&'static str],
-    pub(super) programs: &'static [&'static str],
+    /// What is kept of them, side by side in the folder.
+    pub(super) files: &'static [&'static str],
 }
 
-/// Gives the folder with the programs; none if conda-forge cannot be used.
+/// Gives the folder with the files; none if conda-forge cannot be used.
 pub(super) fn fetch(workspace: &Workspace, download: &Download) -> Result<Option<PathBuf>> {
-    let words = download.packages.iter().chain(download.programs);
+    let words = download.packages.iter().chain(download.files);
     let version = cache::fingerprint(words.map(|word| word.as_bytes()));
     let parts = workspace.cache.join(download.name);
     let folder = parts.join(format!("conda-{version}"));
@@ -55,9 +56,10 @@ fn install(download: &Download, folder: &Path) -> Result<()> {
         .arg(&prefix)
         .args(download.packages);
     run::captured(&mut create)?;
-    for program in download.programs {
-        std::fs::rename(prefix.join("bin").join(program), folder.join(program))
-            .with_context(|| format!("take {program} out of {}", prefix.display()))?;
+    for file in download.files {
+        let name = file.rsplit('/').next().unwrap_or(file);
+        std::fs::rename(prefix.join(file), folder.join(name))
+            .with_context(|| format!("take {file} out of {}", prefix.display()))?;
     }
     cache::remove(&prefix)
 }

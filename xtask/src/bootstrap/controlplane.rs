@@ -14,21 +14,20 @@ use crate::workspace::Workspace;
 
 const VARIABLE: &str = "REGRAFT_CONTROLPLANE";
 
-pub(super) const KUBERNETES: Download = Download {
+const KUBERNETES: Download = Download {
     name: "kubernetes",
-    packages: &[
-        "kubernetes-server=1.34.3",
-        "kubernetes-node=1.34.3",
-        "kubernetes-client=1.34.3",
+    packages: &["kubernetes-server=1.34.3", "kubernetes-client=1.34.3"],
+    files: &[
+        "bin/kube-apiserver",
+        "bin/kube-controller-manager",
+        "bin/kube-scheduler",
+        "bin/kubectl",
     ],
-    programs: &[
-        "kube-apiserver",
-        "kube-controller-manager",
-        "kube-scheduler",
-        "kubectl",
-        "kubelet",
-        "kube-proxy",
-    ],
+};
+pub(super) const KUBERNETES_NODE: Download = Download {
+    name: "kubernetes-node",
+    packages: &["kubernetes-node=1.34.3"],
+    files: &["bin/kubelet", "bin/kube-proxy"],
 };
 
 /// One module has these programs and the kubelet, so they share the compiled packages of Kubernetes.

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use clap::ValueEnum;
 
 use super::conda::{self, Download};
-use super::{cache, go};
+use super::{Part, cache, go};
 use crate::progress::Progress;
 use crate::run;
 use crate::workspace::Workspace;
@@ -24,7 +24,12 @@ const ARGOCD: Download = Download {
         "kustomize=5.8.1",
         "kubernetes-helm=3.19.0",
     ],
-    programs: &["argocd", "redis-server", "kustomize", "helm"],
+    files: &[
+        "bin/argocd",
+        "bin/redis-server",
+        "bin/kustomize",
+        "bin/helm",
+    ],
 };
 const FLUX_MODULE: &str = "tests/flux";
 const FLUX_CONTROLLERS: [&str; 3] = [
@@ -60,39 +65,45 @@ impl Deployer {
         }
     }
 
-    /// The variable by which the testbed finds one of its programs, and the others beside it.
-    pub(crate) fn variable(self) -> &'static str {
+    pub(crate) fn part(self) -> Part {
         match self {
-            Self::Flux => "REGRAFT_FLUX",
-            Self::ArgoCd => "REGRAFT_ARGOCD",
+            Self::Flux => Part::Flux,
+            Self::ArgoCd => Part::ArgoCd,
         }
     }
 
-    /// Gives its variable, if that takes no build.
-    pub(super) fn find(self, workspace: &Workspace) -> Result<Option<(String, PathBuf)>> {
-        let program = match self {
-            Self::Flux => Some(flux_folder(workspace)?.join("source-controller")),
-            Self::ArgoCd => conda::fetch(workspace, &ARGOCD)?.map(|folder| folder.join("argocd")),
+    /// Gives the variable by which the testbed finds one of its programs, and the others beside it; none if that takes a build.
+    pub(super) fn find(self, workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+        let (variable, program) = match self {
+            Self::Flux => (
+                "REGRAFT_FLUX",
+                Some(flux_folder(workspace)?.join("source-controller")),
+            ),
+            Self::ArgoCd => (
+                "REGRAFT_ARGOCD",
+                conda::fetch(workspace, &ARGOCD)?.map(|folder| folder.join("argocd")),
+            ),
         };
         let program = program.filter(|program| program.exists());
-        Ok(program.map(|program| (self.variable().to_owned(), program)))
+        Ok(Vec::from_iter(
+            program.map(|program| (variable.to_owned(), program)),
+        ))
     }
 
-    /// Gives its variable, after a build if need be.
-    pub(crate) fn require(self, workspace: &Workspace) -> Result<(String, PathBuf)> {
+    /// Builds or fetches it. Gives the parts that a play beside it needs.
+    pub(crate) fn require(self, workspace: &Workspace) -> Result<[Part; 3]> {
         if self == Self::Flux {
-            let (folder, _lock) = (
-                flux_folder(workspace)?,
-                cache::lock(&workspace.cache, "flux")?,
-            );
+            let folder = flux_folder(workspace)?;
+            let _lock = cache::lock(&workspace.cache, "flux")?;
             if !folder.exists() {
                 build_flux(workspace, &folder)?;
             }
         }
-        let found = self.find(workspace)?;
-        found.context(
-            "Argo CD comes from conda-forge: put micromamba on the PATH, or use --deployer flux",
-        )
+        ensure!(
+            !self.find(workspace)?.is_empty(),
+            "Argo CD comes from conda-forge: put micromamba on the PATH, or use --deployer flux"
+        );
+        Ok([self.part(), Part::Builder, Part::SystemTools])
     }
 }
 

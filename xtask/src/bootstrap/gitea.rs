@@ -17,7 +17,7 @@ use crate::workspace::Workspace;
 const DOWNLOAD: Download = Download {
     name: "gitea",
     packages: &["gitea=1.25.5"],
-    programs: &["gitea"],
+    files: &["bin/gitea"],
 };
 const GO_MODULE: &str = "code.gitea.io/gitea@v1.26.0";
 /// A build from the module embeds neither templates nor texts; the testbed finds them beside the program.

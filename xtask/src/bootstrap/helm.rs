@@ -5,10 +5,16 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+use super::conda::{self, Download};
 use super::go::{self, Program, Versioned};
 use crate::workspace::Workspace;
 
-/// Its module has the versions of `builder/go.mod`, so the two share their compiled packages.
+const DOWNLOAD: Download = Download {
+    name: "helm",
+    packages: &["kubernetes-helm=4.2.0"],
+    files: &["bin/helm"],
+};
+/// Without `micromamba`. Its module has the versions of `builder/go.mod`, so the two share their compiled packages.
 const PROGRAM: Program = Program {
     name: "helm",
     module: "tests/helm",
@@ -20,6 +26,12 @@ const PROGRAM: Program = Program {
 };
 
 /// Gives the variable by which the testbed finds it.
-pub(super) fn build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
-    go::build(workspace, &[PROGRAM])
+pub(super) fn find(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+    match conda::fetch(workspace, &DOWNLOAD)? {
+        Some(folder) => Ok(vec![(
+            PROGRAM.variable.to_owned(),
+            folder.join(PROGRAM.name),
+        )]),
+        None => go::build(workspace, &[PROGRAM]),
+    }
 }

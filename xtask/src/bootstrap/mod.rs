@@ -1,4 +1,4 @@
-//! Makes a bare machine ready: tools, Debian packages, RocksDB, the control plane, Pythons.
+//! Makes a bare machine ready: tools, Debian packages, libraries and servers.
 //!
 //! Guarantees: every part is built once per machine and version; two runs at
 //! once wait for each other; a part is in the cache whole or not at all.
@@ -7,6 +7,7 @@ mod alertmanager;
 mod builder;
 mod cache;
 mod cargo_tools;
+pub(crate) mod compiler;
 mod conda;
 mod controlplane;
 mod cross;
@@ -16,11 +17,12 @@ mod deployers;
 mod gitea;
 mod go;
 mod helm;
+mod jemalloc;
 mod node;
 mod packages;
+mod part;
 mod prometheus;
 pub(crate) mod python;
-mod quick_tests;
 mod receivers;
 pub(crate) mod released;
 mod rocksdb;
@@ -33,8 +35,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context as _, Result, bail};
-use clap::ValueEnum;
+use anyhow::{Context as _, Result, anyhow, bail};
 
 pub(crate) use self::builder::for_cross as cross_builder;
 pub(crate) use self::cargo_tools::CargoTool;
@@ -42,98 +43,93 @@ pub(crate) use self::cross::Cross;
 pub(crate) use self::deployers::Deployer;
 pub(crate) use self::go::go;
 pub(crate) use self::node::missing_for_nodes;
+pub(crate) use self::part::{Part, Parts};
 pub(crate) use self::rocksdb::for_cross as cross_rocksdb;
-use crate::cargo;
 use crate::workspace::Workspace;
-
-/// What to prepare.
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Parts {
-    /// Everything that tests and demo need
-    All,
-    /// The same, and what a whole `cargo xtask test` adds: SOPS, the released version, and real nodes if they can run here
-    Proof,
-    /// What compiling needs: RocksDB
-    Build,
-    /// What the demo needs: RocksDB, control plane, KWOK, Prometheus
-    Demo,
-    /// The real servers: control plane, KWOK, sshd, Prometheus
-    Servers,
-    /// Everything, and real nodes: what `incidents` and `accept chart` need
-    Node,
-}
+use crate::{cargo, costs};
 
 /// The environment in which cargo, tests and demo find the prepared parts.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Prepared {
-    pub(crate) environment: Vec<(String, PathBuf)>,
+    /// Each with its part; the compiler's variables have none.
+    variables: Vec<(Option<Part>, String, PathBuf)>,
 }
 
 impl Prepared {
-    pub(crate) fn has(&self, deployer: Deployer) -> bool {
-        self.environment
+    pub(crate) fn environment(&self) -> impl Iterator<Item = (&String, &PathBuf)> {
+        self.variables.iter().map(|(_, key, value)| (key, value))
+    }
+
+    pub(crate) fn has(&self, wanted: Part) -> bool {
+        self.variables
             .iter()
-            .any(|(key, _)| key == deployer.variable())
+            .any(|(part, ..)| *part == Some(wanted))
+    }
+
+    /// Only what these parts have added.
+    pub(crate) fn only(&self, parts: &[Part]) -> Self {
+        let mut variables = self.variables.clone();
+        variables.retain(|(part, ..)| part.is_some_and(|part| parts.contains(&part)));
+        Self { variables }
+    }
+
+    fn add(&mut self, part: Option<Part>, variables: impl IntoIterator<Item = (String, PathBuf)>) {
+        let variables = variables.into_iter();
+        self.variables
+            .extend(variables.map(|(key, value)| (part, key, value)));
+    }
+
+    fn add_parts(&mut self, workspace: &Workspace, parts: &[Part]) -> Result<()> {
+        for part in parts {
+            let name = format!("prepare {}", part.name());
+            let variables = costs::step(&name, || part.prepare(workspace, self))?;
+            self.add(Some(*part), variables);
+        }
+        write_env(workspace, self)
     }
 }
 
-/// Prepares the parts and writes `env.sh` for people who start cargo themselves.
-pub(crate) fn prepare(workspace: &Workspace, parts: Parts) -> Result<Prepared> {
-    prepare_with(workspace, parts, None)
+/// Prepares the parts for development builds, and writes `env.sh` for people who start cargo themselves.
+pub(crate) fn prepare(workspace: &Workspace, parts: impl Into<Vec<Part>>) -> Result<Prepared> {
+    let (prepared, ()) = prepare_beside(workspace, parts, |_| Ok(()))?;
+    Ok(prepared)
 }
 
-/// The same, with a deployer among the servers.
-pub(crate) fn prepare_with(
+/// The same, but `build` starts once the compiler has what it needs. So the downloads of servers delay no build.
+pub(crate) fn prepare_beside<T>(
     workspace: &Workspace,
-    parts: Parts,
-    deployer: Option<Deployer>,
-) -> Result<Prepared> {
-    tools::check(parts)?;
-    packages::install_missing(packages::NEEDED)?;
-    let mut environment = Vec::new();
-    if parts != Parts::Servers {
-        environment.extend(rocksdb::build(workspace)?);
-        environment.extend(quick_tests::install(workspace)?);
-        write_env(workspace, &environment)?;
-    }
-    if parts != Parts::Build {
-        environment.extend(controlplane::build(workspace)?);
-        environment.extend(prometheus::find(workspace)?);
-        for known in [Deployer::Flux, Deployer::ArgoCd] {
-            if deployer == Some(known) {
-                environment.push(known.require(workspace)?);
-            } else if matches!(parts, Parts::All | Parts::Proof) {
-                environment.extend(known.find(workspace)?);
-            }
-        }
-        if parts != Parts::Demo || deployer.is_some() {
-            environment.extend(builder::build(workspace)?);
-        }
-        if parts != Parts::Demo {
-            environment.extend(helm::build(workspace)?);
-            environment.extend(sshd::find(workspace)?);
-            environment.extend(alertmanager::find(workspace)?);
-        }
-        if matches!(parts, Parts::All | Parts::Proof | Parts::Node) {
-            environment.extend(gitea::find(workspace)?);
-        }
-        if matches!(parts, Parts::All | Parts::Proof) {
-            environment.extend(receivers::find(workspace)?);
-            dashboard::browser(workspace)?;
-        }
-        if parts == Parts::Proof {
-            environment.extend(sops::build(workspace)?);
-            if released::has_history(workspace) {
-                environment.push(released::build(workspace, &environment)?);
-            }
-        }
-        if parts == Parts::Node || (parts == Parts::Proof && missing_for_nodes().is_none()) {
-            environment.extend(node::build(workspace)?);
-        }
-        write_env(workspace, &environment)?;
-        point_to_current(workspace, &environment)?;
-    }
-    Ok(Prepared { environment })
+    parts: impl Into<Vec<Part>>,
+    build: impl FnOnce(&Prepared) -> Result<T>,
+) -> Result<(Prepared, T)> {
+    let mut parts = parts.into();
+    parts.sort();
+    parts.dedup();
+    let (libraries, servers): (Vec<Part>, Vec<Part>) =
+        parts.iter().partition(|part| **part == Part::RocksDb);
+    tools::check(&servers)?;
+    costs::step("install Debian packages", || {
+        packages::install_missing(packages::TO_BUILD)
+    })?;
+    let mut for_build = Prepared::default();
+    for_build.add(None, compiler::install(workspace)?);
+    for_build.add(None, jemalloc::find());
+    for_build.add_parts(workspace, &libraries)?;
+    let mut prepared = for_build.clone();
+    let (built, added) = std::thread::scope(|scope| {
+        let adding = scope.spawn(|| prepared.add_parts(workspace, &servers));
+        (build(&for_build), adding.join())
+    });
+    added.map_err(|_| anyhow!("the preparation of servers panicked"))??;
+    Ok((prepared, built?))
+}
+
+/// What a build for users links: RocksDB and jemalloc from the locked sources, not the ready ones of development builds.
+pub(crate) fn for_release(workspace: &Workspace) -> Result<Prepared> {
+    tools::check(&[])?;
+    packages::install_missing(packages::TO_BUILD)?;
+    let mut prepared = Prepared::default();
+    prepared.add(Some(Part::RocksDb), rocksdb::build(workspace)?);
+    Ok(prepared)
 }
 
 /// Gives what regraft builds kustomize and Helm folders with; fails with what is missing on this machine.
@@ -167,34 +163,20 @@ fn cxx() -> Command {
     Command::new(std::env::var_os("CXX").unwrap_or_else(|| "c++".into()))
 }
 
-/// Links under fixed names, for tests that people start without the environment.
-fn point_to_current(workspace: &Workspace, environment: &[(String, PathBuf)]) -> Result<()> {
-    let folder = workspace.cache.join("current");
-    std::fs::create_dir_all(&folder).with_context(|| format!("create {}", folder.display()))?;
-    for (_, program) in environment
-        .iter()
-        .filter(|(key, _)| key != "ROCKSDB_LIB_DIR" && key != "ROCKSDB_STATIC")
-    {
-        let name = program.file_name().context("a program has a name")?;
-        cache::link(&folder.join(name), program)?;
-    }
-    Ok(())
-}
-
 /// What an earlier command prepared besides, and still is there, stays in it.
-fn write_env(workspace: &Workspace, environment: &[(String, PathBuf)]) -> Result<()> {
+fn write_env(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     let path = workspace.cache.join("env.sh");
     let known = std::fs::read_to_string(&path).unwrap_or_default();
     let others = known.lines().filter(|line| {
         let export = line.strip_prefix("export ");
         let export = export.and_then(|export| export.split_once('='));
         export.is_some_and(|(key, value)| {
-            environment.iter().all(|(new, _)| new != key)
-                && Path::new(value.trim_matches('\'')).is_file()
+            prepared.environment().all(|(new, _)| new != key)
+                && Path::new(value.trim_matches('\'')).exists()
         })
     });
     let mut text = String::from("# For people who start cargo themselves: source this file.\n");
-    for (key, value) in environment {
+    for (key, value) in prepared.environment() {
         writeln!(text, "export {key}='{}'", value.display()).context("write to a string")?;
     }
     for line in others {

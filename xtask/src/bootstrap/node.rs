@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::conda;
-use super::controlplane::KUBERNETES;
+use super::controlplane::KUBERNETES_NODE;
 use super::go::{self, Program, Versioned};
 use super::packages;
 use super::unpack::{Unpacked, unpack};
@@ -77,7 +77,7 @@ pub(super) fn build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
     packages::install_missing(NEEDED)?;
     let containerd = unpack(workspace, &RUNTIME)?.join(RUNTIME.programs[0]);
     let mut found = go::build(workspace, &PROGRAMS)?;
-    let fetched = conda::fetch(workspace, &KUBERNETES)?;
+    let fetched = conda::fetch(workspace, &KUBERNETES_NODE)?;
     for program in [KUBELET, KUBE_PROXY] {
         let path = match &fetched {
             Some(folder) => folder.join(program.name),

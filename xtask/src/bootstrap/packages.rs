@@ -1,14 +1,15 @@
 //! Debian packages: finds the missing ones and installs them as root or with sudo.
 
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Result, bail};
 
 use crate::run;
 use crate::say;
 
-/// What building and testing need on Debian 12.
-pub(super) const NEEDED: &[&str] = &[
+/// What building and the demo need on Debian 12.
+pub(super) const TO_BUILD: &[&str] = &[
     "g++",
     "git",
     // jemalloc builds with it.
@@ -19,10 +20,15 @@ pub(super) const NEEDED: &[&str] = &[
     // bindgen loads libclang while RocksDB's bindings are made; its own headers come with -common.
     "libclang1-14",
     "libclang-common-14-dev",
-    // tar unpacks fixtures with it.
-    "xz-utils",
+    "libjemalloc-dev",
     // setpriv: ties servers of tests to the process that started them.
     "util-linux",
+];
+
+/// What tests need besides.
+pub(super) const TO_TEST: &[&str] = &[
+    // tar unpacks fixtures with it.
+    "xz-utils",
     // Networks and disks of tortured members; unshare and nsenter are of util-linux.
     "e2fsprogs",
     "iproute2",
@@ -59,9 +65,14 @@ pub(super) fn install_missing(needed: &[&'static str]) -> Result<()> {
     apt(&install)
 }
 
-/// Reads anew which packages there are.
+/// Reads anew which packages there are, once in a run.
 pub(super) fn update() -> Result<()> {
-    apt(&["update", "-q"])
+    static IS_CURRENT: AtomicBool = AtomicBool::new(false);
+    if !IS_CURRENT.load(Ordering::Relaxed) {
+        apt(&["update", "-q"])?;
+        IS_CURRENT.store(true, Ordering::Relaxed);
+    }
+    Ok(())
 }
 
 fn missing(needed: &[&'static str]) -> Result<Option<Vec<&'static str>>> {
@@ -99,19 +110,6 @@ fn apt(args: &[&str]) -> Result<()> {
         command.args(["-n", "env", "DEBIAN_FRONTEND=noninteractive", "apt-get"]);
         command
     };
-    // apt's own lines go where progress goes; standard output is for results.
-    let output = command
-        .args(args)
-        .env("DEBIAN_FRONTEND", "noninteractive")
-        .stdin(std::process::Stdio::null())
-        .output()
-        .context("start apt-get")?;
-    if !output.status.success() {
-        bail!(
-            "apt-get {} failed: {}",
-            args.join(" "),
-            String::from_utf8_lossy(&output.stderr).trim()
-        );
-    }
-    Ok(())
+    command.args(args).env("DEBIAN_FRONTEND", "noninteractive");
+    run::captured(&mut command).map(drop)
 }

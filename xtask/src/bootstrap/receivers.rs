@@ -22,18 +22,20 @@ const AIOSMTPD: Unpacked = Unpacked {
     programs: &["usr/lib/python3/dist-packages/aiosmtpd/smtp.py"],
 };
 
-/// Gives the variables by which the testbed finds both.
-pub(super) fn find(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+/// Gives the variable by which the testbed finds the mail server.
+pub(super) fn mail(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
     packages::install_missing(&["python3"])?;
     let module = unpack(workspace, &AIOSMTPD)?.join(AIOSMTPD.programs[0]);
-    Ok(vec![
-        ("REGRAFT_AIOSMTPD".to_owned(), module),
-        ("REGRAFT_KAFKA".to_owned(), kafka(workspace)?),
-    ])
+    Ok(vec![("REGRAFT_AIOSMTPD".to_owned(), module)])
+}
+
+/// The same for Kafka.
+pub(super) fn kafka(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+    Ok(vec![("REGRAFT_KAFKA".to_owned(), broker(workspace)?)])
 }
 
 /// Gives the broker's jar. The jars that it needs lie beside it.
-fn kafka(workspace: &Workspace) -> Result<PathBuf> {
+fn broker(workspace: &Workspace) -> Result<PathBuf> {
     if java_version().is_none_or(|version| version < JAVA_VERSION_MIN) {
         packages::install_missing(&["default-jre-headless"])?;
     }

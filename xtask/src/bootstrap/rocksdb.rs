@@ -1,4 +1,4 @@
-//! RocksDB as a static library, built once per machine and version.
+//! RocksDB as a static library, once per machine and version. Development builds take conda-forge's if they can.
 //!
 //! It is most of a cold build when cargo compiles it: 340 files that read the
 //! same headers again and again. Here the sources of the locked
@@ -18,17 +18,18 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, bail, ensure};
 
 use super::cache;
+use super::conda::{self, Download};
 use super::cross::{self, Cross};
-use super::{Prepared, cxx};
-use crate::clock;
+use super::{Prepared, cxx, packages};
 use crate::drive::Profile;
 use crate::metadata::Metadata;
 use crate::progress::Progress;
 use crate::run;
 use crate::workspace::Workspace;
+use crate::{clock, costs, say};
 
 const USUAL_TIME: Duration = Duration::from_secs(6 * 60);
 /// A whole archive is well above this; a cut copy is not.
@@ -43,11 +44,27 @@ const LINKED_LATER: [&str; 3] = ["LZ4_", "ZSTD_", "ZDICT_"];
 /// Listed, but librocksdb-sys brings its own.
 const REPLACED: &str = "util/build_version.cc";
 
+/// conda-forge's archive needs the C++ library of the compiler that made it, which may be newer than the system's.
+const DOWNLOAD: Download = Download {
+    name: "rocksdb",
+    packages: &[
+        "rocksdb=11.8.1=h5280e37_1_default",
+        "libstdcxx-devel_linux-64=14.4.0",
+    ],
+    files: &[
+        "lib/librocksdb.a",
+        "lib/gcc/x86_64-conda-linux-gnu/14.4.0/libstdc++.a",
+    ],
+};
+/// How the version of librocksdb-sys ends if the download fits it.
+const DOWNLOAD_FITS: &str = "+11.8.1";
+/// The linker looks for the C++ library beside the archive first, and finds this script.
+const LINKER_SCRIPT: &str = "libstdc++.so";
+
 /// What the build script of librocksdb-sys defines on Linux with our features.
 ///
-/// Level 1 halves the time of level 3. This archive serves development, tests
-/// and demo, whose state is small. Release builds link it too; what a higher
-/// level would gain them is not measured.
+/// Level 1 halves the time of level 3. What a higher level would gain a
+/// release is not measured.
 const FLAGS: [&str; 18] = [
     "-O1",
     "-std=c++20",
@@ -104,7 +121,42 @@ enum Variant<'a> {
     Cross(&'a Cross, Profile),
 }
 
-/// Gives the environment that makes librocksdb-sys link the cached archive.
+/// Gives the environment that makes librocksdb-sys link conda-forge's archive, or else the one of [`build`].
+pub(super) fn fetch_or_build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+    let fits = workspace
+        .locked_version("librocksdb-sys")?
+        .ends_with(DOWNLOAD_FITS);
+    if fits && let Some(folder) = conda::fetch(workspace, &DOWNLOAD)? {
+        match complete(workspace, &folder) {
+            Ok(()) => return Ok(variables(folder)),
+            Err(error) => say::note(&format!("cannot use conda-forge's RocksDB: {error:#}")),
+        }
+    }
+    build(workspace)
+}
+
+/// Adds the libraries that conda-forge's archive calls and ours does not: Snappy, zlib and its own C++ library.
+fn complete(workspace: &Workspace, folder: &Path) -> Result<()> {
+    let _lock = cache::lock(&workspace.cache, "rocksdb")?;
+    if folder.join(LINKER_SCRIPT).exists() {
+        return Ok(());
+    }
+    let sources = Sources::find(workspace, Variant::Native)?;
+    packages::install_missing(&["libsnappy-dev"])?;
+    let script = format!(
+        "GROUP(\"{}\" -l:libsnappy.a -lz)\n",
+        folder.join("libstdc++.a").display()
+    );
+    let work = folder.join("probe");
+    cache::fresh(&work)?;
+    cache::write(&work.join(LINKER_SCRIPT), &script)?;
+    probe(&sources, &folder.join(ARCHIVE), &work)?;
+    std::fs::rename(work.join(LINKER_SCRIPT), folder.join(LINKER_SCRIPT))
+        .with_context(|| format!("put the linker script into {}", folder.display()))?;
+    cache::remove(&work)
+}
+
+/// Gives the environment that makes librocksdb-sys link an archive of the locked sources.
 pub(super) fn build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
     build_variant(workspace, Variant::Native)
 }
@@ -134,10 +186,14 @@ fn build_variant(workspace: &Workspace, variant: Variant) -> Result<Vec<(String,
             compile(workspace, variant, &folder)?;
         }
     }
-    Ok(vec![
+    Ok(variables(folder))
+}
+
+fn variables(folder: PathBuf) -> Vec<(String, PathBuf)> {
+    vec![
         ("ROCKSDB_LIB_DIR".to_owned(), folder),
         ("ROCKSDB_STATIC".to_owned(), PathBuf::from("1")),
-    ])
+    ]
 }
 
 fn is_whole(archive: &Path) -> bool {
@@ -242,9 +298,10 @@ fn compile_groups(sources: &Sources, work: &Path, progress: &mut Progress) -> Re
                 results.push(result);
             }
             if failed {
-                return;
+                break;
             }
         }
+        costs::charged()
     };
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..cores).map(|_| scope.spawn(worker)).collect();
@@ -254,6 +311,8 @@ fn compile_groups(sources: &Sources, work: &Path, progress: &mut Progress) -> Re
             progress.tick(Some(finished as f64 / groups.len() as f64));
             clock::pause(WATCH_INTERVAL);
         }
+        let charged = workers.into_iter().filter_map(|worker| worker.join().ok());
+        charged.for_each(costs::charge);
     });
     let results = results.into_inner().unwrap_or_default();
     let objects: Vec<Vec<PathBuf>> = results.into_iter().collect::<Result<_>>()?;
@@ -308,6 +367,7 @@ fn probe(sources: &Sources, archive: &Path, work: &Path) -> Result<()> {
     let link = |more: &[&Path]| {
         let mut command = sources.compiler();
         command.arg(&source).args(more).arg(archive);
+        command.arg("-L").arg(work);
         command.args(["-pthread", "-ldl", "-o"]).arg(&program);
         command
             .env("LC_ALL", "C")
@@ -325,8 +385,12 @@ fn probe(sources: &Sources, archive: &Path, work: &Path) -> Result<()> {
             .iter()
             .any(|library| symbol.starts_with(library))
     };
-    if missing.is_empty() || !missing.iter().all(comes_later) {
-        bail!("the archive of RocksDB is not what was expected: {words}");
+    ensure!(
+        !missing.is_empty(),
+        "the archive of RocksDB is not what was expected: {words}"
+    );
+    if let Some(symbol) = missing.iter().find(|symbol| !comes_later(symbol)) {
+        bail!("the archive of RocksDB needs {symbol}, which no linked library has");
     }
     let stubs = work.join("stubs.cc");
     let text: String = missing

@@ -4,15 +4,15 @@ use std::process::Command;
 
 use anyhow::{Result, bail};
 
-use super::Parts;
+use super::Part;
 use crate::cargo::CLIPPY;
 use crate::run;
 
 /// The Go that Kubernetes 1.36 asks for.
 const LEAST_GO: (u32, u32) = (1, 26);
 
-/// Fails with everything that is missing for these parts, each with what to do.
-pub(crate) fn check(parts: Parts) -> Result<()> {
+/// Fails with everything that is missing for these servers, each with what to do.
+pub(crate) fn check(servers: &[Part]) -> Result<()> {
     let mut missing = Vec::new();
     if run::captured(Command::new("cargo").arg("--version")).is_err() {
         missing.push("cargo: install Rust (the version is in rust-toolchain.toml)".to_owned());
@@ -22,7 +22,7 @@ pub(crate) fn check(parts: Parts) -> Result<()> {
             "{CLIPPY}: rustup component add clippy; it compiles and lints our crates"
         ));
     }
-    if parts != Parts::Build {
+    if servers.iter().any(|part| *part != Part::SystemTools) {
         missing.extend(missing_go());
     }
     if missing.is_empty() {

@@ -58,10 +58,16 @@ pub(super) fn build(
         )
     };
     let (regraft, linked) = if cross.is_none() && profile == Profile::Dev {
-        let folder = drive::build_only(workspace, prepared, profile, &["regraft"])?;
+        let folder = drive::build(workspace, prepared, profile, &["regraft"])?;
         (folder.join("regraft"), Vec::new())
     } else {
-        standalone(workspace, prepared, cross.as_ref(), profile, &builder)?
+        standalone(
+            workspace,
+            &bootstrap::for_release(workspace)?,
+            cross.as_ref(),
+            profile,
+            &builder,
+        )?
     };
     Ok(Built {
         architecture,

@@ -74,7 +74,7 @@ pub(crate) fn package(workspace: &Workspace, options: &Options) -> Result<PathBu
         say::note(&format!("this build is marked as unreleased: {reason}"));
     }
     let prepared = bootstrap::prepare(workspace, Parts::Build)?;
-    let tools = drive::build_only(workspace, &prepared, Profile::Dev, &["ship"])?;
+    let tools = drive::build(workspace, &prepared, Profile::Dev, &["ship"])?;
     let mut builds = Vec::new();
     for architecture in architectures {
         builds.push(compile::build(

@@ -353,7 +353,7 @@ fn build(workspace: &Workspace, profile: Profile) -> Result<PathBuf> {
     let name = "quality";
     if profile == Profile::Dev {
         let prepared = bootstrap::prepare(workspace, Parts::Build)?;
-        return Ok(drive::build(workspace, &prepared, profile)?.join(name));
+        return Ok(drive::build(workspace, &prepared, profile, &[name])?.join(name));
     }
     let build = [
         "build",

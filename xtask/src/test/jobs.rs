@@ -1,10 +1,10 @@
-//! Divides the tests into jobs, each one process, and says which cannot run on this machine.
+//! Chooses tests, and divides them into jobs, each one process.
 
-use std::process::Command;
+use std::collections::BTreeSet;
 
-use super::suites::Suite;
-use crate::bootstrap::{Deployer, Prepared};
-use crate::run;
+use super::needs::{self, CONDITIONS, FULL_ONLY};
+use super::suites::{self, Suite};
+use crate::bootstrap::{Part, Prepared};
 
 /// Part of the names of the tests that run in simulated time.
 const SIMULATED: &str = "simulation::";
@@ -13,42 +13,9 @@ const END_TO_END: &str = "node/";
 /// The unit tests of that crate.
 const UNIT: &str = "node/regraft";
 
-/// The tests that are marked `#[ignore]` because a machine may lack something.
-const NEEDS: [Need; 4] = [
-    Need {
-        tests: "diff/health_suites",
-        what: "REGRAFT_DATA, a folder with the suites of other projects",
-        is_met: |_| std::env::var_os("REGRAFT_DATA").is_some_and(|data| !data.is_empty()),
-    },
-    Need {
-        tests: "replica/full_disk",
-        what: "the right to mount in a namespace",
-        is_met: |_| may_unshare("--mount -- mount -t tmpfs tmpfs /mnt"),
-    },
-    Need {
-        tests: "node/alongside::argocd",
-        what: "Argo CD from conda-forge (micromamba on the PATH), and the right to make a network namespace",
-        is_met: |prepared| prepared.has(Deployer::ArgoCd) && may_unshare("--net true"),
-    },
-    Need {
-        tests: "node/alongside::flux",
-        what: "Flux, which `cargo xtask test --deployer flux` builds once",
-        is_met: |prepared| prepared.has(Deployer::Flux),
-    },
-];
-
-struct Need {
-    /// A filter.
-    tests: &'static str,
-    what: &'static str,
-    is_met: fn(&Prepared) -> bool,
-}
-
 /// How a job uses the machine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Load {
-    /// One test with servers and members of its own.
-    EndToEnd,
     /// Tests that mostly wait for servers, and must not wait for a processor.
     Waits,
     /// Tests that read no clock. They take the processor time that is left.
@@ -57,67 +24,107 @@ pub(super) enum Load {
 
 /// Tests of one suite that run in one process.
 pub(super) struct Job<'a> {
+    pub(super) name: String,
     pub(super) suite: &'a Suite,
     pub(super) tests: Vec<&'a str>,
     pub(super) load: Load,
 }
 
-/// What to run, the longest jobs first, and a line for each need that is not met.
-pub(super) fn plan<'a>(
-    suites: &'a [Suite],
-    filters: &[String],
-    prepared: &Prepared,
-) -> (Vec<Job<'a>>, Vec<String>) {
-    let (mut jobs, mut skipped) = (Vec::new(), Vec::new());
-    for suite in suites {
-        let tests = suite.tests.iter().map(String::as_str);
-        let mut tests: Vec<&str> = tests.filter(|test| matches(suite, test, filters)).collect();
-        for need in &NEEDS {
-            let has_need = |test: &&str| matches(suite, test, &[need.tests.to_owned()]);
-            if tests.iter().any(has_need) && !(need.is_met)(prepared) {
-                skipped.push(format!("{}: it needs {}", need.tests, need.what));
-                tests.retain(|test| !has_need(test));
-            }
+/// Keeps the tests whose name contains a filter; all if there is none.
+pub(super) fn keep_matching(suites: &mut [Suite], filters: &[String]) {
+    take(suites, |name| {
+        !filters.is_empty() && !filters.iter().any(|filter| name.contains(filter))
+    });
+}
+
+/// Removes the tests of `--full`. Gives a line for each row of them.
+pub(super) fn leave_to_full(suites: &mut [Suite]) -> Vec<String> {
+    let line = |filter: &&str| {
+        let count = take(suites, |name| name.starts_with(filter));
+        (count > 0).then(|| with_count(filter, count))
+    };
+    FULL_ONLY.iter().filter_map(line).collect()
+}
+
+/// Removes the tests that cannot run on this machine. Gives a line for each condition that is not met.
+pub(super) fn skip(suites: &mut [Suite], prepared: &Prepared) -> Vec<String> {
+    let mut skipped = Vec::new();
+    for condition in &CONDITIONS {
+        let has_it = |name: &str| name.starts_with(condition.tests);
+        if names(suites).any(|name| has_it(&name)) && !(condition.is_met)(prepared) {
+            take(suites, has_it);
+            skipped.push(format!("{}: it needs {}", condition.tests, condition.what));
         }
-        jobs.extend(divide(suite, tests));
     }
-    jobs.sort_by_key(|job| job.load);
-    (jobs, skipped)
+    skipped
 }
 
-fn matches(suite: &Suite, test: &str, filters: &[String]) -> bool {
-    let name = format!("{}::{test}", suite.name);
-    filters.is_empty() || filters.iter().any(|filter| name.contains(filter))
+/// The whole name of each test.
+pub(super) fn names(suites: &[Suite]) -> impl Iterator<Item = String> {
+    suites
+        .iter()
+        .flat_map(|suite| suite.tests.iter().map(|test| whole_name(&suite.name, test)))
 }
 
-fn divide<'a>(suite: &'a Suite, tests: Vec<&'a str>) -> Vec<Job<'a>> {
-    let job = |load, tests| Job { suite, tests, load };
-    if suite.name.starts_with(END_TO_END) && suite.name != UNIT {
-        let alone = tests.into_iter().map(|test| vec![test]);
-        return alone.map(|test| job(Load::EndToEnd, test)).collect();
+/// The jobs, with the plays of members first. They are the longest, unless a record tells better.
+pub(super) fn divide(suites: &[Suite]) -> Vec<Job<'_>> {
+    let (mut plays, mut others) = (Vec::new(), Vec::new());
+    for suite in suites {
+        let job = |name, load, tests| Job {
+            name,
+            suite,
+            tests,
+            load,
+        };
+        let tests = suite.tests.iter().map(String::as_str);
+        if suite.name.starts_with(END_TO_END) && suite.name != UNIT {
+            plays.extend(
+                tests.map(|test| job(whole_name(&suite.name, test), Load::Waits, vec![test])),
+            );
+        } else if suites::is_pure(&suite.name) {
+            others.push(job(suite.name.clone(), Load::Computes, tests.collect()));
+        } else {
+            let (simulated, waiting) = tests.partition(|test| test.contains(SIMULATED));
+            others.push(job(suite.name.clone(), Load::Waits, waiting));
+            others.push(job(
+                whole_name(&suite.name, "simulation"),
+                Load::Computes,
+                simulated,
+            ));
+        }
     }
-    let computes = |test: &&str| suite.is_pure || test.contains(SIMULATED);
-    let (computing, waiting) = tests.into_iter().partition(computes);
-    let mut jobs = vec![job(Load::Waits, waiting), job(Load::Computes, computing)];
-    jobs.retain(|job| !job.tests.is_empty());
-    jobs
+    plays.extend(others.into_iter().filter(|job| !job.tests.is_empty()));
+    plays
 }
 
-fn may_unshare(args: &str) -> bool {
-    let rights: [&[&str]; 2] = [&[], &["--user", "--map-root-user"]];
-    rights.into_iter().any(|rights| {
-        let mut unshare = Command::new("unshare");
-        run::captured(unshare.args(rights).args(args.split(' '))).is_ok()
-    })
+pub(super) fn with_count(name: &str, tests: usize) -> String {
+    match tests {
+        0 | 1 => name.to_owned(),
+        _ => format!("{name} ({tests} tests)"),
+    }
+}
+
+fn whole_name(suite: &str, test: &str) -> String {
+    format!("{suite}::{test}")
+}
+
+/// Removes tests by their whole name; gives their number.
+fn take(suites: &mut [Suite], is_taken: impl Fn(&str) -> bool) -> usize {
+    let taken = |Suite { name, tests, .. }: &mut Suite| {
+        tests
+            .extract_if(.., |test| is_taken(&whole_name(name, test)))
+            .count()
+    };
+    suites.iter_mut().map(taken).sum()
 }
 
 impl Job<'_> {
-    /// Its name for people, which is a filter for it too.
-    pub(super) fn name(&self) -> String {
-        match self.tests.as_slice() {
-            [test] => format!("{}::{test}", self.suite.name),
-            tests => format!("{} ({} tests)", self.suite.name, tests.len()),
+    pub(super) fn parts(&self) -> Vec<Part> {
+        let mut parts = BTreeSet::new();
+        for test in &self.tests {
+            parts.extend(needs::parts(&whole_name(&self.suite.name, test)));
         }
+        Vec::from_iter(parts)
     }
 }
 
@@ -125,7 +132,7 @@ impl Job<'_> {
 mod tests {
     use super::*;
 
-    fn check(filters: &[&str], expected: &[(Load, &str)]) {
+    fn suites(filters: &[&str]) -> [Suite; 5] {
         let suites = [
             ("engine/steps", &["storms::holds", "storms::ends"][..]),
             ("node/alongside", &["flux::heals", "audits"]),
@@ -133,43 +140,56 @@ mod tests {
             ("node/regraft", &["parses", "prints"]),
             ("replica/lib", &["votes", "simulation::survives"]),
         ];
-        let suites = suites.map(|(name, tests)| Suite {
+        let mut suites = suites.map(|(name, tests)| Suite {
             name: name.to_owned(),
             program: name.into(),
             folder: name.into(),
-            is_pure: name.starts_with("engine"),
             tests: tests.iter().map(|test| (*test).to_owned()).collect(),
         });
-        let filters: Vec<String> = filters.iter().map(|filter| (*filter).to_owned()).collect();
-        let (jobs, _) = plan(&suites, &filters, &Prepared::default());
-        let names: Vec<String> = jobs.iter().map(Job::name).collect();
-        let loads = jobs.iter().map(|job| job.load);
-        let planned: Vec<_> = loads.zip(names.iter().map(String::as_str)).collect();
-        assert_eq!(planned, expected);
+        let filters = Vec::from_iter(filters.iter().map(|filter| (*filter).to_owned()));
+        keep_matching(&mut suites, &filters);
+        skip(&mut suites, &Prepared::default());
+        suites
+    }
+
+    fn check(filters: &[&str], expected: &[(Load, &str, usize)]) {
+        let suites = suites(filters);
+        let jobs = divide(&suites);
+        let planned = jobs
+            .iter()
+            .map(|job| (job.load, job.name.as_str(), job.tests.len()));
+        assert_eq!(Vec::from_iter(planned), expected);
     }
 
     #[test]
     fn each_test_that_can_run_is_in_one_job_and_those_with_members_come_first() {
         let expected = [
-            (Load::EndToEnd, "node/alongside::audits"),
-            (Load::EndToEnd, "node/members::backup"),
-            (Load::EndToEnd, "node/members::restore"),
-            (Load::Waits, "node/regraft (2 tests)"),
-            (Load::Waits, "replica/lib::votes"),
-            (Load::Computes, "engine/steps (2 tests)"),
-            (Load::Computes, "replica/lib::simulation::survives"),
+            (Load::Waits, "node/alongside::audits", 1),
+            (Load::Waits, "node/members::backup", 1),
+            (Load::Waits, "node/members::restore", 1),
+            (Load::Computes, "engine/steps", 2),
+            (Load::Waits, "node/regraft", 2),
+            (Load::Waits, "replica/lib", 1),
+            (Load::Computes, "replica/lib::simulation", 1),
         ];
         check(&[], &expected);
     }
 
     #[test]
     fn a_filter_names_a_crate_a_suite_or_a_test() {
-        check(&["engine/"], &[(Load::Computes, "engine/steps (2 tests)")]);
+        check(&["engine/"], &[(Load::Computes, "engine/steps", 2)]);
         let expected = [
-            (Load::EndToEnd, "node/members::backup"),
-            (Load::Computes, "engine/steps::storms::ends"),
+            (Load::Waits, "node/members::backup", 1),
+            (Load::Computes, "engine/steps", 1),
         ];
         check(&["steps::storms::e", "backup"], &expected);
         check(&["nothing"], &[]);
+    }
+
+    #[test]
+    fn a_job_needs_only_the_parts_of_its_tests() {
+        let parts = |filter| divide(&suites(&[filter]))[0].parts();
+        assert_eq!(parts("engine/"), []);
+        assert_eq!(parts("backup"), [Part::SystemTools, Part::Builder]);
     }
 }

@@ -1,155 +1,263 @@
 //! `cargo xtask test`: everything that proves this tree, on a bare machine, leaving nothing behind.
 //!
 //! ```text
-//! suites (cargo builds them) ─> jobs (filters, needs) ─> runner ─> a line for each job
+//! sources (filters) ─> suites (cargo builds them) ─> jobs (tier, needs) ─> runner ─> a line for each job, the dearest steps
 //! ```
 
 mod jobs;
+mod names;
+mod needs;
+mod planes;
+mod programs;
+mod record;
 mod runner;
 mod suites;
 
-use std::path::Path;
-use std::process::Command;
+use std::path::PathBuf;
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, ensure};
 
-use self::jobs::Load;
-use self::runner::{Failures, Task};
-use self::suites::Scope;
-use crate::bootstrap::{self, Deployer, Parts, Prepared};
+use self::jobs::Job;
+use self::programs::Programs;
+use self::runner::{Runner, Task};
+use self::suites::Suite;
+use crate::bootstrap::{self, Deployer, Part, Parts, Prepared};
 use crate::clock::{Stopwatch, human};
 use crate::drive::{self, Profile};
+use crate::metadata::Metadata;
 use crate::workspace::Workspace;
-use crate::{cargo, leftovers, say, verify};
-
-/// Seeds of every run; the long search is `cargo xtask sim --seeds 2000`.
-const SEEDS: &str = "--seeds 300";
-/// Every kind of fault once; a long run is `cargo xtask torture --minutes 60`.
-const TORTURE: &str = "torture --minutes=2 --seed=5";
-/// Plays on real containers that end within about a minute, one or two of each group. `cargo xtask incidents` plays all.
-const INCIDENTS: &str = "crashing-image missing-image wrong-command out-of-memory missing-key stateful-set \
-                         refused-by-admission database-gone registry-down quota-exceeded";
+use crate::{costs, leftovers, run, say, verify};
 
 /// What to test.
 #[derive(clap::Args)]
 pub(crate) struct Options {
+    /// Also the long searches and the dearest plays
+    #[arg(long, conflicts_with_all = ["fast", "filters"])]
+    full: bool,
     /// Only the tests of the pure crates, which need no server
     #[arg(long)]
     fast: bool,
     /// Build or fetch this tool, so that its plays are not skipped; Flux takes minutes, once
     #[arg(long, value_enum, conflicts_with = "fast")]
     deployer: Option<Deployer>,
-    /// Only the tests whose name contains one of these; a name is `CRATE/SUITE::TEST`, such as `engine/steps::drift`
+    /// Print what passing tests wrote, such as their figures
+    #[arg(long, requires = "filters")]
+    show_output: bool,
+    /// Only the tests whose name contains one of these, also those of --full; a name is `CRATE/SUITE::TEST`, such as `engine/steps::drift`
     filters: Vec<String>,
 }
 
+/// How much a whole run does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Tier {
+    Default,
+    Full,
+}
+
+/// One run, and what its last lines will say.
+struct Run<'a> {
+    workspace: &'a Workspace,
+    shows_output: bool,
+    watch: Stopwatch,
+    runner: Runner,
+    tests: usize,
+    skipped: Vec<String>,
+    left_to_full: Vec<String>,
+}
+
 pub(crate) fn test(workspace: &Workspace, options: &Options) -> Result<()> {
-    let watch = Stopwatch::start();
-    let step = |name: &str| say::line(&format!("== {name} (after {})", human(watch.elapsed())));
-    let is_whole = !options.fast && options.filters.is_empty();
-    let (scope, parts) = match (options.fast, is_whole) {
-        (true, _) => (Scope::Pure, Parts::Build),
-        (false, false) => (Scope::All, Parts::All),
-        (false, true) => (Scope::All, Parts::Proof),
+    let mut run = Run {
+        workspace,
+        shows_output: options.show_output,
+        watch: Stopwatch::start(),
+        runner: Runner::new(record::read(workspace)),
+        tests: 0,
+        skipped: Vec::new(),
+        left_to_full: Vec::new(),
     };
-    let mut prepared = bootstrap::prepare_with(workspace, parts, options.deployer)?;
-    if options.fast {
-        // The tests of `remedy` revert real charts.
-        let builder = ("REGRAFT_BUILDER".to_owned(), bootstrap::builder(workspace)?);
-        prepared.environment.push(builder);
+    if let Some(deployer) = options.deployer {
+        deployer.require(workspace)?;
     }
-    let before = leftovers::running(workspace, &prepared);
-    if is_whole {
-        step("verify and build");
-        verify::verify(workspace, &prepared)?;
-    }
-    let suites = suites::build(workspace, &prepared, scope)?;
-    let (jobs, mut skipped) = jobs::plan(&suites, &options.filters, &prepared);
-    if jobs.is_empty() && skipped.is_empty() {
-        bail!("no test has {:?} in its name", options.filters);
-    }
-    let tasks = jobs.iter().map(|job| Task::of(job, workspace, &prepared));
-    let failures = Failures::default();
-    step("test");
-    if is_whole {
-        let binaries = drive::build(workspace, &prepared, Profile::Dev)?;
-        let program = |name: &str, args: &str, load| {
-            driver(workspace, &prepared, &binaries, (name, args), load)
-        };
-        let seeds = program("sim", SEEDS, Load::Computes);
-        let others = other_tests(workspace, &prepared);
-        failures.run(tasks.chain([seeds]).chain(others).collect());
-        step("torture and upgrade three members");
-        let mut trios = vec![program("trial", TORTURE, Load::Waits)];
-        if bootstrap::released::has_history(workspace) {
-            trios.push(program("upgrade", "", Load::Waits));
-        } else {
-            skipped.push("upgrade: it needs the released commit in Git's history".to_owned());
-        }
-        failures.run(trios);
-        // Real probes fail on a busy machine, so these run alone.
-        step("play incidents on real containers");
-        match bootstrap::missing_for_nodes() {
-            Some(what) => skipped.push(format!("incidents: they need {what}")),
-            None => failures.run(vec![program("incidents", INCIDENTS, Load::Waits)]),
-        }
+    let metadata = Metadata::read(workspace, &Prepared::default())?;
+    let prepared = if options.fast || !options.filters.is_empty() {
+        run.some(&metadata, options)?
     } else {
-        failures.run(tasks.collect());
-    }
-    for line in &skipped {
-        say::line(&format!("skipped {line}"));
-    }
-    failures.into_result()?;
-    leftovers::none_since(&before, workspace, &prepared, "the tests")?;
-    let count: usize = jobs.iter().map(|job| job.tests.len()).sum();
-    let time = human(watch.elapsed());
-    say::line(&format!("all green in {time}, with {count} tests"));
-    Ok(())
-}
-
-/// The examples in the docs of our libraries, the tests of the Go helper, and those of the JSON Schemas.
-fn other_tests(workspace: &Workspace, prepared: &Prepared) -> [Task; 3] {
-    let args = ["test", "--workspace", "--locked", "--doc"];
-    let examples = cargo::command(workspace, prepared, &args);
-    let go_test = |args: &[&str]| {
-        let mut go = bootstrap::go(&workspace.root.join("builder"));
-        go.envs(prepared.environment.iter().map(|(key, value)| (key, value)));
-        go.arg("test").args(args);
-        go
+        run.whole(
+            &metadata,
+            if options.full {
+                Tier::Full
+            } else {
+                Tier::Default
+            },
+        )?
     };
-    let tests = [
-        ("examples in the docs", examples),
-        ("builder", go_test(&["."])),
-        // Go would cache the result although files outside the module have changed.
-        ("schemas", go_test(&["-count=1", "./schemas"])),
-    ];
-    tests.map(|(name, command)| Task {
-        name: name.to_owned(),
-        command,
-        load: Load::Waits,
-        is_shown: false,
-    })
+    run.finish(&prepared)
 }
 
-/// A program of the workspace that gives its verdict by its exit code, and figures in its output.
-fn driver(
-    workspace: &Workspace,
-    prepared: &Prepared,
-    binaries: &Path,
-    (name, args): (&str, &str),
-    load: Load,
-) -> Task {
-    let mut command = Command::new(binaries.join(name));
-    command
-        .args(args.split_whitespace())
-        .current_dir(&workspace.root)
-        .env("REGRAFT_BINARY", binaries.join("regraft"))
-        .envs([leftovers::mark()])
-        .envs(prepared.environment.iter().map(|(key, value)| (key, value)));
-    Task {
-        name: name.to_owned(),
-        command,
-        load,
-        is_shown: true,
+/// Builds the test program of one suite.
+pub(crate) fn program(workspace: &Workspace, prepared: &Prepared, suite: &str) -> Result<PathBuf> {
+    let metadata = Metadata::read(workspace, prepared)?;
+    let mut sources = suites::sources(&metadata)?;
+    sources.retain(|source| source.name == suite);
+    let built = suites::build(workspace, prepared, &metadata, &sources)?.pop();
+    Ok(built
+        .with_context(|| format!("there is no suite {suite}"))?
+        .program)
+}
+
+impl Run<'_> {
+    /// Builds and prepares only what the chosen tests need.
+    fn some(&mut self, metadata: &Metadata, options: &Options) -> Result<Prepared> {
+        let (workspace, filters) = (self.workspace, &options.filters);
+        let mut sources = suites::sources(metadata)?;
+        sources.retain(|source| !options.fast || suites::is_pure(&source.name));
+        sources.retain(|source| {
+            filters.is_empty() || filters.iter().any(|filter| source.names.may_match(filter))
+        });
+        let stores = |source: &suites::Source<'_>| {
+            metadata
+                .linked_by(source.package)
+                .contains_key("librocksdb-sys")
+        };
+        let mut parts = Vec::from_iter(sources.iter().any(stores).then_some(Part::RocksDb));
+        let prepared = bootstrap::prepare(workspace, parts.clone())?;
+        let mut suites = suites::build(workspace, &prepared, metadata, &sources)?;
+        jobs::keep_matching(&mut suites, filters);
+        if filters.is_empty() {
+            self.left_to_full = jobs::leave_to_full(&mut suites);
+        }
+        for filter in filters {
+            ensure!(
+                jobs::names(&suites).any(|name| name.contains(filter)),
+                "no test has {filter:?} in its name; a name is CRATE/SUITE::TEST, such as engine/steps::drift"
+            );
+        }
+        parts.extend(jobs::divide(&suites).iter().flat_map(Job::parts));
+        let prepared = bootstrap::prepare(workspace, parts)?;
+        self.suites(&mut suites, &prepared, Vec::new())?;
+        Ok(prepared)
+    }
+
+    fn whole(&mut self, metadata: &Metadata, tier: Tier) -> Result<Prepared> {
+        let workspace = self.workspace;
+        let no_nodes = bootstrap::missing_for_nodes();
+        let upgrades = tier == Tier::Full && bootstrap::released::has_history(workspace);
+        let more = [
+            no_nodes.is_none().then_some(Part::Nodes),
+            upgrades.then_some(Part::Released),
+        ];
+        let sources = suites::sources(metadata)?;
+        self.announce("prepare and build");
+        let (prepared, mut suites) = bootstrap::prepare_beside(
+            workspace,
+            Parts::All.and(more.into_iter().flatten()),
+            |prepared| suites::build_all(workspace, prepared, &sources),
+        )?;
+        needs::check_rows(&Vec::from_iter(jobs::names(&suites)))?;
+        self.announce("verify");
+        verify::verify(workspace, &prepared)?;
+        if tier == Tier::Default {
+            self.left_to_full = jobs::leave_to_full(&mut suites);
+            self.left_to_full
+                .extend(programs::FULL_ONLY.map(str::to_owned));
+        }
+        let programs = Programs {
+            workspace,
+            prepared: &prepared,
+            tier,
+        };
+        self.suites(&mut suites, &prepared, programs.beside_tests()?)?;
+        if tier == Tier::Full {
+            self.announce("torture and upgrade three members");
+            let mut trios = vec![programs.torture()];
+            if upgrades {
+                trios.push(programs.upgrade());
+            } else {
+                self.skipped
+                    .push("upgrade: it needs the released commits in Git's history".to_owned());
+            }
+            self.runner.run(trios);
+        }
+        // Real probes fail on a busy machine, so these run alone.
+        self.announce("play incidents on real containers");
+        match no_nodes {
+            Some(what) => self.skipped.push(format!("incidents: they need {what}")),
+            None => self.runner.run(vec![programs.incidents()]),
+        }
+        let costs = costs::ended();
+        record::update(workspace, &costs)?;
+        self.announce(&format!(
+            "the dearest steps; {} has all",
+            record::path(workspace).display()
+        ));
+        say::line(&costs::table(&costs).join("\n"));
+        Ok(prepared)
+    }
+
+    /// Runs the tests that can run here, beside the other tasks.
+    fn suites(
+        &mut self,
+        suites: &mut [Suite],
+        prepared: &Prepared,
+        others: Vec<Task>,
+    ) -> Result<()> {
+        self.skipped.extend(jobs::skip(suites, prepared));
+        self.tests = jobs::names(suites).count();
+        let jobs = jobs::divide(suites);
+        let mut tasks = Vec::from_iter(
+            jobs.iter()
+                .map(|job| Task::of(job, self.workspace, prepared)),
+        );
+        if self.shows_output {
+            tasks.iter_mut().for_each(Task::show_output);
+        }
+        tasks.extend(others);
+        let with_planes = jobs
+            .iter()
+            .filter(|job| job.parts().contains(&Part::ControlPlane));
+        // Jobs that all start at once have nothing to hand on.
+        if with_planes.count() <= runner::WAITING_MIN {
+            self.announce("test");
+            self.runner.run(tasks);
+            return Ok(());
+        }
+        let binaries = drive::build(self.workspace, prepared, Profile::Dev, &[planes::PROGRAM])?;
+        self.announce("test");
+        planes::with_pool(&binaries, prepared, |pool| {
+            for task in &mut tasks {
+                task.command.envs([pool]);
+            }
+            self.runner.run(tasks);
+        })
+    }
+
+    fn announce(&self, name: &str) {
+        say::line(&format!(
+            "== {name} (after {})",
+            human(self.watch.elapsed())
+        ));
+    }
+
+    fn finish(self, prepared: &Prepared) -> Result<()> {
+        for line in &self.skipped {
+            say::line(&format!("skipped {line}"));
+        }
+        if !self.left_to_full.is_empty() {
+            say::line(&format!(
+                "left to --full:\n  {}",
+                self.left_to_full.join("\n  ")
+            ));
+        }
+        self.runner.into_result()?;
+        leftovers::none_since(&Default::default(), self.workspace, prepared, "the tests")?;
+        let (time, processor_s) = (
+            human(self.watch.elapsed()),
+            run::processor_time("self").as_secs(),
+        );
+        say::line(&format!(
+            "all green in {time} ({processor_s} processor seconds), with {} tests",
+            self.tests
+        ));
+        Ok(())
     }
 }

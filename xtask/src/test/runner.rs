@@ -1,18 +1,20 @@
 //! Runs jobs side by side, and reports each when it ends. A failure stops nothing else.
 
+use std::cmp::Reverse;
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, bail};
 
-use super::jobs::{Job, Load};
+use super::jobs::{self, Job, Load};
+use super::record::Record;
 use crate::bootstrap::Prepared;
-use crate::clock::{Stopwatch, human};
+use crate::clock::human;
 use crate::workspace::Workspace;
-use crate::{leftovers, run, say};
+use crate::{costs, leftovers, run, say};
 
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
-const WAITING_MIN: usize = 4;
+pub(super) const WAITING_MIN: usize = 4;
 /// Gives property tests the same cases in each run. Set it to try others.
 const SEED: &str = "PROPTEST_RNG_SEED";
 /// The suite whose output people read: how far our verdicts agree with those of other projects.
@@ -23,14 +25,25 @@ pub(super) struct Task {
     pub(super) name: String,
     pub(super) command: Command,
     pub(super) load: Load,
+    /// How many tests it has, if that is known.
+    pub(super) tests: usize,
     /// Whether its output is shown although it passes.
     pub(super) is_shown: bool,
 }
 
 impl Task {
+    pub(super) fn new(name: &str, command: Command, load: Load) -> Self {
+        Self {
+            name: name.to_owned(),
+            command,
+            load,
+            tests: 0,
+            is_shown: false,
+        }
+    }
+
     /// Starts the test program as cargo would.
     pub(super) fn of(job: &Job<'_>, workspace: &Workspace, prepared: &Prepared) -> Self {
-        let is_shown = job.suite.name == SHOWN;
         let mut command = Command::new(&job.suite.program);
         command
             .current_dir(&job.suite.folder)
@@ -38,15 +51,21 @@ impl Task {
             .env("INSTA_WORKSPACE_ROOT", &workspace.root)
             .env(SEED, std::env::var_os(SEED).unwrap_or_else(|| "1".into()))
             .envs([leftovers::mark()])
-            .envs(prepared.environment.iter().map(|(key, value)| (key, value)))
+            .envs(prepared.only(&job.parts()).environment())
             .args(["--include-ignored", "--exact"])
-            .args(is_shown.then_some("--show-output"))
             .args(&job.tests);
-        Self {
-            name: job.name(),
-            command,
-            load: job.load,
-            is_shown,
+        let mut task = Self::new(&job.name, command, job.load);
+        task.tests = job.tests.len();
+        if job.suite.name == SHOWN {
+            task.show_output();
+        }
+        task
+    }
+
+    /// Only for a test program.
+    pub(super) fn show_output(&mut self) {
+        if !std::mem::replace(&mut self.is_shown, true) {
+            self.command.arg("--show-output");
         }
     }
 }
@@ -55,13 +74,29 @@ impl Task {
 const EXCERPT_LINES_MAX: usize = 12;
 const EXCERPT_CHARS_MAX: usize = 600;
 
-/// What has failed so far, each with its reason. Many CI services show only the end of a long output.
-#[derive(Default)]
-pub(super) struct Failures(Mutex<Vec<String>>);
+/// Runs tasks, and collects their failures.
+pub(super) struct Runner {
+    record: Record,
+    /// Each with its reason. Many CI services show only the end of a long output.
+    failures: Mutex<Vec<String>>,
+}
 
-impl Failures {
-    /// Runs all tasks, in their order within each kind of load.
-    pub(super) fn run(&self, tasks: Vec<Task>) {
+impl Runner {
+    pub(super) fn new(record: Record) -> Self {
+        Self {
+            record,
+            failures: Mutex::default(),
+        }
+    }
+
+    /// Runs all tasks, the longest first. One without a record may be the longest of all.
+    pub(super) fn run(&self, mut tasks: Vec<Task>) {
+        let wall_ms = |task: &Task| {
+            self.record
+                .get(&task.name)
+                .map_or(u128::MAX, |times| times.wall_ms)
+        };
+        tasks.sort_by_key(|task| Reverse(wall_ms(task)));
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let (computing, waiting): (Vec<_>, Vec<_>) = tasks
             .into_iter()
@@ -79,26 +114,35 @@ impl Failures {
     }
 
     fn one(&self, mut task: Task) {
-        let watch = Stopwatch::start();
-        let (output, ended) = match task.load {
+        let ((output, ended), cost) = costs::measured(&task.name, || match task.load {
             Load::Computes => run::collected(&mut run::at_low_priority(&task.command)),
-            Load::EndToEnd | Load::Waits => run::collected(&mut task.command),
-        };
+            Load::Waits => run::collected(&mut task.command),
+        });
         let verdict = if ended.is_ok() { "ok     " } else { "FAILED " };
-        let mut report = format!("{verdict} {} ({})", task.name, human(watch.elapsed()));
+        let (name, processor_s) = (
+            jobs::with_count(&task.name, task.tests),
+            cost.processor.as_secs(),
+        );
+        let mut report = format!(
+            "{verdict} {name}: {}, {processor_s} s of processor",
+            human(cost.wall)
+        );
         if ended.is_err() || task.is_shown {
             report = format!("{report}\n{output}");
         }
         if let Err(error) = ended {
             report = format!("{report}{error:#}");
-            let mut names = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut names = self.failures.lock().unwrap_or_else(PoisonError::into_inner);
             names.push(format!("{}\n{}", task.name, excerpt(&output)));
         }
         say::line(&report);
     }
 
     pub(super) fn into_result(self) -> Result<()> {
-        let names = self.0.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let names = self
+            .failures
+            .into_inner()
+            .unwrap_or_else(PoisonError::into_inner);
         if !names.is_empty() {
             bail!(
                 "these failed; their whole output is above:\n  {}",

@@ -1,42 +1,41 @@
-//! Builds the test programs, and finds the tests in them.
+//! Chooses the test programs that filters need, builds them, and lists their tests.
 
-use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, ensure};
 use serde::Deserialize;
 
+use super::names::Names;
 use crate::bootstrap::Prepared;
-use crate::cargo;
-use crate::metadata::{Metadata, Target};
-use crate::run;
+use crate::metadata::{Metadata, Package, Target};
 use crate::verify::PURE;
 use crate::workspace::Workspace;
+use crate::{cargo, run};
 
 /// The folders of the other crates whose tests start no server.
 const ALSO_FAST: [&str; 2] = ["isotree", "sim"];
-/// These have no library to test. With them in a selection, the dependencies keep the features of the whole workspace.
-const FOR_FEATURES: [&str; 3] = ["regraft", "xtask", "xtask-codegen"];
 
-/// Which crates are tested.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Scope {
-    All,
-    Pure,
+/// A test program before its build.
+pub(super) struct Source<'a> {
+    /// The crate's folder and the target: `engine/steps`, `remedy/lib`.
+    pub(super) name: String,
+    pub(super) package: &'a Package,
+    target: &'a Target,
+    pub(super) names: Names,
 }
 
 /// One test program.
 pub(super) struct Suite {
-    /// The crate's folder and the target: `engine/steps`, `remedy/lib`.
     pub(super) name: String,
     pub(super) program: PathBuf,
     /// The folder of its crate.
     pub(super) folder: PathBuf,
-    pub(super) is_pure: bool,
     pub(super) tests: Vec<String>,
 }
 
-/// A line of `cargo --message-format=json` about a test program.
+/// A line of `cargo --message-format=json` about a program.
 #[derive(Deserialize)]
 struct Artifact {
     manifest_path: PathBuf,
@@ -50,70 +49,143 @@ struct Profile {
     test: bool,
 }
 
-pub(super) fn build(
-    workspace: &Workspace,
-    prepared: &Prepared,
-    scope: Scope,
-) -> Result<Vec<Suite>> {
-    let args = ["test", "--locked", "--no-run"];
-    let mut build = cargo::command(workspace, prepared, &args);
-    build.arg("--message-format=json-render-diagnostics");
-    match scope {
-        Scope::All => build.arg("--workspace"),
-        Scope::Pure => build.args(pure_targets(&Metadata::read(workspace, prepared)?)),
-    };
-    let output = build.stderr(Stdio::inherit()).output();
-    let output = output.context("start cargo")?;
-    if !output.status.success() {
-        bail!("the tests do not build: see above");
-    }
-    let lines = String::from_utf8_lossy(&output.stdout).into_owned();
-    let artifacts = lines
-        .lines()
-        .filter_map(|line| serde_json::from_str::<Artifact>(line).ok());
-    let mut suites = artifacts
-        .filter(|artifact| artifact.profile.test)
-        .map(Suite::of)
-        .collect::<Result<Vec<_>>>()?;
-    suites.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(suites)
-}
-
-fn is_pure(folder: &str) -> bool {
+/// Whether the suite of this name tests a pure crate.
+pub(super) fn is_pure(suite: &str) -> bool {
+    let folder = suite.split('/').next().unwrap_or_default();
     PURE.contains(&folder) || ALSO_FAST.contains(&folder)
 }
 
-/// The arguments of cargo that select the tests of the pure crates.
-fn pure_targets(metadata: &Metadata) -> Vec<String> {
-    let mut args = vec!["--lib".to_owned()];
-    args.extend(FOR_FEATURES.map(|name| format!("--package={name}")));
-    let members = metadata.members();
-    for package in members.filter(|package| is_pure(package.name.trim_start_matches("regraft-"))) {
-        args.push(format!("--package={}", package.name));
-        let targets = package.targets.iter();
-        let suites = targets.filter(|target| target.kind == ["test"]);
-        args.extend(suites.map(|suite| format!("--test={}", suite.name)));
+/// All test programs of the workspace.
+pub(super) fn sources(metadata: &Metadata) -> Result<Vec<Source<'_>>> {
+    let mut sources = Vec::new();
+    for package in metadata.members() {
+        for target in package.targets.iter().filter(|target| target.test) {
+            let name = name(&package.manifest_path, target);
+            let names = Names::read(&name, &target.src_path)?;
+            sources.push(Source {
+                name,
+                package,
+                target,
+                names,
+            });
+        }
     }
-    args
+    sources.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok(sources)
 }
 
-impl Suite {
-    fn of(artifact: Artifact) -> Result<Self> {
-        let folder = artifact.manifest_path.parent();
-        let folder = folder.context("a manifest has a folder")?.to_owned();
-        let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        let target = match artifact.target.kind.as_slice() {
-            [kind] if kind == "lib" => kind,
-            _ => &artifact.target.name,
-        };
+/// Builds every target of the workspace.
+pub(super) fn build_all(
+    workspace: &Workspace,
+    prepared: &Prepared,
+    sources: &[Source<'_>],
+) -> Result<Vec<Suite>> {
+    let built = artifacts(
+        workspace,
+        prepared,
+        &["build", "--workspace", "--all-targets"],
+    )?;
+    suites(sources, &built)
+}
+
+/// Builds only these programs.
+pub(super) fn build(
+    workspace: &Workspace,
+    prepared: &Prepared,
+    metadata: &Metadata,
+    sources: &[Source<'_>],
+) -> Result<Vec<Suite>> {
+    // Cargo joins the features of the selected packages. With those that have no library, dependencies keep the features of
+    // the whole workspace, and are not built again.
+    let has_library = |package: &&Package| package.targets.iter().any(is_library);
+    let for_features = Vec::from_iter(metadata.members().filter(|package| !has_library(package)));
+    // `--lib` holds for every selected package, so libraries get a call of their own.
+    let (libraries, others): (Vec<_>, Vec<_>) =
+        sources.iter().partition(|source| is_library(source.target));
+    let mut built = Vec::new();
+    for sources in [libraries, others]
+        .iter()
+        .filter(|sources| !sources.is_empty())
+    {
+        let packages = sources
+            .iter()
+            .map(|source| source.package)
+            .chain(for_features.iter().copied());
+        let mut args =
+            BTreeSet::from_iter(packages.map(|package| format!("--package={}", package.name)));
+        args.extend(sources.iter().map(|source| selection(source.target)));
+        let args = Vec::from_iter(
+            ["test", "--no-run"]
+                .into_iter()
+                .chain(args.iter().map(String::as_str)),
+        );
+        built.extend(artifacts(workspace, prepared, &args)?);
+    }
+    suites(sources, &built)
+}
+
+fn is_library(target: &Target) -> bool {
+    target.kind == ["lib"]
+}
+
+fn selection(target: &Target) -> String {
+    if is_library(target) {
+        return "--lib".to_owned();
+    }
+    format!("--{}={}", target.kind.concat(), target.name)
+}
+
+fn name(manifest: &Path, target: &Target) -> String {
+    let folder = manifest.parent().and_then(Path::file_name);
+    let target = if is_library(target) {
+        "lib"
+    } else {
+        &target.name
+    };
+    format!("{}/{target}", folder.unwrap_or_default().display())
+}
+
+fn artifacts(
+    workspace: &Workspace,
+    prepared: &Prepared,
+    command: &[&str],
+) -> Result<Vec<Artifact>> {
+    let args = [
+        command,
+        &["--locked", "--message-format=json-render-diagnostics"],
+    ]
+    .concat();
+    let lines = cargo::dev_build(workspace, prepared, "build the tests", &args)?;
+    let artifacts = lines
+        .lines()
+        .filter_map(|line| serde_json::from_str::<Artifact>(line).ok());
+    Ok(artifacts.filter(|artifact| artifact.profile.test).collect())
+}
+
+fn suites(sources: &[Source<'_>], built: &[Artifact]) -> Result<Vec<Suite>> {
+    let suite = |source: &Source<'_>| {
+        let is_its =
+            |artifact: &&Artifact| name(&artifact.manifest_path, &artifact.target) == source.name;
+        let artifact = built.iter().find(is_its);
+        let artifact = artifact.with_context(|| format!("cargo has not built {}", source.name))?;
         let list = run::captured(Command::new(&artifact.executable).arg("--list"))?;
         let tests = list.lines().filter_map(|line| line.strip_suffix(": test"));
-        Ok(Self {
-            name: format!("{name}/{target}"),
-            is_pure: is_pure(&name),
-            tests: tests.map(str::to_owned).collect(),
-            program: artifact.executable,
-            folder,
+        let tests = Vec::from_iter(tests.map(str::to_owned));
+        for test in &tests {
+            ensure!(
+                source.names.may_match(test),
+                "a filter would miss {}::{test}: spell out its module and its function below {}",
+                source.name,
+                source.target.src_path.display()
+            );
+        }
+        let folder = source.package.manifest_path.parent();
+        Ok(Suite {
+            name: source.name.clone(),
+            program: artifact.executable.clone(),
+            folder: folder.context("a manifest has a folder")?.to_owned(),
+            tests,
         })
-    }
+    };
+    sources.iter().map(suite).collect()
 }

@@ -11,18 +11,20 @@ mod links;
 mod lints;
 mod locks;
 mod modules;
+mod planted;
 mod product;
 mod purity;
 mod python;
 mod threats;
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 
 pub(crate) use self::purity::PURE;
 use crate::bootstrap::Prepared;
 use crate::cargo;
-use crate::clock::{Stopwatch, human};
+use crate::clock::human;
 use crate::codegen;
+use crate::costs;
 use crate::dashboard;
 use crate::metadata::Metadata;
 use crate::run;
@@ -34,14 +36,14 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     let metadata = Metadata::read(workspace, prepared)?;
     let mut failed = Vec::new();
     let mut check = |name: &str, check: &mut dyn FnMut() -> Result<Vec<String>>| -> Result<()> {
-        let watch = Stopwatch::start();
-        let problems = check()?;
+        let (problems, cost) = costs::measured(&format!("check: {name}"), check);
+        let problems = problems?;
         let verdict = if problems.is_empty() {
             "ok    "
         } else {
             "FAILED"
         };
-        say::line(&format!("{verdict} {name} ({})", human(watch.elapsed())));
+        say::line(&format!("{verdict} {name} ({})", human(cost.wall)));
         for problem in &problems {
             say::line(&format!("         {problem}"));
         }
@@ -52,6 +54,9 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     };
     check("the pure crates are pure", &mut || {
         purity::problems(&metadata)
+    })?;
+    check("a release has no planted bugs", &mut || {
+        planted::problems(workspace)
     })?;
     check("only the table of workload kinds spells them", &mut || {
         kinds::problems(workspace, &metadata)
@@ -82,12 +87,9 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
         &mut || locks::problems(workspace),
     )?;
     check("formatting", &mut || {
-        command(
-            workspace,
-            prepared,
-            &["fmt", "--all", "--check", "--", "-l"],
-            "cargo xtask fix",
-        )
+        let format = ["fmt", "--all", "--check", "--", "-l"];
+        let formatted = run::shown(&mut cargo::command(workspace, prepared, &format));
+        Ok(problem(formatted.context("run `cargo xtask fix`")))
     })?;
     check(
         "Go programs are formatted and pass their linters",
@@ -106,7 +108,14 @@ pub(crate) fn verify(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
     let build = ["build", "--workspace", "--all-targets", "--locked"];
     check(
         "everything builds without a warning of rustc or clippy",
-        &mut || command(workspace, prepared, &build, "see above"),
+        &mut || {
+            Ok(problem(cargo::dev_build(
+                workspace,
+                prepared,
+                "build everything",
+                &build,
+            )))
+        },
     )?;
     if failed.is_empty() {
         Ok(())
@@ -123,16 +132,6 @@ fn generated(workspace: &Workspace, prepared: &Prepared) -> Result<Vec<String>> 
         .collect())
 }
 
-fn command(
-    workspace: &Workspace,
-    prepared: &Prepared,
-    args: &[&str],
-    hint: &str,
-) -> Result<Vec<String>> {
-    let result = run::shown(&mut cargo::command(workspace, prepared, args));
-    Ok(result
-        .err()
-        .map(|error| format!("{error:#}: {hint}"))
-        .into_iter()
-        .collect())
+fn problem<T>(result: Result<T>) -> Vec<String> {
+    Vec::from_iter(result.err().map(|error| format!("{error:#}")))
 }

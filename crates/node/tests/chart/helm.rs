@@ -2,7 +2,7 @@
 
 use regraft_testbed::Binary;
 use serde_json::Value;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 /// Files of values, by their path in the repository. Together they use every template.
@@ -46,7 +46,7 @@ const OLDEST_KUBERNETES: &str = "--kube-version=v1.26.0-eks-1";
 
 /// The root of the repository.
 pub(crate) fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+    regraft_testbed::checkout()
 }
 
 /// Runs Helm in the root of the repository. Gives its output, or its complaint.

@@ -16,7 +16,7 @@ fn the_plain_manifests_are_what_the_chart_renders() {
         }
         assert!(
             std::fs::read_to_string(&path).unwrap() == rendered,
-            "deploy/manifests/{name}.yaml is out of date; run `{UPDATE}=1 cargo test --workspace --test chart manifests`"
+            "deploy/manifests/{name}.yaml is out of date; run `{UPDATE}=1 cargo xtask test chart::manifests`"
         );
         assert!(!rendered.to_lowercase().contains("helm.sh"), "{name}");
         assert!(!rendered.contains("managed-by"), "{name}");
@@ -33,7 +33,7 @@ fn the_manifests_for_monitoring_in_the_chart_are_those_of_deploy_monitoring() {
         }
         assert!(
             std::fs::read(&copy).unwrap() == source,
-            "the chart's {name} is out of date; run `{UPDATE}=1 cargo test --workspace --test chart manifests`"
+            "the chart's {name} is out of date; run `{UPDATE}=1 cargo xtask test chart::manifests`"
         );
     }
 }

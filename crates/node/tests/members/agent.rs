@@ -2,7 +2,7 @@
 
 use crate::support::{READY_BOUND, Trio, page, regraft, wait_logged};
 use regraft_testbed::{
-    Author, BareRepository, ControlPlane, Port, Process, Program, StartOptions, TestDir, wait,
+    Author, BareRepository, ControlPlane, Port, Process, Program, TestDir, wait,
 };
 use serde_json::{Value, json};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -139,7 +139,7 @@ fn account(plane: &ControlPlane, folder: &Path) -> PathBuf {
 fn a_cluster_is_synced_and_healed_through_its_agent_within_the_agents_rights() {
     let folder = TestDir::new("agent").unwrap();
     let at = folder.path();
-    let plane = ControlPlane::start(at, &StartOptions::named("edge")).unwrap();
+    let plane = ControlPlane::shared(at, "edge").unwrap();
     let remote = BareRepository::create(&at.join("fleet.git")).unwrap();
     let work = remote
         .clone_to(&at.join("work"), &Author::named("alice"))

@@ -5,7 +5,7 @@ use crate::{SETTLE_BOUND, folder_with};
 use regraft_testbed::fleet::list;
 use regraft_testbed::{
     Author, BareRepository, Binary, ControlPlane, Credentials, GitServer, HttpOptions, Process,
-    Program, StartOptions, TestDir, wait,
+    Program, TestDir, wait,
 };
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -86,7 +86,7 @@ impl Home {
 #[test]
 fn one_line_starts_a_member_and_a_refusal_changes_nothing() {
     let home = Home(TestDir::new("up").unwrap());
-    let plane = ControlPlane::start(home.path(), &StartOptions::named("kind")).unwrap();
+    let plane = ControlPlane::shared(home.path(), "kind").unwrap();
     let kubeconfig = home.0.folder(".kube").unwrap().join("config");
     std::fs::copy(plane.regraft_kubeconfig(), &kubeconfig).unwrap();
     let files = folder_with("up-files", &[("apps/shop/map.yaml", MAP)]);

@@ -3,7 +3,7 @@
 
 use crate::{CLUSTER, REPAIR_BOUND, SETTLE_BOUND};
 use regraft_testbed::fleet::{list, newest_incident};
-use regraft_testbed::{ControlPlane, Installation, InstallationOptions, StartOptions, TestDir};
+use regraft_testbed::{ControlPlane, Installation, InstallationOptions, TestDir};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -35,7 +35,7 @@ fn after_an_upgrade_a_veto_holds_and_everything_else_is_healed() {
     take(&work, "catalog", GOOD);
     publish(&work);
 
-    let plane = ControlPlane::start(at, &StartOptions::named(CLUSTER)).unwrap();
+    let plane = ControlPlane::shared(at, CLUSTER).unwrap();
     let options = InstallationOptions {
         members: 1,
         repository: format!("file://{}", at.join("fleet.git").display()),

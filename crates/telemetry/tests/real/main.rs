@@ -13,9 +13,7 @@ use regraft_model::{ObjectKey, Seconds, Timestamp};
 use regraft_telemetry::{
     Ask, AskError, Credentials, Error, Prometheus, Range, choose, direct, discover,
 };
-use regraft_testbed::{
-    ApiClient, ControlPlane, Load, Past, StartOptions, TestDir, unix_time_s, wait,
-};
+use regraft_testbed::{ApiClient, ControlPlane, Load, Past, TestDir, unix_time_s, wait};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -106,7 +104,7 @@ fn workloads_are_read_with_the_numbers_that_they_have() {
     let runtime = Runtime::new().unwrap();
     let _inside = runtime.enter();
     let dir = TestDir::new("telemetry").unwrap();
-    let plane = ControlPlane::start(dir.path(), &StartOptions::named("east")).unwrap();
+    let plane = ControlPlane::shared(dir.path(), "east").unwrap();
     let api = plane.api();
     let ask = through(api);
     assert_eq!(runtime.block_on(discover(&ask)), Ok(vec![]));

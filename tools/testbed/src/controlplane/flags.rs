@@ -2,10 +2,12 @@
 
 use std::path::Path;
 
+use serde::{Deserialize, Serialize};
+
 use crate::process::Program;
 
 /// Ports of one control plane, all on loopback.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
 pub(super) struct Numbers {
     pub(super) etcd: u16,
     pub(super) etcd_peers: u16,

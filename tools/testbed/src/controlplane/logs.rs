@@ -8,7 +8,7 @@ use super::ControlPlane;
 use crate::error::Error;
 
 /// The log of every container, and that of its previous run.
-const FILES: [&str; 2] = ["pods.log", "pods-previous.log"];
+pub(super) const FILES: [&str; 2] = ["pods.log", "pods-previous.log"];
 
 /// For KWOK's configuration file.
 pub(super) fn configuration(dir: &Path) -> String {
@@ -35,7 +35,7 @@ impl ControlPlane {
             let path = self.dir.join(file);
             std::fs::write(&path, String::from_iter(lines)).map_err(Error::file("write", &path))?;
         }
-        let port = self.ports.last().map_or(0, crate::Port::number);
+        let port = self.numbers.kwok;
         self.relay_to(port)?;
         let status = json!({"status": {
             "addresses": [{"type": "InternalIP", "address": "127.0.0.1"}],

@@ -5,26 +5,30 @@
 //! with its data; `freeze` and `thaw` make it hang.
 
 mod audit;
+mod credentials;
 mod flags;
 mod logs;
+mod pool;
 mod services;
 mod stages;
 mod usage;
+mod wipe;
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use data_encoding::BASE64;
 use serde_json::{Value, json};
 
 pub use self::audit::{ApiRequests, AuditMark, WriteAttempt};
 use self::flags::Numbers;
+use self::pool::Lease;
+pub use self::pool::serve_pool;
 use self::services::Relay;
 use crate::binaries::Binary;
 use crate::error::Error;
 use crate::https::ApiClient;
-use crate::pki::{self, Authority, Identity};
+use crate::pki::{self, Authority};
 use crate::ports::Port;
 use crate::process::{self, Process, Program, Signal, Usage};
 use crate::wait;
@@ -54,7 +58,7 @@ impl StartOptions {
     }
 }
 
-/// A running control plane. Dropping it ends all its servers.
+/// A running control plane. Dropping it ends all its servers, unless they are shared.
 #[derive(Debug)]
 pub struct ControlPlane {
     name: String,
@@ -64,8 +68,11 @@ pub struct ControlPlane {
     audited_api: ApiClient,
     servers: Vec<Server>,
     relay: OnceLock<Relay>,
+    numbers: Numbers,
     // Held so that a killed control plane finds its ports free at its restart.
-    ports: Vec<Port>,
+    _ports: Vec<Port>,
+    /// If the servers are the pool's.
+    lease: Option<Lease>,
 }
 
 #[derive(Debug)]
@@ -75,7 +82,7 @@ struct Server {
     process: Option<Process>,
 }
 
-/// Starts control planes side by side, in a folder each.
+/// Starts [shared](ControlPlane::shared) control planes side by side, in a folder each.
 ///
 /// # Errors
 /// The first one's that did not get ready.
@@ -83,7 +90,7 @@ pub fn start_fleet(dir: &Path, names: &[&str]) -> Result<Vec<ControlPlane>, Erro
     std::thread::scope(|scope| {
         let starting: Vec<_> = names
             .iter()
-            .map(|name| scope.spawn(|| ControlPlane::start(dir, &StartOptions::named(name))))
+            .map(|name| scope.spawn(|| ControlPlane::shared(dir, name)))
             .collect();
         let started: Vec<_> = starting
             .into_iter()
@@ -111,7 +118,8 @@ impl ControlPlane {
             scheduler: ports[4].number(),
             kwok: ports[5].number(),
         };
-        let (api, audited_api) = write_files(&dir, &options.name, numbers)?;
+        write_files(&dir, &options.name, numbers)?;
+        let (api, audited_api) = credentials::clients(&dir, numbers.api)?;
         let apiserver = flags::apiserver(&binary, &dir, numbers);
         let apiserver = match options.nodes {
             // The API server reaches a real node and its pods by itself, but no server knows the node's name.
@@ -146,7 +154,9 @@ impl ControlPlane {
             audited_api,
             servers,
             relay: OnceLock::new(),
-            ports,
+            numbers,
+            _ports: ports,
+            lease: None,
         };
         plane.restart()?;
         plane.create_nodes(options.nodes)?;
@@ -184,13 +194,13 @@ impl ControlPlane {
 
     /// The port of its API server on 127.0.0.1.
     pub(crate) fn api_port(&self) -> u16 {
-        self.ports[2].number()
+        self.numbers.api
     }
 
     /// Where KWOK tells which metrics it serves, for `http_sd_configs` of Prometheus.
     #[must_use]
     pub fn targets_url(&self) -> String {
-        let port = self.ports.last().map_or(0, Port::number);
+        let port = self.numbers.kwok;
         format!("http://127.0.0.1:{port}/discovery/prometheus")
     }
 
@@ -261,6 +271,7 @@ impl ControlPlane {
 
     /// Kills all servers at once, as a lost region does.
     pub fn kill(&mut self) {
+        self.assert_own();
         for server in &mut self.servers {
             server.process = None;
         }
@@ -271,6 +282,7 @@ impl ControlPlane {
     /// # Errors
     /// `Ended` or `TimedOut` when a server does not get ready.
     pub fn restart(&mut self) -> Result<(), Error> {
+        self.assert_own();
         self.start_servers(&["etcd", "apiserver"])?;
         self.wait_ready()?;
         self.start_servers(&["controller-manager", "scheduler", "kwok"])
@@ -313,6 +325,14 @@ impl ControlPlane {
             .filter_map(|server| server.process.as_ref())
             .map(Process::pid)
             .collect()
+    }
+
+    fn assert_own(&self) {
+        assert!(
+            self.lease.is_none(),
+            "the servers of {} are shared: use ControlPlane::start",
+            self.name
+        );
     }
 
     fn start_servers(&mut self, names: &[&str]) -> Result<(), Error> {
@@ -386,6 +406,7 @@ impl ControlPlane {
     }
 
     fn signal(&self, name: &str, signal: Signal) {
+        self.assert_own();
         for server in self.servers.iter().filter(|server| server.name == name) {
             if let Some(process) = &server.process {
                 process.signal(signal);
@@ -422,7 +443,7 @@ pub(crate) fn is_ready(node: &Value) -> bool {
             .any(|condition| condition["type"] == "Ready" && condition["status"] == "True")
 }
 
-fn write_files(dir: &Path, name: &str, ports: Numbers) -> Result<(ApiClient, ApiClient), Error> {
+fn write_files(dir: &Path, name: &str, ports: Numbers) -> Result<(), Error> {
     let write = |file: &str, text: &str| {
         let path = dir.join(file);
         std::fs::write(&path, text).map_err(Error::file("write", &path))
@@ -452,44 +473,5 @@ fn write_files(dir: &Path, name: &str, ports: Numbers) -> Result<(ApiClient, Api
     ];
     write("stages.yaml", &kwok.join("---\n"))?;
     write(services::FILE, &services::configuration(dir))?;
-    let masters = Some("system:masters");
-    let users = [
-        ("admin", "admin", masters),
-        ("regraft", REGRAFT_USER, masters),
-        ("node", "node", masters),
-        ("kwok", "kwok", masters),
-        ("deployer", "deployer", masters),
-        ("observer", "observer", None),
-        ("healer", "healer", None),
-        ("controller-manager", "system:kube-controller-manager", None),
-        ("scheduler", "system:kube-scheduler", None),
-    ];
-    for (file, user, group) in users {
-        let identity = authority.client(user, group)?;
-        write(
-            &format!("{file}.kubeconfig"),
-            &kubeconfig(name, ports.api, &authority, &identity),
-        )?;
-    }
-    let client = |user| ApiClient::new(ports.api, &authority, &authority.client(user, masters)?);
-    Ok((client("testbed")?, client("admin")?))
-}
-
-/// A kubeconfig that holds its certificates itself, so that it can be copied.
-fn kubeconfig(name: &str, port: u16, authority: &Authority, identity: &Identity) -> String {
-    json!({
-        "apiVersion": "v1",
-        "kind": "Config",
-        "clusters": [{"name": name, "cluster": {
-            "server": format!("https://127.0.0.1:{port}"),
-            "certificate-authority-data": BASE64.encode(authority.certificate_pem.as_bytes()),
-        }}],
-        "users": [{"name": "user", "user": {
-            "client-certificate-data": BASE64.encode(identity.certificate_pem.as_bytes()),
-            "client-key-data": BASE64.encode(identity.key_pem.as_bytes()),
-        }}],
-        "contexts": [{"name": name, "context": {"cluster": name, "user": "user"}}],
-        "current-context": name,
-    })
-    .to_string()
+    credentials::write(dir, name, ports.api, &authority)
 }

@@ -25,6 +25,9 @@ const MAX_REQUEST_BYTES: usize = 1024;
 /// The file that tells the API server of the proxy.
 pub(super) const FILE: &str = "egress.yaml";
 
+/// Where the proxy listens.
+pub(super) const SOCKET: &str = "services.sock";
+
 /// The API server's flag for it.
 pub(super) fn flag(dir: &Path) -> String {
     format!("--egress-selector-config-file={}", dir.join(FILE).display())
@@ -45,7 +48,7 @@ pub(super) fn configuration(dir: &Path) -> String {
 }
 
 fn socket(dir: &Path) -> PathBuf {
-    dir.join("services.sock")
+    dir.join(SOCKET)
 }
 
 impl ControlPlane {

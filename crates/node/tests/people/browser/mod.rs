@@ -10,7 +10,6 @@ use serde_json::json;
 use stage::Stage;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};
-use std::path::Path;
 use std::time::Duration;
 
 /// Until Node connects, between two of its requests, and until it has ended.
@@ -20,7 +19,7 @@ const COMPILED: &str = "node_modules/.cache/tests/main.js";
 
 #[test]
 fn people_see_and_steer_a_fleet_in_a_browser() {
-    let dashboard = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../dashboard");
+    let dashboard = regraft_testbed::checkout().join("dashboard");
     assert!(
         dashboard.join("node_modules").exists(),
         "the packages of dashboard/ are missing: run `cargo xtask bootstrap`"

@@ -1,4 +1,4 @@
-//! The way back after the format is raised: the released version refuses the data, and restores its own backup.
+//! The way back after all members are upgraded. The released version refuses data of a newer format, and restores its own backup.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -8,13 +8,14 @@ use regraft_accept::load::Load;
 use regraft_accept::report::Report;
 use regraft_testbed::Stopwatch;
 
+use crate::mixed;
 use crate::shop::{self, OTHERS, SUSPENDED};
 use crate::trio::{Ending, IDS, Version};
 use crate::world::{Proposal, World};
 
 /// The phase of the load whose writes the backup must hold.
 pub(crate) const BEFORE_BACKUP: &str = "on the released version";
-const DOWNGRADE: &str = "refused downgrade of the leader";
+const DOWNGRADE: &str = "downgrade of the leader";
 /// Exit code of a member that stops because going on could do damage.
 const HALTED: i32 = 7;
 /// A ConfigMap that only the new version has applied and listed in an inventory.
@@ -36,7 +37,37 @@ pub(crate) fn take_backups(world: &World, report: &Report) -> Result<()> {
     world.trio.ask(&["resume", "--all"]).map(drop)
 }
 
-/// Starts the released version on the data of the new one: after SIGTERM, and after a crash.
+/// The released version goes on with data of its own format: as the leader after SIGTERM, and after a crash.
+pub(crate) fn downgrade(world: &mut World, load: &mut Load, report: &mut Report) -> Result<()> {
+    load.phase(DOWNGRADE);
+    let id = world.trio.leader()?;
+    mixed::replace(world, report, id, Version::Released)?;
+    mixed::lead(world, id)?;
+    report.check(
+        "a downgraded member leads on the same format",
+        world.wait_same_audit(),
+    );
+
+    load.phase("downgrade of a killed follower");
+    let id = IDS.into_iter().find(|other| *other != id);
+    let id = id.context("three members have a follower")?;
+    report.step(&format!(
+        "Kill member {id}, and start the released version on its data"
+    ));
+    world.trio.kill(id);
+    world.trio.start(id, Version::Released)?;
+    report.check(
+        "a downgrade after a crash works on the same format",
+        world.wait_same_audit(),
+    );
+    // The next steps need the new version's work.
+    for id in IDS {
+        mixed::replace(world, report, id, Version::New)?;
+    }
+    Ok(())
+}
+
+/// Starts the released version on data of a newer format: after SIGTERM, and after a crash.
 pub(crate) fn refuse_downgrade(
     world: &mut World,
     load: &mut Load,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context as _, Result, ensure};
 use regraft_accept::load::Load;
 use regraft_accept::report::Report;
+use regraft_state::command::NEWEST_FORMAT;
 use regraft_testbed::Stopwatch;
 use regraft_testbed::fleet::list;
 
@@ -19,8 +20,6 @@ const UPGRADE_ALL: &str = "rolling upgrade";
 pub(crate) const RESTARTS: [&str; 3] = [UPGRADE_ONE, ROLL_BACK, UPGRADE_ALL];
 /// A ConfigMap that Git has, and that the suspension keeps from the cluster.
 const HELD_BACK: &str = "held-back";
-/// The released version raises the format once at its first start, for sessions.
-const RAISED_BY_RELEASED: usize = 1;
 
 /// Suspends one application and breaks another; gives its incident.
 pub(crate) fn prepare(world: &mut World, report: &mut Report) -> Result<Proposal> {
@@ -77,8 +76,7 @@ pub(crate) fn upgrade_one_and_roll_back(
         "mixed versions hold the same audit chain",
         world.wait_same_audit(),
     );
-    let raised = world.raised_formats()?;
-    let unraised = (raised == RAISED_BY_RELEASED).then_some(());
+    let unraised = (world.format()? == world.released_format).then_some(());
     report.check(
         "the format stays while a released member runs",
         unraised.context("it was raised"),
@@ -116,15 +114,13 @@ pub(crate) fn upgrade_all(
         released.remove(&id);
         replace(world, report, id, Version::New)?;
     }
-    world.wait_for("the format is raised", |world| {
-        ensure!(
-            world.raised_formats()? > RAISED_BY_RELEASED,
-            "the audit does not say so"
-        );
+    world.wait_for("the state has the newest format", |world| {
+        let format = world.format()?;
+        ensure!(format == NEWEST_FORMAT, "it has format {format}");
         Ok(())
     })?;
     report.figure(
-        "rolling upgrade, until the format is raised",
+        "rolling upgrade, until the state has the newest format",
         watch.seconds(),
         "s",
         None,
@@ -179,7 +175,7 @@ pub(crate) fn finish_what_waited(
 }
 
 /// One step of an upgrade or a rollback: SIGTERM, the other binary, `/readyz`.
-fn replace(world: &mut World, report: &Report, id: u64, version: Version) -> Result<()> {
+pub(crate) fn replace(world: &mut World, report: &Report, id: u64, version: Version) -> Result<()> {
     let role = match world.trio.leader()? == id {
         true => "the leader",
         false => "a follower",
@@ -191,7 +187,7 @@ fn replace(world: &mut World, report: &Report, id: u64, version: Version) -> Res
     world.trio.start(id, version)
 }
 
-fn lead(world: &mut World, id: u64) -> Result<()> {
+pub(crate) fn lead(world: &mut World, id: u64) -> Result<()> {
     world.trio.ask(&["members", "lead", &id.to_string()])?;
     world.wait_for("leadership has moved", |world| {
         let leader = world.trio.leader()?;

@@ -61,13 +61,16 @@ impl fmt::Display for Version {
 
 impl Trio {
     /// Writes certificates with the released version, and configurations that it reads. Starts nothing.
-    pub(crate) fn configure(dir: PathBuf, repository: &str, kubeconfig: &Path) -> Result<Self> {
-        let released = std::env::var_os("REGRAFT_RELEASED");
-        let released =
-            released.context("REGRAFT_RELEASED is not set: run `cargo xtask accept upgrade`")?;
+    pub(crate) fn configure(
+        dir: PathBuf,
+        released: PathBuf,
+        repository: &str,
+        kubeconfig: &Path,
+    ) -> Result<Self> {
+        std::fs::create_dir_all(&dir).with_context(|| format!("create {}", dir.display()))?;
         let mut trio = Self {
             dir,
-            released: released.into(),
+            released,
             new: Binary::Regraft.path()?,
             ports: BTreeMap::new(),
             running: BTreeMap::new(),

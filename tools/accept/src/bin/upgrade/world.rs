@@ -1,12 +1,14 @@
 //! Everything that runs, and the questions that the steps ask of it.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail, ensure};
+use regraft_state::command::NEWEST_FORMAT;
 use regraft_testbed::fleet::list;
 use regraft_testbed::{
-    AuditMark, Author, ControlPlane, GitServer, HttpOptions, StartOptions, TestDir, WorkClone, wait,
+    AuditMark, Author, ControlPlane, GitServer, HttpOptions, StartOptions, WorkClone, wait,
 };
 use serde_json::Value;
 
@@ -26,6 +28,8 @@ pub(crate) struct World {
     pub(crate) clone: WorkClone,
     git: GitServer,
     plane: ControlPlane,
+    /// The format of the state that the released version writes.
+    pub(crate) released_format: u32,
 }
 
 /// An incident that waits for a person.
@@ -43,15 +47,16 @@ pub(crate) struct Mark {
 
 impl World {
     /// Starts everything with released members, and waits until they have verified all applications.
-    pub(crate) fn start(dir: &TestDir) -> Result<Self> {
-        let git = GitServer::http(dir.path(), HttpOptions { credentials: None })?;
+    pub(crate) fn start(dir: &Path, released: PathBuf) -> Result<Self> {
+        let git = GitServer::http(dir, HttpOptions { credentials: None })?;
         let clone = git.work_clone(&Author::named("Platform Team"))?;
         shop::write(&clone)?;
         clone.commit("Add the shop")?;
         clone.push()?;
-        let plane = ControlPlane::start(dir.path(), &StartOptions::named(shop::CLUSTER))?;
+        let plane = ControlPlane::start(dir, &StartOptions::named(shop::CLUSTER))?;
         let mut trio = Trio::configure(
-            dir.folder("regraft")?,
+            dir.join("regraft"),
+            released,
             &git.url(),
             &plane.regraft_kubeconfig(),
         )?;
@@ -61,9 +66,17 @@ impl World {
             clone,
             git,
             plane,
+            released_format: 0,
         };
         world.wait_verified(shop::applications())?;
+        world.released_format =
+            world.wait_for("the members have raised the format", Self::format)?;
         Ok(world)
+    }
+
+    /// Whether the new version has a newer format than the released one.
+    pub(crate) fn raises_format(&self) -> bool {
+        self.released_format < NEWEST_FORMAT
     }
 
     /// Asks until `probe` succeeds. Fails at once if a member ends.
@@ -181,12 +194,21 @@ impl World {
         }
     }
 
-    /// How often the members have raised the format, by the audit.
-    pub(crate) fn raised_formats(&self) -> Result<usize> {
+    /// The newest format to which the members have raised the state, by the audit.
+    pub(crate) fn format(&self) -> Result<u32> {
         let audit = self.trio.json(&["audit", "--limit", AUDIT_ENTRIES_MAX])?;
-        Ok(list(&audit)
-            .filter(|it| it["reason"] == "FormatRaised")
-            .count())
+        let format = |entry: &Value| {
+            entry["subject"]
+                .as_str()?
+                .strip_prefix("format/")?
+                .parse()
+                .ok()
+        };
+        let raises = list(&audit).filter(|entry| entry["reason"] == "FormatRaised");
+        raises
+            .filter_map(format)
+            .max()
+            .context("the audit names no format")
     }
 
     /// Waits until the own copy of each member holds the same whole audit chain. Diverged states never do.

@@ -1,0 +1,167 @@
+//! What tests need: prepared parts, rights on this machine, or the time of `--full`. A row has the beginnings of its tests' names.
+
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+
+use crate::bootstrap::{Part, Prepared};
+use crate::run;
+
+/// A job gets the variables of its tests' parts and no others, so a missing row fails in every run.
+const PARTS: [(Part, &[&str]); 13] = [
+    (
+        Part::SystemTools,
+        &[
+            "node/", "repo/", "source/", "testbed/", "trial/", "ship/", "replica/", "wal/",
+        ],
+    ),
+    (
+        Part::ControlPlane,
+        &[
+            "cluster/real",
+            "node/alongside",
+            "node/chart::cluster",
+            "node/healing",
+            "node/members::agent",
+            "node/members::certificates",
+            "node/members::keys::cluster",
+            "node/people::alerts::a",
+            "node/people::browser",
+            "node/people::forge::proposals",
+            "node/people::mirror",
+            "node/people::notify::incidents",
+            "node/people::on_call",
+            "node/people::web::trio",
+            "node/scenarios",
+            "telemetry/real",
+            "telemetry/received",
+            "testbed/controlplane",
+            "trial/bench",
+        ],
+    ),
+    (
+        Part::Prometheus,
+        &[
+            "node/healing::metrics",
+            "node/people::alerts",
+            "node/people::browser",
+            "node/scenarios::load",
+            "node/scenarios::received",
+            "telemetry/",
+        ],
+    ),
+    (
+        Part::Builder,
+        &[
+            "builder/",
+            "manifests/",
+            "member/",
+            "node/",
+            "remedy/",
+            "repo/",
+            "source/",
+        ],
+    ),
+    (
+        Part::Helm,
+        &[
+            "node/chart",
+            "node/scenarios::helm",
+            "node/scenarios::secrets",
+        ],
+    ),
+    (Part::Sshd, &["repo/", "source/sources", "testbed/git"]),
+    (
+        Part::Alertmanager,
+        &["node/people::alerts", "node/people::notify"],
+    ),
+    (
+        Part::Gitea,
+        &[
+            "node/people::forge::proposals",
+            "node/people::web::single::people_sign_in",
+        ],
+    ),
+    (Part::Kafka, &["notify/telling::servers"]),
+    (
+        Part::Mail,
+        &["node/people::notify::command", "notify/telling::servers"],
+    ),
+    (Part::Browser, &["node/people::browser"]),
+    (Part::ArgoCd, &["node/alongside::argocd"]),
+    (Part::Flux, &["node/alongside::flux"]),
+];
+
+/// The tests that are marked `#[ignore]` because a machine may lack something.
+pub(super) const CONDITIONS: [Condition; 5] = [
+    Condition {
+        tests: "diff/health_suites",
+        what: "REGRAFT_DATA, a folder with the suites of other projects",
+        is_met: |_| std::env::var_os("REGRAFT_DATA").is_some_and(|data| !data.is_empty()),
+    },
+    Condition {
+        tests: "replica/real::full_disk",
+        what: "the right to mount in a namespace",
+        is_met: |_| may_unshare("--mount -- mount -t tmpfs tmpfs /mnt"),
+    },
+    Condition {
+        tests: "wal/lib::tests::full::a_real_full_disk",
+        what: "root's right to mount",
+        is_met: |_| {
+            rustix::process::geteuid().is_root()
+                && may_unshare("--mount -- mount -t tmpfs tmpfs /mnt")
+        },
+    },
+    Condition {
+        tests: "node/alongside::argocd",
+        what: "Argo CD from conda-forge (micromamba on the PATH), and the right to make a network namespace",
+        is_met: |prepared| prepared.has(Part::ArgoCd) && may_unshare("--net true"),
+    },
+    Condition {
+        tests: "node/alongside::flux",
+        what: "Flux, which `cargo xtask test --deployer flux` builds once",
+        is_met: |prepared| prepared.has(Part::Flux),
+    },
+];
+
+/// The long searches and the dearest plays. They run with `--full`, or if a filter names them.
+pub(super) const FULL_ONLY: &[&str] = &["sim/planted"];
+
+pub(super) struct Condition {
+    /// A filter.
+    pub(super) tests: &'static str,
+    pub(super) what: &'static str,
+    pub(super) is_met: fn(&Prepared) -> bool,
+}
+
+/// The parts of a test, by its whole name.
+pub(super) fn parts(test: &str) -> impl Iterator<Item = Part> {
+    let is_named = |filters: &[&str]| filters.iter().any(|filter| test.starts_with(filter));
+    PARTS
+        .into_iter()
+        .filter(move |(_, filters)| is_named(filters))
+        .map(|(part, _)| part)
+}
+
+/// Fails if a filter of this file names none of the workspace's tests.
+pub(super) fn check_rows(tests: &[String]) -> Result<()> {
+    let parts = PARTS.iter().flat_map(|(_, filters)| *filters);
+    for filter in parts
+        .chain(FULL_ONLY)
+        .chain(CONDITIONS.iter().map(|condition| &condition.tests))
+    {
+        ensure!(
+            tests.iter().any(|test| test.starts_with(filter)),
+            "no test's name begins with {filter}: correct xtask/src/test/needs.rs"
+        );
+    }
+    Ok(())
+}
+
+fn may_unshare(args: &str) -> bool {
+    let rights: [&[&str]; 2] = [&[], &["--user", "--map-root-user"]];
+    rights.into_iter().any(|rights| {
+        let mut unshare = Command::new("unshare");
+        run::captured(unshare.args(rights).args(args.split(' '))).is_ok()
+    })
+}
