@@ -256,24 +256,32 @@ fn a_revert_that_did_not_help_ranks_lower_until_one_helps() {
 #[test]
 fn a_suspect_whose_revert_did_not_help_is_not_reverted_again_beside_a_rival() {
     let mut shop = Storefront::open();
-    let mut release_both = |api: &str, pause_s| {
+    let release_both = |shop: &mut Storefront, api: &str| {
         shop.git.commit("Release api", |files| {
             drop(files.insert("apps/api/all.yaml".to_owned(), manifest("api", api)))
         });
         shop.commit("payment", manifest("payment", "strict"));
-        shop.pass(pause_s);
     };
-    release_both("2", 5400);
-    release_both("3", 900);
+    release_both(&mut shop, "2");
+    shop.pass(5400);
+    let first = [
+        "revert(api): restore",
+        "heal(api): take",
+        "revert(payment): restore",
+    ];
+    assert_eq!(shop.repairs(), first);
+    assert_eq!(shop.pages, []);
+    release_both(&mut shop, "3");
+    shop.pass(900);
     assert_eq!(
-        shop.repairs()[..2],
-        ["revert(api): restore", "heal(api): take"]
+        shop.repairs()[first.len()..],
+        ["proposed revert(api): restore"]
     );
+    assert_contains(&newest_message(&shop), "of payment is as likely a cause");
     assert_eq!(shop.file("api"), manifest("api", "3"));
-    let later = &shop.repairs()[3..];
-    assert!(
-        !later.is_empty() && later.iter().all(|repair| repair.starts_with("proposed")),
-        "{later:?}"
+    assert_eq!(
+        shop.stories(),
+        ["api: Superseded", "payment: Verified", "api: Proposed"]
     );
     assert_eq!(shop.pages.len(), 1, "{:?}", shop.pages);
 }
