@@ -154,6 +154,18 @@ fn a_page_names_a_verified_release_on_the_path_for_an_hour() {
 }
 
 #[test]
+fn a_verified_change_expires_without_a_report() {
+    let mut shop = Storefront::open();
+    shop.commit("redis", manifest("redis", "2"));
+    shop.pass(900);
+    let target = TargetKey::new(&"redis".into(), &"eu".into());
+    let reported = shop.view().statuses[&target].clone();
+    assert!(is_verified(&shop, "redis") && !reported.traffic.changes.is_empty());
+    shop.pass(3000);
+    assert_eq!(shop.view().statuses[&target], reported);
+}
+
+#[test]
 fn a_commit_that_takes_all_replicas_of_a_callee_is_reverted() {
     let mut shop = Storefront::open();
     shop.commit(
@@ -318,6 +330,26 @@ fn a_person_who_reverts_first_is_not_paged_for_the_rates_that_linger() {
 }
 
 #[test]
+fn a_good_release_of_a_callee_stays_while_the_rates_linger_after_a_persons_revert() {
+    let mut shop = Storefront::open();
+    shop.commit("redis", manifest("redis", "2"));
+    // Without a history regraft cannot revert the cause before the person does.
+    shop.git.loses_histories = true;
+    shop.commit("cart", manifest("cart", "1").replace("normal", "failing"));
+    shop.pass(180);
+    let revert = shop.commit("cart", manifest("cart", "1"));
+    shop.git.loses_histories = false;
+    let reason = format!("metrics to show whether {revert} is the fix");
+    shop.seconds_until(|shop| {
+        shop.incidents_of("redis")
+            .iter()
+            .any(|incident| incident.waits_for.contains(&reason))
+    });
+    shop.pass(900);
+    assert_eq!((shop.repairs(), &shop.pages), (vec![], &vec![]));
+}
+
+#[test]
 fn a_persons_revert_of_the_repair_is_a_veto() {
     let mut shop = Storefront::open();
     shop.commit("payment", wrong_port());
@@ -425,6 +457,22 @@ fn a_revert_after_which_the_pods_crash_as_before_is_taken_back() {
     assert_eq!((world.git.requests.len(), world.pages.len()), (2, 1));
     assert!(world.view().vetoes.is_empty());
     insta::assert_snapshot!(world.pages[0].1);
+}
+
+#[test]
+fn a_take_back_is_only_proposed_if_the_failure_ends_before_it() {
+    let mut world = reverted_for_crashes();
+    world.git.loses_histories = true;
+    world.crash("cart", "");
+    world.drop_older_pods("cart");
+    world.until(|world| regraft_remedy::owed(&world.newest_incident()).is_some());
+    world.settle("cart");
+    world.git.loses_histories = false;
+    world.until(|world| world.git.requests.len() == 2);
+    assert_eq!(world.file("cart"), server("cart", 1, ""));
+    assert_eq!(world.git.proposals().len(), 1);
+    let plan = format!("{:?}", world.newest_incident().plan);
+    assert_contains(&plan, "the failure has ended since");
 }
 
 #[test]

@@ -1,10 +1,13 @@
 //! Repairs that the server does not take, proposals that people merge, and the branches they leave.
 
+use crate::scenarios::services::{Services, server};
+use crate::world::git::Answers;
 use crate::world::objects::listed;
 use crate::world::{FIRST, REPOSITORY, SECOND, THIRD, TREE, World, configured_with, target};
 use regraft_engine::{Effect, Event, Level};
-use regraft_model::finding::{Change, FailureClass, Finding, Symptom, Template};
-use regraft_model::git::{CommitOutcome, History, Removal, RemovalOutcome};
+use regraft_model::finding::{AppliedInputs, Change, FailureClass, Finding, Symptom, Template};
+use regraft_model::git::{CommitOutcome, History, Relation, Removal, RemovalOutcome};
+use regraft_model::health::Health;
 use regraft_model::id::{BranchName, IncidentId, MemberId};
 use regraft_model::incident::{OutcomeKind, Phase};
 use regraft_model::object::{Object, ObjectKey};
@@ -500,6 +503,47 @@ fn a_merged_proposal_goes_on_as_if_we_had_pushed_it() {
     let incident = world.view().incidents.values().next().unwrap();
     assert_eq!(incident.committed, Some(Revision::from(SECOND)));
     assert!(incident.is_approved(), "{:?}", incident.approval);
+}
+
+#[test]
+fn a_member_that_has_not_read_a_merge_keeps_the_proposal_open() {
+    let mut world = Services::with("propose", "", &[("web", server("web", 1, ""))]);
+    world.push(&[("web", server("web", 2, ""))]);
+    world.crash("web", "");
+    world.until(|world| !world.git.requests.is_empty());
+    // Another member applies the merge and reports the recovery. This one only learns its revision.
+    world.git.answers = Answers::Repairs;
+    let proposal = world.git.proposals().remove(0);
+    let merge = world.git.merge(&proposal, "Merge");
+    world.wait(60);
+    world.fetched(&merge.0, Relation::Descends);
+    world.members = 3;
+    world.wait(1);
+    world.assign(2);
+    let mut status = world.status();
+    let held = &world.view().assignments[&target()];
+    (status.member, status.fence) = (held.member, held.fence);
+    (status.health, status.health_since) = (Health::Healthy, Timestamp(world.now));
+    status.findings.clear();
+    status.troubles.clear();
+    status.applied = status.verified.clone().map(|verified| AppliedInputs {
+        revision: merge.clone(),
+        at: Timestamp(world.now),
+        ..verified
+    });
+    world.replicate(&Command::Report {
+        status: Box::new(status),
+    });
+    world.wait(10);
+    assert_eq!(world.view().heads[&REPOSITORY.into()].revision, merge);
+    assert_eq!(
+        (world.status().member, world.status().health),
+        (MemberId(2), Health::Healthy)
+    );
+    assert_eq!(stands(&world), (Phase::Proposed, None));
+    world.git.answers = Answers::Everything;
+    world.until(|world| stands(world).0 != Phase::Proposed);
+    assert_eq!(world.newest_incident().committed, Some(merge));
 }
 
 #[test]

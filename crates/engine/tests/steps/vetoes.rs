@@ -5,6 +5,7 @@ use crate::scenarios::monitored::{MANIFEST, MINUTE_MS, MonitoredShop, Now, Vital
 use crate::scenarios::node_pool::{machine, pod};
 use crate::slowness::with_istio;
 use crate::upkeep::{survey, with_claim};
+use crate::world::assert_contains;
 use crate::world::objects::listed;
 use regraft_model::measure::Gauge;
 use regraft_model::plan::assemble;
@@ -103,6 +104,35 @@ fn a_revert_is_a_veto_of_a_push_that_landed_after_its_incident() {
         assert_eq!(shop.commits.len(), commits, "{:?}", shop.stories());
         assert_eq!(shop.view().vetoes.len(), usize::from(lands));
     }
+}
+
+#[test]
+fn a_rollback_that_brings_a_vetoed_restart_back_is_only_proposed() {
+    let mut shop = ruled("high_latency", "restart_deployment");
+    (0..ROUNDS).find(|round| {
+        spins(&mut shop, *round);
+        !shop.commits.is_empty()
+    });
+    shop.play(30, |_| WELL);
+    let restarted = shop.status().verified;
+    assert_eq!(restarted, shop.status().applied);
+    shop.push(MANIFEST, "Revert\n");
+    shop.edit_pod = |pod| {
+        pod["status"]["conditions"][0]["status"] = json!("False");
+        pod["status"]["containerStatuses"] = json!([{"name": "web", "ready": false,
+            "state": {"waiting": {"reason": "ImagePullBackOff"}}}]);
+    };
+    let release = MANIFEST.replace("web:1", "web:2");
+    shop.push(&release, "Release\n");
+    assert_eq!(
+        (shop.view().vetoes.len(), shop.status().verified),
+        (1, restarted)
+    );
+    shop.pass(5 * MINUTE_MS);
+    assert_eq!(shop.text(), release, "{:?}", shop.subjects());
+    let incident = shop.newest_incident();
+    assert_eq!(incident.phase, Phase::Proposed, "{:#?}", incident.steps);
+    assert_contains(&format!("{:?}", incident.plan), "which a person undid");
 }
 
 #[test]

@@ -532,6 +532,32 @@ fn a_release_that_was_fast_at_first_is_only_proposed_for_latency() {
 }
 
 #[test]
+fn a_change_that_no_pod_names_is_only_proposed_for_latency() {
+    for (kind, expected) in [
+        (ImpactKind::Errors, "api: revert api"),
+        (ImpactKind::Latency, "api: propose api"),
+    ] {
+        let fleet = shop().hit("eu", "api", kind, ONSET);
+        fleet
+            .changed("eu", "api", key("", "ConfigMap", "shop"), -60)
+            .check(&[expected]);
+    }
+}
+
+#[test]
+fn a_later_release_may_be_the_fix_although_another_change_of_its_service_weighs_most() {
+    let mut fleet = shop()
+        .failing("eu", "api")
+        .changed("eu", "api", key("", "ConfigMap", "shop"), -90)
+        .released("eu", "api");
+    fleet.service("eu", "api").impact.as_mut().unwrap().contrast = Contrast::OldPodsToo;
+    fleet.check(&["api: revert api"]);
+    let mut fleet = fleet.changed("eu", "api", DEPLOYMENT.key("shop", "api"), 30);
+    fleet.status("eu", "api").traffic.changes[2].revision = "later".into();
+    fleet.check(&["api: propose api"]);
+}
+
+#[test]
 fn load_explains_latency_better_than_a_release() {
     let mut fleet = shop()
         .hit("eu", "api", ImpactKind::Latency, ONSET)

@@ -144,6 +144,34 @@ fn a_good_release_stays_although_its_workload_is_the_last_to_recover_from_a_stor
 }
 
 #[test]
+fn a_take_back_is_only_proposed_if_the_failure_ends_while_a_storm_holds_it() {
+    let mut world = teams("auto", "");
+    release_bad(&mut world, "web");
+    world.drop_older_pods("web");
+    world.until(|world| !world.git.requests.is_empty());
+    world.wait(5);
+    break_without_commit(&mut world, &NEIGHBOURS);
+    world.crash("web", BUG);
+    world.drop_older_pods("web");
+    world.wait(20);
+    assert!(
+        regraft_remedy::owed(&web(&world)).is_some(),
+        "{:#?}",
+        web(&world).steps
+    );
+    assert_contains(&web(&world).waits_for, "the end of a storm");
+    recover(&mut world, &["web"]);
+    recover(&mut world, &NEIGHBOURS);
+    world.wait(20);
+    assert_eq!(world.file("web"), server("web", 1, ""));
+    assert_eq!(web(&world).phase, Phase::Proposed);
+    assert_contains(
+        &format!("{:?}", web(&world).plan),
+        "the failure has ended since",
+    );
+}
+
+#[test]
 fn an_approval_during_a_storm_waits_for_its_end_and_is_then_carried_out() {
     let mut world = teams("propose", ", approvalTimeout: 1m");
     release_bad(&mut world, "web");
