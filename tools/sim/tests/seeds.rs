@@ -68,25 +68,12 @@ fn a_callee_is_reverted_for_its_caller_without_a_broken_promise() {
     assert!(outcome.tally.callees_reverted > 0, "{:?}", outcome.tally);
 }
 
-/// Each has a race that fewer than one world in a thousand has.
+/// No test relies on what happens in these worlds. Rare races have tests of single steps, because a change can move the worlds.
 #[test]
-fn rare_worlds_keep_every_promise() {
-    for (seed, what) in [
-        (347, "a verified change expires while nothing happens"),
-        (394, "a failure ends before its revert is taken back"),
-        (505, "the same, during a storm"),
-        (2145, "a release fails before a veto is verified"),
-        (2854, "a busy node slows a service after a harmless commit"),
-        (3221, "a person reverts the cause, and its impact lingers"),
-        (
-            3432,
-            "a second bad release follows a harmless commit and a first",
-        ),
-        (4720, "objects leave Git while others change their owner"),
-        (4750, "a lagging member has not read a merge"),
-    ] {
+fn nine_more_worlds_keep_every_promise() {
+    for seed in [347, 394, 505, 2145, 2854, 3221, 3432, 4720, 4750] {
         let outcome = run(seed, &Options::default());
-        assert!(outcome.violation.is_none(), "{what}: {}", outcome.report());
+        assert!(outcome.violation.is_none(), "{}", outcome.report());
     }
 }
 
