@@ -15,6 +15,10 @@ use regraft_testbed::{Author, GitServer, HttpOptions, SshServer, TestDir};
 use std::path::Path;
 
 fn main() {
+    // The runner asks every program for its tests, as a harness would list them.
+    if std::env::args().any(|argument| argument == "--list") {
+        return println!("host_keys: test");
+    }
     let dir = TestDir::new("host-keys").unwrap();
     let person = dir.path().join("per\"son");
     std::fs::create_dir(&person).unwrap();

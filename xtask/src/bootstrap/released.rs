@@ -23,7 +23,7 @@ const UPGRADED: [(&str, &str); 2] = [
     ("REGRAFT_RELEASED_NEWEST", COMMITS[COMMITS.len() - 1]),
     ("REGRAFT_RELEASED_OLDEST", COMMITS[0]),
 ];
-const USUAL_TIME: Duration = Duration::from_secs(4 * 60);
+const USUAL_TIME: Duration = Duration::from_secs(6 * 60);
 
 /// Gives the variables by which the driver finds the programs.
 pub(super) fn build(workspace: &Workspace, prepared: &Prepared) -> Result<Vec<(String, PathBuf)>> {
