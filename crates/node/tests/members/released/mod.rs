@@ -2,6 +2,7 @@
 //! regraft recognises its commits. `tests/released/README.md` says how the fixtures were made.
 
 mod answers;
+mod followed;
 mod records;
 
 use self::answers::compare;
@@ -33,6 +34,7 @@ const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
 /// The released commits. Each has a folder of fixtures.
 const FIRST: &str = "70a775f";
 const SECOND: &str = "ed6f6503";
+const THIRD: &str = "ed48593d";
 /// Decisions after this time are those of today's member.
 const SECOND_KILLED_AT: &str = "2026-12-26T19:13";
 /// The cluster of members that they ran as.
@@ -50,11 +52,11 @@ struct Released {
 
 impl Released {
     /// Starts a member on `data` of `folder`, which has the repository and certificates beside it.
-    fn start(folder: tempfile::TempDir, data: &str) -> Self {
+    fn start(release: &str, folder: tempfile::TempDir, data: &str) -> Self {
         let ports = [(); 3].map(|()| Port::reserve().unwrap());
         let options = MemberOptions {
             name: "alone".to_owned(),
-            config: config(folder.path(), data, &ports),
+            config: config(release, folder.path(), data, &ports),
             environment: Vec::new(),
         };
         let member = Member::start(folder.path(), &options).unwrap();
@@ -191,9 +193,9 @@ fn run(program: &str, folder: &Path, arguments: &[&str]) {
     assert!(done.status.success(), "{program} {arguments:?}: {told}");
 }
 
-fn config(folder: &Path, data: &str, [raft, http, store]: &[Port; 3]) -> String {
+fn config(release: &str, folder: &Path, data: &str, [raft, http, store]: &[Port; 3]) -> String {
     let address = |port: &Port| format!("127.0.0.1:{}", port.number());
-    let config = json!({
+    let mut config = json!({
         "member": {"id": 1}, "cluster": CLUSTER, "dataDir": data,
         "listen": {"raft": address(raft), "http": address(http), "store": address(store)},
         "tls": {"ca": "certs/ca.pem", "cert": "certs/member-1.pem", "key": "certs/member-1-key.pem"},
@@ -201,6 +203,9 @@ fn config(folder: &Path, data: &str, [raft, http, store]: &[Port; 3]) -> String 
             "name": "fleet", "url": format!("file://{}", folder.join("fleet.git").display()), "branch": "main",
         }],
     });
+    if release == THIRD {
+        followed::configure(folder, &mut config);
+    }
     config.to_string()
 }
 
@@ -221,12 +226,12 @@ fn pairs(backup: &Path) -> Memory {
 
 #[test]
 fn the_data_of_the_first_release_opens_whole() {
-    Released::start(unpacked(FIRST), "data-1").still_knows();
+    Released::start(FIRST, unpacked(FIRST), "data-1").still_knows();
 }
 
 #[test]
 fn the_data_of_the_second_release_opens_whole_and_its_decisions_can_be_replayed() {
-    let released = Released::start(unpacked(SECOND), "data-1");
+    let released = Released::start(SECOND, unpacked(SECOND), "data-1");
     released.still_knows();
     let mut replayed = 0;
     for incident in released.ask("get incidents").as_array().unwrap() {
@@ -253,7 +258,7 @@ fn a_backup_of_the_second_release_is_whole_and_can_be_restored() {
 }
 
 #[test]
-fn regraft_recognises_the_commits_of_both_releases() {
+fn regraft_recognises_the_commits_of_the_first_two_releases() {
     // The first has two that are recorded, and one that is not.
     assert_eq!(recognised_commits(FIRST), 3);
     assert_eq!(recognised_commits(SECOND), 29);
@@ -267,11 +272,11 @@ fn check_restore(release: &str) {
     assert!(checked.status.success(), "{checked:?}");
     let ports = [(); 3].map(|()| Port::reserve().unwrap());
     let new = folder.path().join("new.yaml");
-    std::fs::write(&new, config(folder.path(), "restored", &ports)).unwrap();
+    std::fs::write(&new, config(release, folder.path(), "restored", &ports)).unwrap();
     let (file, new) = (file.to_str().unwrap(), new.to_str().unwrap());
     let restored = regraft(&["restore", file, "--config", new]);
     assert_eq!(restored.code, 0, "{}", restored.err);
-    Released::start(folder, "restored").still_knows();
+    Released::start(release, folder, "restored").still_knows();
 }
 
 /// Commits each pushed plan again, and counts them. The repository has to answer that it has the commit already.

@@ -20,9 +20,15 @@ fn state() -> Memory {
     pairs(&unpacked(SECOND).path().join("state.backup"))
 }
 
+pub(super) fn table(state: &Memory, prefix: &str) -> Vec<Value> {
+    let records = state.0.iter();
+    let records = records.filter(|(key, _)| key.starts_with(prefix.as_bytes()));
+    Vec::from_iter(records.map(|(_, value)| serde_json::from_slice(value).unwrap()))
+}
+
 /// Fails unless there are records, and each is the same after `T` has read and written it.
 #[track_caller]
-fn check_kept<T: Serialize + DeserializeOwned>(records: Vec<Value>) {
+pub(super) fn check_kept<T: Serialize + DeserializeOwned>(records: Vec<Value>) {
     assert!(!records.is_empty());
     for record in records {
         let typed: T = serde_json::from_value(record.clone()).unwrap();
@@ -33,11 +39,7 @@ fn check_kept<T: Serialize + DeserializeOwned>(records: Vec<Value>) {
 #[test]
 fn every_record_keeps_its_fields() {
     let state = state();
-    let table = |prefix: &str| {
-        let records = state.0.iter();
-        let records = records.filter(|(key, _)| key.starts_with(prefix.as_bytes()));
-        Vec::from_iter(records.map(|(_, value)| serde_json::from_slice(value).unwrap()))
-    };
+    let table = |prefix| table(&state, prefix);
     check_kept::<Incident>(table(prefix::INCIDENTS));
     check_kept::<TargetStatus>(table(prefix::STATUSES));
     check_kept::<Configuration>(table(prefix::CONFIGURATIONS));
