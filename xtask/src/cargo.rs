@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::bootstrap::{Prepared, compiler};
+use crate::bootstrap::{ONLY_FOR_DEVELOPMENT, Prepared, compiler};
 use crate::workspace::Workspace;
 use crate::{costs, leftovers, run};
 
@@ -69,8 +69,9 @@ pub(crate) fn command(workspace: &Workspace, prepared: &Prepared, args: &[&str])
     for (name, _) in std::env::vars_os().filter(|(name, _)| describes_xtask(name)) {
         command.env_remove(name);
     }
-    // `env.sh` sets it, and it must not reach a release.
-    command.env_remove("JEMALLOC_OVERRIDE");
+    for name in ONLY_FOR_DEVELOPMENT {
+        command.env_remove(name);
+    }
     command.envs(prepared.environment());
     command
 }

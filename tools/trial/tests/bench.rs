@@ -13,7 +13,8 @@ fn report_of(arguments: &[&str]) -> Value {
         .output()
         .unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
-    assert!(output.status.success(), "{text}");
+    let complaint = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{text}{complaint}");
     serde_json::from_str(&text).unwrap()
 }
 

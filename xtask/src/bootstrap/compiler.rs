@@ -16,7 +16,7 @@ const VARIABLE: &str = "RUSTC_WRAPPER";
 const TIMES: &str = "REGRAFT_COMPILE_TIMES";
 /// A library is compiled into its unit tests. They stay optimised only where they compute for longer than that takes.
 const SCRIPT: &str = r#"#!/bin/bash
-computes=' crates/(isotree|signals)/src/lib.rs '
+computes=' crates/(isotree|replica|signals)/src/lib.rs '
 what="$CARGO_PKG_NAME"
 if [[ " $* " == *" --test "* ]]; then
     what="$what, tests $CARGO_CRATE_NAME"

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use super::cxx;
 use crate::run;
 
+pub(super) const VARIABLE: &str = "JEMALLOC_OVERRIDE";
+
 /// Gives the variable that makes tikv-jemalloc-sys link the system's archive; none if the system has none.
 pub(super) fn find() -> Option<(String, PathBuf)> {
     let found = run::captured(cxx().arg("-print-file-name=libjemalloc_pic.a")).ok()?;
@@ -12,5 +14,5 @@ pub(super) fn find() -> Option<(String, PathBuf)> {
     // For a file that it does not find, the compiler repeats the name.
     archive
         .is_absolute()
-        .then(|| ("JEMALLOC_OVERRIDE".to_owned(), archive))
+        .then(|| (VARIABLE.to_owned(), archive))
 }

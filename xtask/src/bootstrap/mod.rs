@@ -48,6 +48,11 @@ pub(crate) use self::rocksdb::for_cross as cross_rocksdb;
 use crate::workspace::Workspace;
 use crate::{cargo, costs};
 
+/// aws-lc then seeds itself from the kernel. Its own source of entropy is never optimised, and delays each start of a program.
+const NO_JITTER: &str = "AWS_LC_SYS_NO_JITTER_ENTROPY";
+/// `env.sh` sets these, and they must not reach a release.
+pub(crate) const ONLY_FOR_DEVELOPMENT: [&str; 2] = [jemalloc::VARIABLE, NO_JITTER];
+
 /// The environment in which cargo, tests and demo find the prepared parts.
 #[derive(Clone, Default)]
 pub(crate) struct Prepared {
@@ -113,6 +118,7 @@ pub(crate) fn prepare_beside<T>(
     let mut for_build = Prepared::default();
     for_build.add(None, compiler::install(workspace)?);
     for_build.add(None, jemalloc::find());
+    for_build.add(None, [(NO_JITTER.to_owned(), "1".into())]);
     for_build.add_parts(workspace, &libraries)?;
     let mut prepared = for_build.clone();
     let (built, added) = std::thread::scope(|scope| {

@@ -54,6 +54,7 @@ const PARTS: [(Part, &[&str]); 13] = [
         Part::Builder,
         &[
             "builder/",
+            "import/",
             "manifests/",
             "member/",
             "node/",
@@ -125,7 +126,33 @@ pub(super) const CONDITIONS: [Condition; 5] = [
 ];
 
 /// The long searches and the dearest plays. They run with `--full`, or if a filter names them.
-pub(super) const FULL_ONLY: &[&str] = &["sim/planted"];
+pub(super) const FULL_ONLY: &[&str] = &[
+    "engine/steps::month",
+    "node/alongside::argocd::bad_releases",
+    "node/alongside::flux",
+    "node/chart::cluster",
+    "node/healing::admission::an_unanswered",
+    "node/healing::security",
+    "node/people::alerts::a",
+    "node/people::mirror",
+    "node/people::notify::incidents",
+    "node/people::on_call",
+    "node/people::web::trio",
+    "node/scenarios::ask",
+    "node/scenarios::built",
+    "node/scenarios::kill",
+    "node/scenarios::load",
+    "node/scenarios::review",
+    "node/scenarios::secrets::secrets_reach",
+    "node/scenarios::sources",
+    "replica/lib::simulation::planted",
+    "signals/lib::leak::tests::growth",
+    "signals/lib::metrics::tests::jobs",
+    "sim/planted",
+    "sim/seeds::nine_more",
+    "testbed/controlplane",
+    "trial/bench",
+];
 
 pub(super) struct Condition {
     /// A filter.

@@ -96,7 +96,13 @@ fn repository(name: &str) -> (TestDir, Vec<u8>) {
     let encrypted = Command::new("go")
         .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../builder"))
         .env("CGO_ENABLED", "0")
-        .args(["run", "-trimpath", "./sopstest/encrypt"])
+        // With the flags of the builder's own build, Go reuses its compiled packages.
+        .args([
+            "run",
+            "-trimpath",
+            "-gcflags=all=-dwarf=false",
+            "./sopstest/encrypt",
+        ])
         .args([LOGIN, "seed.yaml"].map(|it| folder.path().join(it)))
         .output()
         .unwrap();

@@ -37,6 +37,7 @@ mod membership;
 mod observer;
 mod operator;
 mod pipe;
+mod planted_tests;
 mod requests;
 mod runtime;
 mod tests;
