@@ -81,7 +81,7 @@ scenario("lists filter by their address, and unknown names get an answer", async
   await sees(card(page, "Is the mode auto safe?").getByRole("row", { name: "storefront" }), "Too few to tell");
   await inspect(page, "score");
   await link(page, "Members").click();
-  await page.getByRole("row", { name: /\d.* leader/ }).waitFor();
+  await page.getByRole("row", { name: /^(\d+ (\(this one\) )?)?leader / }).waitFor();
   await inspect(page, "members");
   await link(page, "Clusters").click();
   await inspect(page, "clusters");

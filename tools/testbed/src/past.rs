@@ -27,10 +27,14 @@ impl Past {
     pub fn of(length: Duration, interval: Duration) -> Self {
         let seconds = |span: Duration| i64::try_from(span.as_secs()).unwrap_or(i64::MAX);
         let now_s = clock::unix_time_s();
-        let interval_s = usize::try_from(interval.as_secs()).unwrap_or_default();
-        let times_s = now_s - seconds(length)..now_s - FORGOTTEN_AFTER_S;
+        let interval_s = seconds(interval).max(1);
+        // Samples fall between round times. On the edge of a query's window, one would change the result.
+        let first_s = (now_s - seconds(length)) / interval_s * interval_s + interval_s / 2;
+        let times_s = (0..).map(|step| first_s + step * interval_s);
         Self {
-            times_s: times_s.step_by(interval_s.max(1)).collect(),
+            times_s: times_s
+                .take_while(|at_s| *at_s < now_s - FORGOTTEN_AFTER_S)
+                .collect(),
             text: String::new(),
         }
     }
