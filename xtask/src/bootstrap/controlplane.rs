@@ -49,7 +49,7 @@ const CONTROL_PLANE: Program = Program {
     versioned: Versioned::AsKubernetes,
     ..KWOK
 };
-/// conda-forge's etcd is too old for this Kubernetes.
+/// conda-forge has only etcd 3.4.16. On that, this API server refuses streaming lists, and is no longer a usual one.
 const ETCD: Program = Program {
     name: "etcd",
     package: "go.etcd.io/etcd/server/v3",

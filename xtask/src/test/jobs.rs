@@ -66,7 +66,7 @@ pub(super) fn names(suites: &[Suite]) -> impl Iterator<Item = String> {
         .flat_map(|suite| suite.tests.iter().map(|test| whole_name(&suite.name, test)))
 }
 
-/// The jobs, with the plays of members first. They are the longest, unless a record tells better.
+/// The jobs, with the plays of members first.
 pub(super) fn divide(suites: &[Suite]) -> Vec<Job<'_>> {
     let (mut plays, mut others) = (Vec::new(), Vec::new());
     for suite in suites {

@@ -13,6 +13,7 @@ mod record;
 mod runner;
 mod suites;
 
+use std::cmp::Reverse;
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
@@ -203,7 +204,9 @@ impl Run<'_> {
     ) -> Result<()> {
         self.skipped.extend(jobs::skip(suites, prepared));
         self.tests = jobs::names(suites).count();
-        let jobs = jobs::divide(suites);
+        let mut jobs = jobs::divide(suites);
+        // Until a record tells better, a job with more servers counts as longer.
+        jobs.sort_by_cached_key(|job| Reverse(job.parts().len()));
         let mut tasks = Vec::from_iter(
             jobs.iter()
                 .map(|job| Task::of(job, self.workspace, prepared)),

@@ -14,7 +14,7 @@ use crate::workspace::Workspace;
 use crate::{costs, leftovers, run, say};
 
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
-pub(super) const WAITING_MIN: usize = 4;
+pub(super) const WAITING_MIN: usize = 3;
 /// Gives property tests the same cases in each run. Set it to try others.
 const SEED: &str = "PROPTEST_RNG_SEED";
 /// The suite whose output people read: how far our verdicts agree with those of other projects.

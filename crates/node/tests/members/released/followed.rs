@@ -14,14 +14,24 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 const TOKEN: &str = "only-for-tests-0123456789abcdefghij";
+/// The applications name it, and it is gone. Members read the clone in the data folder.
+const GIT_SERVER: &str = "http://127.0.0.1:36173";
 const OUTAGES: [&str; 2] = ["shop00001-payment-290", "shop00002-cart-304"];
 const ROLLBACK_BY_HAND: &str = "shop00003-frontend-356";
 
-/// Makes it a member beside a deployer, with a team for the second shop. It reaches neither a cluster nor Git.
+/// Makes it a member beside a deployer, with a team for the second shop. It reaches neither its cluster nor Git.
 pub(super) fn configure(folder: &Path, config: &mut Value) {
     std::fs::write(folder.join("token"), TOKEN).unwrap();
     config["repositories"] = json!([]);
-    config["alongside"] = json!({});
+    config["alongside"] = json!({"git": [{"url": GIT_SERVER}]});
+    let kubeconfig = json!({
+        "apiVersion": "v1", "kind": "Config", "current-context": "gone",
+        "clusters": [{"name": "gone", "cluster": {"server": "http://127.0.0.1:1"}}],
+        "users": [{"name": "gone", "user": {}}],
+        "contexts": [{"name": "gone", "context": {"cluster": "gone", "user": "gone"}}],
+    });
+    std::fs::write(folder.join("kubeconfig"), kubeconfig.to_string()).unwrap();
+    config["clusters"] = json!([{"name": "real", "kubeconfig": "kubeconfig"}]);
     config["dashboard"] =
         json!({"tokens": [{"name": "second", "role": "team", "tokenFile": "token"}]});
     config["teams"] = json!([{"name": "second", "users": ["token/second"], "role": "viewer", "applications": ["shop00002-*"]}]);

@@ -276,6 +276,11 @@ fn check_restore(release: &str) {
     let (file, new) = (file.to_str().unwrap(), new.to_str().unwrap());
     let restored = regraft(&["restore", file, "--config", new]);
     assert_eq!(restored.code, 0, "{}", restored.err);
+    if release == THIRD {
+        // A restored member would fetch the repository again, but its server is gone.
+        let [old, new] = ["data-1/git", "restored/git"].map(|git| folder.path().join(git));
+        std::fs::rename(old, new).unwrap();
+    }
     Released::start(release, folder, "restored").still_knows();
 }
 
@@ -285,7 +290,8 @@ fn recognised_commits(release: &str) -> usize {
     let view = View::read(&pairs(&folder.path().join("state.backup"))).unwrap();
     let url = format!("file://{}", folder.path().join("fleet.git").display());
     let clone = folder.path().join("clone");
-    let mut repository = Repository::open(Config::new("fleet", url, "main", clone)).unwrap();
+    let name = view.heads.keys().next().unwrap().to_string();
+    let mut repository = Repository::open(Config::new(name.as_str(), url, "main", clone)).unwrap();
     let never: Permit = Arc::new(|| Err("it is committed already".to_owned()));
     let mut found = 0;
     for incident in view.incidents.values() {
