@@ -177,8 +177,10 @@ fn write_env(workspace: &Workspace, prepared: &Prepared) -> Result<()> {
         let export = line.strip_prefix("export ");
         let export = export.and_then(|export| export.split_once('='));
         export.is_some_and(|(key, value)| {
-            prepared.environment().all(|(new, _)| new != key)
-                && Path::new(value.trim_matches('\'')).exists()
+            let is_new = prepared.environment().any(|(new, _)| new == key)
+                || cargo::LINTING.iter().any(|(new, _)| *new == key);
+            let path = Path::new(value.trim_matches('\''));
+            !is_new && (path.is_relative() || path.exists())
         })
     });
     let mut text = String::from("# For people who start cargo themselves: source this file.\n");

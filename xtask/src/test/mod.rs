@@ -211,6 +211,11 @@ impl Run<'_> {
             jobs.iter()
                 .map(|job| Task::of(job, self.workspace, prepared)),
         );
+        if !self.left_to_full.is_empty() {
+            for task in &mut tasks {
+                task.command.envs([programs::REPLICA_SEEDS]);
+            }
+        }
         if self.shows_output {
             tasks.iter_mut().for_each(Task::show_output);
         }

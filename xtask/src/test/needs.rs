@@ -162,6 +162,7 @@ pub(super) const FULL_ONLY: &[&str] = &[
     "signals/lib::leak::tests::growth",
     "signals/lib::metrics::tests::jobs",
     "sim/planted",
+    "sim/seeds::every_invariant_holds_in_fifty",
     "sim/seeds::nine_more",
     "testbed/controlplane",
     "trial/bench",

@@ -11,8 +11,11 @@ use crate::bootstrap::{self, Prepared};
 use crate::workspace::Workspace;
 use crate::{cargo, leftovers};
 
-/// Worlds of the simulation. The crate's own tests have the first fifty; a longer search is `cargo xtask sim --seeds 2000`.
-const SEEDS: &str = "--seeds 300";
+/// Worlds of the simulation; a longer search is `cargo xtask sim --seeds 2000`.
+const SEEDS: &str = "--seeds 12";
+const FULL_SEEDS: &str = "--seeds 300";
+/// Seeds of the replicated state's simulation without `--full`.
+pub(super) const REPLICA_SEEDS: (&str, &str) = ("SIMULATION_SEEDS", "8");
 /// Every kind of fault once; a long run is `cargo xtask torture --minutes 60`.
 const TORTURE: &str = "torture --minutes=2 --seed=5";
 /// Plays on real containers that end within about a minute. `cargo xtask incidents` plays all.
@@ -21,7 +24,7 @@ const INCIDENTS: &str = "crashing-image missing-image database-gone";
 const MORE_INCIDENTS: &str = "wrong-command out-of-memory missing-key stateful-set refused-by-admission registry-down quota-exceeded";
 /// What only `--full` runs here.
 pub(super) const FULL_ONLY: [&str; 4] = [
-    "300 simulated worlds",
+    "300 simulated worlds, and 40 seeds of the replicated state",
     "two minutes of torture",
     "the upgrades from released commits",
     "seven more incidents on real containers",
@@ -43,14 +46,18 @@ impl Programs<'_> {
             go.envs(self.prepared.environment()).arg("test").args(args);
             go
         };
-        let mut tasks = vec![
+        let seeds = if self.tier == Tier::Full {
+            FULL_SEEDS
+        } else {
+            SEEDS
+        };
+        Ok(vec![
+            self.driver("sim", seeds, Load::Computes),
             Task::new("examples in the docs", examples, Load::Waits),
             Task::new("builder", go_test(&["."]), Load::Waits),
             // Go would cache the result although files outside the module have changed.
             Task::new("schemas", go_test(&["-count=1", "./schemas"]), Load::Waits),
-        ];
-        tasks.extend((self.tier == Tier::Full).then(|| self.driver("sim", SEEDS, Load::Computes)));
-        Ok(tasks)
+        ])
     }
 
     pub(super) fn torture(&self) -> Task {
