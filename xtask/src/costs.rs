@@ -11,7 +11,7 @@ use crate::clock::{self, Stopwatch, human};
 use crate::{figures, say};
 
 /// The longest silence while a step runs.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
+pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(20);
 /// Rows of the table at the end of a run.
 const DEAREST_SHOWN: usize = 20;
 

@@ -338,7 +338,7 @@ fn copy(program: &Path, place: &Path) -> Result<()> {
 
 /// How fast kustomize and Helm folders are built.
 fn bench_build(workspace: &Workspace) -> Result<()> {
-    let prepared = bootstrap::prepare(workspace, [Part::Builder])?;
+    let prepared = bootstrap::prepare(workspace, [Part::Builder])?.only(&[Part::Builder]);
     let speed = [
         "run",
         "--release",

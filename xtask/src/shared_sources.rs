@@ -11,11 +11,15 @@ use std::fs::{self, File, Metadata, TryLockError};
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
-use crate::say;
+use crate::costs::SILENCE_MAX;
+use crate::{clock, say};
 
+/// How often a waiting run tries again.
+const CLAIM_INTERVAL: Duration = Duration::from_millis(500);
 /// These hold no sources, wherever they are.
 const LEFT_OUT: [&str; 3] = [".git", "node_modules", "target"];
 
@@ -25,6 +29,7 @@ pub(crate) fn claim(folder: &Path, checkout: &Path) -> Result<File> {
     let claiming = || -> io::Result<File> {
         fs::create_dir_all(folder)?;
         let lock = File::create(folder.join("lock"))?;
+        let mut has_waited = false;
         loop {
             lock.lock_shared()?;
             let other = fs::read(&owner).unwrap_or_default();
@@ -32,15 +37,20 @@ pub(crate) fn claim(folder: &Path, checkout: &Path) -> Result<File> {
                 return Ok(lock);
             }
             lock.unlock()?;
-            if let Err(TryLockError::WouldBlock) = lock.try_lock() {
-                let other = String::from_utf8_lossy(&other);
-                say::note(&format!(
-                    "waiting for a run in {other}; set CARGO_TARGET_DIR to build apart from it"
-                ));
-                lock.lock()?;
+            match lock.try_lock() {
+                Ok(()) => fs::write(&owner, name).and_then(|()| lock.unlock())?,
+                // A wait for the lock itself could outlast a run of this checkout that got in first.
+                Err(TryLockError::WouldBlock) => {
+                    if say::silence() >= SILENCE_MAX || !std::mem::replace(&mut has_waited, true) {
+                        let other = String::from_utf8_lossy(&other);
+                        say::note(&format!(
+                            "waiting for a run in {other}; set CARGO_TARGET_DIR to build apart from it"
+                        ));
+                    }
+                    clock::pause(CLAIM_INTERVAL);
+                }
+                Err(TryLockError::Error(error)) => return Err(error),
             }
-            fs::write(&owner, name)?;
-            lock.unlock()?;
         }
     };
     claiming().with_context(|| format!("claim {}", folder.display()))

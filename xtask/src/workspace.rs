@@ -66,6 +66,10 @@ impl Workspace {
             *claim = Some(shared_sources::claim(&shared, &self.root)?);
         }
         let sources = shared.join("sources");
+        // Runs of one checkout take turns to write the copy.
+        let turn =
+            File::create(shared.join("copy.lock")).and_then(|file| file.lock().map(|()| file));
+        let _turn = turn.with_context(|| format!("lock {}", sources.display()))?;
         shared_sources::update(&self.root, &sources, &self.cache)?;
         Ok(sources)
     }

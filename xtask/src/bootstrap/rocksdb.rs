@@ -138,11 +138,11 @@ pub(super) fn fetch_or_build(workspace: &Workspace) -> Result<Vec<(String, PathB
 /// Adds the libraries that conda-forge's archive calls and ours does not: Snappy, zlib and its own C++ library.
 fn complete(workspace: &Workspace, folder: &Path) -> Result<()> {
     let _lock = cache::lock(&workspace.cache, "rocksdb")?;
+    packages::install_missing(&["libsnappy-dev"])?;
     if folder.join(LINKER_SCRIPT).exists() {
         return Ok(());
     }
     let sources = Sources::find(workspace, Variant::Native)?;
-    packages::install_missing(&["libsnappy-dev"])?;
     let script = format!(
         "GROUP(\"{}\" -l:libsnappy.a -lz)\n",
         folder.join("libstdc++.a").display()

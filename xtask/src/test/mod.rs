@@ -38,7 +38,7 @@ pub(crate) struct Options {
     /// Only the tests of the pure crates, which need no server
     #[arg(long)]
     fast: bool,
-    /// Build or fetch this tool, so that its plays are not skipped; Flux takes minutes, once
+    /// Build or fetch this tool, so that --full or a filter can play beside it; Flux takes minutes, once
     #[arg(long, value_enum, conflicts_with = "fast")]
     deployer: Option<Deployer>,
     /// Print what passing tests wrote, such as their figures
@@ -79,7 +79,10 @@ pub(crate) fn test(workspace: &Workspace, options: &Options) -> Result<()> {
     if let Some(deployer) = options.deployer {
         deployer.require(workspace)?;
     }
-    let metadata = Metadata::read(workspace, &Prepared::default())?;
+    bootstrap::tools::check(&[])?;
+    let metadata = costs::step("fetch and list the crates", || {
+        Metadata::read(workspace, &Prepared::default())
+    })?;
     let prepared = if options.fast || !options.filters.is_empty() {
         run.some(&metadata, options)?
     } else {
@@ -134,7 +137,13 @@ impl Run<'_> {
             );
         }
         parts.extend(jobs::divide(&suites).iter().flat_map(Job::parts));
+        let starts_regraft =
+            jobs::names(&suites).any(|name| name.starts_with(needs::STARTS_REGRAFT));
+        parts.extend(starts_regraft.then_some(Part::RocksDb));
         let prepared = bootstrap::prepare(workspace, parts)?;
+        if starts_regraft {
+            drive::build(workspace, &prepared, Profile::Dev, &[drive::PRODUCT])?;
+        }
         self.suites(&mut suites, &prepared, Vec::new())?;
         Ok(prepared)
     }

@@ -120,10 +120,13 @@ pub(super) const CONDITIONS: [Condition; 5] = [
     },
     Condition {
         tests: "node/alongside::flux",
-        what: "Flux, which `cargo xtask test --deployer flux` builds once",
+        what: "Flux, which `--deployer flux` builds once",
         is_met: |prepared| prepared.has(Part::Flux),
     },
 ];
+
+/// These start the program of another package, so cargo does not build it for them.
+pub(super) const STARTS_REGRAFT: &str = "accept/lib";
 
 /// The long searches and the dearest plays. They run with `--full`, or if a filter names them.
 pub(super) const FULL_ONLY: &[&str] = &[
