@@ -36,6 +36,7 @@ const PARTS: [(Part, &[&str]); 13] = [
             "telemetry/real",
             "telemetry/received",
             "testbed/controlplane",
+            "testbed/lib::controlplane::wipe",
             "trial/bench",
         ],
     ),

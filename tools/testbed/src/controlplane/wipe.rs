@@ -115,3 +115,31 @@ fn etcd(plane: &ControlPlane, call: &str, request: &Value) -> Result<Value, Erro
         source,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{StartOptions, TestDir};
+
+    #[test]
+    fn added_objects_go_and_a_changed_node_ends_the_control_plane() {
+        let dir = TestDir::new("wipe").unwrap();
+        let plane = ControlPlane::start(dir.path(), &StartOptions::named("used")).unwrap();
+        let kubectl = |line: &str| plane.kubectl(line.split(' ')).unwrap();
+        let list = || kubectl("get namespaces,deployments,pods,clusterroles -A -o name");
+        let baseline = Baseline::read(&plane).unwrap();
+        let new = list();
+
+        kubectl("create namespace shop");
+        kubectl("create clusterrole reader --verb=get --resource=pods");
+        kubectl("create deployment web --image=web:1 -n shop");
+        kubectl(r#"patch deployment web -n shop -p {"metadata":{"finalizers":["a.test/b"]}}"#);
+        kubectl("rollout status deployment web -n shop --timeout=120s");
+        assert!(list().contains("pod/web-"));
+        assert!(baseline.restore(&plane).unwrap());
+        assert_eq!(list(), new);
+
+        kubectl("label nodes --all used=yes");
+        assert!(!baseline.restore(&plane).unwrap());
+    }
+}
