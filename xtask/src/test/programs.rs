@@ -13,7 +13,8 @@ use crate::{cargo, leftovers};
 
 /// Worlds of the simulation; a longer search is `cargo xtask sim --seeds 2000`.
 const SEEDS: &str = "--seeds 12";
-const FULL_SEEDS: &str = "--seeds 300";
+/// The suite `sim/seeds` has the first fifty.
+const FULL_SEEDS: &str = "--seed 51 --seeds 250";
 /// Seeds of the replicated state's simulation without `--full`.
 pub(super) const REPLICA_SEEDS: (&str, &str) = ("SIMULATION_SEEDS", "8");
 /// Every kind of fault once; a long run is `cargo xtask torture --minutes 60`.
