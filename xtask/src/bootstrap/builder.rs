@@ -14,8 +14,8 @@ const PROGRAM: Program = Program {
     module: "builder",
     package: ".",
     title: "Builder of kustomize and Helm folders (once per version)",
-    // Beside the libraries of Kubernetes that the control plane needs, too.
-    usual_time: Duration::from_secs(70),
+    // Beside cargo, as in a first run.
+    usual_time: Duration::from_secs(3 * 60),
     variable: "REGRAFT_BUILDER",
     versioned: Versioned::AsKustomize,
 };

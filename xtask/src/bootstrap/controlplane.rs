@@ -36,7 +36,8 @@ const KWOK: Program = Program {
     module: "tests/controlplane",
     package: "sigs.k8s.io/kwok/cmd/kwok",
     title: "KWOK (once per machine)",
-    usual_time: Duration::from_secs(60),
+    // Beside cargo, as in a first run.
+    usual_time: Duration::from_secs(4 * 60),
     variable: "REGRAFT_KWOK",
     versioned: Versioned::ByItself,
 };

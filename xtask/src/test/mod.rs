@@ -4,6 +4,7 @@
 //! sources (filters) ─> suites (cargo builds them) ─> jobs (tier, needs) ─> runner ─> a line for each job, the dearest steps
 //! ```
 
+mod documented;
 mod jobs;
 mod names;
 mod needs;
@@ -15,6 +16,7 @@ mod suites;
 
 use std::cmp::Reverse;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
 
@@ -60,6 +62,8 @@ struct Run<'a> {
     workspace: &'a Workspace,
     shows_output: bool,
     watch: Stopwatch,
+    /// Cargo has spent this on xtask itself.
+    processor_before: Duration,
     runner: Runner,
     tests: usize,
     skipped: Vec<String>,
@@ -71,6 +75,7 @@ pub(crate) fn test(workspace: &Workspace, options: &Options) -> Result<()> {
         workspace,
         shows_output: options.show_output,
         watch: Stopwatch::start(),
+        processor_before: run::processor_time("self"),
         runner: Runner::new(record::read(workspace)),
         tests: 0,
         skipped: Vec::new(),
@@ -130,10 +135,15 @@ impl Run<'_> {
         if filters.is_empty() {
             self.left_to_full = jobs::leave_to_full(&mut suites);
         }
+        let among = if options.fast {
+            " of the pure crates (--fast)"
+        } else {
+            ""
+        };
         for filter in filters {
             ensure!(
                 jobs::names(&suites).any(|name| name.contains(filter)),
-                "no test has {filter:?} in its name; a name is CRATE/SUITE::TEST, such as engine/steps::drift"
+                "no test{among} has {filter:?} in its name; a name is CRATE/SUITE::TEST, such as engine/steps::drift"
             );
         }
         parts.extend(jobs::divide(&suites).iter().flat_map(Job::parts));
@@ -163,7 +173,9 @@ impl Run<'_> {
             Parts::All.and(more.into_iter().flatten()),
             |prepared| suites::build_all(workspace, prepared, &sources),
         )?;
-        needs::check_rows(&Vec::from_iter(jobs::names(&suites)))?;
+        let tests = Vec::from_iter(jobs::names(&suites));
+        needs::check_rows(&tests)?;
+        documented::check_filters(workspace, &tests)?;
         self.announce("verify");
         verify::verify(workspace, &prepared)?;
         if tier == Tier::Default {
@@ -266,14 +278,19 @@ impl Run<'_> {
             ));
         }
         self.runner.into_result()?;
+        ensure!(
+            self.tests > 0,
+            "no test ran: this machine lacks what the lines above name"
+        );
         leftovers::none_since(&Default::default(), self.workspace, prepared, "the tests")?;
         let (time, processor_s) = (
             human(self.watch.elapsed()),
-            run::processor_time("self").as_secs(),
+            (run::processor_time("self") - self.processor_before).as_secs(),
         );
         say::line(&format!(
-            "all green in {time} ({processor_s} processor seconds), with {} tests",
-            self.tests
+            "all green in {time} ({processor_s} processor seconds), with {} {}",
+            self.tests,
+            if self.tests == 1 { "test" } else { "tests" }
         ));
         Ok(())
     }

@@ -121,7 +121,7 @@ pub(super) fn run(seed: u64) -> Result<u64, String> {
 impl Run {
     fn fail(&self, what: impl std::fmt::Display) -> String {
         format!(
-            "seed {}: {what} (run it alone: WAL_SEED={} cargo test -p regraft-wal one_seed)",
+            "seed {}: {what} (run it alone: WAL_SEED={} cargo xtask test crash::one_seed)",
             self.seed, self.seed
         )
     }
