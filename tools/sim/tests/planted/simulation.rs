@@ -1,4 +1,6 @@
-//! One test for each planted bug. It starts from the seed that `cargo xtask sim --plant BUG` names.
+//! One test for each planted bug. It starts from a seed that shows the bug.
+//!
+//! If these tests become slow, `cargo xtask test --show-output sim/planted` names the seeds that have moved.
 
 use regraft_model::InvariantId;
 use regraft_sim::{OnBroken, Options, PlantedBug, Violation, run_many};
@@ -27,6 +29,7 @@ fn found(bug: PlantedBug, seed: u64) -> Violation {
 
 /// The same, and the report. Its trace names every promise that broke in that step.
 #[track_caller]
+#[allow(clippy::print_stdout, reason = "people read it with --show-output")]
 fn found_with_report(bug: PlantedBug, seed: u64) -> (Violation, String) {
     let options = Options {
         plant: Some(bug),
@@ -37,6 +40,9 @@ fn found_with_report(bug: PlantedBug, seed: u64) -> (Violation, String) {
     let Some(violation) = broken.and_then(|outcome| outcome.violation.as_ref()) else {
         panic!("{bug} is not found in {SEEDS} worlds: {:?}", summary.tally);
     };
+    if let Some(later) = broken.filter(|outcome| outcome.seed != seed) {
+        println!("{bug:?} shows in seed {}: start there", later.seed);
+    }
     let report = broken.map(regraft_sim::Outcome::report).unwrap_or_default();
     let line = format!("--plant {bug}");
     assert!(
@@ -53,12 +59,12 @@ fn a_stale_fence_that_is_accepted_is_found() {
 
 #[test]
 fn a_missing_trailer_check_is_found() {
-    check(PlantedBug::NoTrailerCheck, 40, &COMMITS_NOT_FOUND);
+    check(PlantedBug::NoTrailerCheck, 168, &COMMITS_NOT_FOUND);
 }
 
 #[test]
 fn a_tip_that_is_reset_unnoticed_is_found() {
-    check(PlantedBug::TipResetUnnoticed, 7, &[InvariantId::I3]);
+    check(PlantedBug::TipResetUnnoticed, 11, &[InvariantId::I3]);
 }
 
 #[test]
@@ -68,7 +74,7 @@ fn pruning_after_problems_is_found() {
 
 #[test]
 fn acting_on_the_unknown_is_found() {
-    check(PlantedBug::ActOnUnknown, 3, &[InvariantId::I7]);
+    check(PlantedBug::ActOnUnknown, 9, &[InvariantId::I7]);
 }
 
 #[test]
@@ -81,7 +87,7 @@ fn a_double_revert_after_a_crash_is_found() {
 
 #[test]
 fn a_forgotten_veto_is_found() {
-    let violation = found(PlantedBug::VetoForgotten, 38);
+    let violation = found(PlantedBug::VetoForgotten, 64);
     // Whose commits are whose is forgotten with it: they may be blamed as well.
     let is_it = violation.invariant == Some(InvariantId::I9);
     assert!(
@@ -105,7 +111,7 @@ fn check_beside(bug: PlantedBug, seed: u64, promise: &str) {
 
 #[test]
 fn bad_releases_that_count_as_a_storm_are_found() {
-    check_beside(PlantedBug::ReleasesAreStorm, 2, "healing");
+    check_beside(PlantedBug::ReleasesAreStorm, 3, "healing");
 }
 
 #[test]
@@ -121,7 +127,7 @@ fn an_incident_that_a_storm_ends_is_found() {
 
 #[test]
 fn a_fix_that_is_taken_for_the_cause_is_found() {
-    let violation = found(PlantedBug::NewestBlamed, 32);
+    let violation = found(PlantedBug::NewestBlamed, 176);
     // Failing pods show it, or metrics: whichever comes first.
     let is_it = |promise: &str| violation.promise.starts_with(promise);
     assert!(is_it("blame") || is_it("versions"), "{violation:?}");
@@ -134,17 +140,17 @@ fn a_repair_that_nobody_approved_is_found() {
 
 #[test]
 fn a_remote_that_is_asked_again_and_again_is_found() {
-    check_beside(PlantedBug::RefusalForgotten, 22, "patience");
+    check_beside(PlantedBug::RefusalForgotten, 27, "patience");
 }
 
 #[test]
 fn a_merged_proposal_that_is_given_up_is_found() {
-    check_beside(PlantedBug::MergeUnseen, 4, "merges");
+    check_beside(PlantedBug::MergeUnseen, 7, "merges");
 }
 
 #[test]
 fn a_persons_commit_that_goes_with_its_branch_is_found() {
-    check_beside(PlantedBug::RemovalUnchecked, 4, "respect");
+    check_beside(PlantedBug::RemovalUnchecked, 31, "respect");
 }
 
 #[test]
@@ -154,7 +160,7 @@ fn a_link_that_is_not_followed_is_found() {
 
 #[test]
 fn a_submodule_that_counts_as_gone_is_found() {
-    check(PlantedBug::UnreadIsGone, 17, &[InvariantId::I5]);
+    check(PlantedBug::UnreadIsGone, 18, &[InvariantId::I5]);
 }
 
 #[test]
@@ -224,12 +230,12 @@ fn a_replacement_without_surge_is_found() {
 
 #[test]
 fn a_circuit_breaker_that_outlives_its_file_is_found() {
-    check_beside(PlantedBug::BreakerStays, 22, "liveness");
+    check_beside(PlantedBug::BreakerStays, 23, "liveness");
 }
 
 #[test]
 fn a_cpu_limit_for_throttling_alone_is_found() {
-    check_beside(PlantedBug::ThrottledIsSlow, 2, "fit");
+    check_beside(PlantedBug::ThrottledIsSlow, 5, "fit");
 }
 
 #[test]
