@@ -30,7 +30,7 @@ impl CargoTool {
     pub(crate) const SEMVER_CHECKS: Self = Self {
         name: "cargo-semver-checks",
         version: "0.51.0",
-        usual_time: Duration::from_secs(5 * 60),
+        usual_time: Duration::from_secs(14 * 60),
     };
 
     /// Gives the program, built if it is not in the cache.

@@ -29,7 +29,7 @@ fn found(bug: PlantedBug, seed: u64) -> Violation {
 
 /// The same, and the report. Its trace names every promise that broke in that step.
 #[track_caller]
-#[allow(clippy::print_stdout, reason = "people read it with --show-output")]
+#[expect(clippy::print_stdout, reason = "people read it with --show-output")]
 fn found_with_report(bug: PlantedBug, seed: u64) -> (Violation, String) {
     let options = Options {
         plant: Some(bug),
