@@ -1,5 +1,7 @@
 //! A night on call, with three members and a cluster: people look at pods, act on incidents, and keep to their teams.
 
+mod outages;
+mod shared_base;
 mod stage;
 mod teams;
 
@@ -24,6 +26,9 @@ fn people_on_call_see_the_pods_and_act() {
         the_audit_hides_bookkeeping(&stage);
         the_doctor_tries_everything_and_leaves_no_branch(&stage);
         diff_works_before_the_namespace_exists(&stage);
+        shared_base::a_rollback_that_changes_another_teams_application_waits_for_that_team(&stage);
+        outages::a_rollback_that_outlasts_its_command_is_committed_once(&stage);
+        outages::logs_come_from_a_reachable_cluster(&stage);
     }
 }
 

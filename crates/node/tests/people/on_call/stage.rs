@@ -1,16 +1,17 @@
-//! The shop in the mode `observe`, with three teams.
+//! The shop in the mode `observe`, with five teams. The cluster us-east never answers, and starts without applications.
 
 use regraft_testbed::dashboard::Visitor;
 use regraft_testbed::fleet::{list, newest_incident};
-use regraft_testbed::{Author, Fleet, FleetOptions, TestDir, WorkClone};
+use regraft_testbed::{Author, Fleet, FleetOptions, Port, TestDir, WorkClone};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 pub(super) const BOUND: Duration = Duration::from_secs(90);
-/// Ada looks after everything, Cat after catalog, and Pam after payments. Each has a token and a certificate.
-const PEOPLE: [&str; 3] = ["ada", "cat", "pam"];
+/// Ada looks after everything, Cat after catalog, Kim after kiosk, Pam after payments, and Sam after shop. Each has a token and a
+/// certificate.
+const PEOPLE: [&str; 5] = ["ada", "cat", "kim", "pam", "sam"];
 const POLICY: &str = "apiVersion: regraft.dev/v1alpha1
 kind: Policy
 metadata: { name: demo }
@@ -25,6 +26,16 @@ const SECRET: &str =
 pub(super) struct Stage {
     pub(super) fleet: Fleet,
     pub(super) person: WorkClone,
+    /// The port of us-east. The reservation keeps other tests from listening there.
+    _closed: Port,
+}
+
+/// How a command ended.
+#[derive(Debug)]
+pub(super) struct Finished {
+    pub(super) code: Option<i32>,
+    pub(super) printed: String,
+    pub(super) complaint: String,
 }
 
 impl Stage {
@@ -39,8 +50,12 @@ impl Stage {
         for name in PEOPLE {
             std::fs::write(dir.folder("regraft").unwrap().join(name), token(name)).unwrap();
         }
-        let mut fleet =
-            Fleet::start_edited(dir, &options, &|_, config| with_teams(&config)).unwrap();
+        let (folder, closed) = (dir.folder("regraft").unwrap(), Port::reserve().unwrap());
+        let edit = |member: u64, config: String| {
+            let kubeconfig = folder.join(format!("us-east-{member}.kubeconfig"));
+            with_teams(&with_unreachable_cluster(&config, &kubeconfig, &closed))
+        };
+        let mut fleet = Fleet::start_edited(dir, &options, &edit).unwrap();
         let certificates = fleet.dir().join("regraft/certs");
         for name in PEOPLE {
             let words = [
@@ -79,7 +94,11 @@ impl Stage {
             .unwrap();
         person.publish("Observe one cluster").unwrap();
         fleet.wait_verified(BOUND).unwrap();
-        Self { fleet, person }
+        Self {
+            fleet,
+            person,
+            _closed: closed,
+        }
     }
 
     /// Gives the incident, once it has a plan.
@@ -123,6 +142,16 @@ impl Stage {
 
     /// What a command prints; if it fails, also its complaint.
     pub(super) fn as_person(&self, name: &str, words: &[&str]) -> Result<String, String> {
+        let finished = self.finish(name, words);
+        if finished.code == Some(0) {
+            Ok(finished.printed)
+        } else {
+            Err(format!("{}{}", finished.printed, finished.complaint))
+        }
+    }
+
+    /// Runs a command with a person's certificate.
+    pub(super) fn finish(&self, name: &str, words: &[&str]) -> Finished {
         let file = |suffix: &str| {
             self.fleet
                 .dir()
@@ -138,10 +167,10 @@ impl Stage {
         let output = command.args(words).stdin(Stdio::null()).output().unwrap();
         let [printed, complaint] =
             [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-        if output.status.success() {
-            Ok(printed)
-        } else {
-            Err(printed + &complaint)
+        Finished {
+            code: output.status.code(),
+            printed,
+            complaint,
         }
     }
 
@@ -172,6 +201,19 @@ fn token(name: &str) -> String {
     format!("only-for-tests-0123456789abcdefghij-{name}")
 }
 
+/// Adds us-east, and writes its `kubeconfig`: that of the real cluster, with a closed port.
+fn with_unreachable_cluster(config: &str, kubeconfig: &Path, closed: &Port) -> String {
+    let mut config: Value = serde_json::from_str(config).unwrap();
+    let real = std::fs::read(config["clusters"][0]["kubeconfig"].as_str().unwrap()).unwrap();
+    let mut access: Value = serde_json::from_slice(&real).unwrap();
+    let server = format!("https://127.0.0.1:{}", closed.number());
+    access["clusters"][0]["cluster"]["server"] = json!(server);
+    std::fs::write(kubeconfig, access.to_string()).unwrap();
+    let clusters = config["clusters"].as_array_mut().unwrap();
+    clusters.push(json!({"name": "us-east", "kubeconfig": kubeconfig}));
+    config.to_string()
+}
+
 fn with_teams(config: &str) -> String {
     let mut config: Value = serde_json::from_str(config).unwrap();
     let users = |name: &str| [format!("token/{name}"), format!("user/{name}")];
@@ -180,6 +222,8 @@ fn with_teams(config: &str) -> String {
         {"name": "sre", "users": users("ada"), "role": "operator", "logs": true},
         {"name": "search", "users": users("cat"), "role": "operator", "applications": ["cata*"]},
         {"name": "money", "users": users("pam"), "role": "operator", "logs": true, "namespaces": ["payments"]},
+        {"name": "shop", "users": users("sam"), "role": "operator", "applications": ["shop"]},
+        {"name": "kiosk", "users": users("kim"), "role": "operator", "applications": ["kiosk"]},
     ]);
     config.to_string()
 }
