@@ -129,7 +129,8 @@ async fn read_tail(
         // The limit of a kubelet is not exact.
         let mut body = exchange(connection, &path(MAX_LINES), &subject, 2 * max_bytes).await?;
         let is_full = body.len() >= max_bytes;
-        for lines in FEWER_LINES {
+        let of_long_read = (max_bytes > MAX_BYTES).then_some(MAX_LINES / 4);
+        for lines in of_long_read.into_iter().chain(FEWER_LINES) {
             if body.len() >= max_bytes && !matches!(query.lines, LogLines::From(_)) {
                 body = exchange(connection, &path(lines), &subject, 2 * max_bytes).await?;
             }
