@@ -68,9 +68,15 @@ impl Git {
 }
 
 impl Worker {
-    pub(super) fn trial_push(&mut self, request: CommitRequest) -> Result<(), String> {
+    pub(super) fn trial_push(&mut self, mut request: CommitRequest) -> Result<(), String> {
         let permit: regraft_repo::Permit = Arc::new(|| Ok(()));
-        let tip = match self.commit(&request, &permit) {
+        let mut outcome = self.commit(&request, &permit);
+        // A busy branch has moved since regraft recorded its head.
+        if let CommitOutcome::Lost { tip } = outcome {
+            (request.search_from, request.parent) = (tip.clone(), tip);
+            outcome = self.commit(&request, &permit);
+        }
+        let tip = match outcome {
             CommitOutcome::Committed(tip) | CommitOutcome::AlreadyThere(tip) => tip,
             CommitOutcome::Lost { .. } => {
                 return Err("the branch moved during the trial push; try again".to_owned());
