@@ -115,25 +115,12 @@ pub(crate) fn also_changed(
     edits: &[Edit],
 ) -> BTreeSet<ApplicationName> {
     let mut changed = BTreeSet::new();
-    if let Action::Operate(operation) = action {
+    if matches!(action, Action::Operate(_)) {
         changed.extend(
             reach_of(case, action, edits)
                 .iter()
                 .map(|reach| reach.application.clone()),
         );
-        // regraft knows only where a runbook runs, and not what it does.
-        if let Task::Run { workload, object } = &operation.task {
-            let namespace = object.key().namespace;
-            let hosts = case.fleet.applications.values().filter(|other| {
-                namespace != workload.namespace
-                    && other.namespace == namespace
-                    && other
-                        .clusters
-                        .iter()
-                        .any(|cluster| operation.clusters.contains(cluster))
-            });
-            changed.extend(hosts.map(|other| other.name.clone()));
-        }
     } else {
         changed.extend(case.readers(edits).iter().map(|reader| reader.name.clone()));
         if let Ok(trial) = case.trial(edits) {
