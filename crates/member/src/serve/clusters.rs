@@ -35,12 +35,6 @@ const QUEUE_EVENTS: usize = 64;
 const NO_CONNECTION: &str = "this member has no connection to the cluster";
 /// Applies of one cluster at the same time; the cluster bounds its requests itself.
 const APPLIES_MAX: usize = 32;
-/// How reasons begin that are in the files of this machine, not at the server.
-const OF_FILES: [&str; 3] = [
-    "cannot use kubeconfig",
-    "credential plugin",
-    "cannot build a client",
-];
 /// No apply takes longer: waiting for CRDs and namespaces is bounded in itself, and much shorter.
 const APPLY_BOUND: Duration = Duration::from_secs(300);
 
@@ -464,25 +458,19 @@ fn place_of(access: &ClusterAccess) -> Place {
 
 /// Why a cluster is lost, with the server that was asked.
 fn named(server: &str, reason: &str) -> String {
-    let is_elsewhere = OF_FILES.iter().any(|it| reason.starts_with(it));
-    if server.is_empty() || is_elsewhere || reason.contains(server) {
+    if server.is_empty() || reason.contains(server) {
         return reason.to_owned();
     }
     format!("{server}: {reason}")
 }
 
 /// What a person does about a lost cluster.
-fn after_loss(place: &Place, reason: &str) -> &'static str {
-    match OF_FILES.iter().any(|it| reason.starts_with(it)) {
-        _ if place.kubeconfig.is_empty() => {
-            "read the log of `regraft agent` in that cluster; it dials again by itself"
-        }
-        true => {
-            "correct the kubeconfig or the variable in the reason, or install what it names on this machine; it is tried again by itself"
-        }
-        false => {
-            "see whether the API server is up, and whether the kubeconfig's address and credentials are right; it is tried again by itself"
-        }
+fn after_loss(place: &Place) -> &'static str {
+    if place.kubeconfig.is_empty() {
+        "read the log of `regraft agent` in that cluster; it dials again by itself"
+    } else {
+        "correct the file or the program that the reason names, or else check the API server, its address and the \
+         credentials; regraft tries again by itself"
     }
 }
 
@@ -641,7 +629,7 @@ impl Link {
                 server = self.place.server,
                 kubeconfig = self.place.kubeconfig,
                 %reason,
-                next = after_loss(&self.place, reason),
+                next = after_loss(&self.place),
                 "cluster is lost"
             );
         }
@@ -673,19 +661,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_lost_cluster_is_reported_with_its_server_or_the_file_that_is_wrong() {
+    fn a_lost_cluster_is_reported_with_its_server_once() {
         let server = "https://10.0.0.1:6443";
         let message = |reason: &str| named(server, reason);
         assert_eq!(
             message("deadline has elapsed"),
             "https://10.0.0.1:6443: deadline has elapsed"
         );
-        let plugin = "credential plugin aws: cannot run: No such file or directory (os error 2)";
-        assert_eq!(message(plugin), plugin);
-        let place = Place {
-            server: server.to_owned(),
-            kubeconfig: "east".to_owned(),
-        };
-        assert!(after_loss(&place, plugin).starts_with("correct the kubeconfig"));
+        let timeout = "no answer from https://10.0.0.1:6443";
+        assert_eq!(message(timeout), timeout);
     }
 }
