@@ -14,8 +14,22 @@ pub(crate) fn verified(incident: &Incident) -> String {
     }
 }
 
+/// What to do about a push that a veto may not have stopped.
+#[must_use]
+pub fn late_push(incident: &Incident) -> String {
+    format!(
+        "Its push may be on the way already: if a commit with the trailer `{}: {}` reaches {}, undo it with `git revert`.",
+        regraft_remedy::INCIDENT_TRAILER,
+        incident.id,
+        incident.branch
+    )
+}
+
 /// After regraft has left it to people.
 pub(crate) fn left_to_people(incident: &Incident) -> String {
+    if incident.was_made_worse() {
+        return "someone must commit a fix: regraft tries no other repair.".to_owned();
+    }
     if is_changed_outside_git(incident) {
         return "someone must undo that change where it was made.".to_owned();
     }

@@ -83,6 +83,21 @@ pub struct ApplicationDocument {
     /// The other tool that deploys it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deployer: Option<DeployerDocument>,
+    /// The other installations that have its objects.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub held_by: BTreeSet<String>,
+}
+
+impl ApplicationDocument {
+    /// Whether it is blocked because this installation has its objects.
+    #[must_use]
+    pub fn is_held_by(&self, installation: &str) -> bool {
+        if self.held_by.is_empty() {
+            message_names_owner(installation, &self.reason, &self.message)
+        } else {
+            self.held_by.contains(installation)
+        }
+    }
 }
 
 /// The object of Flux or Argo CD behind an application.
@@ -211,9 +226,7 @@ fn documents(view: &View, is_wanted: impl Fn(&Application) -> bool) -> Vec<Appli
     found.into_values().collect()
 }
 
-/// Whether a target is blocked because another installation has its objects.
-///
-/// A stored status has no field for that installation, so this is the one function that looks for it in the message.
+/// Whether a status from before format 5, which names it only in its message, is blocked by this installation.
 #[must_use]
 pub fn message_names_owner(installation: &str, reason: &str, message: &str) -> bool {
     reason == SyncReason::ForeignInstallation.as_str()
@@ -358,6 +371,7 @@ pub(crate) fn target(
         suspended: waits::suspended(view, application).map(|it| it.why),
         pending_deletion: status.pending_deletion,
         answered_sync: status.answered_sync,
+        held_by: status.held_by,
         configuration: None,
         deployer: DeployerDocument::of(application),
         operations: view

@@ -42,6 +42,7 @@ mod validation;
 mod waits;
 mod words;
 
+pub use advice::late_push;
 #[doc(hidden)]
 pub use application::message_names_owner as is_held_by;
 pub use application::{

@@ -136,24 +136,43 @@ fn check(view: &View, incident: &Incident, expected: &str) {
     assert_eq!(with_wait(view, incident).waits_for, expected);
 }
 
+fn verification(reason: &str) -> String {
+    format!(
+        "the verification of cccccccc until 2027-01-15T08:01:00.000Z, because {reason}; to end the wait, run \
+         `git revert cccccccc`, which vetoes the repair"
+    )
+}
+
 #[test]
-fn every_phase_but_the_last_waits_for_somebody_until_its_deadline() {
+fn every_phase_but_the_last_has_a_wait_with_its_end_and_its_way_out() {
     let mut view = world();
     let until = "until 2027-01-15T08:01:00.000Z";
-    for (phase, expected) in [
-        (Phase::Open, "member 2 to make a plan"),
-        (Phase::Planned, "its lock"),
-        (Phase::Locked, "member 2 to commit the plan"),
+    let veto = "`regraft veto storefront-41 --reason ...`";
+    for (phase, awaited, way_out) in [
+        (
+            Phase::Open,
+            "member 2 to make a plan",
+            "commit a fix, or run `regraft rollback storefront`",
+        ),
+        (Phase::Planned, "its lock", &format!("run {veto}")),
+        (
+            Phase::Locked,
+            "member 2 to commit the plan",
+            "check the Git server with `regraft doctor`",
+        ),
         (
             Phase::Proposed,
-            "a person: `regraft approve storefront-41 --diff HASH` or `regraft veto storefront-41 --reason ...`",
+            "a person to decide",
+            &format!("run `regraft approve storefront-41 --diff HASH` or {veto}"),
         ),
     ] {
-        check(&view, &incident(phase), &format!("{expected}, {until}"));
+        let expected = format!("{awaited} {until}; to end the wait, {way_out}");
+        let mut uncommitted = incident(phase);
+        uncommitted.committed = None;
+        check(&view, &uncommitted, &expected);
     }
-    let committed =
-        "cccccccc to be applied in eu, us; regraft gives up at 2027-01-15T08:01:00.000Z";
-    check(&view, &incident(Phase::Committed), committed);
+    let committed = verification("it has yet to be applied in eu, us");
+    check(&view, &incident(Phase::Committed), &committed);
     let lock = Lock {
         scope: LockScope::Application("cart".into()),
         incident: "cart-12".into(),
@@ -164,7 +183,8 @@ fn every_phase_but_the_last_waits_for_somebody_until_its_deadline() {
         expires_at: Timestamp(2),
     };
     view.locks.insert("cart-12".into(), lock);
-    let expected = format!("its lock, while cart-12 holds one, {until}");
+    let expected =
+        format!("its lock {until}, because cart-12 holds one; to end the wait, run {veto}");
     check(&view, &incident(Phase::Planned), &expected);
 
     let mut ended = incident(Phase::Ended);
@@ -179,7 +199,6 @@ fn every_phase_but_the_last_waits_for_somebody_until_its_deadline() {
 fn a_committed_repair_names_the_clusters_it_still_waits_for() {
     let mut view = world();
     let committed = incident(Phase::Committed);
-    let until = "regraft gives up at 2027-01-15T08:01:00.000Z";
     standing(
         &mut view,
         "eu",
@@ -194,7 +213,7 @@ fn a_committed_repair_names_the_clusters_it_still_waits_for() {
         SyncState::Synced,
         Health::Progressing,
     );
-    let expected = format!("cccccccc to be applied in eu and healthy in us; {until}");
+    let expected = verification("it has yet to be applied in eu and healthy in us");
     check(&view, &committed, &expected);
     standing(
         &mut view,
@@ -203,11 +222,11 @@ fn a_committed_repair_names_the_clusters_it_still_waits_for() {
         SyncState::OutOfSync,
         Health::Healthy,
     );
-    let expected = format!("cccccccc to be healthy in eu, us; {until}");
+    let expected = verification("it has yet to be healthy in eu, us");
     check(&view, &committed, &expected);
     standing(&mut view, "eu", "good", SyncState::Synced, Health::Healthy);
     standing(&mut view, "us", "good", SyncState::Synced, Health::Healthy);
-    let expected = format!("cccccccc to stay healthy for 5m in eu, us; {until}");
+    let expected = verification("it has to stay healthy for 5m in eu, us");
     check(&view, &committed, &expected);
 }
 
@@ -225,8 +244,8 @@ fn what_is_suspended_waits_for_being_resumed() {
     check(
         &view,
         &incident(Phase::Committed),
-        "`regraft resume storefront` (user/alice suspended application/storefront at 1970-01-01T00:00:00.001Z: maintenance), \
-         until 2027-01-15T08:01:00.000Z",
+        "a person until 2027-01-15T08:01:00.000Z, because user/alice suspended application/storefront at \
+         1970-01-01T00:00:00.001Z: maintenance; to end the wait, run `regraft resume storefront`",
     );
 }
 
@@ -270,6 +289,7 @@ fn plan(mode: Mode) -> Plan {
         rejected: vec![],
         choice: None,
         also_changes: Default::default(),
+        chart_version: None,
     }
 }
 
@@ -327,6 +347,7 @@ fn finding(workload: &str) -> Finding {
         outside: String::new(),
         clues: vec![],
         availability: Default::default(),
+        alerts: Vec::new(),
         outage: None,
     }
 }

@@ -1,7 +1,6 @@
-//! What an incident waits for, wherever people look: who or what, and until when.
+//! What an incident waits for, if its executor has reported no wait of its own.
 
 use crate::incident::HASH_CHARS_SHOWN;
-use crate::words::after_colon;
 use regraft_model::config::Application;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
@@ -9,6 +8,7 @@ use regraft_model::id::{ClusterName, TargetKey};
 use regraft_model::incident::{Approval, Incident, Phase};
 use regraft_model::operation::Stage;
 use regraft_model::plan::Action;
+use regraft_remedy::Wait;
 use regraft_state::view::View;
 
 /// The incident with what it waits for. The executor's last report takes precedence over the phase.
@@ -17,11 +17,9 @@ pub(crate) fn with_wait(view: &View, incident: &Incident) -> Incident {
     if let Some(application) = view.application(&incident.application) {
         shown.deadline = regraft_model::waiting::deadline(incident, &application.policy);
     }
-    match shown.phase {
-        // What ended waits for nothing.
-        Phase::Ended => shown.waits_for.clear(),
-        _ if shown.waits_for.is_empty() => shown.waits_for = of_phase(view, &shown),
-        _ => {}
+    if !shown.is_open() || shown.waits_for.is_empty() {
+        let wait = of_phase(view, &shown);
+        shown.waits_for = wait.map(|wait| wait.to_string()).unwrap_or_default();
     }
     shown
 }
@@ -50,78 +48,57 @@ pub fn suspended(view: &View, application: &Application) -> Option<Suspended> {
     })
 }
 
-fn of_phase(view: &View, incident: &Incident) -> String {
-    let application = view.application(&incident.application);
-    if let Some(suspended) = application.and_then(|it| suspended(view, it)) {
-        return format!(
-            "{} ({}), until {}",
-            suspended.lifted_by, suspended.why, incident.deadline
-        );
-    }
-    let (executor, deadline) = (incident.executor, incident.deadline);
-    let what = match (incident.phase, application) {
-        (Phase::Open, _) => format!("member {executor} to make a plan"),
+/// None once it has ended.
+fn of_phase(view: &View, incident: &Incident) -> Option<Wait> {
+    let (name, executor) = (&incident.application, incident.executor);
+    let application = view.application(name);
+    let person = || Wait::new(incident, "a person");
+    Some(match (incident.phase, view.suspension_of(name)) {
+        (Phase::Ended, _) => return None,
+        (_, Some(suspension)) => person()
+            .because(suspension.to_string())
+            .way_out(format!("run {}", suspension.lifted_by())),
+        _ if application.is_some_and(|found| found.suspend) => person()
+            .because("the application is suspended in Git")
+            .way_out("take `suspend: true` out of Git"),
+        (Phase::Open, _) => Wait::new(incident, format!("member {executor} to make a plan")),
         (Phase::Planned, _) => lock(view, incident),
-        (Phase::Locked, _) => format!("member {executor} to commit the plan"),
+        (Phase::Locked, _) => Wait::new(incident, format!("member {executor} to commit the plan"))
+            .way_out("check the Git server with `regraft doctor`"),
         (Phase::Proposed, _) => decision(incident),
-        (Phase::Committed, Some(application)) => {
-            operation(view, incident).unwrap_or_else(|| effect(view, incident, application))
-        }
-        (Phase::Committed, None) => {
-            format!(
-                "{} to come back into the configuration",
-                incident.application
-            )
-        }
-        (Phase::Ended, _) => return String::new(),
-    };
-    // A deployer's wait and a verification have ends of their own.
-    if incident.phase == Phase::Committed || application.is_some_and(|it| it.deployer.is_some()) {
-        return format!("{what}; regraft gives up at {deadline}");
-    }
-    format!("{what}, until {deadline}")
+        (Phase::Committed, _) => verification(view, incident, application),
+    })
 }
 
-/// What holds the lock, as far as it is another repair.
-fn lock(view: &View, incident: &Incident) -> String {
-    let mut others = view.locks.keys().filter(|id| **id != incident.id);
-    match others.next() {
-        Some(other) => format!("its lock, while {other} holds one"),
-        None => "its lock".to_owned(),
-    }
+fn or_veto(incident: &Incident, awaited: impl Into<String>) -> Wait {
+    Wait::new(incident, awaited).way_out(format!("run `regraft veto {} --reason ...`", incident.id))
 }
 
-/// What a person has to say about a proposal.
-pub(crate) fn decision(incident: &Incident) -> String {
-    let id = &incident.id;
-    let approval = incident
-        .approval
+fn lock(view: &View, incident: &Incident) -> Wait {
+    let holder = view.locks.keys().find(|id| **id != incident.id);
+    let reason = holder.map(|other| format!("{other} holds one"));
+    or_veto(incident, "its lock").because(reason.unwrap_or_default())
+}
+
+/// The wait of a proposal.
+pub(crate) fn decision(incident: &Incident) -> Wait {
+    let (id, executor) = (&incident.id, incident.executor);
+    let hash = incident
+        .plan
         .as_ref()
-        .filter(|_| incident.is_approved());
-    if let Some(approval) = approval {
-        return format!(
-            "member {} to commit what {} approved",
-            incident.executor, approval.actor
-        );
+        .map_or("HASH", |plan| plan.diff_hash.as_str());
+    let commit = |what: &str| or_veto(incident, format!("member {executor} to commit {what}"));
+    match &incident.approval {
+        Some(approval) if incident.is_approved() => {
+            commit("the plan").because(format!("{} approved it", approval.actor))
+        }
+        Some(approval) if approval.actor == Approval::TIMEOUT && approval.diff_hash == hash => {
+            commit("the proposal").because("nobody answered in time")
+        }
+        _ => Wait::new(incident, format!("{} to decide", approver(incident, "a person"))).way_out(format!(
+            "run `regraft approve {id} --diff {hash:.HASH_CHARS_SHOWN$}` or `regraft veto {id} --reason ...`"
+        )),
     }
-    let given = incident.approval.as_ref().zip(incident.plan.as_ref());
-    if given
-        .is_some_and(|(it, plan)| it.actor == Approval::TIMEOUT && it.diff_hash == plan.diff_hash)
-    {
-        return format!(
-            "member {} to commit the proposal that nobody answered in time",
-            incident.executor
-        );
-    }
-    let hash = incident.plan.as_ref().map(|plan| {
-        let hash = plan.diff_hash.as_str();
-        hash.get(..HASH_CHARS_SHOWN).unwrap_or(hash)
-    });
-    let who = approver(incident, "a person");
-    format!(
-        "{who}: `regraft approve {id} --diff {}` or `regraft veto {id} --reason ...`",
-        hash.unwrap_or("HASH")
-    )
 }
 
 /// Who still has to approve a proposal.
@@ -132,83 +109,97 @@ pub(crate) fn approver(incident: &Incident, anybody: &str) -> String {
     }
 }
 
+fn verification(view: &View, incident: &Incident, application: Option<&Application>) -> Wait {
+    let commit = incident.committed.as_ref().map_or("-", |it| it.short());
+    let reason = match application {
+        Some(application) => {
+            operation(view, incident).unwrap_or_else(|| effect(view, incident, application))
+        }
+        // Another team sees the repair, and not its application.
+        None if view.is_restricted => String::new(),
+        None => format!("{} has left the configuration", incident.application),
+    };
+    Wait::new(incident, format!("the verification of {commit}"))
+        .because(reason)
+        .way_out(format!(
+            "run `git revert {commit}`, which vetoes the repair"
+        ))
+}
+
 /// An operation leaves the application's files as they are, so its stages show its progress.
 fn operation(view: &View, incident: &Incident) -> Option<String> {
     let action = &incident.plan.as_ref()?.action;
     let Some(operation) = action.operation() else {
         let is_removal = matches!(action, Action::TakeBack(back) if back.removes_operation());
-        return is_removal.then(|| "the clusters to undo the operation".to_owned());
+        return is_removal.then(|| "the clusters have yet to undo the operation".to_owned());
     };
     let unfinished = operation.clusters.iter().find_map(|cluster| {
         let status = view
             .statuses
             .get(&TargetKey::new(&incident.application, cluster));
         let progress = status.and_then(|it| it.operations.get(&operation.name));
-        let message = after_colon(progress.map_or("", |it| &it.message));
+        let message = in_brackets(progress.map_or("", |it| &it.message));
         let is_done = progress.is_some_and(|it| it.stage == Stage::Done);
-        (!is_done).then(|| format!("the operation to be done in {cluster}{message}"))
+        (!is_done).then(|| format!("the operation has yet to be done in {cluster}{message}"))
     });
-    Some(unfinished.unwrap_or_else(|| "the finished operation to be verified".to_owned()))
+    Some(
+        unfinished
+            .unwrap_or_else(|| "the finished operation has yet to show its effect".to_owned()),
+    )
 }
 
 /// Where the repair still has to be applied, and where to be healthy.
 fn effect(view: &View, incident: &Incident, application: &Application) -> String {
-    let clusters: Vec<&ClusterName> = view.active_clusters(application).collect();
-    let (mut unapplied, mut unhealthy): (Vec<&str>, Vec<&str>) = (vec![], vec![]);
-    for cluster in &clusters {
-        let status = view
-            .statuses
-            .get(&TargetKey::new(&application.name, cluster));
-        let applied = status.and_then(|it| Some((it, it.applied.as_ref()?)));
-        match applied.filter(|(_, applied)| applied.tree != incident.suspect_tree) {
-            None => unapplied.push(cluster.as_str()),
-            Some((status, _)) => {
-                if status.sync.state != SyncState::Synced || status.health != Health::Healthy {
-                    unhealthy.push(cluster.as_str());
-                }
-            }
+    let status = |cluster: &ClusterName| {
+        let key = TargetKey::new(&application.name, cluster);
+        view.statuses.get(&key)
+    };
+    let mut clusters = Vec::from_iter(view.active_clusters(application));
+    let is_in_sight = |cluster: &&ClusterName| {
+        status(cluster).is_none_or(|status| status.sync.state != SyncState::Unreachable)
+    };
+    if clusters.iter().any(is_in_sight) {
+        clusters.retain(is_in_sight);
+    }
+    let (unapplied, applied): (Vec<_>, Vec<_>) = clusters.iter().copied().partition(|cluster| {
+        let applied = status(cluster).and_then(|status| status.applied.as_ref());
+        applied.is_none_or(|applied| applied.tree == incident.suspect_tree)
+    });
+    let unhealthy = Vec::from_iter(applied.into_iter().filter(|cluster| {
+        status(cluster).is_some_and(|status| {
+            status.sync.state != SyncState::Synced || status.health != Health::Healthy
+        })
+    }));
+    let deployer = application.deployer.as_ref();
+    let late = deployer.zip(unapplied.first().and_then(|cluster| status(cluster)));
+    let [all, unapplied, unhealthy] = [clusters, unapplied, unhealthy]
+        .map(|names| Vec::from_iter(names.into_iter().map(ClusterName::as_str)).join(", "));
+    if let Some((deployer, status)) = late {
+        let reported = status.deployer.as_ref();
+        let obstacle = reported.and_then(|known| known.obstacle.as_ref());
+        let why = obstacle.map_or_else(|| status.sync.message.clone(), ToString::to_string);
+        return format!("{} has yet to apply it{}", deployer.tool, in_brackets(&why));
+    }
+    match (unapplied.is_empty(), unhealthy.is_empty()) {
+        _ if all.is_empty() => format!("every cluster of {} is suspended", application.name),
+        (false, false) => {
+            format!("it has yet to be applied in {unapplied} and healthy in {unhealthy}")
+        }
+        (false, true) => format!("it has yet to be applied in {unapplied}"),
+        (true, false) => format!("it has yet to be healthy in {unhealthy}"),
+        (true, true) => {
+            let recovery = incident.outages().next().map(|(_, blame)| {
+                format!(", and {} has to recover", blame.origin.qualified_name())
+            });
+            let (window, recovery) = (application.policy.verify_for, recovery.unwrap_or_default());
+            format!("it has to stay healthy for {window} in {all}{recovery}")
         }
     }
-    let commit = incident.committed.as_ref().map_or("-", |it| it.short());
-    match (unapplied.is_empty(), unhealthy.is_empty()) {
-        _ if clusters.is_empty() => {
-            format!("a cluster of {} that is not suspended", application.name)
-        }
-        (false, false) => format!(
-            "{commit} to be applied in {} and healthy in {}",
-            unapplied.join(", "),
-            unhealthy.join(", ")
-        ),
-        (false, true) => match (
-            &application.deployer,
-            view.statuses
-                .get(&TargetKey::new(&application.name, clusters[0])),
-        ) {
-            (Some(deployer), Some(status)) => {
-                let obstacle = status
-                    .deployer
-                    .as_ref()
-                    .and_then(|known| known.obstacle.as_ref());
-                let why = obstacle.map_or_else(|| status.sync.message.clone(), ToString::to_string);
-                format!("{} to apply {commit}{}", deployer.tool, after_colon(&why))
-            }
-            _ => format!("{commit} to be applied in {}", unapplied.join(", ")),
-        },
-        (true, false) => format!("{commit} to be healthy in {}", unhealthy.join(", ")),
-        (true, true) => {
-            let all: Vec<&str> = clusters.iter().map(|it| it.as_str()).collect();
-            let window = application.policy.verify_for;
-            let origin = incident
-                .outages()
-                .next()
-                .map(|(_, blame)| blame.origin.qualified_name());
-            let recovery = origin
-                .map(|origin| format!("{origin} to recover, and "))
-                .unwrap_or_default();
-            format!(
-                "{recovery}{commit} to stay healthy for {window} in {}",
-                all.join(", ")
-            )
-        }
+}
+
+fn in_brackets(text: &str) -> String {
+    match text {
+        "" => String::new(),
+        text => format!(" ({text})"),
     }
 }

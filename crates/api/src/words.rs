@@ -43,9 +43,10 @@ pub fn standing(incident: &Incident, now: Timestamp) -> String {
 #[must_use]
 pub fn waiting(incident: &Incident) -> String {
     let request = waits::decision(incident);
-    match incident.waits_for.strip_prefix(&request) {
-        Some(rest) if !incident.is_approved() => format!("{request}{}", quoted(rest)),
-        _ => quoted(&incident.waits_for),
+    if request.reason.is_empty() && incident.waits_for == request.to_string() {
+        incident.waits_for.clone()
+    } else {
+        quoted(&incident.waits_for)
     }
 }
 
@@ -98,7 +99,7 @@ Phase::Proposed if regraft_model::waiting::is_approval_blocked(incident) => form
         Phase::Open if incident.is_observed() && !incident.is_approved() => format!(
             "someone must fix it, or let regraft commit this repair with `regraft approve {id} --diff {hash}`"
         ),
-        _ if incident.was_made_worse() => "someone must commit a fix: regraft tries no other repair.".to_owned(),
+        _ if incident.was_made_worse() => advice::left_to_people(incident),
         _ if regraft_model::waiting::is_stalled(incident) => format!(
             "someone must end that wait. regraft keeps the repair, verifies it once it is in effect, and gives up at {}",
             incident.deadline
@@ -123,6 +124,12 @@ fn after_end(document: &IncidentDocument) -> String {
     let mut targets = document.targets.iter();
     let open = targets.find_map(|target| target.incident.as_ref());
     if outcome == Some(OutcomeKind::Vetoed) || incident.is_vetoed() {
+        if incident.may_be_pushing() {
+            return format!(
+                "someone must watch the branch. {}",
+                advice::late_push(incident)
+            );
+        }
         let next = match document.unresolved {
             Some(_) => "it still fails. Push your own fix; regraft will not retry.",
             None => "nothing. regraft will not repeat this repair.",

@@ -8,16 +8,30 @@ use crate::release::{Release, created};
 use crate::view::{Age, WorkloadView, is_ready};
 use regraft_model::finding::Holdup;
 use regraft_model::{Object, Timestamp};
+use serde_json::Value;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 impl Release<'_> {
     /// Whether a pod is ready, and not just between two crashes.
     #[must_use]
     pub fn serves(&self, now: Timestamp) -> bool {
+        self.has_serving_pod(now, |_| true)
+    }
+
+    /// The same for the pods of the newest template.
+    #[must_use]
+    pub fn newest_pod_serves(&self, now: Timestamp) -> bool {
+        self.has_serving_pod(now, |age| age == Age::Newest)
+    }
+
+    fn has_serving_pod(&self, now: Timestamp, counts: impl Fn(Age) -> bool) -> bool {
         let parts = self.view.parts();
         let mut serving = parts.iter().filter(|part| !self.is_canary(part));
         serving.any(|part| {
-            let mut ready = part.live_pods().filter(|pod| is_ready(pod));
+            let mut ready = part
+                .live_pods()
+                .filter(|pod| is_ready(pod) && counts(part.age(pod)));
             ready.any(|pod| ContainerStatus::of(pod).all(|status| status.failure(now).is_none()))
         })
     }
@@ -134,26 +148,26 @@ impl Release<'_> {
 
 impl WorkloadView<'_> {
     /// A container reads its environment once. One that started while bad values were applied keeps them.
+    /// `restored` names the objects that a revert restored, if those are known.
     #[must_use]
-    pub fn keeps_environment_of(&self, period: &Range<Timestamp>) -> Option<Holdup> {
+    pub fn keeps_environment_of(
+        &self,
+        period: &Range<Timestamp>,
+        restored: &[&str],
+    ) -> Option<Holdup> {
         let workload = self.workload;
-        let reads_settings = workload.pod_list("containers").iter().any(|container| {
-            let mut variables = container["env"].as_array().into_iter().flatten();
-            container["envFrom"].is_array()
-                || variables.any(|variable| {
-                    ["configMapKeyRef", "secretKeyRef"]
-                        .iter()
-                        .any(|kind| variable["valueFrom"][kind].is_object())
-                })
-        });
+        let read_once = settings_read_once(workload);
+        let misses_revert = match restored {
+            [] => !read_once.is_empty() && !self.mounts_settings(),
+            _ => restored.iter().any(|name| read_once.contains(name)),
+        };
         let serving = self
             .live_pods()
             .filter(|pod| is_ready(pod) && self.age(pod) == Age::Newest);
         let containers = serving.flat_map(|pod| pod.list("/status/containerStatuses"));
         let mut starts =
             containers.filter_map(|container| time(&container["state"]["running"]["startedAt"]));
-        let is_stale =
-            reads_settings && !self.mounts_settings() && starts.any(|at| period.contains(&at));
+        let is_stale = misses_revert && starts.any(|at| period.contains(&at));
         is_stale.then(|| Holdup {
             reason: format!(
                 "the pods of {} still have their earlier environment",
@@ -163,6 +177,43 @@ impl WorkloadView<'_> {
             needs_person: true,
         })
     }
+}
+
+/// The names of the ConfigMaps and Secrets whose changes reach no running container: variables and `subPath` mounts.
+fn settings_read_once(workload: &Object) -> BTreeSet<&str> {
+    fn items(list: &Value) -> impl Iterator<Item = &Value> {
+        list.as_array().into_iter().flatten()
+    }
+    let (mut once, mut updated) = (BTreeSet::new(), BTreeSet::new());
+    for container in workload.pod_list("containers") {
+        let variables = items(&container["env"]).map(|variable| &variable["valueFrom"]);
+        let sources = variables.chain(items(&container["envFrom"]));
+        let references = sources.flat_map(|source| {
+            [
+                "configMapKeyRef",
+                "secretKeyRef",
+                "configMapRef",
+                "secretRef",
+            ]
+            .map(|kind| &source[kind])
+        });
+        once.extend(references.filter_map(|reference| reference["name"].as_str()));
+        for mount in items(&container["volumeMounts"]) {
+            let mut volumes = workload.pod_list("volumes").iter();
+            let volume = volumes.find(|volume| volume["name"] == mount["name"]);
+            let name = volume.and_then(|volume| {
+                volume["configMap"]["name"]
+                    .as_str()
+                    .or(volume["secret"]["secretName"].as_str())
+            });
+            if mount["subPath"].is_string() {
+                once.extend(name);
+            } else {
+                updated.extend(name);
+            }
+        }
+    }
+    &once - &updated
 }
 
 fn restart(workload: &Object) -> String {
@@ -196,4 +247,26 @@ fn pauses_for_ever(rollout: &Object) -> bool {
         Some("BlueGreenPause") => strategy["blueGreen"]["autoPromotionEnabled"] == false,
         _ => true,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn variables_and_single_files_are_read_once_unless_a_folder_has_them_too() {
+        let container = json!({
+            "env": [{"name": "A", "value": "1"}, {"name": "B", "valueFrom": {"secretKeyRef": {"name": "token"}}}],
+            "envFrom": [{"configMapRef": {"name": "flags"}}, {"configMapRef": {"name": "both"}}],
+            "volumeMounts": [{"name": "a", "subPath": "nginx.conf"}, {"name": "b"}, {"name": "c"}]});
+        let volumes = json!([{"name": "a", "configMap": {"name": "nginx"}},
+            {"name": "b", "secret": {"secretName": "tls"}}, {"name": "c", "configMap": {"name": "both"}}]);
+        let workload = Object(json!({"apiVersion": "apps/v1", "kind": "Deployment",
+            "spec": {"template": {"spec": {"containers": [container], "volumes": volumes}}}}));
+        assert_eq!(
+            settings_read_once(&workload),
+            BTreeSet::from(["flags", "nginx", "token"])
+        );
+    }
 }

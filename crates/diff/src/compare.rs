@@ -169,6 +169,8 @@ pub struct Blocked {
     pub objects: Vec<ObjectKey>,
     /// The token to confirm, if a confirmation unblocks it.
     pub token: Option<String>,
+    /// The other installation, if one has the objects.
+    pub installation: Option<String>,
 }
 
 /// Compares one target. `confirmation` is a token of [`crate::deletion_token`] that a person confirmed.
@@ -427,6 +429,7 @@ pub(crate) fn foreign_inventory(
              that one is gone for good, `regraft take-over {other}`",
             desired.target
         ),
+        installation: Some(other.to_owned()),
         ..Blocked::default()
     })?;
     Some(Comparison {
@@ -445,17 +448,19 @@ enum Ownership {
 }
 
 fn ownership(desired: &Desired<'_>, key: &ObjectKey, live: &Object) -> Ownership {
+    let foreign = live
+        .annotation(INSTALLATION_ANNOTATION)
+        .filter(|other| *other != desired.installation);
     let taken = |reason: &str, message: String| {
         Ownership::Taken(Blocked {
             reason: reason.to_owned(),
             message,
             objects: vec![key.clone()],
             token: None,
+            installation: foreign.map(str::to_owned),
         })
     };
-    if let Some(other) = live.annotation(INSTALLATION_ANNOTATION)
-        && other != desired.installation
-    {
+    if let Some(other) = foreign {
         return taken(
             SyncReason::ForeignInstallation.as_str(),
             format!("{key} belongs to the installation `{other}`; remove it from one of the two"),

@@ -101,6 +101,7 @@ pub fn retire(
                     ),
                     objects: keys,
                     token: Some(token),
+                    installation: None,
                 });
                 // The confirmation does not delay the objects that others declare.
                 plan.keep(existing);
@@ -400,6 +401,7 @@ fn waiting_for_confirmation(
         ),
         objects: keys,
         token: Some(token),
+        installation: None,
     }
 }
 

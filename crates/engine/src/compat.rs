@@ -102,7 +102,7 @@ pub(crate) fn downgrade_policy(state: &MemberState, policy: &mut Policy) {
 
 pub(crate) fn downgrade_status(state: &MemberState, status: &mut TargetStatus) {
     if !state.supports(Feature::Serving) {
-        (status.holdups, status.was_well) = Default::default();
+        (status.holdups, status.was_well, status.held_by) = Default::default();
         for finding in &mut status.findings {
             finding.availability = Availability::default();
         }

@@ -30,6 +30,8 @@ pub(crate) struct SyncResult {
     pub(crate) observed: Option<Observed>,
     /// The objects and pods that the sync leaves in the way of a revert.
     pub(crate) holdups: BTreeMap<String, Holdup>,
+    /// The other installations that have its objects.
+    pub(crate) held_by: BTreeSet<String>,
 }
 
 /// What regraft saw of another tool's sync.
@@ -125,6 +127,7 @@ impl From<SyncStatus> for SyncResult {
             unfinished: None,
             observed: None,
             holdups: BTreeMap::new(),
+            held_by: BTreeSet::new(),
         }
     }
 }

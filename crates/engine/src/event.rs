@@ -6,7 +6,7 @@ use regraft_model::admission::{AdmissionRequest, Objection};
 use regraft_model::apply::{ActOutcome, ApplyOutcome, ClusterEvent};
 use regraft_model::config::MetricsSpec;
 use regraft_model::git::{
-    CommitOutcome, History, HistoryError, Relation, Removal, RemovalOutcome, Snapshot,
+    CommitOutcome, History, HistoryError, ReadError, Relation, Removal, RemovalOutcome, Snapshot,
 };
 use regraft_model::measure::{Call, Sample, Series};
 use regraft_model::release::Inspection;
@@ -94,8 +94,8 @@ pub enum Event {
         application: ApplicationName,
         /// The requested revision.
         revision: Revision,
-        /// Its files, or the error chain.
-        outcome: Result<(TreeId, SourceTree), String>,
+        /// Its files.
+        outcome: Result<(TreeId, SourceTree), ReadError>,
     },
     /// The answer to [`crate::Effect::Build`].
     Built {

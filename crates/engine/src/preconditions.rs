@@ -6,7 +6,7 @@ use crate::fleet::TrackedBranch;
 use crate::{Intent, ObservedCluster, Outbox, Target};
 use regraft_model::SyncReason::{ClusterChanged, NotReadYet, RevisionNotRead};
 use regraft_model::finding::{SyncState, SyncStatus};
-use regraft_model::sources::is_fetching;
+use regraft_model::git::ReadError;
 use regraft_model::{Application, ClusterName, Revision};
 use regraft_state::command::Command;
 use regraft_state::record::ClusterIdentity;
@@ -76,12 +76,11 @@ fn path_missing(target: Target<'_>, tracked: &TrackedBranch, application: &Appli
         let revision = revision.map_or("the head", Revision::short);
         format!("there is no folder `{path}` at {revision}")
     };
-    // The path may be something other than a folder. Drops the read error's advice, which is its last sentence.
-    let reason = target.sources.unreadable_files.get(&application.name);
-    let reason = reason.filter(|(at, _)| Some(at) == revision);
-    let reason =
-        reason.map(|(_, reason)| reason.rsplit_once(". ").map_or(&**reason, |(what, _)| what));
-    let what = reason.map_or_else(missing, str::to_owned);
+    // The path may be something other than a folder.
+    let what = match target.sources.unreadable_files.get(&application.name) {
+        Some((at, ReadError::NoFolder(what))) if Some(at) == revision => what.clone(),
+        _ => missing(),
+    };
     let mut folders = tracked
         .snapshot
         .iter()
@@ -240,10 +239,10 @@ pub(crate) fn incomplete_view(target: Target<'_>, application: &Application) -> 
         let message = path_missing(target, tracked, application);
         return Some(sync_status(SyncState::Blocked, "PathMissing", message));
     };
-    if let Some((revision, reason)) = target.sources.unreadable_files.get(&target.key.application) {
-        let message = format!("{} at {}: {reason}", application.path, revision.short());
-        // The reason is the text of the build's problems. A running download needs no person.
-        if is_fetching(reason) {
+    if let Some((revision, error)) = target.sources.unreadable_files.get(&target.key.application) {
+        let (revision, reason) = (revision.short(), error.message());
+        let message = format!("{} at {revision}: {reason}", application.path);
+        if matches!(error, ReadError::Fetching(_)) {
             return unknown(NotReadYet.as_str(), message);
         }
         return Some(sync_status(SyncState::Blocked, "SourceUnreadable", message));

@@ -17,6 +17,10 @@ pub struct PullRequest {
     pub number: u64,
     /// When the forge showed, after the proposal's deadline, that no person has closed or merged it.
     pub unanswered_at: Option<Timestamp>,
+    /// Whether it is closed, and not merged.
+    pub is_closed: bool,
+    /// Whether a bot closed it. Any other closing may be a refusal.
+    pub is_closed_by_bot: bool,
     /// Its page.
     pub url: String,
     /// Why regraft cannot merge it, after the start of the phase in which it tried; since format 5.

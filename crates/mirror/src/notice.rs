@@ -130,11 +130,8 @@ fn name(story: &Story, workload: &ObjectKey, reason: &str, audience: Audience<'_
 
 /// A cluster may join an incident long after another one opened it.
 fn opened(story: &Story, audience: Audience<'_>) -> Turn {
-    let own = format!("{}:", audience.cluster);
-    let mut steps = story.timeline.iter();
-    let joined =
-        steps.find(|step| step.is(StepReason::ClusterJoined) && step.message.starts_with(&own));
-    let at = joined.map_or(story.opened_at, |it| it.at);
+    let joined = story.joined.get(audience.cluster);
+    let at = joined.copied().unwrap_or(story.opened_at);
     let signal = story.class.signal();
     let kind = match signal.is_some_and(|it| it.is_routine() || it.is_quiet()) {
         true => Kind::Normal,

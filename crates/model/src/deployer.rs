@@ -40,6 +40,9 @@ pub struct Deployer {
     pub side: Side,
     /// The branch of each side that regraft can read. Boxed: a map has room for eleven.
     pub remotes: BTreeMap<Side, Box<Remote>>,
+    /// It shows a pull request, and no rule asks for its repair; since format 5.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_preview: bool,
     /// Each member reads it from the cluster. The state never has it, because inline values may be secret.
     #[serde(
         default,
@@ -183,6 +186,16 @@ impl Deployer {
     #[must_use]
     pub fn remote(&self) -> Option<&Remote> {
         self.remotes.get(&self.side).map(Box::as_ref)
+    }
+}
+
+impl crate::Application {
+    /// Whether it is the preview of a pull request. Its state holds back no other repair.
+    #[must_use]
+    pub fn is_preview(&self) -> bool {
+        self.deployer
+            .as_ref()
+            .is_some_and(|deployer| deployer.is_preview)
     }
 }
 

@@ -3,10 +3,17 @@
 //! Guarantees: an incident that opened in format 5 has them as fields, and its wording decides nothing. An older incident has
 //! only its messages until it ends, and only this module reads these facts from them.
 
-use crate::id::{BranchName, PlanId};
+use crate::finding::Finding;
+use crate::id::{BranchName, ClusterName, PlanId};
 use crate::incident::{Incident, Outcome};
+use crate::signal::Signal;
+use crate::time::Timestamp;
 use crate::timeline::StepReason;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The field of an alert in a finding's evidence, and its prefix in a signal's evidence.
+pub const ALERT: &str = "alert";
 
 /// The newest value of each fact.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +31,9 @@ pub struct Details {
     /// The Alertmanager whose silence held the incident.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub silenced_in: Option<String>,
+    /// When each cluster but the first joined it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub joined: BTreeMap<ClusterName, Timestamp>,
 }
 
 /// One fact, which the executor sends with the transition whose message names it.
@@ -60,6 +70,19 @@ impl Incident {
             })
     }
 
+    /// When a cluster joined it; none for the cluster that opened it.
+    #[must_use]
+    pub fn joined_at(&self, cluster: &ClusterName) -> Option<Timestamp> {
+        if let Some(details) = &self.details {
+            return details.joined.get(cluster).copied();
+        }
+        let start = format!("{cluster}:");
+        let mut steps = self.steps.iter();
+        let step = steps
+            .find(|step| step.is(StepReason::ClusterJoined) && step.message.starts_with(&start));
+        step.map(|step| step.at)
+    }
+
     /// The branch of the newest step `Proposed` or `Proposing`, if it is named after this plan.
     pub(crate) fn branch_of(&self, reason: StepReason, plan: &PlanId) -> Option<BranchName> {
         let is_of_plan = |name: &str| name.ends_with(plan.as_str());
@@ -87,4 +110,27 @@ impl Outcome {
 #[must_use]
 pub fn message_names_alertmanager(message: &str, alertmanager: &str) -> bool {
     message.contains(&format!(" of Alertmanager {alertmanager})"))
+}
+
+/// The names of the alerts in the evidence of one cluster.
+#[must_use]
+pub fn alert_names<'a>(findings: &'a [Finding], signals: &'a [Signal]) -> Vec<&'a str> {
+    let names = findings.iter().flat_map(|finding| &finding.alerts);
+    let names = names.chain(signals.iter().flat_map(|signal| &signal.alerts));
+    let names = Vec::from_iter(names.map(String::as_str));
+    if !names.is_empty() {
+        return names;
+    }
+    // Evidence from before format 5 has only their texts.
+    let evidence = findings
+        .iter()
+        .flat_map(|finding| &finding.symptom.evidence);
+    let texts = evidence
+        .filter(|evidence| evidence.field == ALERT)
+        .map(|evidence| evidence.text.as_str());
+    let of_signals = signals
+        .iter()
+        .flat_map(|signal| signal.evidence.split("; alert ").skip(1));
+    let name = |text: &'a str| Some(text.split_once(" fires since ")?.0);
+    texts.chain(of_signals).filter_map(name).collect()
 }

@@ -121,6 +121,9 @@ pub struct Finding {
     /// Whether the workload serves, and has served; since format 5.
     #[serde(default, skip_serializing_if = "Availability::is_empty")]
     pub availability: Availability,
+    /// The names of the alerts in its evidence. Only the findings of incidents have some, since format 5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alerts: Vec<String>,
 }
 
 /// What the pods of a failing workload do for its users. The default claims nothing.
@@ -309,6 +312,9 @@ pub struct TargetStatus {
     /// Set while it is unseen, if it was well with `applied` when regraft last saw it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_well: bool,
+    /// The other installations that have its objects; since format 5.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub held_by: BTreeSet<String>,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched
@@ -332,6 +338,15 @@ impl TargetStatus {
         let is_reading =
             self.sync.is(SyncReason::NotReadYet) || self.sync.is(SyncReason::RevisionNotRead);
         !self.is_seen() && !is_reading && now >= self.health_since.plus(Self::BACK_WITHIN)
+    }
+
+    /// Whether it was well with its applied inputs when regraft last saw it.
+    #[must_use]
+    pub fn was_last_seen_well(&self) -> bool {
+        // Before format 5, only a verification shows that.
+        let [applied, verified] =
+            [&self.applied, &self.verified].map(|inputs| Some(&inputs.as_ref()?.tree));
+        self.was_well || (applied.is_some() && applied == verified && self.troubles.is_empty())
     }
 
     /// The verified revision, while its inputs are unknown: regraft has just turned to the application's other repository.

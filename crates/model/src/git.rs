@@ -56,6 +56,32 @@ pub struct History {
     pub tip: SourceTree,
 }
 
+/// Why an application's files are unavailable. Each text is an error chain without secrets.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ReadError {
+    /// Its path is no folder. The text has no advice.
+    NoFolder(String),
+    /// The download of a source has not ended yet. That needs no person.
+    Fetching(String),
+    /// Any other reason, with its advice.
+    Unreadable(String),
+}
+
+impl ReadError {
+    /// Its text.
+    #[must_use]
+    pub fn message(&self) -> &str {
+        let (Self::NoFolder(message) | Self::Fetching(message) | Self::Unreadable(message)) = self;
+        message
+    }
+}
+
+impl From<String> for ReadError {
+    fn from(message: String) -> Self {
+        Self::Unreadable(message)
+    }
+}
+
 /// Why a history is unavailable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryError {

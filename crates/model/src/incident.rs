@@ -327,6 +327,7 @@ impl Incident {
     }
 
     /// Whether nothing but limits keeps its repair from the tracked branch. regraft pushes it once they allow that.
+    /// The daily limit of one action is a sign of a loop, so it leaves the repair to a person.
     #[must_use]
     pub fn is_queued(&self) -> bool {
         let mut objections = self
@@ -336,7 +337,17 @@ impl Incident {
             .peekable();
         matches!(self.phase, Phase::Open | Phase::Proposed)
             && objections.peek().is_some()
-            && objections.all(|result| result.guard.is_limit())
+            && objections
+                .all(|result| result.guard.is_limit() && result.guard != crate::Guard::SameAction)
+    }
+
+    /// Whether regraft has gone on with a proposal that nobody approved, because its turn came.
+    #[must_use]
+    pub fn took_its_turn(&self) -> bool {
+        let earlier = self.attempts.iter().map(|attempt| &attempt.approval);
+        self.newest_step(crate::StepReason::Proposed).is_some()
+            && (self.phase == Phase::Planned || self.had_lock())
+            && earlier.chain([&self.approval]).all(Option::is_none)
     }
 
     /// Whether regraft gave up without a repair in Git, so that a new incident can decide again.

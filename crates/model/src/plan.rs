@@ -47,7 +47,7 @@ pub struct Plan {
     pub action: Action,
     /// The commit ours will be on top of (I3).
     pub parent: Revision,
-    /// The edits of the repair, by path. A veto names these; [`Plan::commit_edits`] adds those for a bot.
+    /// The edits of the repair, by path. A veto names these; [`Plan::commit_edits`] adds those for a bot and for Flux.
     pub edits: Vec<Edit>,
     /// The whole commit message with trailers.
     pub message: String,
@@ -65,6 +65,8 @@ pub struct Plan {
     pub choice: Option<Choice>,
     /// The other applications that it changes, or may change; since format 5.
     pub also_changes: BTreeSet<ApplicationName>,
+    /// Raises the version of a chart, without which Flux would ignore the repair; since format 5.
+    pub chart_version: Option<Edit>,
 }
 
 /// A kind of repair.

@@ -36,3 +36,9 @@ impl Fact {
 
 #[doc(hidden)]
 pub const CORRECTING_DRIFT: &str = crate::SyncReason::CorrectingDrift.as_str();
+
+#[doc(hidden)]
+#[must_use]
+pub fn is_fetching(problems: &str) -> bool {
+    problems.contains(&format!(": {}: ", crate::sources::FETCHING))
+}

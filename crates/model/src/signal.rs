@@ -115,6 +115,9 @@ pub struct Signal {
     /// Other facts that a plan needs. Read and write them through [`crate::facts`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub facts: BTreeMap<String, String>,
+    /// The names of the alerts in its evidence. Only the signals of incidents have some, since format 5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alerts: Vec<String>,
 }
 
 impl SignalClass {
@@ -239,6 +242,7 @@ impl Signal {
             node: None,
             pods: Vec::new(),
             facts: BTreeMap::new(),
+            alerts: Vec::new(),
         }
     }
 

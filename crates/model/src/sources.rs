@@ -114,11 +114,8 @@ pub fn is_unavailable(problem: &Problem) -> bool {
     [FETCHING, UNAVAILABLE].contains(&problem.reason.as_str())
 }
 
-/// Whether a read failed because a download still runs. The engine gets the problems of a failed read only as text.
-#[must_use]
-pub fn is_fetching(problems: &str) -> bool {
-    problems.contains(&format!(": {FETCHING}: "))
-}
+#[doc(hidden)]
+pub use crate::released::is_fetching;
 
 /// Whether a text is a full commit id.
 #[must_use]

@@ -60,7 +60,7 @@ fn a_merge_is_an_approval_by_its_commit() {
 }
 
 #[test]
-fn a_running_download_is_known_from_the_text_of_its_problem() {
+fn the_released_test_for_a_running_download_still_works() {
     for (reason, expected) in [(FETCHING, true), (UNAVAILABLE, false)] {
         let problem = Problem {
             location: Location::default(),

@@ -71,6 +71,8 @@ words! {
         MadeWorse => "MadeWorse",
         /// The leader may merge the pull request of the approved proposal.
         Merging => "Merging",
+        /// Another workload of the application fails too, and has to wait. regraft pages, and goes on.
+        AlsoFails => "AlsoFails",
     }
 }
 
@@ -81,8 +83,27 @@ impl StepReason {
         use StepReason::*;
         matches!(
             self,
-            StormHold | ApprovalBlocked | Paged | Stalled | MadeWorse
+            StormHold | ApprovalBlocked | Paged | Stalled | MadeWorse | AlsoFails
         )
+    }
+
+    /// Whether the message of such a step follows "regraft waits for".
+    #[must_use]
+    pub const fn is_wait(self) -> bool {
+        use StepReason::*;
+        self.pages()
+            || matches!(
+                self,
+                Waiting
+                    | WouldAct
+                    | Silenced
+                    | Unsilenced
+                    | StormOver
+                    | Proposing
+                    | NotInEffect
+                    | InEffect
+                    | Merging
+            )
     }
 
     /// The reason with this stored word.
@@ -132,6 +153,17 @@ impl Incident {
         self.newest_step(StepReason::LockGranted).is_some()
     }
 
+    /// Whether its newest plan has had its lock, and nothing says what became of the push.
+    #[must_use]
+    pub fn may_be_pushing(&self) -> bool {
+        [StepReason::Committed, StepReason::Replanned]
+            .into_iter()
+            .all(|ended_by| {
+                self.step_in_force(StepReason::LockGranted, ended_by)
+                    .is_some()
+            })
+    }
+
     /// Whether a person vetoed the incident, during it or after its end.
     #[must_use]
     pub fn is_vetoed(&self) -> bool {
@@ -165,7 +197,9 @@ impl Incident {
             // The person who takes care of a fault knows that it lasts.
             Some(StepReason::Paged) => false,
             // Members before format 5 do not know these, and the state machine must agree with them.
-            Some(StepReason::Stalled | StepReason::MadeWorse) => self.details.is_some(),
+            Some(StepReason::Stalled | StepReason::MadeWorse | StepReason::AlsoFails) => {
+                self.details.is_some()
+            }
             Some(StepReason::Approved) => !self.awaited_applications().is_empty(),
             _ => step.is_page(),
         };
@@ -197,7 +231,7 @@ mod tests {
     fn the_stored_words_of_reasons_stay() {
         let stored = "Opened ClusterJoined ExecutorChanged Diagnosed Experiment Waiting WouldAct Silenced Unsilenced StormHold \
             StormOver Proposing Proposed Approved ApprovalBlocked ReviewTimedOut Planned LockGranted PushRefused Replanned \
-            Committed NextRung Vetoed Acknowledged Retried Paged NotInEffect Stalled InEffect MadeWorse Merging";
+            Committed NextRung Vetoed Acknowledged Retried Paged NotInEffect Stalled InEffect MadeWorse Merging AlsoFails";
         let reasons = stored.split(' ').map(StepReason::parse);
         assert_eq!(Option::from_iter(reasons), Some(StepReason::ALL.to_vec()));
     }

@@ -4,8 +4,8 @@
 //! Silences and storms keep an incident open for a week at most (I8).
 
 use crate::StepReason::{
-    self, ApprovalBlocked, Approved, Committed, InEffect, MadeWorse, NotInEffect, Paged, Proposed,
-    Silenced, Stalled, StormHold, StormOver, Unsilenced,
+    self, AlsoFails, ApprovalBlocked, Approved, Committed, InEffect, MadeWorse, NotInEffect, Paged,
+    Proposed, Silenced, Stalled, StormHold, StormOver, Unsilenced,
 };
 use crate::{Incident, Phase, Policy, Seconds, Step, Timestamp};
 
@@ -72,7 +72,8 @@ pub fn is_blocked(incident: &Incident) -> bool {
 pub fn standing_page(incident: &Incident) -> Option<&Step> {
     let steps = incident.steps.iter().rev();
     let mut steps = steps.take_while(|step| incident.is_open() && !step.is(Approved));
-    steps.find(|step| step.is(Paged) || step.is(Stalled) || step.is(MadeWorse))
+    let pages = [Paged, Stalled, MadeWorse, AlsoFails];
+    steps.find(|step| pages.into_iter().any(|reason| step.is(reason)))
 }
 
 /// Whether an incident has recorded that its committed repair does not serve yet.

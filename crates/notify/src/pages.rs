@@ -112,16 +112,21 @@ fn shown(view: &View, status: &TargetStatus, kind: Kind, now: Timestamp) -> Opti
     match kind {
         Kind::ClusterChanged if sync.is(SyncReason::ClusterChanged) => Some(sync.message.clone()),
         Kind::HookFailed if sync.is(SyncReason::HookFailed) => Some(sync.message.clone()),
-        Kind::HeldFailure if !status.troubles.is_empty() && status.is_held() => {
+        Kind::HeldFailure if !status.troubles.is_empty() => {
+            let why = view.why_unattended(status)?;
             let confirm_for = view
                 .application(&status.key.application)?
                 .policy
                 .confirm_for;
             let mut troubles = status.troubles.iter();
             let (workload, _) = troubles.find(|(_, it)| now >= it.since.plus(confirm_for))?;
-            let why = "fails, and regraft does not repair it while a commit is held";
             let fails = status.well_since.is_none();
-            fails.then(|| format!("{workload} {why}: {}", sync.message))
+            fails.then(|| {
+                format!(
+                    "{workload} fails, and regraft does not repair it while {why}: {}",
+                    sync.message
+                )
+            })
         }
         _ => None,
     }
@@ -131,12 +136,15 @@ fn is_unsure(status: &TargetStatus, kind: Kind) -> bool {
     // A trouble outlasts its failure for a while.
     let is_recovering =
         kind == Kind::HeldFailure && status.is_held() && !status.troubles.is_empty();
+    let is_well =
+        kind == Kind::HeldFailure && status.well_since.is_some() && status.troubles.is_empty();
     is_recovering
         || status.sync.is(SyncReason::ClusterChanged)
         || matches!(
             status.sync.state,
-            SyncState::Unknown | SyncState::Unreachable | SyncState::Suspended
+            SyncState::Unknown | SyncState::Unreachable
         )
+        || (status.sync.state == SyncState::Suspended && !is_well)
 }
 
 fn of_target(view: &View, status: &TargetStatus, kind: Kind, why: &str) -> Subject {
@@ -158,7 +166,10 @@ fn of_target(view: &View, status: &TargetStatus, kind: Kind, why: &str) -> Subje
         ),
         _ => (
             format!("held/{name}"),
-            format!("{name} fails while a commit is held"),
+            format!(
+                "{name} fails while {}",
+                view.why_unattended(status).unwrap_or("regraft holds back")
+            ),
             describe,
         ),
     };

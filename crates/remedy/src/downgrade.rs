@@ -5,10 +5,12 @@
 use crate::blame::findings;
 use crate::case::{Basis, Case};
 use crate::history::{InputHistory, objects_of};
-use crate::revert::{Revert, touched_objects};
+use crate::revert::{Changes, Revert, touched_objects};
+use crate::trial::Reader;
 use regraft_model::workload::Pods;
-use regraft_model::{Object, ObjectKey};
-use regraft_render::{manifests, references};
+use regraft_model::{Finding, Object, ObjectKey, Policy, TargetKey};
+use regraft_render::{Rendered, manifests, references};
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 /// A word of a pod's settings names a database if it begins with one of these, or is `db` or `dsn`.
@@ -55,59 +57,112 @@ pub(crate) fn with_companions(
 
 /// Why a revert may be one-way: a version that has served may have migrated its data, and the old one may refuse to start.
 pub(crate) fn one_way(case: &Case<'_>, revert: &Revert<'_>) -> Option<String> {
-    let policy = Some(&case.application.policy).filter(|policy| policy.downgrades.need_review())?;
-    revert.objects.iter().find_map(|(key, (running, restored))| {
+    let tip = LazyCell::new(|| manifests(case.application, &case.history.tip));
+    let all = Vec::from_iter(findings(case).map(|(_, finding)| finding));
+    let mut risky = downgrades(&revert.objects)
+        .filter(|(key, _)| case.basis == Basis::Earlier || has_served(&all, key));
+    let (key, state) = risky.find_map(|(key, running)| Some((key, state_of(&tip, running)?)))?;
+    warning(&case.application.policy, &key.to_string(), state)
+}
+
+/// The same for another application that reads the reverted files.
+pub(crate) fn one_way_for(case: &Case<'_>, reader: &Reader) -> Option<String> {
+    let application = case.fleet.applications.get(&reader.name)?;
+    let statuses = application
+        .clusters
+        .iter()
+        .filter_map(|cluster| case.statuses.get(&TargetKey::new(&reader.name, cluster)));
+    let mut running = statuses
+        .filter(|status| {
+            status
+                .applied
+                .as_ref()
+                .is_some_and(|applied| applied.tree == reader.tree)
+        })
+        .peekable();
+    running.peek()?;
+    let all = Vec::from_iter(running.flat_map(|status| &status.findings));
+    let (key, state) = reader
+        .stateful_downgrades
+        .iter()
+        .find(|(key, _)| has_served(&all, key))?;
+    warning(
+        &application.policy,
+        &format!("{key} in {}", reader.name),
+        state,
+    )
+}
+
+/// The workloads with state that get other images while no pod serves, each with its kind of state.
+pub(crate) fn stateful_downgrades(
+    changes: &Changes,
+    tip: &Rendered,
+) -> Vec<(ObjectKey, &'static str)> {
+    downgrades(changes)
+        .filter_map(|(key, running)| Some((key.clone(), state_of(tip, running)?)))
+        .collect()
+}
+
+/// The running workloads that get other images while no pod serves.
+fn downgrades(changes: &Changes) -> impl Iterator<Item = (&ObjectKey, &Object)> {
+    changes.iter().filter_map(|(key, (running, restored))| {
         let (running, restored) = (running.as_ref()?, restored.as_ref()?);
-        let is_risky = !images(running).eq(images(restored)) && stops_all_pods(restored) && has_served(case, key);
-        let state = is_risky.then(|| state_of(case, running))??;
-        Some(format!(
-            "the downgrade of {key} may be one-way: the new version has served with {state}, and no pod would keep serving (`downgrades: Safe` in policy {} allows it)",
+        (!images(running).eq(images(restored)) && stops_all_pods(restored))
+            .then_some((key, running))
+    })
+}
+
+fn warning(policy: &Policy, workload: &str, state: &str) -> Option<String> {
+    policy.downgrades.need_review().then(|| {
+        format!(
+            "the downgrade of {workload} may be one-way: the new version has served with {state}, and no pod would keep \
+             serving (`downgrades: Safe` in policy {} allows it)",
             policy.name
-        ))
+        )
     })
 }
 
 /// Only pods that failed from their start have served nobody.
-fn has_served(case: &Case<'_>, workload: &ObjectKey) -> bool {
-    let all = findings(case).map(|(_, finding)| finding);
-    let mut of_pods = all
+fn has_served(findings: &[&Finding], workload: &ObjectKey) -> bool {
+    let mut of_pods = findings
+        .iter()
         .filter(|finding| finding.failing() == workload && !finding.symptom.class.is_measured())
         .peekable();
-    case.basis == Basis::Earlier
-        || of_pods.peek().is_none()
-        || of_pods.any(|finding| finding.availability.has_served)
+    of_pods.peek().is_none() || of_pods.any(|finding| finding.availability.has_served)
 }
 
 fn stops_all_pods(workload: &Object) -> bool {
     let replicas = workload.desired_pods();
-    let unavailable = &workload.0["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"];
+    let update = &workload.0["spec"]["strategy"]["rollingUpdate"];
+    let (surge, unavailable) = (&update["maxSurge"], &update["maxUnavailable"]);
     match workload.workload_kind().pods {
         Pods::Ordinal => replicas == 1,
         Pods::Interchangeable => {
             workload.recreates_pods()
                 || *unavailable == "100%"
                 || unavailable.as_i64() >= Some(replicas)
+                || (replicas == 1 && (*surge == 0 || *surge == "0%"))
         }
         Pods::OnePerNode | Pods::RunToCompletion | Pods::Unknown => false,
     }
 }
 
-fn state_of(case: &Case<'_>, workload: &Object) -> Option<&'static str> {
+fn state_of(tip: &Rendered, workload: &Object) -> Option<&'static str> {
     let mut volumes = workload.pod_list("volumes").iter();
     if workload.claims_volumes()
         || volumes.any(|volume| volume["hostPath"].is_object() || volume["nfs"].is_object())
     {
         return Some("a volume");
     }
-    let (tip, read) = (
-        manifests(case.application, &case.history.tip),
-        references(workload),
-    );
+    let read = references(workload);
+    // A SealedSecret or an ExternalSecret shows the keys of the Secret that it makes.
     let is_read = |object: &&Object| {
-        read.iter()
-            .any(|(kind, name)| *kind == object.kind() && *name == object.name())
+        let made = object.0["spec"]["target"]["name"].as_str();
+        read.iter().any(|(kind, name)| {
+            object.kind().ends_with(*kind) && *name == made.unwrap_or(object.name())
+        })
     };
-    let settings = objects_of(&tip).filter(is_read).map(|object| &object.0);
+    let settings = objects_of(tip).filter(is_read).map(|object| &object.0);
     let mut texts = settings
         .chain([workload.pod_spec()])
         .map(|value| value.to_string().replace("\\n", " ").to_lowercase());
@@ -132,15 +187,21 @@ fn version_changes<'a>(old: &'a Object, new: &'a Object) -> BTreeSet<(&'a str, &
         let (_, after) = images(new).find(|(other, _)| *other == container)?;
         tag(before).zip(tag(after))
     });
-    // A suffix that stays, as in `2.7.0-cuda`, names a variant.
-    let versions =
-        pairs.map(
-            |(before, after)| match before.split_once('-').zip(after.split_once('-')) {
-                Some(((before, variant), (after, same))) if variant == same => (before, after),
-                _ => (before, after),
-            },
-        );
+    let versions = pairs.map(|(before, after)| without_variant(before, after));
     versions.filter(|(before, after)| before != after).collect()
+}
+
+/// A word that stays before or after the version names a variant, as in `api-1.4` or `2.7.0-cuda`.
+fn without_variant<'a>(before: &'a str, after: &'a str) -> (&'a str, &'a str) {
+    match before.split_once('-').zip(after.split_once('-')) {
+        Some(((old, variant), (new, same))) if variant == same => (old, new),
+        Some(((variant, old), (same, new)))
+            if variant == same && variant.starts_with(char::is_alphabetic) =>
+        {
+            without_variant(old.trim_start_matches('v'), new.trim_start_matches('v'))
+        }
+        _ => (before, after),
+    }
 }
 
 /// The name and the image of each container.
@@ -149,4 +210,37 @@ fn images(workload: &Object) -> impl Iterator<Item = (&str, &str)> {
         .into_iter()
         .flat_map(|field| workload.pod_list(field));
     containers.filter_map(|container| container["name"].as_str().zip(container["image"].as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn the_variant_of_an_image_is_no_part_of_its_version() {
+        for (before, after, expected) in [
+            ("2.7.0-cuda", "2.8.0-cuda", ("2.7.0", "2.8.0")),
+            ("api-1.4", "api-1.5", ("1.4", "1.5")),
+            ("api-v1.4-slim", "api-v1.5-slim", ("1.4", "1.5")),
+            ("1.4-rc1", "1.4-rc2", ("1.4-rc1", "1.4-rc2")),
+        ] {
+            assert_eq!(without_variant(before, after), expected);
+        }
+    }
+
+    #[test]
+    fn a_rolling_update_stops_all_pods_if_it_has_no_room_for_another() {
+        for (replicas, update, expected) in [
+            (1, json!({}), false),
+            (1, json!({"maxSurge": 0}), true),
+            (1, json!({"maxSurge": "0%", "maxUnavailable": "50%"}), true),
+            (2, json!({"maxSurge": 0}), false),
+            (2, json!({"maxUnavailable": 2}), true),
+        ] {
+            let workload = Object(json!({"apiVersion": "apps/v1", "kind": "Deployment",
+                "spec": {"replicas": replicas, "strategy": {"rollingUpdate": update}}}));
+            assert_eq!(stops_all_pods(&workload), expected, "{workload:?}");
+        }
+    }
 }

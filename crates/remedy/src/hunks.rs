@@ -178,6 +178,45 @@ pub(crate) fn hunks(old: &[u8], new: &[u8]) -> Vec<Hunk> {
     found
 }
 
+/// Finer than [`hunks`]: a line that keeps its key is a hunk of its own, even beside added or removed lines.
+pub(crate) fn keyed_hunks(old: &[u8], new: &[u8]) -> Vec<Hunk> {
+    let mut found = Vec::new();
+    for block in hunks(old, new) {
+        let sides = [&old[block.old.clone()], &new[block.new.clone()]].map(lines);
+        let [old_keys, new_keys] = sides.each_ref().map(|lines| {
+            Vec::from_iter(
+                lines
+                    .iter()
+                    .map(|line| line.split(|byte| *byte == b':').next()),
+            )
+        });
+        if old_keys.len().saturating_mul(new_keys.len()) > MAX_DIFF_STEPS {
+            found.push(block);
+            continue;
+        }
+        let (old_offsets, new_offsets) = (
+            offsets(block.old.start, &sides[0]),
+            offsets(block.new.start, &sides[1]),
+        );
+        let (mut old_at, mut new_at) = (0, 0);
+        for operation in capture_diff_slices(Algorithm::Myers, &old_keys, &new_keys) {
+            let (tag, old_range, new_range) = operation.as_tag_tuple();
+            let sizes = match tag {
+                DiffTag::Equal => vec![(1, 1); old_range.len()],
+                _ => vec![(old_range.len(), new_range.len())],
+            };
+            for (old_lines, new_lines) in sizes {
+                found.push(Hunk {
+                    old: old_offsets[old_at]..old_offsets[old_at + old_lines],
+                    new: new_offsets[new_at]..new_offsets[new_at + new_lines],
+                });
+                (old_at, new_at) = (old_at + old_lines, new_at + new_lines);
+            }
+        }
+    }
+    found
+}
+
 /// The changed words, also within blocks.
 fn word_hunks(old: &[u8], new: &[u8]) -> Vec<Hunk> {
     let blocks = line_hunks(old, new).into_iter();
@@ -292,6 +331,23 @@ mod tests {
             Some(&merged.bytes)
         );
         String::from_utf8(merged.bytes).unwrap()
+    }
+
+    #[test]
+    fn a_changed_line_is_apart_from_the_added_lines_around_it() {
+        let (old, new) = (
+            "a: 1\nbefore: x\nimage: 2\nuser:\n  root: no\n",
+            "a: 1\nimage: 1\n",
+        );
+        let found = keyed_hunks(old.as_bytes(), new.as_bytes()).into_iter();
+        assert_eq!(
+            Vec::from_iter(found.map(|hunk| (&old[hunk.old], &new[hunk.new]))),
+            [
+                ("before: x\n", ""),
+                ("image: 2\n", "image: 1\n"),
+                ("user:\n  root: no\n", "")
+            ]
+        );
     }
 
     #[test]

@@ -8,7 +8,7 @@ use crate::case::{Case, Stop};
 use crate::edit::diff_hash;
 use crate::history::{self, InputHistory, OPTIONS, objects_of, same_file};
 use crate::hooks::{is_run_once, without_hooks};
-use crate::hunks::{Hunk, Text, hunks};
+use crate::hunks::{Hunk, Text, hunks, keyed_hunks};
 use crate::options;
 use crate::revert::{Revert, touch, touched_objects};
 use crate::splice::blob_id;
@@ -208,7 +208,7 @@ pub(crate) fn admissible_part<'a>(case: &Case<'a>, whole: Revert<'a>) -> Result<
 
 /// The edits without some of their hunks and files: without one, without two, and then each by itself.
 fn parts_of(case: &Case<'_>, edits: &[Edit]) -> Vec<Vec<Edit>> {
-    let divided = Vec::from_iter(edits.iter().map(|edit| divide(case, edit)));
+    let divided = Vec::from_iter(edits.iter().map(|edit| divide_by(case, edit, keyed_hunks)));
     let sizes = divided
         .iter()
         .map(|file| file.as_ref().map_or(1, |(.., all)| all.len()));
@@ -247,9 +247,17 @@ fn parts_of(case: &Case<'_>, edits: &[Edit]) -> Vec<Vec<Edit>> {
 
 /// A file before and after an edit, and its hunks; none unless it has several that can be reverted one by one.
 fn divide(case: &Case<'_>, edit: &Edit) -> Option<(Text, Text, Vec<Hunk>)> {
+    divide_by(case, edit, hunks)
+}
+
+fn divide_by(
+    case: &Case<'_>,
+    edit: &Edit,
+    split: fn(&[u8], &[u8]) -> Vec<Hunk>,
+) -> Option<(Text, Text, Vec<Hunk>)> {
     let old = Text::of(version(case.history, &edit.path, edit.before.as_ref()?)?);
     let new = text_after(case.history, edit)?;
-    let all = hunks(&old.bytes, &new.bytes);
+    let all = split(&old.bytes, &new.bytes);
     (all.len() > 1 && !is_encrypted(&edit.path, &old.bytes)).then_some((old, new, all))
 }
 

@@ -13,7 +13,7 @@ use crate::edit::diff_hash;
 use crate::history::{InputHistory, digests};
 use crate::revert::Revert;
 use crate::set::{set_all, set_built};
-use crate::{bots, guards, ladder, message, operation};
+use crate::{bots, chart_version, guards, ladder, message, operation};
 use regraft_model::plan::{Action, Adjustment, Answer, Delivery, Rejected, Rollback};
 use regraft_model::{ApplicationName, Edit, Guard, GuardResult, Mode, Plan, Timestamp};
 use std::collections::BTreeSet;
@@ -49,19 +49,26 @@ impl<'a> Change<'a> {
         let refused = revert.refused.as_ref().map(|refusal| {
             format!("it is only a part of the revert; the rest is refused in {refusal}")
         });
+        let risks = [
+            refused,
+            crate::downgrade::one_way(case, revert),
+            in_use.map(|key| format!("it also changes {key}, which is verified")),
+        ];
         Self {
             action: Action::Rollback(rollback),
             edits: revert.edits.clone(),
-            risk: refused
-                .or_else(|| crate::downgrade::one_way(case, revert))
-                .or(in_use.map(|key| format!("it also changes {key}, which is verified"))),
+            risk: risks
+                .into_iter()
+                .flatten()
+                .reduce(|all, risk| format!("{all}; {risk}")),
             revert: Some((states, revert)),
         }
     }
 
     /// Everything that its commit would change.
-    pub(crate) fn commit_edits(&self) -> Vec<Edit> {
-        self.action.with_bot_edits(&self.edits)
+    pub(crate) fn commit_edits(&self, case: &Case<'_>) -> Vec<Edit> {
+        let version = chart_version::raised(case, &self.edits);
+        self.action.commit_edits(&self.edits, version.as_ref())
     }
 
     fn of_draft(case: &Case<'_>, draft: Draft) -> Result<Self, Stop> {
@@ -132,7 +139,7 @@ pub(crate) fn run_guards(
     if case.incident.carries_out_request() {
         crate::requested::overrule(&mut results);
     }
-    let hash = diff_hash(&change.commit_edits());
+    let hash = diff_hash(&change.commit_edits(case));
     let mut unlimited = results.clone();
     guards::lift_limits(
         &mut unlimited,
@@ -162,7 +169,7 @@ pub(crate) fn run_guards(
 
 pub(crate) fn plan(case: &Case<'_>, change: Change<'_>, mut results: Vec<GuardResult>) -> Plan {
     results.sort_by_key(|result| result.guard);
-    let diff_hash = diff_hash(&change.commit_edits());
+    let diff_hash = diff_hash(&change.commit_edits(case));
     let also_changes = guards::also_changed(case, &change.action, &change.edits);
     let mut plan = Plan {
         id: case.plan_id(),
@@ -173,6 +180,7 @@ pub(crate) fn plan(case: &Case<'_>, change: Change<'_>, mut results: Vec<GuardRe
         branch: case.incident.branch.clone(),
         action: change.action,
         parent: case.history.to.clone(),
+        chart_version: chart_version::raised(case, &change.edits),
         edits: change.edits,
         message: String::new(),
         mode: case.application.mode,

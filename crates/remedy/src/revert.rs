@@ -376,10 +376,24 @@ fn check_superseded(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), St
             Some(incident) => format!("regraft's repair in {incident}"),
             None => "this commit".to_owned(),
         };
-        return Err(by(format!(
+        let restored = format!(
             "{actor} has already restored the failing workloads to {}",
             case.history.from.short()
-        )));
+        );
+        // A new incident would find the same, again and again.
+        let fails_with_them = crate::blame::findings(case).any(|(_, finding)| {
+            let inputs = states.tip().inputs.get(&finding.symptom.workload);
+            finding.outage.is_none()
+                && inputs.is_some_and(|inputs| inputs.as_ref() == Some(&finding.inputs))
+        });
+        return Err(if fails_with_them {
+            Stop::escalate(
+                "NothingHelped",
+                format!("{restored}, and they fail with that too"),
+            )
+        } else {
+            by(restored)
+        });
     }
     // The failing tree is missing from the history after a change of the application's path. The tip differs from it then too.
     let seen = states.at(&case.incident.suspect_tree);

@@ -166,7 +166,11 @@ pub fn try_out(
     let is_useless = is_broken(&files)
         || (files.built.is_some() && files.built == revisions.source(parent, application)?.built);
     let (mut readers, mut possible_readers) = (Vec::new(), Vec::new());
-    for other in request.others.iter().filter(|_| !is_useless) {
+    for other in request
+        .others
+        .iter()
+        .filter(|other| !is_useless && !other.is_preview())
+    {
         if other.deployer.is_some() && other.recipe().is_none() {
             possible_readers.push(other.name.clone());
             continue;

@@ -56,6 +56,8 @@ pub(crate) struct Reader {
     pub(crate) inputs: BTreeMap<String, String>,
     /// The first change of its objects that needs a person.
     pub(crate) danger: Option<String>,
+    /// Its workloads whose downgrade may be one-way, each with its kind of state.
+    pub(crate) stateful_downgrades: Vec<(ObjectKey, &'static str)>,
     /// Its changed and created objects, after the edits.
     pub(crate) changed: Vec<Object>,
     /// Its changed, created and deleted objects, and its workloads whose inputs change.
@@ -87,6 +89,7 @@ impl Reader {
             breaks: history::error(&new).filter(|_| history::error(&old).is_none()),
             inputs: history::digests(&inputs),
             danger: dangers(&touched).into_iter().next(),
+            stateful_downgrades: crate::downgrade::stateful_downgrades(&touched, &old),
             changed: touched
                 .into_values()
                 .filter_map(|(_, after)| after)

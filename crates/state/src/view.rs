@@ -12,7 +12,7 @@ use crate::store::{Read, ReadError, Walk, Write};
 use crate::table::{self, prefix, target_of};
 use regraft_model::Fleet;
 use regraft_model::config::Application;
-use regraft_model::finding::TargetStatus;
+use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::id::{
     ApplicationName, ClusterName, Fence, IncidentId, RepositoryName, TargetKey,
 };
@@ -187,6 +187,23 @@ impl View {
     pub fn open_incidents(&self, application: &ApplicationName) -> impl Iterator<Item = &Incident> {
         let all = self.incidents.values();
         all.filter(move |incident| incident.is_open() && incident.application == *application)
+    }
+
+    /// Why regraft opens no incident for the failures of a target; none if it does, or if one has paged for them.
+    pub fn why_unattended(&self, status: &TargetStatus) -> Option<&'static str> {
+        if status.is_held() {
+            return Some("a commit is held");
+        }
+        let troubles = status
+            .troubles
+            .values()
+            .filter(|_| status.sync.state == SyncState::Suspended);
+        let since = troubles.map(|trouble| trouble.since).max()?;
+        let is_known = self.incidents.values().any(|incident| {
+            incident.application == status.key.application
+                && (incident.is_open() || incident.has_paged_since(since))
+        });
+        (!is_known).then_some("it is suspended")
     }
 
     /// The open incident of an application. A failure comes before a signal.

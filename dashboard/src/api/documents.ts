@@ -411,6 +411,7 @@ export interface TargetRow {
   failures: string[];
   head: Revision | null;
   health: Health;
+  heldBy?: string[];
   incident: IncidentId | null;
   member: MemberId | null;
   message: string;
@@ -964,6 +965,7 @@ export interface ServiceDocument {
   workload: ObjectKey;
 }
 export interface Signal {
+  alerts?: string[];
   autoscaler?: ObjectKey | null;
   class: SignalClass;
   clues?: Clue[];

@@ -72,7 +72,8 @@ impl World {
         let (Some(incident), Some(parent)) = (incident, store.get(&push.request.parent)) else {
             return;
         };
-        if incident.approval.is_some() || push.request.edits.iter().all(|it| it.path != BASE) {
+        let is_exempt = incident.approval.is_some() || incident.was_made_worse();
+        if is_exempt || push.request.edits.iter().all(|it| it.path != BASE) {
             return;
         }
         self.checks.tally.bases_reverted += 1;

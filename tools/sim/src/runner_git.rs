@@ -76,7 +76,9 @@ impl World {
                 application,
                 revision,
             } => Event::SourceRead {
-                outcome: self.read_source(member, &revision, &application.path),
+                outcome: self
+                    .read_source(member, &revision, &application.path)
+                    .map_err(Into::into),
                 application: application.name,
                 revision,
             },

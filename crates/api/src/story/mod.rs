@@ -29,7 +29,7 @@ use regraft_model::time::Timestamp;
 use regraft_model::{StepReason, words};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One incident, from its evidence to its next step. It holds no age, so it changes only with the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -110,6 +110,9 @@ pub struct Story {
     /// The person who takes care of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acknowledged_by: Option<String>,
+    /// When each cluster but the first joined it.
+    #[serde(skip)]
+    pub joined: BTreeMap<ClusterName, Timestamp>,
 }
 
 words! {
@@ -221,6 +224,8 @@ pub fn severity(incident: &Incident, mode: Option<Mode>) -> Severity {
         {
             Severity::Critical
         }
+        // Its proposal was the one page of this fault, which must not resolve while users may still suffer.
+        (_, None) if signal.is_none() && incident.took_its_turn() => Severity::Critical,
         (_, None) if signal.is_some_and(SignalClass::is_routine) || incident.request.is_some() => {
             Severity::Info
         }
@@ -284,7 +289,11 @@ impl Story {
             hindsight: last.map(|it| it.hindsight),
             guards: guards.to_vec(),
             rejected: rejected.to_vec(),
-            timeline: incident.steps.iter().map(for_people).collect(),
+            timeline: incident
+                .steps
+                .iter()
+                .map(|step| for_people(incident, step))
+                .collect(),
             next: next(document),
             suspended: document.suspended.clone(),
             deployer: document
@@ -294,6 +303,10 @@ impl Story {
             can_approve: incident.phase == Phase::Proposed && !incident.is_approved(),
             can_veto: has_subject && document.veto.is_none(),
             acknowledged_by: incident.acknowledgement().map(|step| step.actor.clone()),
+            joined: clusters
+                .iter()
+                .filter_map(|cluster| Some((cluster.clone(), incident.joined_at(cluster)?)))
+                .collect(),
             clusters,
             seen,
             suspects,
@@ -315,8 +328,14 @@ impl Story {
 }
 
 /// The state records a lock with its fence, which means nothing to a reader.
-fn for_people(step: &Step) -> Step {
+fn for_people(incident: &Incident, step: &Step) -> Step {
     let mut step = step.clone();
+    // Before format 5, the message of a wait had no fixed form.
+    if incident.details.is_some()
+        && StepReason::parse(&step.reason).is_some_and(StepReason::is_wait)
+    {
+        step.message.insert_str(0, "waits for ");
+    }
     if step.reason == StepReason::LockGranted.as_str() {
         "no other repair may run here until this one ends".clone_into(&mut step.message);
     }

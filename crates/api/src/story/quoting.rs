@@ -44,6 +44,7 @@ pub(super) fn quote_others(story: &mut Story) {
         rung: _,
         can_approve: _,
         can_veto: _,
+        joined: _,
     } = story;
     let mut texts = vec![title, headline, why, experiment];
     texts.extend(suspended);

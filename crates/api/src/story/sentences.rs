@@ -94,6 +94,9 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
         }
         (_, Some(OutcomeKind::Expired)) => format!("regraft found no repair for {name} in time"),
         (Phase::Committed, None) if is_step_back => format!("regraft {done}, which did not help"),
+        (Phase::Committed, None) if is_blocked(incident) => {
+            format!("regraft {done}, but {name} is not well yet")
+        }
         (Phase::Committed, None) => format!("regraft {done}, and is checking the result"),
         (_, None)
             if regraft_model::waiting::is_held_by_storm(incident) && !is_silenced(incident) =>

@@ -244,7 +244,8 @@ impl Survey<'_> {
             Default::default()
         });
         // Neither the default Policy nor an annotation from a shared template counts.
-        if rule.is_none() && hub.is_preview(unit) {
+        let is_preview = rule.is_none() && hub.is_preview(unit);
+        if is_preview {
             mode = Mode::Observe;
         }
         crate::compat::downgrade_policy(state, &mut policy);
@@ -297,6 +298,7 @@ impl Survey<'_> {
                 object: unit.key.clone(),
                 side,
                 remotes,
+                is_preview: is_preview && state.supports(crate::Feature::Serving),
                 recipe: None,
             })),
             ..Application::default()

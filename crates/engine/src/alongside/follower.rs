@@ -305,12 +305,12 @@ impl Follower {
         let tracked = sources
             .tracked
             .get(&scene.application.repository)
-            .and_then(|tracked| tracked.unreadable.as_ref());
+            .and_then(|tracked| tracked.unreadable.as_deref());
         let files = sources
             .unreadable_files
             .get(&scene.application.name)
-            .map(|(_, reason)| reason);
-        match tracked.or(files).or(self.revision.failure.as_ref()) {
+            .map(|(_, error)| error.message());
+        match tracked.or(files).or(self.revision.failure.as_deref()) {
             Some(reason) => format!("regraft cannot read {repository}: {reason}"),
             None => format!(
                 "regraft has not read the branch {} of {repository}; it may be a tag, or see the leader's log",

@@ -355,7 +355,16 @@ impl HealthContext<'_> {
             .map_or(rollback.opened_at, |step| step.at);
         let period =
             Timestamp(impact.since.0 - impact.lag.as_millis())..Timestamp(planned_at.0 - 1000);
-        seen.view.keeps_environment_of(&period)
+        let objects = Vec::from_iter(rollback.outages().flat_map(|(_, blame)| &blame.objects));
+        // A workload often has the name of its settings.
+        let settings = objects
+            .iter()
+            .filter(|key| key.holds_settings() || key.kind.ends_with("Secret"));
+        let names = Vec::from_iter(settings.map(|key| key.name.as_str()));
+        if names.is_empty() && !objects.is_empty() {
+            return None;
+        }
+        seen.view.keeps_environment_of(&period, &names)
     }
 
     /// The inputs that a workload should run on now. A commit that is held back causes none of its failures.
@@ -427,6 +436,7 @@ impl HealthContext<'_> {
             outside: String::new(),
             clues: vec![],
             availability: Default::default(),
+            alerts: Vec::new(),
             outage: None,
         });
         Some(trouble)
@@ -540,6 +550,7 @@ impl HealthContext<'_> {
             outside: outside.map(|clue| clue.text.clone()).unwrap_or_default(),
             clues,
             availability: Default::default(),
+            alerts: Vec::new(),
             outage: None,
         })
     }

@@ -97,6 +97,7 @@ impl Assessor {
             sync: result.sync,
             pending_deletion: result.pending_deletion,
             holdups: result.holdups,
+            held_by: result.held_by,
             applied: before.applied.clone(),
             unfinished: before.unfinished,
             releases: before.releases.clone(),
@@ -265,18 +266,20 @@ impl Assessor {
         }
     }
 
-    /// Pages once for a failure that opens no incident: of a hook, or of a workload while a commit is held.
+    /// Pages once for a failure that opens no incident: of a hook, or of a workload that is suspended or whose commit is held.
     fn page(&mut self, target: Target<'_>, status: &TargetStatus, out: &mut Outbox) {
         let SyncStatus { state, message, .. } = &status.sync;
         let confirm_for = confirm_for(target, &status.key.application);
         let mut troubles = status.troubles.iter();
         let lasting = troubles.find(|(_, trouble)| target.now >= trouble.since.plus(confirm_for));
-        let page = match lasting.filter(|_| status.is_held()) {
+        let page = match lasting
+            .and_then(|(workload, _)| Some((workload, target.state.why_unattended(status)?)))
+        {
             _ if *state == SyncState::Unknown => return,
             // A trouble outlasts its failure for a while.
             Some(_) if status.well_since.is_some() => return,
-            Some((workload, _)) => Some(format!(
-                "{workload} fails, and regraft does not repair it while a commit is held: {message}"
+            Some((workload, why)) => Some(format!(
+                "{workload} fails, and regraft does not repair it while {why}: {message}"
             )),
             None if status.sync.is(SyncReason::HookFailed) => Some(message.clone()),
             None => None,

@@ -36,7 +36,10 @@ pub(super) struct Applied {
     /// Whether a pod served until they came.
     pub(super) follows_service: bool,
     serves: bool,
+    /// Whether this member has seen no other inputs, as after a restart.
+    is_first: bool,
     healthy_since: Option<Timestamp>,
+    /// With these inputs, or with unverified ones before them.
     has_served: bool,
 }
 
@@ -93,7 +96,8 @@ impl HealthContext<'_> {
             follows_failure: trouble.is_some_and(|trouble| trouble.inputs != wanted.inputs),
             ..Applied::default()
         };
-        let applied = proofs.track(&key, &wanted.inputs, now);
+        let verified = status.verified_inputs.get(&key.to_string());
+        let applied = proofs.track(&key, (&wanted.inputs, verified), now, self.served_before());
         let release = Release::new(self.observed.view_of(workload), applied.at);
         let proof = release.proof();
         let is_new = change_of(status, &key, &wanted.inputs) == Change::Changed;
@@ -116,20 +120,25 @@ impl HealthContext<'_> {
         let (_, known) = proofs
             .applied
             .get_or_insert_with(workload.key(), Default::default);
-        let enough = SERVED_AFTER.min(self.application.policy.confirm_for);
         known.has_served |= known
             .healthy_since
-            .is_some_and(|since| self.now >= since.plus(enough));
+            .is_some_and(|since| since <= self.served_before());
         known.healthy_since = known
             .healthy_since
             .or(Some(self.now))
-            .filter(|_| is_healthy && known.at.is_some());
+            .filter(|_| known.at.is_some() && (is_healthy || release.newest_pod_serves(self.now)));
         known.serves = release.serves(self.now);
         Availability {
             is_down: !known.serves && workload.workload_kind().pods != Pods::RunToCompletion,
             has_served: known.has_served,
             replaced_at: known.at.filter(|_| known.follows_service),
         }
+    }
+
+    /// Pods that have been healthy since this time have served.
+    fn served_before(&self) -> Timestamp {
+        let enough = SERVED_AFTER.min(self.application.policy.confirm_for);
+        Timestamp(self.now.0 - enough.as_millis())
     }
 }
 
@@ -141,18 +150,31 @@ impl Proofs {
     }
 
     /// Records a workload's inputs. Returns how they came: later commits that leave them alone change nothing.
-    fn track(&mut self, key: &ObjectKey, inputs: &str, now: Applied) -> Applied {
+    fn track(
+        &mut self,
+        key: &ObjectKey,
+        (inputs, verified): (&str, Option<&String>),
+        now: Applied,
+        served_before: Timestamp,
+    ) -> Applied {
         let (known, applied) = self
             .applied
             .get_or_insert_with(key.clone(), Default::default);
         if known != inputs {
-            inputs.clone_into(known);
             *applied = Applied {
+                at: None,
                 follows_service: applied.serves,
+                is_first: known.is_empty(),
+                has_served: applied.has_served && verified.is_some_and(|digest| *digest != *known),
                 ..now
             };
+            inputs.clone_into(known);
         }
-        applied.at = applied.at.or(now.at);
+        if applied.at.is_none() {
+            applied.at = now.at;
+            // Nobody knows what they did before this member looked.
+            applied.has_served |= applied.is_first && now.at.is_some_and(|at| at <= served_before);
+        }
         *applied
     }
 

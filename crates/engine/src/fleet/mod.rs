@@ -20,6 +20,7 @@ use crate::{MemberState, TrackedRepository};
 use regraft_diff::health::Rules;
 use regraft_model::boundary::Duty;
 use regraft_model::config::MetricsSpec;
+use regraft_model::git::ReadError;
 use regraft_model::proposal::BranchTemplate;
 use regraft_model::{
     Application, ApplicationName, BranchName, ClusterName, Fleet, RepositoryName, Revision,
@@ -43,7 +44,7 @@ pub(crate) struct Sources {
     pub(crate) effective: BTreeMap<RepositoryName, Effective>,
     pub(crate) rendered: Renderings,
     /// Why an application's files cannot be read, and at which revision. `tracked` has the errors of whole branches.
-    pub(crate) unreadable_files: BTreeMap<ApplicationName, (Revision, String)>,
+    pub(crate) unreadable_files: BTreeMap<ApplicationName, (Revision, ReadError)>,
     /// The applications whose reads wait for room. Unreadable ones come last, so that they keep no other from its turn.
     unread: BTreeSet<(bool, ApplicationName)>,
     /// The applications whose reads are under way.

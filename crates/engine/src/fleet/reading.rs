@@ -4,7 +4,7 @@ use super::Sources;
 use super::renderings::Claimed;
 use super::source::{Rendered, TrackedBranch};
 use crate::{Bug, Effect, MemberState, Outbox, READ_RETRY_MS, REQUEST_TIMEOUT_MS};
-use regraft_model::git::Snapshot;
+use regraft_model::git::{ReadError, Snapshot};
 use regraft_model::{
     Application, ApplicationName, RepositoryName, Revision, Seconds, SourceTree, TargetKey,
     Timestamp, TreeId,
@@ -307,7 +307,7 @@ impl Sources {
         now: Timestamp,
         name: &ApplicationName,
         revision: Revision,
-        outcome: Result<(TreeId, SourceTree), String>,
+        outcome: Result<(TreeId, SourceTree), ReadError>,
         out: &mut Outbox,
     ) {
         self.reading.remove(name);
@@ -334,12 +334,13 @@ impl Sources {
                     self.rendered.note(name.clone(), claims);
                 }
             }
-            Err(reason) => {
-                let failure = (revision, reason);
+            Err(error) => {
                 let pause_ms = if state.is_mine(name) {
-                    self.unreadable_files.insert(name.clone(), failure);
+                    self.unreadable_files
+                        .insert(name.clone(), (revision, error));
                     READ_RETRY_MS
                 } else {
+                    let failure = (revision, error.message().to_owned());
                     self.rendered.failed.insert(name.clone(), failure);
                     NEIGHBOUR_RETRY_MS
                 };

@@ -6,15 +6,14 @@
 use super::Healer;
 use crate::alerts::{Alert, Alertmanager, add_finding};
 use crate::deployed::Deployed;
-use crate::{Facts, Intent, Outbox};
+use crate::{Facts, Feature, Intent, Outbox};
 use regraft_detect::alerts::{Subject, Tie};
+use regraft_model::details::{ALERT, alert_names};
 use regraft_model::text::truncate;
-use regraft_model::{ClusterName, Evidence, Incident, ObjectKey, TargetKey, Timestamp};
+use regraft_model::{ClusterName, Evidence, Incident, ObjectKey, TargetKey};
 use regraft_state::command::{Command, Fault};
 use std::collections::BTreeSet;
 
-/// The field of an alert in a finding's evidence, and its prefix in a signal's evidence.
-const ALERT: &str = "alert";
 /// Most alerts that an incident keeps for one cluster. More would be redundant.
 const ALERTS_MAX: usize = 5;
 
@@ -44,7 +43,7 @@ impl Healer {
             clusters.filter_map(|cluster| fault_of(facts, incident, cluster))
         });
         for mut fault in faults {
-            if self.add_alerts(facts.now, &mut fault) > 0 {
+            if self.add_alerts(facts, &mut fault) > 0 {
                 let target = TargetKey::new(&fault.application, &fault.cluster);
                 let command = Command::OpenIncident(fault);
                 out.propose(facts.now, Intent::Open(target), command);
@@ -53,7 +52,8 @@ impl Healer {
     }
 
     /// Adds the firing alerts that a fault lacks, and counts them.
-    pub(super) fn add_alerts(&self, now: Timestamp, fault: &mut Fault) -> usize {
+    pub(super) fn add_alerts(&self, facts: Facts<'_>, fault: &mut Fault) -> usize {
+        let now = facts.now;
         let workloads = fault.signals.iter().map(|signal| &signal.workload);
         let mut subject = Subject {
             application: fault.application.clone(),
@@ -75,7 +75,7 @@ impl Healer {
                 Tie::Workload(workload) => Some(workload),
                 Tie::Application | Tie::Namespace => None,
             };
-            added += usize::from(add(fault, now, workload, alert));
+            added += usize::from(add(facts, fault, workload, alert));
         }
         added
     }
@@ -119,26 +119,16 @@ fn fault_of(facts: Facts<'_>, incident: &Incident, cluster: &ClusterName) -> Opt
 }
 
 /// Adds an alert to the evidence of its workload, or of the first one. False if the fault has it, or has enough.
-fn add(fault: &mut Fault, now: Timestamp, workload: Option<&ObjectKey>, alert: &Alert) -> bool {
-    let (start, separator) = (
-        format!("{} fires since ", alert.name),
-        format!("; {ALERT} "),
-    );
-    let evidence = fault
-        .findings
-        .iter()
-        .flat_map(|finding| &finding.symptom.evidence);
-    let evidence = evidence.filter(|evidence| evidence.field == ALERT);
-    let signals = fault.signals.iter();
-    let signals = signals.flat_map(|signal| signal.evidence.split(separator.as_str()).skip(1));
-    let known: Vec<&str> = evidence
-        .map(|evidence| evidence.text.as_str())
-        .chain(signals)
-        .collect();
-    if known.len() >= ALERTS_MAX || known.iter().any(|text| text.starts_with(&start)) {
+fn add(facts: Facts<'_>, fault: &mut Fault, workload: Option<&ObjectKey>, alert: &Alert) -> bool {
+    let known = alert_names(&fault.findings, &fault.signals);
+    if known.len() >= ALERTS_MAX || known.contains(&alert.name.as_str()) {
         return false;
     }
-    let mut text = format!("{start}{}", alert.since);
+    let name = facts
+        .state
+        .supports(Feature::Details)
+        .then(|| alert.name.clone());
+    let mut text = format!("{} fires since {}", alert.name, alert.since);
     if !alert.severity.is_empty() {
         text += &format!(" ({})", alert.severity);
     }
@@ -146,22 +136,22 @@ fn add(fault: &mut Fault, now: Timestamp, workload: Option<&ObjectKey>, alert: &
     // The evidence of a signal is one sentence, and has no room for summaries.
     let mut signals = fault.signals.iter_mut();
     if let Some(signal) = signals.find(|signal| is_subject(&signal.workload)) {
-        signal.evidence += &format!("{separator}{text}");
+        signal.evidence += &format!("; {ALERT} {text}");
+        signal.alerts.extend(name);
         return true;
     }
-    let mut symptoms = fault
-        .findings
-        .iter_mut()
-        .map(|finding| &mut finding.symptom);
-    let Some(symptom) = symptoms.find(|symptom| is_subject(&symptom.workload)) else {
+    let mut findings = fault.findings.iter_mut();
+    let Some(finding) = findings.find(|finding| is_subject(&finding.symptom.workload)) else {
         return false;
     };
+    finding.alerts.extend(name);
+    let symptom = &mut finding.symptom;
     if !alert.summary.is_empty() {
         text += &format!(": {}", alert.summary);
     }
     symptom.evidence.push(Evidence {
         object: symptom.workload.clone(),
-        at: now,
+        at: facts.now,
         field: ALERT.to_owned(),
         text: truncate(&text, Evidence::MAX_TEXT_BYTES),
     });

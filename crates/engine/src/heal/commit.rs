@@ -9,7 +9,7 @@ use super::decide::frozen;
 use super::propose::branch_for;
 use super::review::review_deadline;
 use super::signals::is_still_firing;
-use super::wait::Wait;
+use super::wait::Recorded as _;
 use super::{
     COMMIT_TIMEOUT_MS, RETRY_MS, Remediation, Step, end, intent, verify_deadline, waiting_step,
 };
@@ -23,6 +23,7 @@ use regraft_model::{
     BranchName, ClusterName, Fence, Incident, IncidentId, InvariantId, LockScope, Phase, Plan,
     RepositoryName, Revision, StepReason, Timestamp,
 };
+use regraft_remedy::Wait;
 use regraft_remedy::owed;
 use regraft_state::command::{Command, LockRequest, Rejection, Transition};
 use regraft_state::record::Lock;

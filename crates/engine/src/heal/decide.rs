@@ -170,7 +170,8 @@ impl Remediation {
             // The commit's result is matched against the incident's plan, so record the plan first.
             Delivery::Propose if incident.plan.as_ref() != Some(&*plan) => {
                 let branch = branch_for(step.sources, incident, &plan);
-                let message = format!("the push of {branch} for review");
+                let wait = step.wait_for(format!("the push of {branch} for review"), "");
+                let message = wait.to_string();
                 step.detail = Some(Detail::ProposingOn(branch));
                 Some(with_plan(StepReason::Proposing, message, plan))
             }

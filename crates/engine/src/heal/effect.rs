@@ -5,6 +5,7 @@
 
 use super::deployer::awaits_write;
 use super::verify::{Verification, is_repaired};
+use super::wait::Recorded as _;
 use super::{Step, end, verify_deadline};
 use crate::Bug;
 use crate::deployed::{DeployPhase, Deployed};

@@ -6,6 +6,7 @@
 use super::deployer::awaits_write;
 use super::ladder::climb;
 use super::verify::{Verification, is_repaired};
+use super::wait::Recorded as _;
 use super::{Step, end};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Blame, Contrast, ImpactKind, ImpactStage};

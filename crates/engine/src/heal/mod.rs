@@ -20,6 +20,7 @@ mod history;
 mod ladder;
 mod lost_push;
 mod merge;
+mod next_failure;
 mod nodes;
 mod open;
 mod operation;
@@ -198,7 +199,10 @@ impl Remediation {
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident)));
         }
-        if let Some(page) = self.overdue_page(step) {
+        if let Some(page) = self
+            .overdue_page(step)
+            .or_else(|| step.page_for_next_failure())
+        {
             return Some(page);
         }
         if self.is_checking_lost_push(step) {

@@ -4,6 +4,7 @@
 //! Guarantees: a file is committed once, whatever crashes (I11). A configuration with errors proves no commit.
 
 use super::ladder::{climb, reverts_rung};
+use super::wait::Recorded as _;
 use super::{Remediation, Step, end};
 use crate::fleet::InGit;
 use crate::operate::is_only_tidying;

@@ -44,7 +44,7 @@ impl Healer {
         for (target, outages) in owned.into_iter().filter(|(target, _)| state.owns(target)) {
             let status = state.statuses.get(&target);
             if let Some(mut fault) = status.and_then(|status| next_fault(facts, status, &outages)) {
-                self.add_alerts(facts.now, &mut fault);
+                self.add_alerts(facts, &mut fault);
                 out.propose(
                     facts.now,
                     Intent::Open(target),

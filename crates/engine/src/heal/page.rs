@@ -6,6 +6,7 @@
 
 use super::commit::refusal_of;
 use super::review::proceeds_on_timeout;
+use super::wait::Recorded as _;
 use super::{Remediation, Step, ladder, propose, waiting_step};
 use crate::alerts::HoldKind;
 use crate::assess::recovered_since;
@@ -37,10 +38,13 @@ impl Remediation {
             incident.opened_at
         };
         self.idle_since = is_idle.then(|| self.idle_since.unwrap_or(first));
+        // The end of a silence starts a new decision.
+        let unsilenced = incident.newest_step(StepReason::Unsilenced);
+        let start = unsilenced.map_or(incident.opened_at, |step| step.at);
         let is_due = self
             .idle_since
-            .is_some_and(|since| now >= since.plus(MAX_IDLE))
-            || (step.is_felt_too_long() && now >= incident.opened_at.plus(FIRST_DECISION));
+            .is_some_and(|since| now >= since.max(start).plus(MAX_IDLE))
+            || (step.is_felt_too_long() && now >= start.plus(FIRST_DECISION));
         if !is_due || step.has_paged() || !step.may_page() || step.state.is_planted(Bug::SilentWait)
         {
             return None;
@@ -159,15 +163,13 @@ impl Step<'_> {
             })
     }
 
-    fn may_page(&self) -> bool {
+    pub(super) fn may_page(&self) -> bool {
         let incident = self.incident;
         let is_muted = self
             .alert_hold(None)
             .is_some_and(|hold| matches!(hold.kind, HoldKind::Silenced | HoldKind::Starting));
-        let is_suspended =
-            self.application.suspend || self.state.why_suspended(&incident.application).is_some();
         can_page(incident)
-            && !(is_muted || is_silenced(incident) || is_suspended)
+            && !(is_muted || is_silenced(incident))
             && (self.application.mode != Mode::Observe || incident.is_asked_for())
     }
 }
@@ -232,7 +234,7 @@ pub(super) fn announce(
             reason, message, ..
         } => {
             match StepReason::parse(reason) {
-                Some(StepReason::Stalled | StepReason::MadeWorse) => {}
+                Some(StepReason::Stalled | StepReason::MadeWorse | StepReason::AlsoFails) => {}
                 Some(reason) if reason.pages() && can_page(incident) && !is_blocked(incident) => {}
                 _ => return,
             }

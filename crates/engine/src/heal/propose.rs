@@ -16,7 +16,9 @@ use crate::{Bug, DRILL_TRAILER, Feature, Sources};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery, Rejected};
 use regraft_model::text::counted;
-use regraft_model::{BranchName, Incident, Plan, Revision, StepReason, Timestamp};
+use regraft_model::{
+    BranchName, Guard, GuardResult, Incident, Plan, Revision, StepReason, Timestamp,
+};
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
 
@@ -127,10 +129,47 @@ impl Remediation {
         let other = match self.decide_admitted(step, &history)? {
             Decision::Act(other) if step.alert_hold(Some(&other)).is_none() => other,
             Decision::Try(edits) => return self.request_trial(step, edits),
+            Decision::Escalate {
+                message, guards, ..
+            } if incident.is_queued() => return step.leave_queue(message, guards),
             _ => return None,
         };
+        let mut objections = other
+            .guards
+            .iter()
+            .filter(|result| !result.guard.is_limit());
+        if incident.is_queued()
+            && let Some(objection) = objections.find(|result| result.answer == Answer::Propose)
+        {
+            return step.leave_queue(objection.message.clone(), other.guards.clone());
+        }
         if incident.is_queued() && other.delivery == Delivery::Push {
+            // A closing becomes a veto only after some seconds.
+            let pull = step.state.pull_requests.of(&plan.id);
+            if let Some(pull) = pull.filter(|pull| pull.is_closed && !pull.is_closed_by_bot) {
+                let wait = step.wait_for("a person", format!("somebody has closed {}", pull.url));
+                return step.report(wait.way_out("reopen it, or approve the repair"), vec![]);
+            }
             return self.follow(step, Decision::Act(other));
+        }
+        let limit = other
+            .guards
+            .iter()
+            .find(|result| result.answer == Answer::Propose);
+        if let Some(limit) =
+            limit.filter(|_| incident.is_queued() && plan.action.subject().is_none())
+        {
+            let approve = format!(
+                "run `regraft approve {} --diff {:.12}`",
+                incident.id, plan.diff_hash
+            );
+            let awaited = if limit.guard == Guard::SameAction {
+                "a person to decide"
+            } else {
+                "its turn"
+            };
+            let wait = step.wait_for(awaited, &limit.message).way_out(approve);
+            return step.report(wait, other.guards);
         }
         let proposed = plan.action.subject()?;
         let workload = other
@@ -194,6 +233,17 @@ impl Remediation {
             .flat_map(|history| &history.commits);
         commits
             .any(|commit| commit.revision == *revision && commit.trailer(DRILL_TRAILER).is_some())
+    }
+}
+
+impl Step<'_> {
+    /// Records that a queued repair needs a person now, and not only its turn.
+    fn leave_queue(&mut self, reason: String, guards: Vec<GuardResult>) -> Option<Transition> {
+        let wait = self.wait_for("a person to decide", reason);
+        self.report(
+            wait.way_out("approve or veto the repair, or commit a fix"),
+            guards,
+        )
     }
 }
 

@@ -4,6 +4,7 @@
 //! permission. An approval that needs a person pages once.
 
 use super::Step;
+use super::wait::Recorded as _;
 use regraft_model::waiting::is_approval_blocked;
 use regraft_model::{Incident, Plan, Seconds, StepReason, Timestamp};
 use regraft_state::command::Transition;

@@ -1,7 +1,7 @@
 //! Prepares the preview of a rollback that a person considers. It changes nothing.
 
 use super::{Healer, Remediation, Step, open_timeout};
-use crate::{Facts, Outbox};
+use crate::{Facts, Feature, Outbox};
 use regraft_model::git::History;
 use regraft_model::{ApplicationName, Fence, IncidentId, Revision};
 use regraft_remedy::{Record, last_good_revision};
@@ -57,12 +57,13 @@ impl Healer {
             member: state.member,
             deadline: now.plus(open_timeout(&application.policy)),
         };
-        let incident = request.clone().incident(
+        let mut incident = request.clone().incident(
             IncidentId(format!("{name}-0")),
             "a person",
             now,
             Fence::default(),
         );
+        incident.details = state.supports(Feature::Details).then(Default::default);
         let step = Step {
             detail: None,
             now,

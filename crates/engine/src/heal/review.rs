@@ -7,6 +7,7 @@
 
 use super::commit::{refusal_of, replan, timeline_entry};
 use super::page::MAX_IDLE;
+use super::wait::Recorded as _;
 use super::{Step, count_guards, end};
 use crate::{Feature, MemberState, Sources};
 use regraft_model::boundary::OnTimeout;

@@ -62,7 +62,7 @@ impl Healer {
                 fence: status.fence,
                 deadline: facts.now.plus(super::open_timeout(&application.policy)),
             };
-            self.add_alerts(facts.now, &mut fault);
+            self.add_alerts(facts, &mut fault);
             let command = Command::OpenIncident(fault);
             out.propose(facts.now, Intent::Open(status.key.clone()), command);
         }

@@ -5,8 +5,8 @@
 //! people have silenced every failing cluster, and for a week at most (I8). Any other hold keeps a repair back, but
 //! delays no page.
 
-use super::wait::Wait;
-use super::{Step, waiting_step};
+use super::Step;
+use super::wait::Recorded as _;
 use crate::alerts::{Alertmanager, Hold, HoldKind, repair_hold};
 use regraft_model::StepReason::{Silenced, Unsilenced};
 use regraft_model::details::Detail;
@@ -14,6 +14,7 @@ use regraft_model::plan::Answer;
 use regraft_model::waiting::{MAX_HOLD, deadline, is_silenced, was_silenced};
 use regraft_model::{Guard, GuardResult, Plan, Timestamp};
 use regraft_remedy::Decision;
+use regraft_remedy::Wait;
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
 
@@ -68,8 +69,10 @@ impl Step<'_> {
                     answer: Answer::Passed,
                     message: "the silence no longer covers the failure".to_owned(),
                 };
-                let message = format!("a new decision, because {}", guard.message);
-                Some(waiting_step(Unsilenced, message, vec![guard]))
+                Some(
+                    self.wait_for_decision(&guard.message)
+                        .record(Unsilenced, vec![guard]),
+                )
             }
             Some(hold) if plan.is_some() => {
                 self.report(self.wait_for_hold(&hold), vec![guard(hold, deadline)])

@@ -4,14 +4,15 @@
 //! Guarantees: the hold and the deadline follow from the replicated steps, so they hold on a member that takes over. Storms keep
 //! an incident open for a week at most (I8).
 
-use super::commit::timeline_entry;
+use super::wait::Recorded as _;
 use super::{DECIDE_AGAIN_MS, Step, count_guards, end};
 use crate::{Bug, planted};
 use regraft_model::StepReason::{StormHold, StormOver};
+use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
 use regraft_model::waiting::{MAX_HOLD, is_held_by_storm};
-use regraft_model::{Guard, GuardResult};
+use regraft_model::{Application, Guard, GuardResult};
 use regraft_remedy::{Storm, storm_against, storm_may_last};
 use regraft_state::command::Transition;
 use std::ops::ControlFlow;
@@ -20,11 +21,20 @@ use std::ops::ControlFlow;
 const REFRESH_MAX_MS: i64 = 600_000;
 
 impl Step<'_> {
-    /// The storm that keeps an incident from its repair, if there is one.
+    /// The storm that keeps an incident from its repair, if there is one. A harmful repair may be its cause.
     pub(super) fn storm(&self) -> Option<Storm> {
-        let (statuses, policy) = planted::storm_inputs(self.state, &self.application.policy);
+        let (mut statuses, policy) = planted::storm_inputs(self.state, &self.application.policy);
+        let is_failing_preview = |status: &TargetStatus| {
+            let application = || self.state.application(&status.key.application);
+            !status.findings.is_empty() && application().is_some_and(Application::is_preview)
+        };
+        if statuses.values().any(is_failing_preview) {
+            statuses
+                .to_mut()
+                .retain(|_, status| !is_failing_preview(status));
+        }
         storm_against(self.incident, &statuses, &policy, self.now)
-            .filter(|_| self.incident.request.is_none())
+            .filter(|_| self.incident.request.is_none() && !self.incident.was_made_worse())
             .filter(|_| !self.state.is_planted(Bug::StormIgnored))
     }
 
@@ -34,8 +44,8 @@ impl Step<'_> {
             return ControlFlow::Continue(());
         }
         let is_over = !storm_may_last(&self.state.statuses, &self.application.policy, self.now);
-        let message = "a new decision, because the storm is over";
-        ControlFlow::Break(is_over.then(|| timeline_entry(StormOver, message.to_owned())))
+        let wait = || self.wait_for_decision("the storm is over");
+        ControlFlow::Break(is_over.then(|| wait().record(StormOver, vec![])))
     }
 
     /// Records that a storm holds an incident. A storm keeps changing, so the pauses between new texts double.

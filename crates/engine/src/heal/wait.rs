@@ -1,79 +1,34 @@
-//! The waits of an incident. Each becomes one sentence: what regraft waits for, until when, why, and the way out.
+//! The waits of the executor, and their steps in the timeline.
 
-use super::{Step, count_guards, waiting_step};
+use super::{Step, count_guards, open_timeout, waiting_step};
 use regraft_model::plan::Answer;
-use regraft_model::{Cause, Guard, GuardResult, StepReason, Timestamp};
-use regraft_remedy::next_action;
+use regraft_model::{Guard, GuardResult, StepReason, Timestamp};
+use regraft_remedy::Wait;
 use regraft_state::command::Transition;
-use std::fmt;
 
-/// Its text follows "regraft waits for".
-pub(super) struct Wait {
-    /// A noun phrase.
-    pub(super) awaited: String,
-    /// When it ends at the latest.
-    pub(super) until: Timestamp,
-    /// A clause, to follow "because".
-    pub(super) reason: String,
-    /// An imperative.
-    pub(super) way_out: String,
+/// Turns a wait into a step of the timeline.
+pub(super) trait Recorded {
+    fn record(&self, reason: StepReason, guards: Vec<GuardResult>) -> Transition;
 }
 
-impl Wait {
-    pub(super) fn until(self, until: Timestamp) -> Self {
-        Self { until, ..self }
-    }
-
-    pub(super) fn way_out(self, way_out: impl Into<String>) -> Self {
-        let way_out = way_out.into();
-        Self { way_out, ..self }
-    }
-
-    pub(super) fn record(&self, reason: StepReason, guards: Vec<GuardResult>) -> Transition {
+impl Recorded for Wait {
+    fn record(&self, reason: StepReason, guards: Vec<GuardResult>) -> Transition {
         waiting_step(reason, self.to_string(), guards)
     }
 }
 
-impl fmt::Display for Wait {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self {
-            awaited,
-            until,
-            reason,
-            way_out,
-        } = self;
-        write!(
-            f,
-            "{awaited} until {until}, because {reason}; to end the wait, {way_out}"
-        )
-    }
-}
-
 impl Step<'_> {
-    /// A wait until the incident's deadline. A person ends it by treating the likeliest cause.
+    /// A wait until the incident times out.
     pub(super) fn wait_for(&self, awaited: impl Into<String>, reason: impl Into<String>) -> Wait {
-        let incident = self.incident;
-        let cause = incident
-            .diagnosis
-            .as_ref()
-            .and_then(|diagnosis| diagnosis.likeliest());
-        let way_out = match cause.filter(|likeliest| likeliest.cause != Cause::Change) {
-            _ if incident.class.signal().is_some() || incident.is_asked_for() => {
-                "commit the change yourself".to_owned()
-            }
-            Some(cause) => next_action(cause),
-            None if incident.committed.is_some() => "commit a fix".to_owned(),
-            None => format!(
-                "commit a fix, or run `regraft rollback {}`",
-                incident.application
-            ),
-        };
-        Wait {
-            awaited: awaited.into(),
-            until: self.deadline(),
-            reason: reason.into(),
-            way_out,
-        }
+        Wait::new(self.incident, awaited)
+            .until(self.deadline())
+            .because(reason)
+    }
+
+    /// The wait after a hold, whose end starts the deadline again.
+    pub(super) fn wait_for_decision(&self, reason: &str) -> Wait {
+        let until = self.now.plus(open_timeout(&self.application.policy));
+        self.wait_for("a new decision", reason).until(until)
     }
 
     /// The wait of a decision, after the first guard that holds it.

@@ -381,6 +381,10 @@ pub(super) fn judge_comparison(comparison: &Comparison, occasion: &str) -> SyncR
         .map(|blocked| blocked.message.as_str())
         .collect();
     let mut result = SyncResult::of(SyncState::Blocked, &blocked.reason, messages.join("; "));
+    let all = comparison.blocked.iter();
+    result.held_by = all
+        .filter_map(|blocked| blocked.installation.clone())
+        .collect();
     result.pending_deletion = comparison.blocked.iter().find_map(|blocked| {
         let token = blocked.token.as_ref()?;
         Some(PendingDeletion {

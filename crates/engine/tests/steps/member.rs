@@ -405,7 +405,7 @@ fn a_directory_that_comes_back_as_it_was_is_reconciled_again() {
     world.apply_succeeds();
     let state = |world: &World| world.view().statuses[&target()].sync.state;
     world.move_on(SECOND, &[]);
-    let outcome = Err("there is no apps/web".to_owned());
+    let outcome = Err("there is no apps/web".to_owned().into());
     world.send(Event::SourceRead {
         application: "web".into(),
         revision: SECOND.into(),

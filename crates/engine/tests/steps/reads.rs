@@ -126,7 +126,7 @@ fn a_synced_target_reports_a_failed_read_at_once() {
     world.send(Event::SourceRead {
         application: "web".into(),
         revision: SECOND.into(),
-        outcome: Err("unreadable".to_owned()),
+        outcome: Err("unreadable".to_owned().into()),
     });
     assert_eq!(world.status().sync.reason, "SourceUnreadable");
 }
@@ -162,7 +162,7 @@ fn new_targets_of_a_large_fleet_report_a_failure_at_once_and_a_wait_only_if_it_l
     world.send(Event::SourceRead {
         application: "web-0".into(),
         revision: SECOND.into(),
-        outcome: Err("it is too large".to_owned()),
+        outcome: Err("it is too large".to_owned().into()),
     });
     assert_eq!(world.view().statuses.len(), 2);
     world.wait(5);
@@ -190,7 +190,7 @@ fn reads_fit_the_queue_of_the_edge_and_unreadable_applications_starve_no_other()
         effects.extend(world.send(Event::SourceRead {
             application,
             revision: FIRST.into(),
-            outcome: Err("unreadable".to_owned()),
+            outcome: Err("unreadable".to_owned().into()),
         }));
     }
     effects.extend(world.wait(1));

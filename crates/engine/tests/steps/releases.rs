@@ -78,6 +78,7 @@ impl Shop {
             rejected: vec![],
             choice: None,
             also_changes: Default::default(),
+            chart_version: None,
         };
         self.0.command(&Command::Advance {
             incident: incident.id,

@@ -43,6 +43,9 @@ pub struct Record {
     pub told: String,
     /// The planning during which it was closed without a veto.
     pub left: Option<String>,
+    /// Whether it is closed, and not merged.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_closed: bool,
     /// Whether a bot closed it. Any other closing may be a person's refusal, even if it is no veto.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_closed_by_bot: bool,

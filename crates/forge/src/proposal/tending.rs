@@ -198,7 +198,8 @@ impl Tending {
         }
         self.record.url.clone_from(&pull.url);
         self.record.merged_by.clone_from(&pull.merged_by);
-        if pull.state != PullState::Closed {
+        self.record.is_closed = pull.state == PullState::Closed;
+        if !self.record.is_closed {
             (self.record.left, self.closed) = (None, None);
             self.record.is_closed_by_bot = false;
         }

@@ -57,6 +57,7 @@ fn proposed() -> Story {
         message: message.to_owned(),
     };
     Story {
+        joined: Default::default(),
         id: "shop-42".into(),
         application: "shop".into(),
         deployer: None,

@@ -382,11 +382,7 @@ impl Worker {
                 application,
                 revision,
             } => Event::SourceRead {
-                outcome: self
-                    .counted(GitOperation::Read, |worker| {
-                        worker.read(&revision, &application)
-                    })
-                    .and_then(read::whole),
+                outcome: self.read_whole(&revision, &application),
                 application: application.name,
                 revision,
             },
@@ -396,7 +392,9 @@ impl Worker {
                         worker.check_loaded(&request)?;
                         worker.read(&request.revision, &request.application)
                     })
-                    .and_then(read::whole)
+                    .and_then(|files| {
+                        read::whole(files).map_err(|error| error.message().to_owned())
+                    })
                     .map(|(_, files)| files),
                 request,
             },

@@ -48,12 +48,24 @@ impl Action {
         }
         edits
     }
+
+    /// The same, and the new version of a chart.
+    #[must_use]
+    pub fn commit_edits(&self, repair: &[Edit], chart_version: Option<&Edit>) -> Vec<Edit> {
+        let mut edits = self.with_bot_edits(repair);
+        if let Some(edit) = chart_version {
+            edits.push(edit.clone());
+            edits.sort();
+        }
+        edits
+    }
 }
 
 impl Plan {
     /// Everything that its commit changes.
     #[must_use]
     pub fn commit_edits(&self) -> Vec<Edit> {
-        self.action.with_bot_edits(&self.edits)
+        self.action
+            .commit_edits(&self.edits, self.chart_version.as_ref())
     }
 }

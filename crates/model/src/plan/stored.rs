@@ -50,6 +50,8 @@ pub(super) struct Stored {
     choice: Option<Choice>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     also_changes: BTreeSet<ApplicationName>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chart_version: Option<Edit>,
     edits: Vec<Edit>,
     message: String,
     diff_hash: String,
@@ -96,6 +98,7 @@ impl From<Plan> for Stored {
             take_back: None,
             choice: plan.choice,
             also_changes: plan.also_changes,
+            chart_version: plan.chart_version,
             edits: plan.edits,
             message: plan.message,
             diff_hash: plan.diff_hash,
@@ -172,6 +175,7 @@ impl TryFrom<Stored> for Plan {
             rejected: stored.rejected,
             choice: stored.choice,
             also_changes: stored.also_changes,
+            chart_version: stored.chart_version,
         })
     }
 }

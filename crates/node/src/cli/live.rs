@@ -159,9 +159,14 @@ pub(super) async fn logs(mut client: Client, args: &LogsArgs) -> Result<(), Fail
             "the log is cut to its last {kept}; `kubectl logs` has more\n"
         ));
     }
-    if log.lines.iter().any(|line| line.is_cut) {
-        complain("long lines are cut, and end with …\n");
-    }
+    let mut has_warned = false;
+    let mut warn_of_cuts = |lines: &[LogLine]| {
+        if !has_warned && lines.iter().any(|line| line.is_cut) {
+            has_warned = true;
+            complain("long lines are cut, and end with …\n");
+        }
+    };
+    warn_of_cuts(&log.lines);
     (request.cluster, request.object, request.container) =
         (log.cluster.0, format!("Pod/{}", log.pod), log.container);
     if !args.follow {
@@ -179,10 +184,9 @@ pub(super) async fn logs(mut client: Client, args: &LogsArgs) -> Result<(), Fail
                 "the container has restarted, or some lines came too quickly and are missing\n",
             );
         }
-        print(&lines(
-            &log.lines[known.map_or(0, |known| known + 1)..],
-            args,
-        ))?;
+        let new = &log.lines[known.map_or(0, |known| known + 1)..];
+        print(&lines(new, args))?;
+        warn_of_cuts(new);
         last = log.lines.last().cloned().or(last);
     }
 }

@@ -19,9 +19,9 @@ use std::time::Duration;
 pub(super) const HELP: &str = "regraft commits the rollback like a repair, in every mode, and then verifies it. Commits that did not change
 the application stay. `git revert` takes the rollback back.";
 
-/// How often, and how many times, the command looks for the commit. A push takes seconds.
+/// How often, and for how long, the command looks for the commit. A push takes seconds.
 const POLL_PERIOD: Duration = Duration::from_millis(250);
-const MAX_POLLS: usize = 240;
+const COMMIT_BOUND: Duration = Duration::from_secs(60);
 
 #[derive(Args)]
 pub(crate) struct RollbackArgs {
@@ -84,12 +84,21 @@ pub(super) async fn run(mut client: Client, args: &RollbackArgs) -> Result<(), F
         .incident
         .unwrap_or_default();
     let unknown = |cause: Failure| outcome_unknown(&cause, &format!("describe incident {id}"));
+    if !is_table {
+        // A program needs the incident, whatever becomes of the commit.
+        print(&output::render(
+            &answer,
+            args.output,
+            |_| Ok(String::new()),
+        )?)?;
+    }
     let result = outcome(&committed(&mut client, &id).await.map_err(unknown)?)?;
-    print(&output::render(&answer, args.output, |_| {
-        Ok(format!(
+    if is_table {
+        print(&format!(
             "{result}\nFollow it with `regraft describe incident {id}`.\n"
-        ))
-    })?)
+        ))?;
+    }
+    Ok(())
 }
 
 fn described(preview: &RollbackDocument) -> String {
@@ -126,7 +135,8 @@ fn described(preview: &RollbackDocument) -> String {
 
 /// The incident, once it has its commit or needs a person, or after a minute.
 async fn committed(client: &mut Client, id: &IncidentId) -> Result<Incident, Failure> {
-    for _ in 1..MAX_POLLS {
+    let started = clock::instant();
+    while started.elapsed() < COMMIT_BOUND {
         let incident = read::incident(client, id.as_str()).await?;
         let is_refused = regraft_model::waiting::is_approval_blocked(&incident);
         let awaits_team =
@@ -145,6 +155,9 @@ async fn committed(client: &mut Client, id: &IncidentId) -> Result<Incident, Fai
 }
 
 fn outcome(incident: &Incident) -> Result<String, Failure> {
+    let is_pending = incident.carries_out_request()
+        && (matches!(incident.phase, Phase::Open | Phase::Planned | Phase::Locked)
+            || incident.commit_to_merge().is_some());
     let (reason, message) = match (&incident.committed, &incident.outcome) {
         _ if incident.was_made_worse() => (
             "MadeWorse",
@@ -166,13 +179,14 @@ fn outcome(incident: &Incident) -> Result<String, Failure> {
         }
         (None, Some(end)) => ("NotCommitted", end.message.clone()),
         (None, None) => (
-            "NotCommittedYet",
+            if is_pending {
+                "NotCommittedYet"
+            } else {
+                "NeedsAPerson"
+            },
             format!("the rollback waits for {}", regraft_api::waiting(incident)),
         ),
     };
-    let is_pending = incident.carries_out_request()
-        && (matches!(incident.phase, Phase::Open | Phase::Planned | Phase::Locked)
-            || incident.commit_to_merge().is_some());
     Err(Failure::new(
         if is_pending {
             Exit::Unknown

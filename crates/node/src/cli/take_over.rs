@@ -4,7 +4,7 @@ use super::act::{agreed, not_confirmed, print_answer};
 use super::deployer::{self, OwnCommand};
 use super::{Failure, print, read};
 use clap::Args;
-use regraft_api::{ApplicationDocument, message_names_owner};
+use regraft_api::ApplicationDocument;
 use regraft_member::client::Client;
 use regraft_wire::admin::v1 as wire;
 
@@ -39,9 +39,7 @@ pub(super) async fn run(mut client: Client, args: &TakeOverArgs) -> Result<(), F
 
 /// The applications that wait for an installation.
 fn held_by(installation: &str, targets: Vec<ApplicationDocument>) -> Vec<ApplicationDocument> {
-    let held = |target: &ApplicationDocument| {
-        message_names_owner(installation, &target.reason, &target.message)
-    };
+    let held = |target: &ApplicationDocument| target.is_held_by(installation);
     targets.into_iter().filter(held).collect()
 }
 
@@ -84,11 +82,16 @@ mod tests {
                 target("shop", "ForeignInstallation", "reconciled by `0a1b`"),
                 target("cart", "ForeignInstallation", "reconciled by `0a1b2`"),
                 target("blog", "RenderProblems", "`0a1b` is no number"),
+                ApplicationDocument {
+                    held_by: ["0a1b".to_owned()].into(),
+                    ..target("wiki", "ForeignInstallation", "in other words")
+                },
             ],
         );
         insta::assert_snapshot!(question("0a1b", &held), @"
         The old installation `0a1b` manages these applications:
           shop in eu
+          wiki in eu
         This installation takes over its id and its applications. Make sure that the old one has stopped: two with one id undo each other's work.
         The old one's incidents, vetoes and suspensions are lost. To keep them, restore a backup with `regraft restore` instead.
         ");

@@ -241,7 +241,7 @@ fn a_chart_is_reverted_in_its_own_repository(team: &Team<'_>) {
     team.expect_revert(&release);
 }
 
-/// A later commit releases the bad values, so their revert leaves the version alone.
+/// A later commit releases the bad values, so their revert has to raise the version.
 fn an_edit_that_flux_would_ignore_gets_a_proposal(team: &Team<'_>) {
     let object = helm_release(team);
     team.write_chart(&team.repository, GOOD);
@@ -254,11 +254,26 @@ fn an_edit_that_flux_would_ignore_gets_a_proposal(team: &Team<'_>) {
         .unwrap();
     release.head = team.repository.publish("Release the chart").unwrap();
     team.wait_until_applied(CRASHING);
-    team.expect_proposal(&release);
-    if !team.is_by_hand() {
-        let incident = team.wait_for_incident("its guards", |_| true).to_string();
-        assert!(incident.contains("reconcileStrategy"), "{incident}");
+    if team.is_by_hand() {
+        return team.expect_proposal(&release);
     }
+    let incident = team.wait_for_incident("a proposal", |_| false);
+    assert_eq!(incident["phase"], "Proposed", "{incident}");
+    assert!(
+        incident.to_string().contains("reconcileStrategy"),
+        "{incident}"
+    );
+    let [id, hash] =
+        [&incident["id"], &incident["plan"]["diffHash"]].map(|text| text.as_str().unwrap());
+    let regraft = team.world.regraft.as_ref().unwrap();
+    regraft.regraft(&["approve", id, "--diff", hash]).unwrap();
+    team.wait_until_applied(GOOD);
+    let chart = team
+        .repository
+        .bare
+        .file_at("main", "chart/Chart.yaml")
+        .unwrap();
+    assert!(chart.contains("0.2.1"), "{chart}");
 }
 
 fn a_suspended_kustomization_gets_a_proposal(team: &Team<'_>) {

@@ -373,5 +373,6 @@ fn plan(delivery: Delivery, hash: char) -> Plan {
         rejected: vec![],
         choice: None,
         also_changes: Default::default(),
+        chart_version: None,
     }
 }

@@ -3,7 +3,7 @@
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
 use crate::blame::failing_workloads;
 use crate::case::{Case, Decision, Stop};
-use crate::diagnosis;
+use crate::diagnosis::{self, Explained};
 use crate::guards;
 use crate::history::InputHistory;
 use crate::outage::{self, Gate};
@@ -39,7 +39,7 @@ impl Repair for RollbackDeployment {
 /// Decides about an incident of failing workloads.
 pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision {
     if let Some(stop) = guards::outside_git(case).filter(|_| !case.incident.is_outage()) {
-        return diagnosis::page_once(case, stopped(stop, results));
+        return diagnosis::page_once(case, stopped(stop, results), Explained::Nothing);
     }
     let evidence = match case
         .incident
@@ -58,7 +58,7 @@ pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision
         Ok(failing) => failing,
         Err(stop) => {
             let Some(wait) = guards::memory_first(case) else {
-                return diagnosis::page_once(case, stopped(stop, results));
+                return diagnosis::page_once(case, stopped(stop, results), Explained::Nothing);
             };
             results.push(wait);
             return held_back(results);
@@ -90,7 +90,7 @@ fn nothing_helped(case: &Case<'_>, guards: Vec<GuardResult>) -> Decision {
         guards,
         rejected: Vec::new(),
     };
-    diagnosis::page_once(case, page)
+    diagnosis::page_once(case, page, Explained::Nothing)
 }
 
 /// The repairs that regraft did not choose in place of a revert.

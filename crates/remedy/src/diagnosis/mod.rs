@@ -14,7 +14,7 @@ mod page;
 pub(crate) use change::{current, external_cause, external_cause_in, only_release_fails};
 pub(crate) use graph::{Graph, outside};
 pub use page::{ALREADY_PAGED, is_covered, next_action};
-pub(crate) use page::{page_once, without_commit};
+pub(crate) use page::{Explained, page_once, without_commit};
 
 use crate::blame::{findings, repaired};
 use crate::case::Case;

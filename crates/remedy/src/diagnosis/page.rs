@@ -14,7 +14,7 @@ use regraft_model::diagnosis::Hypothesis;
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Answer;
-use regraft_model::waiting::can_page;
+use regraft_model::waiting::{can_page, is_silenced};
 use regraft_model::{
     Cause, Guard, GuardResult, Incident, Mode, ObjectKey, Phase, Seconds, SignalClass, TargetKey,
 };
@@ -36,14 +36,14 @@ pub(crate) fn without_commit(case: &Case<'_>, results: &[GuardResult]) -> Option
     });
     if !fails_now || diagnosis.likeliest().is_none_or(may_recover) {
         guards.push(guards::wait_for_clusters(case, reason));
-        return Some(page_once(case, held_back(guards)));
+        return Some(page_once(case, held_back(guards), Explained::Evidence));
     }
     guards.push(guards::result(Guard::Evidence, Answer::Refused, reason));
     let mut decision = held_back(guards);
     if let Decision::Escalate { reason, .. } = &mut decision {
         "NoCommitToBlame".clone_into(reason);
     }
-    Some(page_once(case, decision))
+    Some(page_once(case, decision, Explained::Evidence))
 }
 
 /// Whether waiting can help: nodes and registries come back, autoscalers add nodes, and callers restart.
@@ -57,8 +57,16 @@ fn may_recover(cause: &Hypothesis) -> bool {
         )
 }
 
+/// What the message of an escalation says of its cause already.
+#[derive(Clone, Copy)]
+pub(crate) enum Explained {
+    Nothing,
+    Evidence,
+    Cause,
+}
+
 /// Completes an escalation with the cause and the next action, unless another incident covers the same fault.
-pub(crate) fn page_once(case: &Case<'_>, decision: Decision) -> Decision {
+pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explained) -> Decision {
     let Decision::Escalate {
         reason,
         message,
@@ -100,12 +108,10 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision) -> Decision {
             return wait(case, message, guards);
         }
         (None, Some(cause)) => {
-            let mut evidence = cause.evidence_for.iter();
-            let has_evidence = evidence.any(|text| message.contains(text));
-            let explained = match (message.contains(&named(&diagnosis)), has_evidence) {
-                (true, _) => message,
-                (false, true) => format!("{message}; {}", named(&diagnosis)),
-                (false, false) => format!("{message}; {}", in_words(&diagnosis)),
+            let explained = match explained {
+                Explained::Cause => message,
+                Explained::Evidence => format!("{message}; {}", named(&diagnosis)),
+                Explained::Nothing => format!("{message}; {}", in_words(&diagnosis)),
             };
             (reason, format!("{explained}; {}", next_action(cause)))
         }
@@ -236,6 +242,7 @@ fn can_cover(case: &Case<'_>, other: &Incident) -> bool {
     let pages =
         case.application.mode == Mode::Observe || mode.is_some_and(|mode| mode != Mode::Observe);
     pages
+        && !is_silenced(other)
         && case
             .incident
             .targets

@@ -10,13 +10,13 @@
 use super::{passed, propose, refused, status};
 use crate::blame::{findings, suspect_objects};
 use crate::case::{Case, Stop};
+use crate::chart_version::{self, Ignored};
 use crate::hunks::hunks;
 use crate::partial::{text_after, version};
 use crate::pipeline::Change;
 use crate::revert::Revert;
 use regraft_model::deployer::{DeployerStatus, ObstacleKind, word_marks};
 use regraft_model::plan::Action;
-use regraft_model::source::links::resolved;
 use regraft_model::{Edit, Guard, GuardResult, finding};
 use std::collections::BTreeSet;
 
@@ -134,25 +134,18 @@ fn reported<'a>(case: &Case<'a>) -> Option<&'a DeployerStatus> {
         .as_deref()
 }
 
-/// Why Flux would ignore an edit inside a chart.
+/// Why Flux would ignore an edit inside a chart, and what helps.
 fn ignored_edit(case: &Case<'_>, change: &Change<'_>) -> Option<String> {
-    let (recipe, edits) = (case.application.recipe()?, &change.edits);
-    let ignored = edits
-        .iter()
-        .find(|edit| recipe.needs_new_version(&edit.path))?;
-    let chart = resolved(recipe.source.paths.first()?, "Chart.yaml");
-    let changes_version = |edit: &Edit| {
-        let old = &version(case.history, &chart, edit.before.as_ref()?)?.bytes;
-        Some(version_line(old) != version_line(&text_after(case.history, edit)?.bytes))
+    let Ignored { path, chart } = chart_version::ignored(case, &change.edits)?;
+    let advice = match chart_version::raised(case, &change.edits) {
+        Some(_) => format!(
+            ", so the repair also raises it in {chart}; `reconcileStrategy: Revision` avoids that"
+        ),
+        None => format!("; also raise `version` in {chart}, or set `reconcileStrategy: Revision`"),
     };
-    let edit = edits.iter().find(|edit| edit.path == chart);
-    (edit.and_then(changes_version) != Some(true)).then(|| format!(
-"Flux ignores the edit of {} until the chart's version changes; also raise `version` in {chart}, or set `reconcileStrategy: Revision`", ignored.path))
-}
-
-fn version_line(chart: &[u8]) -> Option<&[u8]> {
-    let mut lines = chart.split(|byte| *byte == b'\n');
-    lines.find(|line| line.starts_with(b"version:"))
+    Some(format!(
+        "Flux ignores the edit of {path} until the chart's version changes{advice}"
+    ))
 }
 
 fn undoes_only_live_values(

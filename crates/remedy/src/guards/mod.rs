@@ -65,7 +65,7 @@ pub(crate) fn before_plan(
 /// The guards of every change, in the order in which a refusal is reported.
 pub(crate) fn of_change(case: &Case<'_>, change: &Change<'_>) -> Vec<GuardResult> {
     let (action, edits) = (&change.action, &change.edits);
-    let commit_edits = change.commit_edits();
+    let commit_edits = change.commit_edits(case);
     let signal = case.incident.class.signal();
     let mut results = Vec::new();
     let [partial, veto, ineffective] = match change.revert {

@@ -113,7 +113,8 @@ fn elsewhere<'a>(
                 (Some(status), false) => judge(case, states, revert, status),
                 (None, false) => SuspectHealth::RollingOut,
                 (Some(status), true)
-                    if status.was_well && runs_suspect(case, states, revert, status) =>
+                    if status.was_last_seen_well()
+                        && runs_suspect(case, states, revert, status) =>
                 {
                     SuspectHealth::LastSeenHealthy
                 }

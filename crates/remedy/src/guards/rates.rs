@@ -4,7 +4,7 @@
 
 use super::{RETRY_AFTER, passed, propose, refused, wait};
 use crate::case::Case;
-use crate::storm::count;
+use crate::storm::{count, failing_since};
 use regraft_model::StepReason::{LockGranted, Planned, Replanned};
 use regraft_model::impact::ImpactKind;
 use regraft_model::incident::{Outcome, OutcomeKind};
@@ -13,7 +13,7 @@ use regraft_model::text::counted;
 use regraft_model::waiting::is_stalled;
 use regraft_model::{
     ApplicationName, ClusterName, Finding, Guard, GuardResult, Incident, Phase, Ratio, Seconds,
-    SignalClass, Timestamp,
+    SignalClass, Timestamp, Trouble,
 };
 
 const HOUR: Seconds = Seconds(3600);
@@ -24,6 +24,9 @@ const REPEATS: &str = "it repeats a rollback that a bot undid";
 
 /// A failure waits this long for a limit, or for a worse one to go first. A shorter wait is not worth a page.
 const SHORT_WAIT: Seconds = Seconds(15);
+
+/// The failures of releases that arrive together are confirmed within this time.
+const SAME_TIME: Seconds = Seconds(3);
 
 /// Passes the limits for a plan that they do not apply to.
 pub(crate) fn lift_limits(results: &mut [GuardResult], why: &str) {
@@ -68,6 +71,12 @@ pub(super) fn concurrent_repairs(case: &Case<'_>) -> GuardResult {
             Phase::Ended => false,
         })
         .collect();
+    if count(in_progress.len()) + 1 == limit
+        && let Some((other, until)) = unconfirmed_rival(case)
+    {
+        let reason = format!("{other} began to fail at the same time, and may be worse");
+        return wait(Guard::ConcurrentRepairs, case.now, until, reason);
+    }
     if count(in_progress.len()) < limit {
         return passed(
             Guard::ConcurrentRepairs,
@@ -92,6 +101,23 @@ pub(super) fn concurrent_repairs(case: &Case<'_>) -> GuardResult {
     )
 }
 
+/// Another application whose failure is about to open an incident, and until when to leave the last free turn to it. Only a
+/// failure whose older pods still serve waits for that.
+fn unconfirmed_rival<'a>(case: &Case<'a>) -> Option<(&'a ApplicationName, Timestamp)> {
+    let incident = case.incident;
+    let until = incident.opened_at.plus(SAME_TIME);
+    let began = incident.targets.values().flatten().map(failing_since).min();
+    let began = began.filter(|_| case.now < until && harm(incident) == 0)?;
+    let is_together = |trouble: &Trouble| {
+        trouble.since <= began.plus(SAME_TIME) && began <= trouble.since.plus(SAME_TIME)
+    };
+    let rival = case.statuses.values().find(|status| {
+        status.troubles.values().any(is_together)
+            && !of_application(case, &status.key.application).any(|other| other.is_open())
+    })?;
+    Some((&rival.key.application, until))
+}
+
 /// Whether a worse failure is about to take a free turn. If it does not, others soon may.
 fn goes_first(case: &Case<'_>, other: &Incident) -> bool {
     let is_undecided = other.guards.is_empty() && other.phase == Phase::Open;
@@ -99,7 +125,12 @@ fn goes_first(case: &Case<'_>, other: &Incident) -> bool {
         .incidents
         .iter()
         .filter(|earlier| earlier.had_lock() && other.is_queued());
-    let turns = turns.filter_map(|earlier| Some(earlier.steps.last()?.at));
+    // A turn comes when a repair ends, or leaves the window of the rate limit.
+    let turns = turns.flat_map(|earlier| {
+        let expired = counted_repairs(earlier).map(|repair| repair.at.plus(HOUR));
+        let expired = expired.filter(|at| *at <= case.now);
+        expired.chain(earlier.steps.last().map(|step| step.at))
+    });
     (is_undecided || other.is_queued())
         && harm(other) > harm(case.incident)
         && case.now < turns.fold(other.opened_at, Timestamp::max).plus(SHORT_WAIT)

@@ -4,6 +4,7 @@ use super::dangerous::MIXES_RELEASES;
 use super::evidence::is_seen;
 use super::{is_approved, passed, propose, refused, wait};
 use crate::case::Case;
+use crate::downgrade::one_way_for;
 use crate::trial::Reader;
 use regraft_model::finding::{Change, SyncState, TargetStatus};
 use regraft_model::plan::Answer;
@@ -56,6 +57,12 @@ pub(super) fn shared_files(case: &Case<'_>, edits: &[Edit], diff_hash: &str) -> 
         return shared_folders(case, edits);
     };
     let known = known_readers(case, &trial.readers, edits, diff_hash);
+    if case.incident.was_made_worse() && known.answer != Answer::Refused {
+        return passed(
+            Guard::SharedFiles,
+            "every reader gets back what it had before the harmful repair",
+        );
+    }
     if known.answer != Answer::Passed || trial.possible_readers.is_empty() {
         return known;
     }
@@ -111,6 +118,7 @@ fn known_readers(
             .map(|(_, reader)| &reader.name),
     );
     let describe = |how: &str| format!("{read_by} {names}: {how}");
+    let one_way = readers.iter().find_map(|reader| one_way_for(case, reader));
     match decisive {
         ReaderState::Healthy => propose(guard, describe("healthy with them")),
         ReaderState::LeftToPeople => propose(
@@ -133,6 +141,7 @@ fn known_readers(
             .find_map(|reader| Some((&reader.name, danger(case, reader)?)))
         {
             Some((name, danger)) => propose(guard, format!("it {danger} of {name}")),
+            None if one_way.is_some() => propose(guard, one_way.unwrap_or_default()),
             None if decisive == ReaderState::Away => {
                 passed(guard, describe("in clusters that regraft cannot see"))
             }
@@ -202,7 +211,7 @@ fn reader_state(case: &Case<'_>, reader: &Reader) -> ReaderState {
                 .applied
                 .as_ref()
                 .is_some_and(|applied| applied.tree == reader.tree);
-            return Some(if away.was_well && has_files {
+            return Some(if away.was_last_seen_well() && has_files {
                 ReaderState::Healthy
             } else {
                 ReaderState::Away
@@ -286,7 +295,7 @@ fn goes_first<'a>(case: &Case<'a>, readers: &[Reader], edits: &[Edit]) -> Option
     let repairs = |other: &&'a Incident| {
         let application = case.fleet.applications.get(&other.application);
         other.is_open()
-            && other.awaited_applications().is_empty()
+            && (other.request.is_none() || other.awaited_applications().is_empty())
             && other.class.signal().is_none()
             && order(other) < order(case.incident)
             && readers

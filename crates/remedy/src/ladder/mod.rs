@@ -17,7 +17,7 @@ pub use take_back::{left_standing, owed};
 
 use crate::actions::{Trigger, is_due, repair, scale};
 use crate::case::{Case, Decision, Stop};
-use crate::diagnosis::{in_words, of_signal};
+use crate::diagnosis::{Explained, in_words, of_signal, page_once};
 use crate::guards::{self, signals_of};
 use crate::operation;
 use crate::outage::bottleneck::bottleneck;
@@ -40,7 +40,7 @@ pub(crate) fn decide(
         && !class.is_routine()
         && let Some(page) = page(case, class, results.clone())
     {
-        return crate::diagnosis::page_once(case, page);
+        return page_once(case, page, Explained::Cause);
     }
     results.push(guards::metrics(case, class));
     results.push(guards::storm(case));

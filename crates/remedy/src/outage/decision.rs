@@ -6,7 +6,7 @@ use super::accusation::Accusation;
 use super::{Outage, outages};
 use crate::actions::runbook;
 use crate::case::{Basis, Case, Decision, Stop};
-use crate::diagnosis::{ALREADY_PAGED, page_once};
+use crate::diagnosis::{ALREADY_PAGED, Explained, page_once};
 use crate::guards::{self, wait_for_clusters};
 use crate::pipeline::{held_back, stopped};
 use regraft_model::plan::Answer;
@@ -323,7 +323,7 @@ fn page(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Decision {
         guards: results.to_vec(),
         rejected: Vec::new(),
     };
-    let mut page = page_once(case, escalation);
+    let mut page = page_once(case, escalation, Explained::Evidence);
     if let Decision::Escalate {
         reason, message, ..
     } = &mut page

@@ -64,6 +64,7 @@ impl Outage {
             outside: String::new(),
             clues,
             availability: Default::default(),
+            alerts: Vec::new(),
             outage: Some(Box::new(Blame {
                 application: origin.application.clone(),
                 origin: origin.workload.clone(),

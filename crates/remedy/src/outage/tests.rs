@@ -512,6 +512,7 @@ fn only_the_settings_of_a_callee_explain_pods_that_crash() {
             outside: String::new(),
             clues: vec![],
             availability: Default::default(),
+            alerts: Vec::new(),
             outage: None,
         });
         fleet.check(expected);

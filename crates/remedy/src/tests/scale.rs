@@ -20,6 +20,7 @@ pub(super) fn load(class: SignalClass, autoscaler: Option<ObjectKey>, replicas: 
     let web_of_three = deployment("web", "1").replace("replicas: 1", "replicas: 3");
     put(&mut scenario.history.tip, WEB, Some(&web_of_three));
     let signal = Signal {
+        alerts: Vec::new(),
         workload: web(),
         autoscaler,
         class,
@@ -258,6 +259,7 @@ fn a_crash_for_lack_of_memory_waits_for_more_of_it() {
     };
     assert_eq!(reason(&scenario), "NoCommitToBlame");
     let killed = Signal {
+        alerts: Vec::new(),
         workload: web(),
         autoscaler: None,
         class: SignalClass::OutOfMemory,

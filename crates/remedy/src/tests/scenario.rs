@@ -414,6 +414,7 @@ pub(super) fn finding(cluster: &str) -> Finding {
         outside: String::new(),
         clues: vec![],
         availability: Default::default(),
+        alerts: Vec::new(),
         outage: None,
     }
 }

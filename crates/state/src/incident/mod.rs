@@ -102,9 +102,12 @@ fn join_or_create(transaction: &mut Transaction<'_>, fault: Fault) -> Result<Res
     }
     let joined = incident
         .targets
-        .insert(fault.cluster, fault.findings)
+        .insert(fault.cluster.clone(), fault.findings)
         .is_none();
     if joined {
+        if let Some(details) = &mut incident.details {
+            details.joined.insert(fault.cluster, transaction.now);
+        }
         step(transaction, &mut incident, ClusterJoined, message)?;
     }
     save(transaction, &incident)?;

@@ -183,6 +183,7 @@ pub(crate) fn fault(application: &str, cluster: &str, tree: &str, fence: Fence) 
             outside: String::new(),
             clues: vec![],
             availability: Default::default(),
+            alerts: Vec::new(),
             outage: None,
         }],
         member: MemberId(1),
@@ -226,6 +227,7 @@ pub(crate) fn plan_for(id: &IncidentId, application: &str) -> Plan {
         rejected: vec![],
         choice: None,
         also_changes: Default::default(),
+        chart_version: None,
     }
 }
 

@@ -90,7 +90,7 @@ function Sections({ incident }: { incident: IncidentDetail }) {
 function Summary({ incident: { story, pullRequest, situation } }: { incident: IncidentDetail }) {
   const told = (text: string) => text && <OwnWords>{sentence(text)}</OwnWords>;
   // A plain proposal waits for the same commands that its next step names.
-  const detail = story.canApprove && story.detail.startsWith("waits for a person: `") ? "" : story.detail;
+  const detail = story.canApprove && story.timeline[story.timeline.length - 1]?.reason === "Proposed" ? "" : story.detail;
   return (
     <Card title="In short" class="summary" tools={<TeamLinks links={situation.links ?? []} />}>
       <Facts

@@ -350,7 +350,12 @@ impl World {
     /// nothing to explain it or on one ailing node. The victims of a node do not count against the repair of a node.
     fn storm_seen_by(&self, member: usize, incident: &IncidentId) -> Option<String> {
         let view = self.members[member].engine.as_ref()?.view();
-        let signals = view.incidents.get(incident)?.signals.values();
+        // The take-back of a harmful repair passes a storm.
+        let incident = view.incidents.get(incident);
+        let signals = incident
+            .filter(|found| !found.was_made_worse())?
+            .signals
+            .values();
         let repairs_node = signals.flatten().any(|signal| signal.node.is_some());
         let policy = &self.scenario.policy;
         let window = i64::try_from(policy.storm_window).unwrap_or(0) * 1000;

@@ -1,6 +1,6 @@
 //! Reverts that may do harm, and those that do. Times are the defaults.
 
-use crate::scenarios::services::{Services, server};
+use crate::scenarios::services::{NODES, Services, ready, server, waiting};
 use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::assert_contains;
 use regraft_model::Phase;
@@ -101,4 +101,63 @@ fn a_downgrade_needs_a_person_only_if_it_has_served_has_state_and_stops_all_pods
             "{strategy} {calls} {served_s}"
         );
     }
+}
+
+fn stateful(version: u32) -> [(&'static str, String); 1] {
+    let file = server("web", version, "postgres://orders/web");
+    [("web", file.replace("replicas: 2", RECREATE))]
+}
+
+#[test]
+fn a_version_has_served_even_if_the_member_restarts_or_its_successor_fails() {
+    let events: [fn(&mut Services); 2] = [Services::restart, |shop| shop.push(&stateful(3))];
+    for event in events {
+        let mut shop = Services::of(&stateful(1));
+        shop.reconfigure("verifyFor: 10s", "verifyFor: 5m");
+        shop.push(&stateful(2));
+        shop.settle("web");
+        shop.wait(20);
+        event(&mut shop);
+        shop.crash("web", "panic");
+        shop.wait(30);
+        assert_eq!(shop.incident("web").phase, Phase::Proposed);
+        assert_contains(&shop.git.requests[0].message, "may be one-way");
+    }
+}
+
+#[test]
+fn a_version_has_served_if_one_of_its_pods_has() {
+    let mut shop = Services::of(&stateful(1));
+    shop.reconfigure("confirmFor: 5s", "confirmFor: 60s");
+    shop.push(&stateful(2));
+    shop.crash("web", "panic");
+    shop.drop_older_pods("web");
+    shop.pod("web", NODES[0], ready());
+    shop.wait(70);
+    assert_eq!(shop.incident("web").phase, Phase::Proposed);
+    assert_contains(&shop.git.requests[0].message, "may be one-way");
+}
+
+#[test]
+fn a_harmful_revert_is_taken_back_during_the_storm_that_follows_it() {
+    let names = ["web", "auth", "feed", "mail"];
+    let files = names.map(|name| (name, server(name, 1, "")));
+    let mut shop = Services::with("auto", ", stormWorkloads: 3", &files);
+    shop.push(&[("web", server("web", 2, ""))]);
+    shop.crash("web", "panic");
+    shop.await_phase("web", Phase::Committed);
+    shop.wait(3);
+    for name in &names[1..] {
+        shop.pods(name, &waiting("CreateContainerError", "no runtime"));
+    }
+    shop.wait(8);
+    shop.crash("web", "the schema is too new");
+    shop.drop_older_pods("web");
+    shop.wait(30);
+    assert!(
+        shop.incident("web").was_made_worse(),
+        "{:#?}",
+        shop.incident("web").steps
+    );
+    assert_eq!(shop.file("web"), server("web", 2, ""));
 }

@@ -5,6 +5,8 @@ use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::assert_contains;
 use crate::world::git::Answers;
 use regraft_model::Phase;
+use regraft_state::command::Command;
+use regraft_state::record::Subject;
 
 #[test]
 fn a_failure_pages_within_a_minute_while_git_does_not_answer_unless_it_is_only_observed() {
@@ -54,4 +56,73 @@ fn an_outage_pages_within_ten_minutes_while_regraft_tries_a_wrong_suspect() {
     );
     shop.pass(1500);
     assert_contains(shop.only_page(), "users still feel the failure");
+}
+
+#[test]
+fn a_suspension_holds_the_repair_and_not_the_page() {
+    let mut shop = Services::of(&[("web", server("web", 1, ""))]);
+    shop.push(&[("web", server("web", 2, ""))]);
+    shop.git.answers = Answers::Nothing;
+    shop.crash("web", "panic");
+    shop.await_phase("web", Phase::Open);
+    shop.replicate(&Command::Suspend {
+        subject: Subject::All,
+        reason: "a freeze".to_owned(),
+    });
+    shop.wait(55);
+    assert_eq!(shop.pages.len(), 1, "{:?}", shop.pages);
+}
+
+#[test]
+fn a_second_failure_pages_once_within_a_minute_while_the_first_waits_for_a_person() {
+    let file = |version| {
+        format!(
+            "{}---\n{}",
+            server("web", version, ""),
+            server("mail", 7, "")
+        )
+    };
+    let mut shop = Services::with("propose", "", &[("shop", file(1))]);
+    shop.push(&[("shop", file(2))]);
+    shop.crash("web", "panic");
+    shop.await_phase("shop", Phase::Proposed);
+    shop.wait(120);
+    assert_contains(shop.only_page(), "Proposed");
+    shop.crash("mail", "out of ink");
+    shop.wait(65);
+    assert_eq!(shop.pages.len(), 2, "{:?}", shop.pages);
+    assert_contains(&shop.pages[1].1, "shop/mail also fails");
+    shop.wait(600);
+    assert_eq!(shop.pages.len(), 2, "{:?}", shop.pages);
+    assert_eq!(shop.incident("shop").phase, Phase::Proposed);
+}
+
+#[test]
+fn a_suspended_application_that_fails_pages_once() {
+    let mut shop = Services::of(&[("web", server("web", 1, ""))]);
+    shop.replicate(&Command::Suspend {
+        subject: Subject::All,
+        reason: "a freeze".to_owned(),
+    });
+    shop.crash("web", "panic");
+    shop.wait(55);
+    assert_contains(shop.only_page(), "does not repair it while it is suspended");
+    shop.wait(600);
+    assert_eq!((shop.pages.len(), shop.incidents().len()), (1, 0));
+}
+
+#[test]
+fn pods_that_fail_with_the_restored_inputs_too_page_and_open_no_further_incident() {
+    let mut shop = Services::of(&[("web", server("web", 1, ""))]);
+    shop.reconfigure("confirmFor: 5s", "confirmFor: 60s");
+    shop.push(&[("web", server("web", 2, ""))]);
+    shop.crash("web", "panic");
+    shop.wait(5);
+    shop.push(&[("web", server("web", 1, ""))]);
+    shop.crash("web", "the schema is too new");
+    shop.drop_older_pods("web");
+    shop.wait(200);
+    assert_contains(shop.only_page(), "and they fail with that too");
+    let steps = Vec::from_iter(shop.incidents().into_iter().map(|incident| incident.steps));
+    assert_eq!(steps.len(), 1, "{steps:#?}");
 }

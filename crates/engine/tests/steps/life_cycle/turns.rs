@@ -3,6 +3,8 @@
 use crate::scenarios::services::{Services, server};
 use crate::world::assert_contains;
 use regraft_model::Phase;
+use regraft_state::command::Command;
+use regraft_state::memo::MemoWrite;
 
 const NAMES: [&str; 3] = ["first", "mild", "severe"];
 
@@ -34,6 +36,8 @@ fn waiting_repairs_are_proposed_and_then_pushed_one_by_one_with_the_worst_first(
     assert_contains(&shop.pages[0].1, "regraft pushes it by itself later");
     shop.settle("first");
     shop.await_phase("severe", Phase::Committed);
+    assert!(shop.incident("severe").took_its_turn());
+    assert!(!shop.incident("first").took_its_turn());
     shop.wait(30);
     assert_eq!(shop.incident("mild").phase, Phase::Proposed);
     shop.settle("severe");
@@ -70,4 +74,42 @@ fn the_cooldown_and_the_daily_limit_hold_neither_a_proposal_nor_its_approval() {
         shop.wait(2);
         assert_eq!(shop.file("web"), server("web", 1, ""));
     }
+}
+
+#[test]
+fn a_closed_pull_request_keeps_a_queued_repair_from_its_turn() {
+    let mut shop = queue("");
+    let key = format!("forge/pull/{}", shop.incident("severe").id);
+    let text = r#"{"number": 7, "url": "https://git.example.com/7", "isClosed": true}"#;
+    shop.replicate(&Command::WriteMemo(MemoWrite {
+        key,
+        text: Some(text.to_owned()),
+        expected: None,
+    }));
+    shop.settle("first");
+    shop.await_phase("mild", Phase::Committed);
+    shop.wait(3);
+    shop.settle("mild");
+    shop.await_phase("mild", Phase::Ended);
+    shop.wait(30);
+    let held = shop.incident("severe");
+    assert_eq!(held.phase, Phase::Proposed);
+    assert_contains(
+        &held.waits_for,
+        "somebody has closed https://git.example.com/7",
+    );
+}
+
+#[test]
+fn of_two_releases_that_fail_together_the_worse_goes_first_even_if_it_is_confirmed_later() {
+    let mut shop = Services::of(&NAMES.map(|name| (name, server(name, 1, ""))));
+    shop.push(&["mild", "severe"].map(|name| (name, server(name, 2, ""))));
+    shop.crash("mild", "panic");
+    shop.wait(1);
+    shop.crash("severe", "panic");
+    shop.drop_older_pods("severe");
+    shop.await_phase("severe", Phase::Committed);
+    shop.await_phase("mild", Phase::Proposed);
+    shop.wait(6);
+    assert_contains(&shop.incident("mild").waits_for, "its turn until");
 }

@@ -263,6 +263,7 @@ fn finding(since: Timestamp) -> Finding {
         outside: String::new(),
         clues: vec![],
         availability: Default::default(),
+        alerts: Vec::new(),
         outage: None,
     }
 }

@@ -69,6 +69,7 @@ impl World {
             rejected: vec![],
             choice: None,
             also_changes: Default::default(),
+            chart_version: None,
         }
     }
 

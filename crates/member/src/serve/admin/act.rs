@@ -6,9 +6,8 @@ use super::refusal::Refusal;
 use crate::serve::member::Member;
 use crate::serve::propose::{Undecided, UndecidedKind};
 use crate::serve::rights::Rights;
-use regraft_api::{HASH_CHARS_MIN, message_names_owner};
+use regraft_api::HASH_CHARS_MIN;
 use regraft_model::Incident;
-use regraft_model::finding::TargetStatus;
 use regraft_model::id::{ApplicationName, ClusterName, RepositoryName, TargetKey};
 use regraft_model::waiting::open_timeout;
 use regraft_state::command::{Command, RejectionReason, Response};
@@ -301,14 +300,13 @@ pub(super) async fn veto(
         fingerprint,
         reason,
     };
-    propose(
-        member,
-        &actor,
-        &command,
-        format!("{} is vetoed", incident.id),
-    )
-    .await
-    .map_err(|refusal| refusal.about(&incident.id))
+    let mut message = format!("{} is vetoed", incident.id);
+    if incident.may_be_pushing() {
+        message = format!("{message}. {}", regraft_api::late_push(incident));
+    }
+    propose(member, &actor, &command, message)
+        .await
+        .map_err(|refusal| refusal.about(&incident.id))
 }
 
 pub(super) async fn confirm_delete(
@@ -362,10 +360,11 @@ pub(super) async fn take_over(
             ..wire::Accepted::default()
         });
     }
-    let is_held = |status: &TargetStatus| {
-        message_names_owner(&installation, &status.sync.reason, &status.sync.message)
-    };
-    if !view.statuses.values().any(is_held) {
+    let targets = regraft_api::applications(&view);
+    if !targets
+        .iter()
+        .any(|target| target.is_held_by(&installation))
+    {
         return Err(Refusal::not_found(
             format!("no application waits for an installation `{installation}`"),
             "see `regraft get applications -o wide`: what is blocked names the installation that has it",

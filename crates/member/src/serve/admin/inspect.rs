@@ -50,10 +50,18 @@ pub(super) async fn inspect(
     let view = read::fresh(member, rights, wire::Consistency::Stale.into()).await?;
     let application = read::application(member, &view, &request.application).await?;
     let mut clusters = Board::of(&view).clusters_of(&application.name);
-    // The sort is stable, so the worst reachable cluster comes first.
-    clusters.sort_by_key(|name| {
+    let is_refused = |cluster: &regraft_model::ClusterName| {
+        request.inspection() == Inspection::Logs && !rights.may_read_logs(application, cluster)
+    };
+    // The sort is stable, so the worst cluster that can answer comes first.
+    clusters.sort_by_cached_key(|name| {
         let status = view.statuses.get(&TargetKey::new(&application.name, name));
-        status.is_none_or(|status| status.sync.state == SyncState::Unreachable)
+        let state = status.map_or(SyncState::Unreachable, |status| status.sync.state);
+        (
+            is_refused(name),
+            state == SyncState::Unreachable,
+            state == SyncState::Unknown,
+        )
     });
     let cluster = clusters
         .iter()
@@ -67,7 +75,7 @@ pub(super) async fn inspect(
             action,
         )
     })?;
-    if request.inspection() == Inspection::Logs && !rights.may_read_logs(application, cluster) {
+    if is_refused(cluster) {
         return Err(no_logs(rights));
     }
     let key = TargetKey::new(&application.name, cluster);

@@ -52,7 +52,7 @@ pub(in crate::serve) async fn preview(
     read::application(member, &view, &request.application).await?;
     // A preview builds on the worker that real rollbacks wait for.
     permit(member, rights, Subject::Application(&request.application))?;
-    let mut preview = prepare(member, &view, request).await?.preview;
+    let mut preview = prepare(member, rights, &view, request).await?.preview;
     let whole = crate::serve::state::view(&member.replica)?;
     preview.awaits = rights.beyond(&whole, preview.also_changes.iter());
     if !preview.awaits.is_empty() {
@@ -86,7 +86,7 @@ pub(super) async fn confirm(
     let Prepared {
         mut preview,
         request,
-    } = prepare(member, &view, &asked).await?;
+    } = prepare(member, rights, &view, &asked).await?;
     if asked.diff_hash.len() < HASH_CHARS_MIN || !preview.diff_hash.starts_with(&asked.diff_hash) {
         let message = "the rollback has another diff than the one that you read".to_owned();
         return Err(Refusal::not_possible(
@@ -111,6 +111,7 @@ pub(super) async fn confirm(
 
 async fn prepare(
     member: &Member,
+    rights: &Rights,
     view: &View,
     request: &wire::RollbackRequest,
 ) -> Result<Prepared, Refusal> {
@@ -123,7 +124,11 @@ async fn prepare(
         .as_ref()
         .ok()
         .and_then(|prepared| prepared.preview.undoes.last());
-    refuse_repeat(view, request, undone)?;
+    // Another command may have asked for it during the build.
+    let now = crate::serve::state::view(&member.replica)?;
+    for view in [view, &now] {
+        refuse_repeat(view, rights, request, undone)?;
+    }
     prepared
 }
 
@@ -131,6 +136,7 @@ async fn prepare(
 /// `undone` is the newest commit that this request would undo.
 fn refuse_repeat(
     view: &View,
+    rights: &Rights,
     asked: &wire::RollbackRequest,
     undone: Option<&CommitDocument>,
 ) -> Result<(), Refusal> {
@@ -147,7 +153,11 @@ fn refuse_repeat(
             Some(commit) if commit == head => true,
             Some(commit) if undone.is_some_and(|undone| undone.revision == *commit) => true,
             Some(_) => incident.is_open() && is_relative,
-            None => incident.is_open() && (incident.phase != Phase::Proposed || incident.is_approved()),
+            // Only a person who can approve for every team may replace a proposal.
+            None if incident.phase == Phase::Proposed && !incident.is_approved() => {
+                !rights.beyond(view, incident.changed_applications()).is_empty()
+            }
+            None => incident.is_open(),
         };
         let state = incident.committed.as_ref().map_or("under way", |_| "committed");
         (is_same && stands).then(|| Refusal::not_possible(

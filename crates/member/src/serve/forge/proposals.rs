@@ -441,6 +441,8 @@ mod tests {
             unanswered_at,
             url: "https://git.example.com/7".to_owned(),
             merge_refusal: Some((Timestamp(6), "no review".to_owned())),
+            is_closed: true,
+            is_closed_by_bot: true,
             ..Record::default()
         };
         let read: PullRequest = serde_json::from_value(serde_json::json!(record)).unwrap();
@@ -451,6 +453,8 @@ mod tests {
                 unanswered_at,
                 url: record.url,
                 merge_refusal: record.merge_refusal,
+                is_closed: true,
+                is_closed_by_bot: true,
             }
         );
     }

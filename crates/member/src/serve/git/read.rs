@@ -1,10 +1,13 @@
 //! Reads applications at revisions that are here. Folders of kustomize and Helm are built.
 
 use super::Worker;
+use crate::serve::metrics::GitOperation;
 use regraft_manifests::{Builds, Made, is_unfinished};
 use regraft_model::config::Application;
+use regraft_model::git::ReadError;
 use regraft_model::problem::Severity;
 use regraft_model::source::{Revision, SourceTree, TreeId};
+use regraft_model::sources::FETCHING;
 use regraft_process::failure;
 use regraft_repo::{Error, Repository};
 use std::sync::{Arc, PoisonError};
@@ -32,18 +35,23 @@ impl Heads {
 
 /// What a member can apply: of a build that went wrong it knows nothing. An interrupted decryption fails the read too, so
 /// that the engine asks again. A missing key or helper stays a problem of that one file.
-pub(super) fn whole((id, tree): (TreeId, SourceTree)) -> Result<(TreeId, SourceTree), String> {
+pub(super) fn whole((id, tree): (TreeId, SourceTree)) -> Result<(TreeId, SourceTree), ReadError> {
     let problems = tree.built.iter().flat_map(|built| &built.problems);
     let decrypted = tree.decrypted.values().flat_map(|built| &built.problems);
     let interrupted = decrypted.filter(|it| is_unfinished(it) || it.reason == "BuilderBroken");
     let errors = problems
         .chain(interrupted)
         .filter(|problem| problem.severity == Severity::Error);
-    let errors: Vec<_> = errors.map(ToString::to_string).collect();
-    match errors.is_empty() {
-        true => Ok((id, tree)),
-        false => Err(errors.join("; ")),
+    let errors = Vec::from_iter(errors);
+    if errors.is_empty() {
+        return Ok((id, tree));
     }
+    let message = Vec::from_iter(errors.iter().map(ToString::to_string)).join("; ");
+    Err(if errors.iter().any(|problem| problem.reason == FETCHING) {
+        ReadError::Fetching(message)
+    } else {
+        ReadError::Unreadable(message)
+    })
 }
 
 impl Worker {
@@ -53,6 +61,22 @@ impl Worker {
             heads.0.insert(0, revision.clone());
             heads.0.truncate(KEPT_HEADS);
         }
+    }
+
+    /// The answer to the engine's read.
+    pub(super) fn read_whole(
+        &mut self,
+        revision: &Revision,
+        application: &Application,
+    ) -> Result<(TreeId, SourceTree), ReadError> {
+        let mut no_folder = None;
+        let read = self.counted(GitOperation::Read, |worker| {
+            worker.read(revision, application).inspect_err(|error| {
+                let is_path = matches!(error, Error::PathMissing { .. } | Error::NotAFolder { .. });
+                no_folder = is_path.then(|| ReadError::NoFolder(error.to_string()));
+            })
+        });
+        whole(read.map_err(|message| no_folder.unwrap_or(message.into()))?)
     }
 
     pub(super) fn read(

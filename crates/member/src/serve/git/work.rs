@@ -135,7 +135,7 @@ impl Work {
             } => Event::SourceRead {
                 application: application.name,
                 revision,
-                outcome: Err(reason),
+                outcome: Err(reason.into()),
             },
             Work::Build(request) => Event::Built {
                 request,

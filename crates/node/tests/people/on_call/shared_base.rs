@@ -42,7 +42,12 @@ pub(super) fn a_rollback_that_changes_another_teams_application_waits_for_that_t
     let proposal = only_incident(stage, "kim");
     let id = proposal["id"].as_str().unwrap();
     let hash = proposal["plan"]["diffHash"].as_str().unwrap();
-    assert_has(&asked.complaint, &["an operator of kiosk", id]);
+    assert_has(
+        &asked.complaint,
+        &["NeedsAPerson", "an operator of kiosk", id],
+    );
+    let again = stage.finish("sam", &["rollback", "shop", "--yes"]);
+    assert_eq!(again.code, Some(5), "{again:?}");
     assert_eq!(proposal["phase"], "Proposed", "{proposal}");
     assert_eq!(repository.head().unwrap(), release);
     let shown = stage.as_person("kim", &["describe", "incident", id, "-o", "json"]);

@@ -3,8 +3,8 @@
 use crate::probes;
 use crate::serve::git::Git;
 use crate::serve::member::Member;
-use regraft_api::Check;
 use regraft_api::CheckResult::{self, Failed, Warning};
+use regraft_api::{Check, RepositoryDocument};
 use regraft_model::Mode;
 use regraft_model::text::counted;
 use regraft_notify::Subject;
@@ -57,13 +57,16 @@ async fn repository(member: &Member, view: &View, git: &Git, may_write: bool) ->
             member,
             member.engine.report().await.as_ref(),
         );
-        let why = rows
-            .into_iter()
-            .find(|row| row.name == *name)
-            .map(|row| row.message)
-            .unwrap_or_default();
-        let advised = why.rsplit_once("; next: ");
-        let (why, next) = advised.unwrap_or((&why, "check its URL and its credentials"));
+        let (why, next) = match rows.into_iter().find(|row| row.name == *name) {
+            Some(RepositoryDocument {
+                problem: Some(problem),
+                ..
+            }) => (problem.message, problem.action),
+            row => (
+                row.map(|row| row.message).unwrap_or_default(),
+                "check its URL and its credentials".to_owned(),
+            ),
+        };
         return vec![Check::problem(
             Failed,
             ("git", name),

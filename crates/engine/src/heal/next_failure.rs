@@ -1,0 +1,70 @@
+//! Pages for a failure that has to wait: an application has one incident about its workloads at a time.
+//!
+//! Guarantees: each such failure pages once, within a minute. A caller of a workload that the incident is about is no new failure.
+
+use super::Step;
+use super::page::MAX_IDLE;
+use super::wait::Recorded as _;
+use regraft_model::waiting::is_held_by_storm;
+use regraft_model::{Finding, Incident, ObjectKey, Phase, StepReason};
+use regraft_state::command::Transition;
+
+impl Step<'_> {
+    /// The page for a workload that began to fail after the incident had opened.
+    pub(super) fn page_for_next_failure(&self) -> Option<Transition> {
+        let incident = self.incident;
+        // Before its first page, a waiting incident pages by its own clock.
+        let is_occupied = matches!(incident.phase, Phase::Proposed | Phase::Committed)
+            || incident.has_paged_since(incident.opened_at);
+        if !is_occupied || incident.class.signal().is_some() || is_held_by_storm(incident) {
+            return None;
+        }
+        let (cluster, finding) = self.application.clusters.iter().find_map(|cluster| {
+            let mut findings = self.status_in(cluster)?.findings.iter();
+            Some((
+                cluster,
+                findings.find(|finding| self.is_unannounced(finding))?,
+            ))
+        })?;
+        let (workload, class) = (finding.failing(), finding.symptom.class);
+        let reason =
+            format!("{workload} also fails with {class} in {cluster}, and has to wait for it");
+        let wait = self
+            .wait_for("the end of this incident", reason)
+            .way_out(format!(
+                "commit a fix, or run `regraft rollback {}`",
+                incident.application
+            ));
+        self.may_page()
+            .then(|| wait.record(StepReason::AlsoFails, vec![]))
+    }
+
+    fn is_unannounced(&self, finding: &Finding) -> bool {
+        let (incident, confirm_for) = (self.incident, self.application.policy.confirm_for);
+        let began = finding
+            .trouble
+            .as_ref()
+            .map_or(finding.since, |trouble| trouble.since);
+        let confirmed_at = began.plus(confirm_for);
+        let mut open = self.state.open_incidents(&incident.application);
+        // An impact gets the incident of its outage.
+        !finding.symptom.class.is_measured()
+            && confirmed_at > incident.opened_at
+            && self.now >= finding.since.max(began).plus(confirm_for).plus(MAX_IDLE)
+            && !incident.has_paged_since(confirmed_at)
+            && !open.any(|other| covers(other, finding))
+    }
+}
+
+/// Whether an incident is about a failure or its callee, or repairs it.
+fn covers(incident: &Incident, finding: &Finding) -> bool {
+    let workload = finding.failing();
+    let is_callee = |known: &ObjectKey| {
+        let mut clues = finding.clues.iter().filter(|clue| !clue.against);
+        clues.any(|clue| clue.subject == known.qualified_name())
+    };
+    let mut known = incident.targets.values().flatten().map(Finding::failing);
+    let mut reverts = incident.plan.iter().map(|plan| plan.undoes());
+    known.any(|known| known == workload || is_callee(known))
+        || reverts.any(|revert| revert.suspect_inputs.contains_key(&workload.to_string()))
+}
