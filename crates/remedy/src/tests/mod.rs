@@ -3,6 +3,7 @@
 mod bottlenecks;
 mod built;
 mod built_values;
+mod chart_version;
 mod checker;
 mod decision;
 mod edits;

@@ -11,9 +11,12 @@ use regraft_notify::Subject;
 use regraft_process::{clock, failure};
 use regraft_state::view::View;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Most repositories that are tried: each push takes a second or two.
 const MAX_REPOSITORIES: usize = 20;
+/// Time for the checks of one repository. The command line waits 30 s for all checks.
+const REPOSITORY_BOUND: Duration = Duration::from_secs(24);
 
 /// Unless `may_write`, it pushes and sends nothing.
 pub(super) async fn all(member: &Arc<Member>, view: &View, may_write: bool) -> Vec<Check> {
@@ -21,7 +24,21 @@ pub(super) async fn all(member: &Arc<Member>, view: &View, may_write: bool) -> V
     let tried = repositories
         .iter()
         .take(MAX_REPOSITORIES)
-        .map(|git| repository(member, view, git, may_write));
+        .map(|git| async move {
+            let checks =
+                tokio::time::timeout(REPOSITORY_BOUND, repository(member, view, git, may_write));
+            checks.await.unwrap_or_else(|_| {
+                vec![Check::problem(
+                    Failed,
+                    ("git", &git.config.name),
+                    format!(
+                        "its server or its forge did not answer within {} s",
+                        REPOSITORY_BOUND.as_secs()
+                    ),
+                    "check their load, and the hooks that run for a push",
+                )]
+            })
+        });
     let (of_git, of_receivers) = tokio::join!(
         futures::future::join_all(tried),
         receivers(member, may_write)
