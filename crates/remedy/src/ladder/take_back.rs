@@ -70,7 +70,10 @@ fn goes_on(case: &Case<'_>) -> Option<bool> {
     let mut statuses = guards::clusters(case).filter_map(|cluster| guards::status(case, cluster));
     let suffers = |status: &TargetStatus| {
         let mut services = status.traffic.services.iter();
-        !status.findings.is_empty() || services.any(|service| service.impact.is_some())
+        // A crashing pod is ready for moments, which hides its finding.
+        !status.findings.is_empty()
+            || !status.troubles.is_empty()
+            || services.any(|service| service.impact.is_some())
     };
     if incident.class.signal().is_some() || (incident.was_made_worse() && statuses.any(suffers)) {
         return Some(true);

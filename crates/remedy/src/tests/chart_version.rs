@@ -41,7 +41,9 @@ fn a_repair_raises_the_version_only_if_flux_needs_that_and_every_member_can_stor
             chart_version,
             ..plan
         });
-        let edits = serde_json::from_value::<Plan>(stored).unwrap().commit_edits();
+        let edits = serde_json::from_value::<Plan>(stored)
+            .unwrap()
+            .commit_edits();
         let paths = Vec::from_iter(edits.iter().map(|edit| edit.path.as_str()));
         if is_raised {
             assert_eq!(paths, [CHART, WEB]);

@@ -237,6 +237,8 @@ impl World {
         let most = u64::from(self.scenario.policy.max_actions_per_hour);
         let is_free = incident.is_some_and(Incident::is_queued)
             && self.raft.view.locks.is_empty()
+            // A repair whose push was not answered is verified without a lock.
+            && (self.raft.view.incidents.values()).all(|other| other.phase != Phase::Committed)
             && self.checks.tally.commits < most
             && !self.is_protected();
         release.free_since = is_free.then(|| release.free_since.unwrap_or(self.now));

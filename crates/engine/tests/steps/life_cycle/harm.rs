@@ -3,6 +3,7 @@
 use crate::scenarios::services::{NODES, Services, ready, server, waiting};
 use crate::scenarios::storefront::{Storefront, manifest};
 use crate::world::assert_contains;
+use crate::world::git::Answers;
 use regraft_model::Phase;
 
 const RECREATE: &str = "replicas: 2\n  strategy: {type: Recreate}";
@@ -159,5 +160,26 @@ fn a_harmful_revert_is_taken_back_during_the_storm_that_follows_it() {
         "{:#?}",
         shop.incident("web").steps
     );
+    assert_eq!(shop.file("web"), server("web", 2, ""));
+}
+
+#[test]
+fn a_harmful_revert_is_taken_back_although_its_pods_are_ready_between_two_crashes() {
+    let mut shop = Services::of(&[("web", server("web", 1, ""))]);
+    shop.reconfigure("confirmFor: 5s", "confirmFor: 2m");
+    shop.push(&[("web", server("web", 2, ""))]);
+    shop.crash("web", "panic");
+    shop.wait(125);
+    shop.await_phase("web", Phase::Committed);
+    shop.wait(3);
+    shop.git.answers = Answers::Nothing;
+    shop.crash("web", "the schema is too new");
+    shop.drop_older_pods("web");
+    shop.wait(45);
+    assert!(shop.incident("web").was_made_worse());
+    shop.pods("web", &ready());
+    shop.git.answers = Answers::Everything;
+    shop.wait(70);
+    assert_eq!(shop.git.proposals().len(), 0);
     assert_eq!(shop.file("web"), server("web", 2, ""));
 }
