@@ -4,6 +4,8 @@ import { inspect } from "./inspect";
 import { ask } from "./stage";
 
 const LOADS = 5;
+/** Until the member has reported all 10,000 targets. Beside other plays, it reports about 100 a second. */
+const REPORTS_MS = 240_000;
 
 scenario(
   "a visitor on loopback pages and searches 10,000 targets, and signs in by a link",
@@ -17,7 +19,7 @@ scenario(
     await context.addInitScript(markFirstRow);
     await page.goto(new URL(url).origin);
     await sees(page, "1–50 of 10,000");
-    await link(page, "10,000 unreachable").waitFor();
+    await link(page, "10,000 unreachable").waitFor({ timeout: REPORTS_MS });
     assert.equal(await page.getByRole("row").count(), 51);
     await sees(page, "Sign in as an operator");
     assert(await button(page, "Suspend all").isDisabled());
