@@ -138,8 +138,14 @@ impl Assessor {
             supports_troubles: target.state.supports(Feature::Troubles),
             supports_verdicts: target.state.supports(Feature::Impact),
             is_under_repair: target.open_incidents().any(|incident| {
-                applied
-                    .is_some_and(|applied| incident.committed.as_ref() == Some(&applied.revision))
+                // A harmful repair runs until its take-back has arrived.
+                let harmful = incident
+                    .attempts
+                    .last()
+                    .filter(|_| incident.was_made_worse());
+                let harmful = harmful.map(|attempt| &attempt.committed);
+                let mut commits = incident.committed.iter().chain(harmful);
+                commits.any(|commit| applied.is_some_and(|applied| applied.revision == *commit))
             }),
             blames_newest: target.state.is_planted(Bug::NewestBlamed),
             ran_once,

@@ -67,16 +67,18 @@ pub(crate) fn take_back(
 /// Whether the failure that outlasted a rollback shows now; none while it fades, or nothing measures it.
 fn goes_on(case: &Case<'_>) -> Option<bool> {
     let incident = case.incident;
-    let mut statuses = guards::clusters(case).filter_map(|cluster| guards::status(case, cluster));
+    let statuses = || guards::clusters(case).filter_map(|cluster| guards::status(case, cluster));
     let suffers = |status: &TargetStatus| {
         let mut services = status.traffic.services.iter();
-        // A crashing pod is ready for moments, which hides its finding.
-        !status.findings.is_empty()
-            || !status.troubles.is_empty()
-            || services.any(|service| service.impact.is_some())
+        !status.findings.is_empty() || services.any(|service| service.impact.is_some())
     };
-    if incident.class.signal().is_some() || (incident.was_made_worse() && statuses.any(suffers)) {
+    if incident.class.signal().is_some() || (incident.was_made_worse() && statuses().any(suffers)) {
         return Some(true);
+    }
+    // A pod that has just become ready may crash again, or may have recovered.
+    let is_troubled = |status: &TargetStatus| status.is_seen() && !status.troubles.is_empty();
+    if incident.was_made_worse() && statuses().any(is_troubled) {
+        return None;
     }
     if !incident.is_outage() {
         return Some(guards::still_fails(case));

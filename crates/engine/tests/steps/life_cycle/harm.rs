@@ -180,6 +180,9 @@ fn a_harmful_revert_is_taken_back_although_its_pods_are_ready_between_two_crashe
     shop.pods("web", &ready());
     shop.git.answers = Answers::Everything;
     shop.wait(70);
+    assert_eq!(shop.file("web"), server("web", 1, ""));
+    shop.crash("web", "the schema is too new");
+    shop.wait(50);
     assert_eq!(shop.git.proposals().len(), 0);
     assert_eq!(shop.file("web"), server("web", 2, ""));
 }
