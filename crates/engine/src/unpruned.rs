@@ -43,6 +43,10 @@ fn holdup(
     if key.is_scale() || key.workload_kind().runs_once() {
         return None;
     }
+    // A plan of format 2 names no restored inputs, so each of its workloads would seem deleted.
+    if unit.is_none() && target.rendered()?.inputs.contains_key(key) {
+        return None;
+    }
     let prunes = unit.map_or(target.application()?.prune == Prune::Delete, Unit::prunes);
     let is_felt = || {
         let statuses = target.state.statuses.values();
