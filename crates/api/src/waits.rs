@@ -52,21 +52,19 @@ pub fn suspended(view: &View, application: &Application) -> Option<Suspended> {
 fn of_phase(view: &View, incident: &Incident) -> Option<Wait> {
     let (name, executor) = (&incident.application, incident.executor);
     let application = view.application(name);
-    let person = || Wait::new(incident, "a person");
-    Some(match (incident.phase, view.suspension_of(name)) {
-        (Phase::Ended, _) => return None,
-        (_, Some(suspension)) => person()
-            .because(suspension.to_string())
-            .way_out(format!("run {}", suspension.lifted_by())),
-        _ if application.is_some_and(|found| found.suspend) => person()
-            .because("the application is suspended in Git")
-            .way_out("take `suspend: true` out of Git"),
-        (Phase::Open, _) => Wait::new(incident, format!("member {executor} to make a plan")),
-        (Phase::Planned, _) => lock(view, incident),
-        (Phase::Locked, _) => Wait::new(incident, format!("member {executor} to commit the plan"))
+    let by_person = view
+        .suspension_of(name)
+        .map(|found| (found.to_string(), found.lifted_by()));
+    let is_suspended = by_person.is_some() || application.is_some_and(|found| found.suspend);
+    Some(match incident.phase {
+        Phase::Ended => return None,
+        _ if is_suspended => Wait::suspended(incident, by_person),
+        Phase::Open => Wait::new(incident, format!("member {executor} to make a plan")),
+        Phase::Planned => lock(view, incident),
+        Phase::Locked => Wait::new(incident, format!("member {executor} to commit the plan"))
             .way_out("check the Git server with `regraft doctor`"),
-        (Phase::Proposed, _) => decision(incident),
-        (Phase::Committed, _) => verification(view, incident, application),
+        Phase::Proposed => decision(incident),
+        Phase::Committed => verification(view, incident, application),
     })
 }
 

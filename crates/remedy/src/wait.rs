@@ -44,6 +44,18 @@ impl Wait {
         }
     }
 
+    /// The wait of a suspended application. A person's suspension has a reason, and a command that lifts it. Any other is in Git.
+    #[must_use]
+    pub fn suspended(incident: &Incident, by_person: Option<(String, String)>) -> Self {
+        let wait = Self::new(incident, "a person");
+        match by_person {
+            Some((reason, command)) => wait.because(reason).way_out(format!("run {command}")),
+            None => wait
+                .because("the application is suspended in Git")
+                .way_out("take `suspend: true` out of Git"),
+        }
+    }
+
     /// The same with a reason.
     #[must_use]
     pub fn because(self, reason: impl Into<String>) -> Self {

@@ -9,7 +9,6 @@ use super::decide::frozen;
 use super::propose::branch_for;
 use super::review::review_deadline;
 use super::signals::is_still_firing;
-use super::wait::Recorded as _;
 use super::{
     COMMIT_TIMEOUT_MS, RETRY_MS, Remediation, Step, end, intent, verify_deadline, waiting_step,
 };
@@ -302,7 +301,7 @@ impl Remediation {
                     reason: format!("it fails: {reason}"),
                     way_out: "check the Git server with `regraft doctor`".to_owned(),
                 };
-                return is_reported.then(|| wait.record(StepReason::Waiting, vec![]));
+                return is_reported.then(|| waiting_step(StepReason::Waiting, wait, vec![]));
             }
             _ => return None,
         };
@@ -313,7 +312,9 @@ impl Remediation {
         match incident.phase {
             _ if !is_final => None,
             // Record this before releasing the lock, so that the next executor does not retry.
-            Phase::Locked if is_tracked => Some(timeline_entry(StepReason::PushRefused, warning)),
+            Phase::Locked if is_tracked => {
+                Some(waiting_step(StepReason::PushRefused, warning, vec![]))
+            }
             Phase::Open if !is_tracked => {
                 let message = format!(
                     "{warning}; allow regraft's user to push, or commit the repair that `regraft describe incident {}` shows",
@@ -473,11 +474,6 @@ pub(super) enum LeaseState {
 pub(super) fn replan(message: impl Into<String>) -> Transition {
     let message = message.into();
     Transition::Replan { message }
-}
-
-/// A timeline entry without guard results.
-pub(super) fn timeline_entry(reason: StepReason, message: String) -> Transition {
-    waiting_step(reason, message, vec![])
 }
 
 /// The step that records a refused push to the tracked branch. A later approval allows another try, because somebody may have

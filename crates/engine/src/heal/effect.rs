@@ -5,8 +5,7 @@
 
 use super::deployer::awaits_write;
 use super::verify::{Verification, is_repaired};
-use super::wait::Recorded as _;
-use super::{Step, end, verify_deadline};
+use super::{Step, end, verify_deadline, waiting_step};
 use crate::Bug;
 use crate::deployed::{DeployPhase, Deployed};
 use regraft_model::StepReason::{InEffect, NotInEffect, Stalled};
@@ -156,19 +155,19 @@ impl Step<'_> {
         let needs_person = blocked_since.is_some_and(|since| now >= since.plus(grace))
             || (now > incident.deadline && now >= since.plus(grace));
         if needs_person && !is_stalled(incident) {
-            return Some(wait.record(Stalled, vec![]));
+            return Some(waiting_step(Stalled, wait, vec![]));
         }
         // An incident keeps few steps.
         let reported = incident.steps.last().filter(|_| awaits_effect(incident));
         let is_due = now >= reported.map_or(since, |step| step.at).plus(grace);
-        (is_due && !self.shows(&wait)).then(|| wait.record(NotInEffect, vec![]))
+        (is_due && !self.shows(&wait)).then(|| waiting_step(NotInEffect, wait, vec![]))
     }
 
     /// Records that a late repair has arrived.
     pub(super) fn arrival(&self) -> Option<Transition> {
         let until = verify_deadline(self.sources, self.now, &self.application.name);
         let wait = self.wait_for("its verification", "the repair is in effect now");
-        awaits_effect(self.incident).then(|| wait.until(until).record(InEffect, vec![]))
+        awaits_effect(self.incident).then(|| waiting_step(InEffect, wait.until(until), vec![]))
     }
 
     /// Whether the application needs its lock, or an incident, for something else.

@@ -6,8 +6,7 @@
 use super::deployer::awaits_write;
 use super::ladder::climb;
 use super::verify::{Verification, is_repaired};
-use super::wait::Recorded as _;
-use super::{Step, end};
+use super::{Step, end, waiting_step};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::impact::{Blame, Contrast, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
@@ -184,10 +183,8 @@ impl Step<'_> {
         }
         let wait = self
             .wait_for("its take-back", reason)
-            .until(self.now.plus(PUSH_DEADLINE));
-        Some(
-            wait.way_out(format!("run `git revert {commit}`"))
-                .record(StepReason::MadeWorse, vec![]),
-        )
+            .until(self.now.plus(PUSH_DEADLINE))
+            .way_out(format!("run `git revert {commit}`"));
+        Some(waiting_step(StepReason::MadeWorse, wait, vec![]))
     }
 }

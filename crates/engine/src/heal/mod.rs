@@ -20,7 +20,6 @@ mod history;
 mod ladder;
 mod lost_push;
 mod merge;
-mod next_failure;
 mod nodes;
 mod open;
 mod operation;
@@ -199,10 +198,7 @@ impl Remediation {
             let next = next.or_else(|| step.review_timed_out());
             return Some(next.unwrap_or_else(|| time_out(incident)));
         }
-        if let Some(page) = self
-            .overdue_page(step)
-            .or_else(|| step.page_for_next_failure())
-        {
+        if let Some(page) = self.due_page(step) {
             return Some(page);
         }
         if self.is_checking_lost_push(step) {
@@ -327,10 +323,14 @@ pub(crate) fn end(outcome: OutcomeKind, message: String, closed: Vec<TreeId>) ->
 }
 
 /// A timeline entry that leaves the phase unchanged.
-fn waiting_step(reason: StepReason, message: String, guards: Vec<GuardResult>) -> Transition {
+fn waiting_step(
+    reason: StepReason,
+    message: impl ToString,
+    guards: Vec<GuardResult>,
+) -> Transition {
     Transition::Wait {
         reason: reason.to_string(),
-        message,
+        message: message.to_string(),
         plan: None,
         guards,
         rejected: vec![],

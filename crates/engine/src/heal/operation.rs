@@ -4,8 +4,7 @@
 //! Guarantees: a file is committed once, whatever crashes (I11). A configuration with errors proves no commit.
 
 use super::ladder::{climb, reverts_rung};
-use super::wait::Recorded as _;
-use super::{Remediation, Step, end};
+use super::{Remediation, Step, end, waiting_step};
 use crate::fleet::InGit;
 use crate::operate::is_only_tidying;
 use crate::{MemberState, Sources};
@@ -267,5 +266,5 @@ fn report_progress(step: &Step<'_>, awaited: String) -> Option<Transition> {
         "run `git revert {}`",
         incident.committed.as_ref()?.short()
     ));
-    (is_due && !step.shows(&wait)).then(|| wait.record(StepReason::Waiting, vec![]))
+    (is_due && !step.shows(&wait)).then(|| waiting_step(StepReason::Waiting, wait, vec![]))
 }

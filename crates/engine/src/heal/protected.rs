@@ -3,8 +3,7 @@
 //! Guarantees: the step Merging permits that merge ([`Incident::commit_to_merge`]). Anything that would abort a push withdraws the
 //! permission. An approval that needs a person pages once.
 
-use super::Step;
-use super::wait::Recorded as _;
+use super::{Step, waiting_step};
 use regraft_model::waiting::is_approval_blocked;
 use regraft_model::{Incident, Plan, Seconds, StepReason, Timestamp};
 use regraft_state::command::Transition;
@@ -48,14 +47,14 @@ impl Step<'_> {
                 .filter(|(since, _)| is_permitted && *since == incident.phase_since);
             let Some((_, why)) = refused else {
                 wait.awaited = format!("the forge to merge {proposal}");
-                return (!is_permitted).then(|| wait.record(StepReason::Merging, vec![]));
+                return (!is_permitted).then(|| waiting_step(StepReason::Merging, wait, vec![]));
             };
             wait.reason = why;
         } else if self.now < first_proposed_at(incident).plus(OPENING) {
             return self.report(wait, vec![]);
         }
         let is_recorded = self.shows(&wait) && is_approval_blocked(incident);
-        (!is_recorded).then(|| wait.record(StepReason::ApprovalBlocked, vec![]))
+        (!is_recorded).then(|| waiting_step(StepReason::ApprovalBlocked, wait, vec![]))
     }
 }
 

@@ -5,10 +5,9 @@
 //! then decided again on fresh evidence, and passes every guard like one in the mode `auto`. A proposal with a pull request
 //! proceeds only once the forge has shown, after the deadline, that no person closed it.
 
-use super::commit::{refusal_of, replan, timeline_entry};
+use super::commit::{refusal_of, replan};
 use super::page::MAX_IDLE;
-use super::wait::Recorded as _;
-use super::{Step, count_guards, end};
+use super::{Step, count_guards, end, waiting_step};
 use crate::{Feature, MemberState, Sources};
 use regraft_model::boundary::OnTimeout;
 use regraft_model::incident::OutcomeKind;
@@ -110,7 +109,7 @@ pub(super) fn keep_approval(
         return None;
     }
     count_guards(&guards, step.out);
-    Some(wait.record(StepReason::ApprovalBlocked, guards))
+    Some(waiting_step(StepReason::ApprovalBlocked, wait, guards))
 }
 
 /// The step for an approval that is not carried out. The approver believes that the repair is under way, and other repairs may
@@ -131,7 +130,7 @@ pub(super) fn approval_overdue(step: &Step<'_>) -> Option<Transition> {
                 .to_string(),
             waits_for => waits_for.to_owned(),
         };
-        return Some(timeline_entry(StepReason::ApprovalBlocked, message));
+        return Some(waiting_step(StepReason::ApprovalBlocked, message, vec![]));
     }
     let is_stuck = matches!(incident.phase, Phase::Planned | Phase::Locked)
         && now > incident.phase_since.plus(PUSH_DEADLINE);

@@ -5,8 +5,7 @@
 //! people have silenced every failing cluster, and for a week at most (I8). Any other hold keeps a repair back, but
 //! delays no page.
 
-use super::Step;
-use super::wait::Recorded as _;
+use super::{Step, waiting_step};
 use crate::alerts::{Alertmanager, Hold, HoldKind, repair_hold};
 use regraft_model::StepReason::{Silenced, Unsilenced};
 use regraft_model::details::Detail;
@@ -59,7 +58,7 @@ impl Step<'_> {
                     .wait_for_hold(&hold)
                     .until(hold.until.unwrap_or(latest).min(latest));
                 (!was_silenced || !self.shows(&wait))
-                    .then(|| wait.record(Silenced, vec![guard(hold, deadline)]))
+                    .then(|| waiting_step(Silenced, wait, vec![guard(hold, deadline)]))
             }
             Some(hold) if hold.kind == HoldKind::Starting && was_silenced => None,
             _ if self.may_be_silenced() => None,
@@ -69,10 +68,8 @@ impl Step<'_> {
                     answer: Answer::Passed,
                     message: "the silence no longer covers the failure".to_owned(),
                 };
-                Some(
-                    self.wait_for_decision(&guard.message)
-                        .record(Unsilenced, vec![guard]),
-                )
+                let wait = self.wait_for_decision(&guard.message);
+                Some(waiting_step(Unsilenced, wait, vec![guard]))
             }
             Some(hold) if plan.is_some() => {
                 self.report(self.wait_for_hold(&hold), vec![guard(hold, deadline)])

@@ -4,8 +4,7 @@
 //! Guarantees: the hold and the deadline follow from the replicated steps, so they hold on a member that takes over. Storms keep
 //! an incident open for a week at most (I8).
 
-use super::wait::Recorded as _;
-use super::{DECIDE_AGAIN_MS, Step, count_guards, end};
+use super::{DECIDE_AGAIN_MS, Step, count_guards, end, waiting_step};
 use crate::{Bug, planted};
 use regraft_model::StepReason::{StormHold, StormOver};
 use regraft_model::finding::TargetStatus;
@@ -45,7 +44,7 @@ impl Step<'_> {
         }
         let is_over = !storm_may_last(&self.state.statuses, &self.application.policy, self.now);
         let wait = || self.wait_for_decision("the storm is over");
-        ControlFlow::Break(is_over.then(|| wait().record(StormOver, vec![])))
+        ControlFlow::Break(is_over.then(|| waiting_step(StormOver, wait(), vec![])))
     }
 
     /// Records that a storm holds an incident. A storm keeps changing, so the pauses between new texts double.
@@ -72,7 +71,7 @@ impl Step<'_> {
         } else if is_too_soon || self.shows(&wait) {
             return None;
         }
-        Some(wait.record(StormHold, guards))
+        Some(waiting_step(StormHold, wait, guards))
     }
 }
 

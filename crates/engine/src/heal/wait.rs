@@ -6,17 +6,6 @@ use regraft_model::{Guard, GuardResult, StepReason, Timestamp};
 use regraft_remedy::Wait;
 use regraft_state::command::Transition;
 
-/// Turns a wait into a step of the timeline.
-pub(super) trait Recorded {
-    fn record(&self, reason: StepReason, guards: Vec<GuardResult>) -> Transition;
-}
-
-impl Recorded for Wait {
-    fn record(&self, reason: StepReason, guards: Vec<GuardResult>) -> Transition {
-        waiting_step(reason, self.to_string(), guards)
-    }
-}
-
 impl Step<'_> {
     /// A wait until the incident times out.
     pub(super) fn wait_for(&self, awaited: impl Into<String>, reason: impl Into<String>) -> Wait {
@@ -46,15 +35,11 @@ impl Step<'_> {
         };
         let wait = |awaited| self.wait_for(awaited, reason);
         match guard {
-            // The guard's message names the way out too.
-            Guard::Suspended => match self.state.suspension_of(&self.application.name) {
-                Some(suspension) => self
-                    .wait_for("a person", suspension.to_string())
-                    .way_out(format!("run {}", suspension.lifted_by())),
-                None => self
-                    .wait_for("a person", "the application is suspended in Git")
-                    .way_out("take `suspend: true` out of Git"),
-            },
+            Guard::Suspended => {
+                let suspension = self.state.suspension_of(&self.application.name);
+                let by_person = suspension.map(|found| (found.to_string(), found.lifted_by()));
+                Wait::suspended(self.incident, by_person).until(self.deadline())
+            }
             Guard::Frozen => wait("a person").way_out("mend what `regraft get repositories` shows"),
             Guard::Storm => {
                 wait("the end of a storm").way_out("mend what the failing workloads have in common")
@@ -74,7 +59,7 @@ impl Step<'_> {
     pub(super) fn report(&mut self, wait: Wait, guards: Vec<GuardResult>) -> Option<Transition> {
         (!self.shows(&wait)).then(|| {
             count_guards(&guards, self.out);
-            wait.record(StepReason::Waiting, guards)
+            waiting_step(StepReason::Waiting, wait, guards)
         })
     }
 

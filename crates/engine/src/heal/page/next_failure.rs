@@ -2,9 +2,8 @@
 //!
 //! Guarantees: each such failure pages once, within a minute. A caller of a workload that the incident is about is no new failure.
 
-use super::Step;
-use super::page::MAX_IDLE;
-use super::wait::Recorded as _;
+use super::MAX_IDLE;
+use crate::heal::{Step, waiting_step};
 use regraft_model::waiting::is_held_by_storm;
 use regraft_model::{Finding, Incident, ObjectKey, Phase, StepReason};
 use regraft_state::command::Transition;
@@ -35,8 +34,7 @@ impl Step<'_> {
                 "commit a fix, or run `regraft rollback {}`",
                 incident.application
             ));
-        self.may_page()
-            .then(|| wait.record(StepReason::AlsoFails, vec![]))
+        Some(waiting_step(StepReason::AlsoFails, wait, vec![]))
     }
 
     fn is_unannounced(&self, finding: &Finding) -> bool {

@@ -4,9 +4,10 @@
 //! [`MAX_SUFFERING`]. The second clock belongs to the fault: no wait, take-back or later incident resets it. A fault pages again
 //! only if it asks something new of people. Silences and the mode `observe` keep these pages back.
 
+mod next_failure;
+
 use super::commit::refusal_of;
 use super::review::proceeds_on_timeout;
-use super::wait::Recorded as _;
 use super::{Remediation, Step, ladder, propose, waiting_step};
 use crate::alerts::HoldKind;
 use crate::assess::recovered_since;
@@ -26,7 +27,14 @@ const FIRST_DECISION: Seconds = Seconds(10);
 
 impl Remediation {
     /// The page of an incident that must not stay silent any longer.
-    pub(super) fn overdue_page(&mut self, step: &Step<'_>) -> Option<Transition> {
+    pub(super) fn due_page(&mut self, step: &Step<'_>) -> Option<Transition> {
+        let page = self
+            .page_for_fault(step)
+            .or_else(|| step.page_for_next_failure());
+        page.filter(|_| step.may_page())
+    }
+
+    fn page_for_fault(&mut self, step: &Step<'_>) -> Option<Transition> {
         let (now, incident) = (step.now, step.incident);
         let is_idle = incident.phase != Phase::Committed
             && incident.class.signal().is_none()
@@ -45,8 +53,7 @@ impl Remediation {
             .idle_since
             .is_some_and(|since| now >= since.max(start).plus(MAX_IDLE))
             || (step.is_felt_too_long() && now >= start.plus(FIRST_DECISION));
-        if !is_due || step.has_paged() || !step.may_page() || step.state.is_planted(Bug::SilentWait)
-        {
+        if !is_due || step.has_paged() || step.state.is_planted(Bug::SilentWait) {
             return None;
         }
         if incident.phase == Phase::Open && self.with_case(step, &step.empty_history(), is_covered)
@@ -55,11 +62,7 @@ impl Remediation {
         }
         let wait = match incident.phase {
             _ if !incident.waits_for.is_empty() => {
-                return Some(waiting_step(
-                    StepReason::Paged,
-                    incident.waits_for.clone(),
-                    vec![],
-                ));
+                return Some(waiting_step(StepReason::Paged, &incident.waits_for, vec![]));
             }
             Phase::Committed => {
                 let origin = step.outages().next().map(|outage| {
@@ -80,7 +83,7 @@ impl Remediation {
                 "Git, a build or a dry run has not answered yet",
             ),
         };
-        Some(wait.record(StepReason::Paged, vec![]))
+        Some(waiting_step(StepReason::Paged, wait, vec![]))
     }
 }
 
@@ -163,7 +166,7 @@ impl Step<'_> {
             })
     }
 
-    pub(super) fn may_page(&self) -> bool {
+    fn may_page(&self) -> bool {
         let incident = self.incident;
         let is_muted = self
             .alert_hold(None)
