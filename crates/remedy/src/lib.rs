@@ -63,7 +63,7 @@ pub use decide::decide;
 pub use diagnosis::{ALREADY_PAGED, diagnose, is_covered, next_action, suspects};
 pub use difference::rendered_difference;
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
-pub use guards::{CHANGED_OUTSIDE_GIT, is_unwanted, unwanted_since};
+pub use guards::{CHANGED_OUTSIDE_GIT, is_unwanted, limit_ends_at, unwanted_since};
 pub use hindsight::{done_by_hand, grade, is_verified};
 pub use hooks::hooks_not_undone;
 pub use ladder::{left_standing, owed};

@@ -27,6 +27,7 @@ mod outage;
 mod page;
 mod propose;
 mod protected;
+mod queued;
 mod request;
 mod review;
 mod score;

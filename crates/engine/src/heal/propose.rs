@@ -16,9 +16,7 @@ use crate::{Bug, DRILL_TRAILER, Feature, Sources};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::{Answer, Delivery, Rejected};
 use regraft_model::text::counted;
-use regraft_model::{
-    BranchName, Guard, GuardResult, Incident, Plan, Revision, StepReason, Timestamp,
-};
+use regraft_model::{BranchName, Incident, Plan, Revision, StepReason, Timestamp};
 use regraft_remedy::Decision;
 use regraft_state::command::Transition;
 
@@ -115,72 +113,21 @@ impl Remediation {
         }
     }
 
-    /// Pushes a queued repair once its turn has come. Also keeps a proposal for one workload from blocking the repair of another:
-    /// the incident ends with its id and branch, so that an approval or veto cannot reach the wrong repair.
+    /// Decides again about a proposal that nobody has answered.
     fn reconsider(&mut self, step: &mut Step<'_>, plan: &Plan) -> Option<Transition> {
-        let (now, incident) = (step.now, step.incident);
-        if now < self.decisions.next_at
-            || (plan.action.subject().is_none() && !incident.is_queued())
-        {
+        let is_queued = step.incident.is_queued();
+        if step.now < self.decisions.next_at || (plan.action.subject().is_none() && !is_queued) {
             return None;
         }
-        self.decisions.next_at = Timestamp(now.0 + DECIDE_AGAIN_MS);
+        self.decisions.next_at = Timestamp(step.now.0 + DECIDE_AGAIN_MS);
         let history = self.history(step)?;
-        let other = match self.decide_admitted(step, &history)? {
-            Decision::Act(other) if step.alert_hold(Some(&other)).is_none() => other,
-            Decision::Try(edits) => return self.request_trial(step, edits),
-            Decision::Escalate {
-                message, guards, ..
-            } if incident.is_queued() => return step.leave_queue(message, guards),
-            _ => return None,
-        };
-        let mut objections = other
-            .guards
-            .iter()
-            .filter(|result| !result.guard.is_limit());
-        if incident.is_queued()
-            && let Some(objection) = objections.find(|result| result.answer == Answer::Propose)
-        {
-            return step.leave_queue(objection.message.clone(), other.guards.clone());
+        match self.decide_admitted(step, &history)? {
+            Decision::Try(edits) => self.request_trial(step, edits),
+            Decision::Act(newer) if step.alert_hold(Some(&newer)).is_some() => None,
+            decision if is_queued => self.step_queued(step, plan, decision),
+            Decision::Act(newer) => yield_to(step.incident, plan, newer),
+            _ => None,
         }
-        if incident.is_queued() && other.delivery == Delivery::Push {
-            // A closing becomes a veto only after some seconds.
-            let pull = step.state.pull_requests.of(&plan.id);
-            if let Some(pull) = pull.filter(|pull| pull.is_closed && !pull.is_closed_by_bot) {
-                let wait = step.wait_for("a person", format!("somebody has closed {}", pull.url));
-                return step.report(wait.way_out("reopen it, or approve the repair"), vec![]);
-            }
-            return self.follow(step, Decision::Act(other));
-        }
-        let limit = other
-            .guards
-            .iter()
-            .find(|result| result.answer == Answer::Propose);
-        if let Some(limit) =
-            limit.filter(|_| incident.is_queued() && plan.action.subject().is_none())
-        {
-            let approve = format!(
-                "run `regraft approve {} --diff {:.12}`",
-                incident.id, plan.diff_hash
-            );
-            let awaited = if limit.guard == Guard::SameAction {
-                "a person to decide"
-            } else {
-                "its turn"
-            };
-            let wait = step.wait_for(awaited, &limit.message).way_out(approve);
-            return step.report(wait, other.guards);
-        }
-        let proposed = plan.action.subject()?;
-        let workload = other
-            .action
-            .subject()
-            .filter(|subject| *subject != proposed)?;
-        let message = format!(
-            "regraft repairs {workload} first, which needs no approval; then it proposes the repair of {proposed} again"
-        );
-        let other = propose_if_push_refused(incident, other);
-        (other.delivery == Delivery::Push).then(|| end(OutcomeKind::Recovered, message, vec![]))
     }
 
     /// The state of the proposal at the head; none while that is being read.
@@ -236,15 +183,16 @@ impl Remediation {
     }
 }
 
-impl Step<'_> {
-    /// Records that a queued repair needs a person now, and not only its turn.
-    fn leave_queue(&mut self, reason: String, guards: Vec<GuardResult>) -> Option<Transition> {
-        let wait = self.wait_for("a person to decide", reason);
-        self.report(
-            wait.way_out("approve or veto the repair, or commit a fix"),
-            guards,
-        )
-    }
+/// Keeps a proposal for one workload from blocking the repair of another. The incident ends with its id and branch, so that an
+/// approval or veto cannot reach the wrong repair.
+fn yield_to(incident: &Incident, proposal: &Plan, other: Box<Plan>) -> Option<Transition> {
+    let (proposed, workload) = (proposal.action.subject()?, other.action.subject()?);
+    let goes_first =
+        workload != proposed && propose_if_push_refused(incident, other).delivery == Delivery::Push;
+    let message = format!(
+        "regraft repairs {workload} first, which needs no approval; then it proposes the repair of {proposed} again"
+    );
+    goes_first.then(|| end(OutcomeKind::Recovered, message, vec![]))
 }
 
 /// Turns a push into a proposal if the server has refused pushes to the tracked branch.

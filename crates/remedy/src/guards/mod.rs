@@ -24,6 +24,7 @@ pub(crate) use evidence::{
     away, clusters, is_away, is_seen, status, still_fails, wait_for_clusters,
 };
 pub(crate) use metrics::{clusters_reachable, memory_first, metrics, signals_of};
+pub use rates::limit_ends_at;
 pub(crate) use rates::{lift_limits, propose_instead_of_waiting};
 pub(crate) use shared::{also_restored, is_below};
 pub use veto::{is_unwanted, unwanted_since};

@@ -52,6 +52,16 @@ pub(crate) fn propose_instead_of_waiting(case: &Case<'_>, results: &mut [GuardRe
     }
 }
 
+/// When the rate limit or the cooldown lets an action pass. The end of any other limit is not known in advance.
+#[must_use]
+pub fn limit_ends_at(case: &Case<'_>, action: &Action, guard: Guard) -> Option<Timestamp> {
+    let results = [action_rate(case, action), cooldown(case, action)];
+    results.into_iter().find_map(|result| match result.answer {
+        Answer::Wait(until) if result.guard == guard => Some(until),
+        _ => None,
+    })
+}
+
 /// Budget of repairs under way in the whole fleet. The worst impact goes first.
 pub(super) fn concurrent_repairs(case: &Case<'_>) -> GuardResult {
     let limit = case.application.policy.max_concurrent_repairs;

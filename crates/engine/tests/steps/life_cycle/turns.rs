@@ -2,7 +2,7 @@
 
 use crate::scenarios::services::{Services, server};
 use crate::world::assert_contains;
-use regraft_model::Phase;
+use regraft_model::{Phase, Seconds};
 use regraft_state::command::Command;
 use regraft_state::memo::MemoWrite;
 
@@ -112,4 +112,17 @@ fn of_two_releases_that_fail_together_the_worse_goes_first_even_if_it_is_confirm
     shop.await_phase("mild", Phase::Proposed);
     shop.wait(6);
     assert_contains(&shop.incident("mild").waits_for, "its turn until");
+}
+
+#[test]
+fn a_queued_repair_names_the_end_of_the_limit_that_lasts_longest() {
+    let mut shop = queue(", maxActionsPerHour: 1");
+    shop.wait(6);
+    let end = shop
+        .incident("first")
+        .committed_at
+        .unwrap()
+        .plus(Seconds(3600));
+    let expected = format!("its turn until {end}, because regraft made 1 repair in the last hour");
+    assert_contains(&shop.incident("mild").waits_for, &expected);
 }
