@@ -27,6 +27,10 @@ pub fn late_push(incident: &Incident) -> String {
 
 /// After regraft has left it to people.
 pub(crate) fn left_to_people(incident: &Incident) -> String {
+    if incident.was_made_worse() && incident.request.is_some() {
+        return "someone must find out why the older revision fails now, before another rollback."
+            .to_owned();
+    }
     if incident.was_made_worse() {
         return "someone must commit a fix: regraft tries no other repair.".to_owned();
     }

@@ -287,6 +287,10 @@ fn turn(view: &View, incident: &Incident, now: Timestamp) -> (Turn, Standing) {
         {
             Turn::Escalated
         }
+        // The page has announced the take-back. Its result follows with the end of the incident.
+        (Phase::Committed, _) if incident.was_made_worse() && is_blocked(incident) => {
+            Turn::Escalated
+        }
         (Phase::Committed, _) => Turn::Repaired,
         (Phase::Proposed, _) if standing_page(incident).is_some() => Turn::Proposed,
         _ if is_blocked(incident) && delivery != Some(Delivery::Observe) => Turn::Escalated,

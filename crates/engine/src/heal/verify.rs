@@ -202,7 +202,10 @@ impl Step<'_> {
             &incident.attempts.last()?.result,
             incident.committed.as_ref()?.short(),
         );
-        let message = format!("{harm}; {commit} took it back, and the first failure needs a fix");
+        let mut message = format!("{harm}; {commit} took it back");
+        if incident.request.is_none() {
+            message += ", and the first failure needs a fix";
+        }
         (is_back
             || self.now
                 >= incident

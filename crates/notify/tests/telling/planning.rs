@@ -97,6 +97,24 @@ fn a_storm_pages_until_the_repair_goes_on() {
 }
 
 #[test]
+fn a_harmful_repair_is_one_page_and_then_the_result_of_its_take_back() {
+    let taken_back = [
+        Open,
+        Lock,
+        Commit,
+        Note("MadeWorse"),
+        Withdraw,
+        Lock,
+        Commit,
+    ];
+    let ended = [&taken_back[..], &[End(Escalated)]].concat();
+    for style in [Feed, Pager] {
+        check(Mode::Auto, (style, Critical), &taken_back, &PAGE);
+        check(Mode::Auto, (style, Critical), &ended, &[PAGE[0]; 2]);
+    }
+}
+
+#[test]
 fn an_approval_that_cannot_be_carried_out_pages_again() {
     let life = [Open, Propose('a'), Approve, Note("ApprovalBlocked")];
     let told = [
