@@ -8,10 +8,10 @@ use super::ladder::climb;
 use super::verify::{Verification, is_repaired};
 use super::{Step, end, waiting_step};
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::impact::{Blame, Contrast, ImpactKind, ImpactStage};
+use regraft_model::impact::{Blame, Contrast, Impact, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::waiting::{PUSH_DEADLINE, arrived_at};
-use regraft_model::{Finding, Plan, Ratio, Seconds, StepReason, TargetKey};
+use regraft_model::{Finding, ObjectKey, Plan, Ratio, Seconds, StepReason, TargetKey, Timestamp};
 use regraft_remedy::spec;
 use regraft_state::command::Transition;
 
@@ -20,6 +20,15 @@ const WORSE_TIMES: Ratio = Ratio::percent(150);
 const WORSE_BY: Ratio = Ratio::percent(10);
 /// A cluster may apply a commit before the leader has recorded it.
 const RECORD_LAG: Seconds = Seconds(5);
+
+/// The impact on one service, beside its share of failing requests before the repair.
+struct ErrorsAfterRepair<'a> {
+    service: &'a ObjectKey,
+    impact: &'a Impact,
+    /// When the repair had reached its pods.
+    since: Timestamp,
+    before: Ratio,
+}
 
 impl Step<'_> {
     /// The evidence that the users of a target are worse off than before the repair.
@@ -39,6 +48,9 @@ impl Step<'_> {
             return Some(format!(
                 "{workload} served before, and now has no ready pod in {cluster} ({class})"
             ));
+        }
+        if self.incident.request.is_some() {
+            return self.errors_after_request(verification, status);
         }
         let mut blames = self
             .incident
@@ -74,24 +86,70 @@ impl Step<'_> {
             && (served_until_repair || had_serving_pod)
     }
 
-    /// Rates still rise for two intervals after a cure, and show the rollout itself for longer. Growth after that is the repair's.
+    /// More errors at the origin of the incident's outage.
     fn grown_impact(
         &self,
         verification: &mut Verification,
         status: &TargetStatus,
         blame: &Blame,
     ) -> Option<String> {
-        let cluster = &status.key.cluster;
         let origin = self
             .state
             .statuses
-            .get(&TargetKey::new(&blame.application, cluster))?;
-        let impact = origin.traffic.service(&blame.origin)?.impact.as_ref()?;
-        let serves_since = status
-            .is_well_since()?
-            .max(arrived_at(self.incident).unwrap_or_default());
-        let since = serves_since.plus(super::outage::time_to_take_effect(blame, serves_since));
-        let settled_at = since.plus(Seconds(2 * self.sources.metrics_of(cluster).interval.0));
+            .get(&TargetKey::new(&blame.application, &status.key.cluster))?;
+        let serves_since = self.serves_since(status)?;
+        let blamed = (blame.impact.kind == ImpactKind::Errors).then_some(blame.impact.peak);
+        let errors = ErrorsAfterRepair {
+            service: &blame.origin,
+            impact: origin.traffic.service(&blame.origin)?.impact.as_ref()?,
+            since: serves_since.plus(super::outage::time_to_take_effect(blame, serves_since)),
+            before: blamed.max(verification.errors_before).unwrap_or_default(),
+        };
+        self.have_grown(verification, status, &errors)
+    }
+
+    /// A rollback by hand names no failing service, so each one of the application counts. New errors must come with its pods.
+    fn errors_after_request(
+        &self,
+        verification: &mut Verification,
+        status: &TargetStatus,
+    ) -> Option<String> {
+        let (before, since) = (verification.errors_before?, self.serves_since(status)?);
+        status.traffic.services.iter().find_map(|service| {
+            let impact = service.impact.as_ref().filter(|impact| {
+                !impact.is_overloaded
+                    && (impact.since < self.incident.phase_since
+                        || impact.contrast == Contrast::NewPods)
+            })?;
+            let errors = ErrorsAfterRepair {
+                service: &service.workload,
+                impact,
+                since,
+                before,
+            };
+            self.have_grown(verification, status, &errors)
+        })
+    }
+
+    fn serves_since(&self, status: &TargetStatus) -> Option<Timestamp> {
+        Some(
+            status
+                .is_well_since()?
+                .max(arrived_at(self.incident).unwrap_or_default()),
+        )
+    }
+
+    /// Rates still rise for two intervals after a cure, and show the rollout itself for longer. Growth after that is the repair's.
+    fn have_grown(
+        &self,
+        verification: &mut Verification,
+        status: &TargetStatus,
+        errors: &ErrorsAfterRepair<'_>,
+    ) -> Option<String> {
+        let (cluster, impact, before) = (&status.key.cluster, errors.impact, errors.before);
+        let settled_at = errors
+            .since
+            .plus(Seconds(2 * self.sources.metrics_of(cluster).interval.0));
         if self.now < settled_at
             || (impact.kind, impact.stage) != (ImpactKind::Errors, ImpactStage::Confirmed)
         {
@@ -99,39 +157,48 @@ impl Step<'_> {
         }
         let settled = *verification
             .settled_errors
-            .entry((cluster.clone(), blame.origin.clone()))
+            .entry((cluster.clone(), errors.service.clone()))
             .or_insert(impact.size);
-        let before = if blame.impact.kind == ImpactKind::Errors {
-            blame.impact.peak
-        } else {
-            Ratio::default()
-        };
-        let before = before.max(verification.errors_before);
         let is_worse =
             impact.size >= before.times(WORSE_TIMES) && impact.size.0 >= before.0 + WORSE_BY.0;
-        (is_worse && (impact.size > settled || self.now >= since.plus(impact.lag))).then(|| {
-            format!(
-                "{} in {cluster}: {}; before the repair, {} failed",
-                blame.origin.qualified_name(),
-                impact.evidence,
-                before.as_percent()
-            )
-        })
+        (is_worse && (impact.size > settled || self.now >= errors.since.plus(impact.lag))).then(
+            || {
+                format!(
+                    "{} in {cluster}: {}; before the repair, {} failed",
+                    errors.service.qualified_name(),
+                    impact.evidence,
+                    before.as_percent()
+                )
+            },
+        )
     }
 
-    /// The largest share of failing requests that the incident's services have had so far.
-    pub(super) fn peak_errors(&self) -> Ratio {
-        let impacts = self
-            .state
-            .outages
-            .iter()
-            .filter(|outage| outage.concerns(self.incident))
-            .map(|outage| &outage.origin.impact);
-        impacts
-            .filter(|impact| impact.kind == ImpactKind::Errors)
-            .map(|impact| impact.peak)
-            .max()
-            .unwrap_or_default()
+    /// The largest share of failing requests that the incident's services have had so far. A person may roll back before the
+    /// rates show the whole share, which is then unknown.
+    pub(super) fn peak_errors(&self) -> Option<Ratio> {
+        let is_errors = |impact: &&Impact| impact.kind == ImpactKind::Errors;
+        if self.incident.request.is_none() {
+            let outages = self
+                .state
+                .outages
+                .iter()
+                .filter(|outage| outage.concerns(self.incident));
+            return outages
+                .map(|outage| &outage.origin.impact)
+                .filter(is_errors)
+                .map(|impact| impact.peak)
+                .max();
+        }
+        let statuses = self
+            .clusters_in_sight()
+            .filter_map(|cluster| self.status_in(cluster));
+        let services = statuses.flat_map(|status| &status.traffic.services);
+        let mut errors = services
+            .filter_map(|service| service.impact.as_ref())
+            .filter(is_errors);
+        errors.try_fold(Ratio::default(), |peak, impact| {
+            (self.now >= impact.since.plus(impact.lag)).then_some(peak.max(impact.peak))
+        })
     }
 
     /// Errors that came with the repair's own pods, in a service that the incident is not about.
@@ -154,7 +221,6 @@ impl Step<'_> {
                 && impact.since > applied.at
                 && impact.size >= WORSE_BY
                 && !impact.is_overloaded
-                && self.incident.request.is_none()
                 && failed.all(|known| *known.failing() != origin.workload)
         })?;
         Some(format!(

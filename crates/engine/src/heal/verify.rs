@@ -37,8 +37,8 @@ pub(super) struct Verification {
     /// Since when the repair is not in effect, and since when that needs a person.
     pub(super) held_since: Option<Timestamp>,
     pub(super) blocked_since: Option<Timestamp>,
-    /// The largest share of failing requests before the repair was in effect.
-    pub(super) errors_before: Ratio,
+    /// The largest share of failing requests before the repair was in effect, if this member saw it.
+    pub(super) errors_before: Option<Ratio>,
     /// The share of each origin once its rates had stopped showing new errors of the replaced pods.
     pub(super) settled_errors: BTreeMap<(ClusterName, ObjectKey), Ratio>,
 }
@@ -59,6 +59,7 @@ impl Remediation {
             return self.step_operation(step, plan, committed);
         }
         if step.head()? == plan.parent {
+            verification.errors_before = step.peak_errors();
             return None;
         }
         let tree = step.head_tree()?;
