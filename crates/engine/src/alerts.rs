@@ -75,7 +75,7 @@ pub fn is_named(view: &View, cluster: &ClusterName, sent: &SentAlert) -> bool {
 }
 
 /// Why the Alertmanagers hold the repair of an incident. Silences of other applications that the plan changes count too. Nothing
-/// holds a plan that a person has approved.
+/// holds a plan that a person has approved, or the take-back of a harmful repair.
 #[must_use]
 pub fn repair_hold(
     alertmanagers: &[Alertmanager],
@@ -91,7 +91,7 @@ pub fn repair_hold(
         }),
         None => incident.is_approved(),
     };
-    if is_approved {
+    if is_approved || incident.was_made_worse() {
         return None;
     }
     hold(alertmanagers, now, view, &incident.application).or_else(|| {
@@ -116,7 +116,17 @@ pub fn hold(
     if alertmanagers.is_empty() {
         return None;
     }
-    regraft_detect::alerts::hold(alertmanagers, now, &subject(view, application))
+    let mut subject = subject(view, application);
+    let held = regraft_detect::alerts::hold(alertmanagers, now, &subject)?;
+    // A cluster that is away takes its own Alertmanager with it. Its known silences still hold.
+    subject.clusters.retain(|cluster| {
+        let status = view.statuses.get(&TargetKey::new(application, cluster));
+        !status.is_some_and(|status| status.is_away(now))
+    });
+    if held.kind == HoldKind::Unknown && !subject.clusters.is_empty() {
+        return regraft_detect::alerts::hold(alertmanagers, now, &subject);
+    }
+    Some(held)
 }
 
 /// The alerts and silences of all workloads of an application, failing or not.

@@ -110,7 +110,9 @@ impl World {
             return;
         };
         let known = self.raft.view.incidents.get(incident);
-        if !silences.free.contains(&member) && known.is_none_or(|it| it.approval.is_none()) {
+        let is_exempt =
+            known.is_some_and(|found| found.approval.is_some() || found.was_made_worse());
+        if !silences.free.contains(&member) && !is_exempt {
             let message = format!("member {} commits for {incident}", member + 1);
             self.fail_promise(None, HANDS_OFF, message);
         }

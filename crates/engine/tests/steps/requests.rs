@@ -19,15 +19,20 @@ fn deadline(world: &Services) -> Timestamp {
 }
 
 fn ask_for_rollback(world: &mut Services, to: &Revision, diff_hash: Option<String>) {
-    let command = rollback(world, to, diff_hash);
+    let command = rollback_of(world, "web", to, diff_hash);
     world.replicate(&command);
 }
 
-fn rollback(world: &Services, to: &Revision, diff_hash: Option<String>) -> Command {
+pub(crate) fn rollback_of(
+    world: &Services,
+    name: &str,
+    to: &Revision,
+    diff_hash: Option<String>,
+) -> Command {
     let head = world.view().heads[&REPOSITORY.into()].clone();
-    let status = &world.view().statuses[&TargetKey::new(&"web".into(), &"eu".into())];
+    let status = &world.view().statuses[&TargetKey::new(&name.into(), &"eu".into())];
     let request = RollbackRequest {
-        application: "web".into(),
+        application: name.into(),
         repository: REPOSITORY.into(),
         branch: head.branch,
         head: head.revision,
@@ -139,7 +144,7 @@ fn a_rollback_beyond_the_rights_is_a_proposal_that_no_timeout_approves() {
     world.wait(30);
     ask_for_rollback(&mut world, &first, None);
     let diff_hash = planned(&mut world).plan.unwrap().diff_hash;
-    let command = Box::new(rollback(&world, &first, Some(diff_hash)));
+    let command = Box::new(rollback_of(&world, "web", &first, Some(diff_hash)));
     world.replicate(&Command::OnBehalfOf {
         applications: ["cart".into()].into(),
         command,

@@ -4,10 +4,11 @@ use crate::load::{commit, learned, minutes, phase, scaled};
 use crate::scenarios::shop::{Shop, manifest};
 use crate::world::{CONFIGURATION, SECOND, TREE, World};
 use regraft_engine::alerts::{
-    Alert, Alertmanager, Answer, Coverage, Matcher, Operator, Silence, WhenUnreachable,
+    Alert, Alertmanager, Answer, Coverage, Matcher, Operator, Silence, WhenUnreachable, hold,
     is_silenced, of_application,
 };
 use regraft_engine::{Effect, Level};
+use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::incident::{Incident, OutcomeKind, Phase};
 use regraft_model::plan::{self, Action, Guard};
@@ -64,11 +65,11 @@ fn answering(at: Timestamp, alerts: &[&str], silenced: &[&str]) -> Alertmanager 
     alertmanager
 }
 
-fn hear(world: &mut World, alerts: &[&str], silenced: &[&str]) -> Vec<Effect> {
+pub(crate) fn hear(world: &mut World, alerts: &[&str], silenced: &[&str]) -> Vec<Effect> {
     world.hear(answering(Timestamp(world.now), alerts, silenced))
 }
 
-fn unreachable(world: &mut World) {
+pub(crate) fn unreachable(world: &mut World) {
     let mut alertmanager = starting();
     alertmanager.polled(Err("connection refused".to_owned()));
     world.hear(alertmanager);
@@ -194,6 +195,36 @@ fn another_alertmanager_that_is_down_does_not_prolong_a_silence() {
     other.coverage.when_unreachable = WhenUnreachable::Repair;
     other.polled(Err("connection refused".to_owned()));
     assert!(commits(&shop.hear(other)));
+}
+
+#[test]
+fn the_alertmanager_of_a_cluster_that_is_away_holds_no_repair() {
+    let shop = learned(", mode: auto");
+    let (mut view, web) = (shop.view().clone(), "web".into());
+    let mut status = view.statuses.values().next().unwrap().clone();
+    status.key.cluster = "us".into();
+    let fleet = &mut view.configurations.values_mut().next().unwrap().fleet;
+    let cluster = fleet.clusters[&"eu".into()].clone();
+    fleet.clusters.insert("us".into(), cluster);
+    fleet
+        .applications
+        .get_mut(&web)
+        .unwrap()
+        .clusters
+        .push("us".into());
+    for (state, covered, is_held) in [
+        (SyncState::Unreachable, "us", false),
+        (SyncState::Unreachable, "eu", true),
+        (SyncState::Synced, "us", true),
+    ] {
+        status.sync.state = state;
+        view.statuses.insert(status.key.clone(), status.clone());
+        let mut down = starting();
+        down.coverage.clusters = [covered.into()].into();
+        down.polled(Err("connection refused".to_owned()));
+        let held = hold(&[down], Timestamp(shop.now).plus(Seconds(60)), &view, &web);
+        assert_eq!(held.is_some(), is_held, "{state:?} {covered}");
+    }
 }
 
 #[test]

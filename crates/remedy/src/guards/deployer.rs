@@ -138,6 +138,7 @@ fn reported<'a>(case: &Case<'a>) -> Option<&'a DeployerStatus> {
 fn ignored_edit(case: &Case<'_>, change: &Change<'_>) -> Option<String> {
     let Ignored { path, chart } = chart_version::ignored(case, &change.edits)?;
     let advice = match chart_version::raised(case, &change.edits) {
+        Some(_) if case.incident.was_made_worse() => return None,
         Some(_) => format!(
             ", so the repair also raises it in {chart}; `reconcileStrategy: Revision` avoids that"
         ),

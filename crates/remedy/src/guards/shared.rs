@@ -53,20 +53,23 @@ impl ReaderState {
 
 /// regraft pushes an edit of shared files only if it repairs every reader. One incident does that for all of them.
 pub(super) fn shared_files(case: &Case<'_>, edits: &[Edit], diff_hash: &str) -> GuardResult {
-    let Ok(trial) = case.trial(edits) else {
-        return shared_folders(case, edits);
+    let (known, possible_readers) = match case.trial(edits) {
+        Ok(trial) => (
+            known_readers(case, &trial.readers, edits, diff_hash),
+            trial.possible_readers.as_slice(),
+        ),
+        Err(_) => (shared_folders(case, edits), &[][..]),
     };
-    let known = known_readers(case, &trial.readers, edits, diff_hash);
     if case.incident.was_made_worse() && known.answer != Answer::Refused {
         return passed(
             Guard::SharedFiles,
             "every reader gets back what it had before the harmful repair",
         );
     }
-    if known.answer != Answer::Passed || trial.possible_readers.is_empty() {
+    if known.answer != Answer::Passed || possible_readers.is_empty() {
         return known;
     }
-    let names = named(trial.possible_readers.iter());
+    let names = named(possible_readers.iter());
     propose(
         Guard::SharedFiles,
         format!("the files it changes may also be read by {names}, which regraft cannot build"),

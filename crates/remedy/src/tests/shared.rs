@@ -4,6 +4,7 @@ use super::repository::{BASE, OVERLAY, Repository};
 use super::scenario::{Scenario, at, deployment, incident};
 use crate::{Decision, identity};
 use regraft_model::consent::Consent;
+use regraft_model::deployer::{Deployer, Side, Tool};
 use regraft_model::finding::{Change, TargetStatus};
 use regraft_model::order::Hold;
 use regraft_model::plan::Delivery;
@@ -80,6 +81,25 @@ fn a_healthy_reader_makes_it_a_proposal() {
     );
     scenario.approve();
     assert_eq!(scenario.plan().delivery, Delivery::Push);
+}
+
+#[test]
+fn the_preview_of_a_pull_request_is_no_reader() {
+    for (is_preview, delivery) in [(true, Delivery::Push), (false, Delivery::Propose)] {
+        let mut repository = bad_base();
+        let mut scenario = repository.failing(&["kiosk"]);
+        let outlet = scenario.fleet.applications.get_mut(&"outlet".into());
+        outlet.unwrap().deployer = Some(Box::new(Deployer {
+            tool: Tool::Flux,
+            cluster: "eu".into(),
+            object: super::scenario::web(),
+            side: Side::Source,
+            remotes: Default::default(),
+            is_preview,
+            recipe: None,
+        }));
+        assert_eq!(repository.plan(&mut scenario).delivery, delivery);
+    }
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Reverts that may do harm, and those that do. Times are the defaults.
 
+use crate::requests::rollback_of;
 use crate::scenarios::services::{NODES, Services, ready, server, waiting};
 use crate::scenarios::storefront::{Storefront, manifest};
+use crate::silences::{hear, unreachable};
 use crate::world::assert_contains;
 use crate::world::git::Answers;
 use regraft_model::Phase;
@@ -185,4 +187,71 @@ fn a_harmful_revert_is_taken_back_although_its_pods_are_ready_between_two_crashe
     shop.wait(50);
     assert_eq!(shop.git.proposals().len(), 0);
     assert_eq!(shop.file("web"), server("web", 2, ""));
+}
+
+#[test]
+fn no_other_reader_boundary_or_silence_holds_the_take_back_of_an_approved_revert() {
+    let reader = "kind: Application, metadata: {name: copy}, spec: {path: apps/web, clusters: [eu], namespace: copy, suspend: true}";
+    let critical = "kind: Boundary, metadata: {name: bank}, spec: {critical: true}";
+    let alertmanagers: [fn(&mut Services); 3] = [
+        |_| (),
+        |shop| drop(hear(shop, &[], &["shop"])),
+        |shop| unreachable(shop),
+    ];
+    for (document, alertmanager) in [(reader, 0), (critical, 0), (critical, 1), (critical, 2)] {
+        let mut shop = Services::of(&[("web", server("web", 1, ""))]);
+        shop.add_configuration(document);
+        shop.push(&[("web", server("web", 2, ""))]);
+        shop.crash("web", "panic");
+        shop.await_phase("web", Phase::Proposed);
+        alertmanagers[alertmanager](&mut shop);
+        shop.approve_repair("web");
+        shop.await_phase("web", Phase::Committed);
+        shop.wait(3);
+        shop.crash("web", "the schema is too new");
+        shop.drop_older_pods("web");
+        shop.wait(30);
+        assert_eq!(
+            shop.file("web"),
+            server("web", 2, ""),
+            "{document}, {alertmanager}: {:#?}",
+            shop.incident("web").steps
+        );
+    }
+}
+
+/// A critical Boundary keeps regraft's own revert back. A person rolls `cart` back some time after an event.
+fn rolled_back_by_hand(image: &str, event: fn(&mut Storefront), after_s: i64) -> Storefront {
+    let mut shop = Storefront::open();
+    shop.add_configuration("kind: Boundary, metadata: {name: bank}, spec: {critical: true}");
+    let first = shop.git.tip().revision.clone();
+    shop.commit("cart", manifest("cart", image));
+    shop.pass(600);
+    event(&mut shop);
+    shop.pass(after_s);
+    let request = rollback_of(&shop, "cart", &first, None);
+    shop.replicate(&request);
+    shop.pass(5);
+    shop.approve_repair("cart");
+    shop.seconds_until(|shop| commits(shop) == 1);
+    shop
+}
+
+#[test]
+fn a_rollback_by_hand_after_which_more_requests_fail_is_taken_back() {
+    for image in ["flaky", "2"] {
+        let mut shop = rolled_back_by_hand(image, |shop| shop.failing_images.push("cart:1"), 0);
+        shop.pass(300);
+        let steps = Vec::from_iter(shop.incidents().into_iter().map(|incident| incident.steps));
+        assert_eq!(shop.file("cart"), manifest("cart", image), "{steps:#?}");
+    }
+}
+
+#[test]
+fn a_rollback_by_hand_stays_if_it_changes_nothing_about_errors_that_had_begun() {
+    for after_s in [30, 60, 120, 400] {
+        let mut shop = rolled_back_by_hand("2", |shop| shop.locked.push("redis"), after_s);
+        shop.pass(900);
+        assert_eq!(commits(&shop), 1, "{after_s} s");
+    }
 }

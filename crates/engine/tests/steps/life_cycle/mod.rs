@@ -39,6 +39,14 @@ impl Services {
         self.push(&[]);
     }
 
+    fn add_configuration(&mut self, fields: &str) {
+        self.git.commit("Configure", |files| {
+            let document = format!("---\n{{apiVersion: regraft.dev/v1alpha1, {fields}}}\n");
+            files.get_mut(FLEET).unwrap().push_str(&document);
+        });
+        self.push(&[]);
+    }
+
     #[track_caller]
     fn only_page(&self) -> &str {
         assert_eq!(self.pages.len(), 1, "{:?}", self.pages);

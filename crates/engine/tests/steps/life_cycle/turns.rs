@@ -58,9 +58,16 @@ fn an_approval_passes_another_verification_and_the_rate_limit() {
 }
 
 #[test]
-fn the_cooldown_and_the_daily_limit_hold_neither_a_proposal_nor_its_approval() {
-    for policy in ["", ", cooldown: 1s, maxSameActionPerDay: 1"] {
+fn the_cooldown_and_the_daily_limits_hold_neither_a_proposal_nor_its_approval() {
+    for (policy, per_day) in [
+        ("", 9),
+        (", cooldown: 1s, maxSameActionPerDay: 1", 9),
+        (", cooldown: 1s", 1),
+    ] {
         let mut shop = Services::with("auto", policy, &[("web", server("web", 1, ""))]);
+        shop.add_configuration(&format!(
+            "kind: Boundary, metadata: {{name: all}}, spec: {{maxActionsPerDay: {per_day}}}"
+        ));
         release(&mut shop, "web", 2);
         shop.await_phase("web", Phase::Committed);
         shop.wait(3);

@@ -32,13 +32,22 @@ pub(crate) fn boundaries(case: &Case<'_>, action: &Action, edits: &[Edit]) -> Op
     };
     let covering = covering(case, &reach_of(case, action, edits));
     for (name, boundary) in &covering {
-        let breach = forbids(boundary, remedy)
-            .or_else(|| caps::breach(boundary, action))
-            .or_else(|| is_used_up(case, boundary));
+        let breach = forbids(boundary, remedy).or_else(|| caps::breach(boundary, action));
         if let Some(breach) = breach {
             let message = format!("boundary {name} {breach}");
             return Some(refused(Guard::Boundaries, message));
         }
+    }
+    let used_up = covering.iter().find_map(|(name, boundary)| {
+        Some(format!("boundary {name} {}", is_used_up(case, boundary)?))
+    });
+    match used_up {
+        // Like the daily limit of a Policy, it leaves the repair of a failure to a person.
+        Some(message) if case.incident.class.signal().is_none() => {
+            return Some(propose(Guard::Boundaries, message));
+        }
+        Some(message) => return Some(refused(Guard::Boundaries, message)),
+        None => {}
     }
     if let Some((name, _)) = covering.iter().find(|(_, boundary)| boundary.critical) {
         let message = format!("boundary {name} is critical: a person decides every repair");
