@@ -3,8 +3,8 @@
 use crate::definition::generators;
 use crate::kinds::{INPUT_PROVIDER, RESOURCE_SET};
 use crate::places::MAX_PARENTS;
-use crate::{Hub, Unit, text};
-use regraft_model::Object;
+use crate::{Hub, Unit};
+use regraft_model::{Object, selector};
 use serde_json::Value;
 
 impl Hub {
@@ -38,7 +38,6 @@ impl Hub {
 }
 
 fn selects(input: &Value, provider: &Object) -> bool {
-    let has_label = |(name, value): (&String, &Value)| provider.label(name) == Some(text(value));
-    let labels = input["selector"]["matchLabels"].as_object();
-    input["name"] == provider.name() || labels.is_some_and(|labels| labels.iter().all(has_label))
+    let labels = &input["selector"];
+    input["name"] == provider.name() || (labels.is_object() && selector::selects(labels, provider))
 }

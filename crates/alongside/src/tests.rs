@@ -349,6 +349,11 @@ fn a_resource_set_makes_previews_only_from_a_provider_of_pull_requests() {
         (json!({"name": "open"}), "GitHubBranch", false),
         (selector("shop"), "GitLabMergeRequest", true),
         (selector("cart"), "GitLabMergeRequest", false),
+        (
+            json!({"selector": {"matchExpressions": [{"key": "team", "operator": "Exists"}]}}),
+            "GitHubPullRequest",
+            true,
+        ),
     ] {
         let mut web = kustomization("web", "GitRepository", ("True", ""));
         web.0["metadata"]["labels"] = json!({"resourceset.fluxcd.controlplane.io/name": "all", "resourceset.fluxcd.controlplane.io/namespace": "ops"});

@@ -51,6 +51,7 @@ pub mod references;
 pub mod release;
 mod released;
 pub mod report;
+pub mod selector;
 pub mod signal;
 pub mod source;
 pub mod sources;

@@ -133,7 +133,12 @@ fn has_served(findings: &[&Finding], workload: &ObjectKey) -> bool {
 
 fn stops_all_pods(workload: &Object) -> bool {
     let replicas = workload.desired_pods();
-    let update = &workload.0["spec"]["strategy"]["rollingUpdate"];
+    let strategy = &workload.0["spec"]["strategy"];
+    // With a traffic router, a canary keeps its stable pods.
+    let canary = strategy
+        .get("canary")
+        .filter(|canary| canary["trafficRouting"].is_null());
+    let update = canary.unwrap_or(&strategy["rollingUpdate"]);
     let (surge, unavailable) = (&update["maxSurge"], &update["maxUnavailable"]);
     match workload.workload_kind().pods {
         Pods::Ordinal => replicas == 1,
@@ -238,9 +243,14 @@ mod tests {
             (2, json!({"maxSurge": 0}), false),
             (2, json!({"maxUnavailable": 2}), true),
         ] {
-            let workload = Object(json!({"apiVersion": "apps/v1", "kind": "Deployment",
-                "spec": {"replicas": replicas, "strategy": {"rollingUpdate": update}}}));
-            assert_eq!(stops_all_pods(&workload), expected, "{workload:?}");
+            for (api, kind, strategy) in [
+                ("apps/v1", "Deployment", "rollingUpdate"),
+                ("argoproj.io/v1alpha1", "Rollout", "canary"),
+            ] {
+                let workload = Object(json!({"apiVersion": api, "kind": kind,
+                    "spec": {"replicas": replicas, "strategy": {strategy: update}}}));
+                assert_eq!(stops_all_pods(&workload), expected, "{workload:?}");
+            }
         }
     }
 }

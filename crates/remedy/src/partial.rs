@@ -95,8 +95,12 @@ pub(crate) fn spare_other_workloads(
         .filter(|key| changed.contains(key) && !failing.contains(key))
         .collect();
     // A person may have approved the plan, so it keeps its extent.
-    let planned = case.incident.plan.as_ref().map(|plan| &plan.diff_hash);
-    if others.is_empty() || planned == Some(&diff_hash(edits)) {
+    let planned = case
+        .incident
+        .plan
+        .as_ref()
+        .map(|plan| diff_hash(&plan.edits));
+    if others.is_empty() || planned == Some(diff_hash(edits)) {
         return Ok(None);
     }
     let statuses = case.statuses.values();

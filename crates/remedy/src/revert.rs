@@ -17,6 +17,7 @@ use regraft_model::plan::{Touch, Touched};
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{Commit, Edit, Object, ObjectKey, SourceTree, TargetKey};
 use regraft_render::Rendered;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Objects that differ: as they are at the tip, and as they would be.
@@ -469,6 +470,15 @@ fn restore_documents(
     paths: &BTreeSet<&str>,
 ) -> Vec<Edit> {
     let (before, after) = (&case.history.tip.files, &case.history.base.files);
+    let inputs_after = |edit: &Edit| {
+        let files = restored(
+            &case.history.tip,
+            &case.history.base,
+            std::slice::from_ref(edit),
+        );
+        let rendered = history::render(case.application, &files).ok()?;
+        Some(history::inputs(&rendered, together))
+    };
     let edit = |path: &&str| {
         let (old, good) = (before.get(*path)?, after.get(*path)?);
         let sides = Sides {
@@ -484,7 +494,17 @@ fn restore_documents(
             .chain(&own)
             .cloned()
             .collect();
-        // The fewest documents that restore the failing workloads' inputs.
+        // The fewest documents that do as much for the workloads as the whole file.
+        let whole = Edit {
+            path: (*path).to_owned(),
+            before: Some(old.blob.clone()),
+            after: Some(good.blob.clone()),
+            mode: good.mode,
+            parts: Vec::new(),
+        };
+        let wanted = LazyCell::new(|| {
+            inputs_after(&whole).unwrap_or_else(|| history::inputs(base, together))
+        });
         [own, with_read]
             .into_iter()
             .find_map(|back: BTreeSet<ObjectKey>| {
@@ -493,16 +513,7 @@ fn restore_documents(
                 }
                 let parts = sides.with_restored(&back)?;
                 let edit = edit_of(path, &[old, good], parts)?;
-                let restored = restored(
-                    &case.history.tip,
-                    &case.history.base,
-                    std::slice::from_ref(&edit),
-                );
-                let rendered = history::render(case.application, &restored).ok()?;
-                let is_enough = history::inputs(&rendered, together)
-                    == history::inputs(base, together)
-                    || paths.len() > 1;
-                is_enough.then_some(edit)
+                (inputs_after(&edit)? == *wanted).then_some(edit)
             })
     };
     if case.knows_troubles && !case.is_built() {

@@ -13,7 +13,6 @@ pub mod falco;
 mod journal;
 mod notice;
 mod report;
-mod selector;
 
 pub use journal::{Added, Journal};
 pub use notice::{Neighbourhood, notice, ran_in};

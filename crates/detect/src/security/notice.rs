@@ -1,9 +1,9 @@
 //! From the events of a workload to its notice, with the facts that an isolation needs.
 
-use super::selector::{is_narrow, selects};
 use super::{Priority, SecurityEvent, Violation};
 use crate::WorkloadView;
 use regraft_model::operation::Incarnation;
+use regraft_model::selector::{is_narrow, selects};
 use regraft_model::text::counted;
 use regraft_model::workload::Owns;
 use regraft_model::{Cause, Clue, Object, Signal, SignalClass, facts};

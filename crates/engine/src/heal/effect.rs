@@ -12,7 +12,7 @@ use regraft_model::StepReason::{InEffect, NotInEffect, Stalled};
 use regraft_model::deployer::ObstacleKind;
 use regraft_model::finding::{Holdup, SyncState, TargetStatus};
 use regraft_model::incident::OutcomeKind;
-use regraft_model::plan::Footprint;
+use regraft_model::plan::{Action, Footprint};
 use regraft_model::waiting::{MAX_ARRIVAL, awaits_effect, is_stalled};
 use regraft_model::{ClusterName, Finding, Phase, Plan, Seconds, TreeId};
 use regraft_state::command::Transition;
@@ -48,7 +48,10 @@ impl Step<'_> {
         };
         let deployed = Deployed::of(status);
         let is_applied = deployed.inputs.is_some_and(|applied| applied.tree == *tree);
-        if let Some(of_pods) = self.holdup_of_objects(status, plan).filter(|_| is_applied) {
+        let of_pods = self
+            .holdup_of_objects(status, plan)
+            .or_else(|| self.holdup_of_companion(status, plan));
+        if let Some(of_pods) = of_pods.filter(|_| is_applied) {
             return Some(of_pods.clone());
         }
         // An earlier deletion that awaits confirmation holds no repair up.
@@ -109,6 +112,23 @@ impl Step<'_> {
         holdups
             .map(|(_, holdup)| holdup)
             .min_by_key(|holdup| !holdup.needs_person)
+    }
+
+    /// A reverted workload may fail until the others of its release are back too. Those have no unverified change any more.
+    fn holdup_of_companion<'s>(&self, status: &'s TargetStatus, plan: &Plan) -> Option<&'s Holdup> {
+        let may_depend = matches!(plan.action, Action::Rollback(_))
+            && self.failure_after(plan, status).is_some()
+            && !self.state.is_planted(Bug::JudgedEarly);
+        let is_restored = |key: &str| {
+            status
+                .traffic
+                .unverified()
+                .all(|change| change.object.to_string() != key)
+        };
+        status
+            .holdups
+            .iter()
+            .find_map(|(key, holdup)| (may_depend && is_restored(key)).then_some(holdup))
     }
 
     /// A failure of a repaired workload with its new inputs. The impact alone decides about the requests of an outage.
