@@ -150,17 +150,16 @@ impl Step<'_> {
         let settled_at = errors
             .since
             .plus(Seconds(2 * self.sources.metrics_of(cluster).interval.0));
-        if self.now < settled_at
-            || (impact.kind, impact.stage) != (ImpactKind::Errors, ImpactStage::Confirmed)
-        {
+        if self.now < settled_at || impact.kind != ImpactKind::Errors {
             return None;
         }
         let settled = *verification
             .settled_errors
             .entry((cluster.clone(), errors.service.clone()))
             .or_insert(impact.size);
-        let is_worse =
-            impact.size >= before.times(WORSE_TIMES) && impact.size.0 >= before.0 + WORSE_BY.0;
+        let is_worse = impact.stage == ImpactStage::Confirmed
+            && impact.size >= before.times(WORSE_TIMES)
+            && impact.size.0 >= before.0 + WORSE_BY.0;
         (is_worse && (impact.size > settled || self.now >= errors.since.plus(impact.lag))).then(
             || {
                 format!(

@@ -175,6 +175,10 @@ impl Outage {
         if !incident.is_open() && !has_paged {
             return false;
         }
+        // A rollback by hand has no findings. The page for its harm speaks for the whole application.
+        if incident.request.is_some() && incident.was_made_worse() {
+            return incident.application == self.origin.application;
+        }
         // A page for the same root counts in each cluster in which the outage had begun. An open incident is joined by each.
         let findings = incident.targets.iter().flat_map(|(cluster, findings)| {
             findings.iter().filter(move |finding| {

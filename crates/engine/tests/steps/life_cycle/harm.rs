@@ -220,10 +220,13 @@ fn no_other_reader_boundary_or_silence_holds_the_take_back_of_an_approved_revert
     }
 }
 
-/// A critical Boundary keeps regraft's own revert back. A person rolls `cart` back some time after an event.
+/// A person rolls `cart` back some time after an event.
 fn rolled_back_by_hand(image: &str, event: fn(&mut Storefront), after_s: i64) -> Storefront {
     let mut shop = Storefront::open();
-    shop.add_configuration("kind: Boundary, metadata: {name: bank}, spec: {critical: true}");
+    if image == "flaky" {
+        // Otherwise regraft reverts it first.
+        shop.add_configuration("kind: Boundary, metadata: {name: bank}, spec: {critical: true}");
+    }
     let first = shop.git.tip().revision.clone();
     shop.commit("cart", manifest("cart", image));
     shop.pass(600);
@@ -244,6 +247,9 @@ fn a_rollback_by_hand_after_which_more_requests_fail_is_taken_back() {
         shop.pass(300);
         let steps = Vec::from_iter(shop.incidents().into_iter().map(|incident| incident.steps));
         assert_eq!(shop.file("cart"), manifest("cart", image), "{steps:#?}");
+        shop.pass(1200);
+        assert_eq!(commits(&shop), 2, "{image}");
+        assert_contains(&shop.pages.last().unwrap().1, "(rollback) made it worse");
     }
 }
 
