@@ -115,7 +115,11 @@ impl Step<'_> {
     }
 
     /// A reverted workload may fail until the others of its release are back too. Those have no unverified change any more.
-    fn holdup_of_companion<'s>(&self, status: &'s TargetStatus, plan: &Plan) -> Option<&'s Holdup> {
+    pub(super) fn holdup_of_companion<'s>(
+        &self,
+        status: &'s TargetStatus,
+        plan: &Plan,
+    ) -> Option<&'s Holdup> {
         let may_depend = matches!(plan.action, Action::Rollback(_))
             && self.failure_after(plan, status).is_some()
             && !self.state.is_planted(Bug::JudgedEarly);

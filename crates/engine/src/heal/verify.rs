@@ -37,6 +37,8 @@ pub(super) struct Verification {
     /// Since when the repair is not in effect, and since when that needs a person.
     pub(super) held_since: Option<Timestamp>,
     pub(super) blocked_since: Option<Timestamp>,
+    /// When a repaired workload last failed while another one was held up.
+    excused_at: Option<Timestamp>,
     /// The largest share of failing requests before the repair was in effect, if this member saw it.
     pub(super) errors_before: Option<Ratio>,
     /// The share of each origin once its rates had stopped showing new errors of the replaced pods.
@@ -159,6 +161,12 @@ impl Step<'_> {
         {
             return self.answer_harm(plan, &harm);
         }
+        if applied
+            .iter()
+            .any(|status| self.holdup_of_companion(status, plan).is_some())
+        {
+            verification.excused_at = Some(self.now);
+        }
         let holdups = clusters
             .iter()
             .filter_map(|cluster| Some((cluster, self.holdup_in(cluster, plan, &tree)?)));
@@ -175,7 +183,15 @@ impl Step<'_> {
         let failure = applied
             .iter()
             .find_map(|status| Some((&status.key.cluster, self.failure_after(plan, status)?)));
+        // A failure from before the arrival needs time to end: pods roll out, and crashed ones wait for their restart.
+        let arrived = arrived_at(incident).max(verification.excused_at);
+        let may_end = |finding: &Finding| {
+            arrived.is_some_and(|at| {
+                finding.since <= at && self.now < at.plus(self.application.policy.verify_for)
+            })
+        };
         match failure {
+            Some((_, finding)) if may_end(finding) => None,
             Some((cluster, finding)) => self.judge_failure(plan, tree, cluster, finding),
             None => self.judge_recovery(plan, &applied, &away),
         }

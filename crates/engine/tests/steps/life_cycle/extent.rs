@@ -76,6 +76,15 @@ fn a_revert_stays_while_a_workload_that_goes_back_with_it_is_held_up() {
     shop.wait(40);
     assert_eq!(shop.file("photos"), file(1));
     assert_contains(shop.only_page(), "shop/store is paused");
+    shop.change("Deployment", "store", |store| {
+        store["spec"]["paused"] = false.into()
+    });
+    shop.wait(6);
+    shop.settle("store");
+    shop.settle("api");
+    shop.await_phase("photos", Phase::Ended);
+    assert_eq!(shop.file("photos"), file(1));
+    assert_eq!(shop.pages.len(), 1, "{:?}", shop.pages);
 }
 
 #[test]
