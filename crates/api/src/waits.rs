@@ -109,6 +109,12 @@ pub(crate) fn approver(incident: &Incident, anybody: &str) -> String {
 
 fn verification(view: &View, incident: &Incident, application: Option<&Application>) -> Wait {
     let commit = incident.committed.as_ref().map_or("-", |it| it.short());
+    // Its revert would bring the failed repair back.
+    if let Some(failed) = regraft_remedy::owed(incident) {
+        return Wait::new(incident, format!("the take-back {commit} to take effect"))
+            .because(&failed.result)
+            .way_out("commit a fix");
+    }
     let reason = match application {
         Some(application) => {
             operation(view, incident).unwrap_or_else(|| effect(view, incident, application))

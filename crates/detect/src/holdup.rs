@@ -113,7 +113,7 @@ impl Release<'_> {
         } else {
             format!(
                 "commit `skipAnalysis: true` to the spec of Canary {name} until it is promoted; if its phase is Failed, then {}",
-                restart(self.view.workload)
+                rollout_command("restart", self.view.workload)
             )
         };
         Some(Holdup {
@@ -173,7 +173,7 @@ impl WorkloadView<'_> {
                 "the pods of {} still have their earlier environment",
                 workload.key()
             ),
-            way_out: restart(workload),
+            way_out: rollout_command("restart", workload),
             needs_person: true,
         })
     }
@@ -216,10 +216,10 @@ fn settings_read_once(workload: &Object) -> BTreeSet<&str> {
     &once - &updated
 }
 
-fn restart(workload: &Object) -> String {
+fn rollout_command(verb: &str, workload: &Object) -> String {
     let (name, namespace) = (workload.name(), workload.namespace());
     let kind = workload.kind().to_lowercase();
-    format!("run `kubectl rollout restart --namespace {namespace} {kind}/{name}`")
+    format!("run `kubectl rollout {verb} --namespace {namespace} {kind}/{name}`")
 }
 
 fn paused(view: &WorkloadView<'_>) -> Option<Holdup> {
@@ -232,7 +232,15 @@ fn paused(view: &WorkloadView<'_>) -> Option<Holdup> {
             "{} is paused, so Kubernetes keeps its pods as they are",
             workload.key()
         ),
-        way_out: "take `spec.paused` out".to_owned(),
+        // kubectl resumes only its own kinds.
+        way_out: if workload.key().group == "apps" {
+            format!(
+                "{}, or take `spec.paused` out",
+                rollout_command("resume", workload)
+            )
+        } else {
+            "take `spec.paused` out".to_owned()
+        },
         needs_person: true,
     })
 }

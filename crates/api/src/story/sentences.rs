@@ -71,7 +71,9 @@ pub(super) fn headline(document: &IncidentDocument) -> String {
         }
         _ if incident.was_made_worse() => {
             match (is_step_back && incident.committed.is_some(), incident.phase) {
-                (true, _) => format!("A repair made {name} worse, and regraft took it back"),
+                (true, Phase::Ended) => {
+                    format!("A repair made {name} worse, and regraft took it back")
+                }
                 (_, Phase::Proposed | Phase::Ended) => {
                     format!("A repair made {name} worse, and its take-back needs a person")
                 }

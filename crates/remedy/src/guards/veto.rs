@@ -74,13 +74,22 @@ pub(super) fn of_revert(
     }
     let undone = undone_since(case, revert).or_else(|| rolled_back_before(states, revert));
     match undone.filter(|_| repeated.is_none()) {
-        Some((own_commit, path)) => refused(
-            Guard::Veto,
-            format!(
-                "{} by regraft changed {path} in exactly this way before, and somebody put it back",
-                own_commit.revision.short()
-            ),
-        ),
+        Some((own_commit, path)) => {
+            let mut attempts = case
+                .incidents
+                .iter()
+                .flat_map(|incident| &incident.attempts);
+            let why = match attempts.find(|attempt| attempt.committed == own_commit.revision) {
+                Some(attempt) => {
+                    format!("regraft tried exactly this before, and {}", attempt.result)
+                }
+                None => format!(
+                    "{} by regraft changed {path} in exactly this way before, and somebody put it back",
+                    own_commit.revision.short()
+                ),
+            };
+            refused(Guard::Veto, why)
+        }
         None => match brings_vetoed_value_back(case, revert) {
             Some((incident, Adjustment { field, object, .. })) => propose(
                 Guard::Veto,
