@@ -165,10 +165,14 @@ impl Controllers {
 /// Waits until the API server serves all custom kinds.
 pub(super) fn wait_for_kinds(plane: &ControlPlane) -> Result<(), Error> {
     let wait = "wait --for=condition=Established customresourcedefinitions --all";
+    // The API server builds its schema at the first request. If that takes 32 s, Argo CD gives up until its next poll.
+    let schema = "explain namespaces --output=plaintext-openapiv2";
     // kubectl fails on a definition that has no conditions yet.
-    wait::until("the kinds are served", READY_BOUND, || {
-        let waited = plane.kubectl(wait.split(' '));
-        waited.map(drop).map_err(|error| error.to_string())
+    [wait, schema].into_iter().try_for_each(|command| {
+        wait::until("the kinds are served", READY_BOUND, || {
+            let waited = plane.kubectl(command.split(' '));
+            waited.map(drop).map_err(|error| error.to_string())
+        })
     })
 }
 
