@@ -43,8 +43,8 @@ const LINK: &[&str] = &[
 /// One kind of another controller, in any version that the server has.
 #[derive(Debug)]
 pub(crate) struct Foreign {
-    group: &'static str,
-    kind: &'static str,
+    pub(crate) group: &'static str,
+    pub(crate) kind: &'static str,
     /// The fields to keep besides [`IDENTITY`]. A path goes through lists, and `\.` is a dot in a name.
     fields: &'static [&'static str],
     /// Changes an object before the fields are taken, such as to drop the elements of a list that do not matter.
@@ -237,17 +237,20 @@ pub(crate) fn served(
     discovery: &Discovery,
     wanted: &BTreeSet<KindVersion>,
 ) -> Vec<(KindVersion, &'static Foreign)> {
-    let keeps_nodes = wanted.contains(&KindVersion::new("v1", "Node"));
-    let rows = FOREIGN
-        .iter()
-        .filter(|it| keeps_nodes || !it.is_about_nodes);
-    let is_alongside = wanted.contains(&KindVersion::deployers());
-    let rows = rows.chain(DEPLOYERS.iter().filter(|_| is_alongside));
-    let served = rows.filter_map(|row| {
+    let served = rows(wanted).filter_map(|row| {
         let resource = discovery.in_any_version(row.group, row.kind)?;
         Some((KindVersion::new(&resource.api.api_version, row.kind), row))
     });
     served.collect()
+}
+
+pub(crate) fn rows(wanted: &BTreeSet<KindVersion>) -> impl Iterator<Item = &'static Foreign> {
+    let keeps_nodes = wanted.contains(&KindVersion::new("v1", "Node"));
+    let rows = FOREIGN
+        .iter()
+        .filter(move |row| keeps_nodes || !row.is_about_nodes);
+    let is_alongside = wanted.contains(&KindVersion::deployers());
+    rows.chain(DEPLOYERS.iter().filter(move |_| is_alongside))
 }
 
 impl Foreign {

@@ -55,6 +55,8 @@ mod proof;
 mod proxy;
 mod reach;
 mod reader;
+#[doc(hidden)]
+pub mod recorded;
 mod release;
 mod replace;
 mod reports;

@@ -10,9 +10,11 @@
 
 mod builds;
 mod misspelt;
+mod reader;
 mod sources;
 #[cfg(test)]
 mod tests;
 
 pub use builds::{Builds, DecryptionKey, Made, is_unfinished};
+pub use reader::Reader;
 pub use sources::{Sources, alone, configured, errors, manifest_files, of_spec};

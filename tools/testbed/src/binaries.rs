@@ -45,6 +45,8 @@ pub enum Binary {
     ArgoCd,
     /// Flagger, beside Argo Rollouts and the CRDs of both.
     Flagger,
+    /// The folder with the images of `tests/stacks`.
+    StackImages,
     /// The product.
     Regraft,
     /// What it builds kustomize and Helm folders with.
@@ -77,6 +79,7 @@ impl Binary {
             Self::Flux => ("source-controller", "REGRAFT_FLUX"),
             Self::ArgoCd => ("argocd", "REGRAFT_ARGOCD"),
             Self::Flagger => ("flagger", "REGRAFT_FLAGGER"),
+            Self::StackImages => ("the images of the stacks", "REGRAFT_STACK_IMAGES"),
             Self::Regraft => ("regraft", "REGRAFT_BINARY"),
             Self::Builder => ("regraft-builder", "REGRAFT_BUILDER"),
         };

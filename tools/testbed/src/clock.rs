@@ -33,6 +33,12 @@ pub fn unix_time_s() -> i64 {
     i64::try_from(unix_time().as_secs()).unwrap_or(i64::MAX)
 }
 
+/// Milliseconds since the Unix epoch.
+#[must_use]
+pub fn unix_time_ms() -> i64 {
+    i64::try_from(unix_time().as_millis()).unwrap_or(i64::MAX)
+}
+
 /// Time since the Unix epoch.
 #[expect(clippy::disallowed_methods, reason = "the one clock of this crate")]
 pub(crate) fn unix_time() -> Duration {

@@ -1,4 +1,4 @@
-//! The Kubernetes API for tests and measurements: blocking, one connection that is kept, no watches. Starting kubectl
+//! The Kubernetes API for tests and measurements: blocking, one connection that is kept. Starting kubectl
 //! for each look would cost a third of a second of processor time, and a connection for each look a good part of what
 //! the server needs to answer it.
 
@@ -6,7 +6,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use ureq::tls::{Certificate, ClientCert, PrivateKey, RootCerts, TlsConfig};
 
 use crate::error::Error;
@@ -98,6 +98,44 @@ impl ApiClient {
     /// As `get`.
     pub fn delete(&self, path: &str) -> Result<Value, Error> {
         self.json("DELETE", path, None)
+    }
+
+    /// Defines a namespaced kind in version `v1alpha1`, without a schema.
+    ///
+    /// # Errors
+    /// As `get`.
+    pub fn define_kind(&self, group: &str, kind: &str, subresources: &Value) -> Result<(), Error> {
+        let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
+        let plural = format!("{}s", kind.to_lowercase());
+        let definition = json!({
+            "metadata": {"name": format!("{plural}.{group}")},
+            "spec": {
+                "group": group,
+                "scope": "Namespaced",
+                "names": {"kind": kind, "plural": plural},
+                "versions": [{
+                    "name": "v1alpha1", "served": true, "storage": true,
+                    "subresources": subresources, "schema": {"openAPIV3Schema": anything},
+                }],
+            },
+        });
+        let definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+        self.create(definitions, &definition).map(drop)
+    }
+
+    /// The events of a list for a day, beginning with its present objects.
+    ///
+    /// # Errors
+    /// `TimedOut` if the server keeps refusing, as it does until it has filled its cache of a new kind.
+    pub fn watch(&self, path: &str) -> Result<impl Iterator<Item = Value> + use<>, Error> {
+        let url = format!("{}{path}?watch=1&timeoutSeconds=86400", self.server);
+        let answer = crate::wait::until(&format!("a watch of {path}"), ANSWER_TIMEOUT, || {
+            let request = self.agent.get(&url).config().timeout_global(None);
+            let answer = request.http_status_as_error(true).build().call();
+            answer.map_err(|error| error.to_string())
+        })?;
+        let lines = io::BufRead::lines(io::BufReader::new(answer.into_body().into_reader()));
+        Ok(lines.map_while(|line| serde_json::from_str(&line.ok()?).ok()))
     }
 
     /// Sends any request and gives whatever answer comes.

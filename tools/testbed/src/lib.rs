@@ -54,7 +54,7 @@ mod webhook;
 pub use alertmanager::Alertmanager;
 pub use binaries::{Binary, checkout};
 pub use chain::Chain;
-pub use clock::{Stopwatch, unix_time_s};
+pub use clock::{Stopwatch, unix_time_ms, unix_time_s};
 pub use controlplane::{
     ApiRequests, AuditMark, ControlPlane, StartOptions, WriteAttempt, serve_pool, start_fleet,
 };

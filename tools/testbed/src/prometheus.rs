@@ -56,12 +56,19 @@ impl Prometheus {
         configuration: &str,
         past: Option<&Past>,
     ) -> Result<Self, Error> {
-        let data = dir.join("data");
-        std::fs::create_dir_all(&data).map_err(Error::file("create", &data))?;
         if let Some(past) = past {
-            remember(past, dir, &data)?;
+            remember(&past.text(), dir)?;
         }
         Self::start_configured(dir, configuration)
+    }
+
+    /// Starts one that scrapes nothing, and serves these samples in the text format of OpenMetrics.
+    ///
+    /// # Errors
+    /// As [`Self::start`].
+    pub fn start_serving(dir: &Path, samples: &str) -> Result<Self, Error> {
+        remember(samples, dir)?;
+        Self::start_configured(dir, "{}")
     }
 
     /// Starts one with any configuration, in the folder `dir`.
@@ -154,9 +161,11 @@ fn configuration(plane: &ControlPlane, interval: Duration) -> String {
 }
 
 /// Writes a history into the data of a Prometheus that does not run yet.
-fn remember(past: &Past, dir: &Path, data: &Path) -> Result<(), Error> {
+fn remember(samples: &str, dir: &Path) -> Result<(), Error> {
+    let data = &dir.join("data");
+    std::fs::create_dir_all(data).map_err(Error::file("create", data))?;
     let text = dir.join("past.txt");
-    std::fs::write(&text, past.text()).map_err(Error::file("write", &text))?;
+    std::fs::write(&text, samples).map_err(Error::file("write", &text))?;
     let program = Program::new(Binary::Promtool.path()?)
         .args(["tsdb", "create-blocks-from", "openmetrics", "--quiet"])
         // It reads the whole text again for each block.

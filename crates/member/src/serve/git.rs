@@ -1,7 +1,6 @@
 //! Git work of one repository, on threads of its own: libgit2 blocks, and a slow remote must delay no other. One thread talks
 //! to the remote, one loads and builds new heads, and one reads applications. A slow chart thus delays no fetch or push.
 
-mod history;
 mod load;
 mod loaded;
 mod newest;
@@ -13,7 +12,7 @@ mod trial_push;
 mod work;
 
 pub(super) use loaded::Loaded;
-pub(super) use read::Reader;
+pub(super) use regraft_manifests::Reader;
 pub(super) use repositories::Repositories;
 pub(super) use work::{BUSY, Work};
 
@@ -411,7 +410,7 @@ impl Worker {
             },
             Work::Try { incident, request } => Event::Tried {
                 incident,
-                outcome: self.trial(&request),
+                outcome: self.reader().trial(&request),
                 request,
             },
             Work::Commit {

@@ -159,30 +159,14 @@ fn component(controllers: &Controllers, name: &str, flags: &str) -> Result<Progr
 }
 
 fn define_kinds(plane: &ControlPlane) -> Result<(), Error> {
-    let anything = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
     for (kind, subresources) in [
         ("Application", json!({})),
         ("AppProject", json!({})),
         ("ApplicationSet", json!({"status": {}})),
     ] {
-        let plural = format!("{}s", kind.to_lowercase());
-        let definition = json!({
-            "metadata": {"name": format!("{plural}.argoproj.io")},
-            "spec": {
-                "group": "argoproj.io",
-                "scope": "Namespaced",
-                "names": {"kind": kind, "plural": plural},
-                "versions": [{
-                    "name": "v1alpha1",
-                    "served": true,
-                    "storage": true,
-                    "subresources": subresources,
-                    "schema": {"openAPIV3Schema": anything},
-                }],
-            },
-        });
-        let definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
-        plane.api().create(definitions, &definition)?;
+        plane
+            .api()
+            .define_kind("argoproj.io", kind, &subresources)?;
     }
     wait_for_kinds(plane)
 }

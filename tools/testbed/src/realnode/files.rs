@@ -97,6 +97,8 @@ pub(super) fn kubelet(link: Link, options: NodeOptions) -> Result<String, Error>
         // Nearly all addresses of its subnet.
         "maxPods": 240,
         "maxOpenFiles": 10_000,
+        // A recording reads each log from one open file.
+        "containerLogMaxSize": "1Gi",
         // A developer's disk may be nearly full, and images cannot be pulled again.
         "evictionHard": {"memory.available": "100Mi", "nodefs.available": "1%", "imagefs.available": "1%", "nodefs.inodesFree": "1%"},
         "imageGCHighThresholdPercent": 100,

@@ -113,10 +113,21 @@ impl RealCluster {
         });
         for node in started {
             let node = node?;
-            volumes::offer(self.plane.api(), &node)?;
+            volumes::offer(self.plane.api(), &node, 1..=volumes::VOLUMES_PER_NODE)?;
             self.nodes.push(node);
         }
         self.wait_until(Readiness::Ready, READY_BOUND)
+    }
+
+    /// Gives each node more than its usual volumes, once.
+    ///
+    /// # Errors
+    /// `Refused` at a second call.
+    pub fn add_volumes(&self, count: usize) -> Result<(), Error> {
+        self.nodes.iter().try_for_each(|node| {
+            let numbers = (volumes::VOLUMES_PER_NODE + 1..).take(count);
+            volumes::offer(self.plane.api(), node, numbers)
+        })
     }
 
     /// Has CoreDNS answer for this cluster. All pods of the network ask it, and so does the confined process.

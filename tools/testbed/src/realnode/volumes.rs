@@ -8,7 +8,7 @@ use crate::https::ApiClient;
 
 const CLASS: &str = "local";
 /// Nobody uses a volume twice, so each node offers more than a test claims.
-const VOLUMES_PER_NODE: usize = 10;
+pub(super) const VOLUMES_PER_NODE: usize = 10;
 /// What a volume claims to hold. Nothing enforces it.
 const CAPACITY: &str = "100Gi";
 
@@ -25,8 +25,12 @@ pub(super) fn create_class(api: &ApiClient) -> Result<(), Error> {
 }
 
 /// The folders belong to root, as a new file system does: a pod that is not root needs `fsGroup`.
-pub(super) fn offer(api: &ApiClient, node: &Node) -> Result<(), Error> {
-    for number in 1..=VOLUMES_PER_NODE {
+pub(super) fn offer(
+    api: &ApiClient,
+    node: &Node,
+    numbers: impl Iterator<Item = usize>,
+) -> Result<(), Error> {
+    for number in numbers {
         let path = format!("/var/lib/volumes/{number}");
         let folder = node.folder(&path);
         std::fs::create_dir_all(&folder).map_err(Error::file("create", &folder))?;

@@ -158,7 +158,7 @@ impl Worker {
             &mut snapshot,
             &recorded,
             &self.repository,
-            |application| reader.inputs(revision, application),
+            |application| inputs(&reader, revision, application),
             |partial| self.announce(partial),
         )?;
         *self.incomplete() = lacks_source.then(|| Incomplete {
@@ -232,23 +232,21 @@ fn build_all(
     })
 }
 
-impl Reader<'_> {
-    /// None for plain manifests.
-    fn inputs(&self, revision: &Revision, application: &Application) -> Option<Build> {
-        if application.deployer.is_some() {
-            let (id, needs) = (self.source(revision, application).ok()?.0, Needs::More);
-            return Some(Build { id, needs });
-        }
-        let Ok(made) = self.build(revision, application).transpose()? else {
-            return Some(Build::failed(revision));
-        };
-        let needs = if made.built.problems.iter().any(is_unavailable) {
-            Needs::Source
-        } else if made.is_self_contained(application) {
-            Needs::OwnFolder
-        } else {
-            Needs::More
-        };
-        Some(Build { id: made.id, needs })
+/// None for plain manifests.
+fn inputs(reader: &Reader<'_>, revision: &Revision, application: &Application) -> Option<Build> {
+    if application.deployer.is_some() {
+        let (id, needs) = (reader.source(revision, application).ok()?.0, Needs::More);
+        return Some(Build { id, needs });
     }
+    let Ok(made) = reader.build(revision, application).transpose()? else {
+        return Some(Build::failed(revision));
+    };
+    let needs = if made.built.problems.iter().any(is_unavailable) {
+        Needs::Source
+    } else if made.is_self_contained(application) {
+        Needs::OwnFolder
+    } else {
+        Needs::More
+    };
+    Some(Build { id: made.id, needs })
 }

@@ -1,22 +1,16 @@
 //! Reads applications at revisions that are here. Folders of kustomize and Helm are built.
 
 use super::Worker;
-use crate::serve::metrics::GitOperation;
-use regraft_manifests::{Builds, Made, is_unfinished};
+use crate::serve::metrics::{GitOperation, GitResult};
+use regraft_manifests::{Reader, is_unfinished};
 use regraft_model::config::Application;
-use regraft_model::git::ReadError;
+use regraft_model::git::{History, HistoryError, ReadError};
 use regraft_model::problem::Severity;
 use regraft_model::source::{Revision, SourceTree, TreeId};
 use regraft_model::sources::FETCHING;
 use regraft_process::failure;
-use regraft_repo::{Error, Repository};
-use std::sync::{Arc, PoisonError};
-
-/// Reads and builds applications at revisions that are in a clone.
-pub(in crate::serve) struct Reader<'a> {
-    pub(in crate::serve) repository: &'a Repository,
-    pub(in crate::serve) builds: &'a Builds,
-}
+use regraft_repo::Error;
+use std::sync::PoisonError;
 
 /// Reads may lag so many loads behind, and still find the revision before theirs.
 const KEPT_HEADS: usize = 16;
@@ -131,63 +125,25 @@ impl Worker {
         found.ok().flatten()
     }
 
+    pub(super) fn history(
+        &mut self,
+        from: &Revision,
+        to: &Revision,
+        application: &Application,
+    ) -> Result<History, HistoryError> {
+        let fetched = self.ensure(to);
+        let fetched = fetched.map_err(|error| HistoryError::Unreadable(failure::chain(&error)));
+        let history = fetched.and_then(|()| self.reader().history(from, to, application));
+        self.metrics
+            .git(&self.name, GitOperation::History, GitResult::from(&history));
+        history
+    }
+
     pub(super) fn reader(&self) -> Reader<'_> {
         Reader {
             repository: &self.repository,
             builds: &self.builds,
         }
-    }
-}
-
-impl Reader<'_> {
-    pub(in crate::serve) fn source(
-        &self,
-        revision: &Revision,
-        application: &Application,
-    ) -> Result<(TreeId, SourceTree), Error> {
-        if application.deployer.is_some() {
-            let tree = self
-                .builds
-                .followed(self.repository, revision, application)?;
-            return Ok((tree.id.clone(), tree));
-        }
-        let read = self.repository.read(revision, &application.path);
-        let Some(made) = self.build(revision, application)? else {
-            return read.map(|(id, tree)| (id, self.builds.decrypted(tree, application)));
-        };
-        let tree = match read {
-            // The folder is in a source or a submodule.
-            Err(Error::PathMissing { .. } | Error::NotAFolder { .. })
-                if !application.build.sources.is_nothing() =>
-            {
-                SourceTree {
-                    revision: revision.clone(),
-                    ..SourceTree::default()
-                }
-            }
-            read => read?.1,
-        };
-        let has_seed = !application.build.helm.seed_file.is_empty();
-        let tree = SourceTree {
-            seeded_chart: has_seed.then(|| Arc::new(application.clone())),
-            ..tree
-        };
-        Ok((made.id.clone(), made.of(tree, &application.path)))
-    }
-
-    /// What a tool makes of an application; nothing where its manifests are plain.
-    pub(in crate::serve) fn build(
-        &self,
-        revision: &Revision,
-        application: &Application,
-    ) -> Result<Option<Made>, Error> {
-        let tree = self.repository.tree(revision)?;
-        let release = application.name.as_str();
-        let made = self.builds.build(tree, application, release);
-        let made = made.map_err(|error| Error::Request {
-            problem: failure::chain(&error),
-        })?;
-        Ok(made.map(Made::for_clusters))
     }
 }
 

@@ -57,6 +57,8 @@ impl Worker {
             HistoryError::Rewritten => format!("Git no longer has {}", record.from.short()),
             HistoryError::TooLong { limit } => format!("its history has more than {limit} commits"),
         })?;
-        record.replay(&history, |request| self.trial(request).map(|it| *it))
+        record.replay(&history, |request| {
+            self.reader().trial(request).map(|it| *it)
+        })
     }
 }

@@ -70,7 +70,7 @@ impl World {
         let reader = self.reader();
         let build = |application: &Application| {
             before_build(application.name.as_str());
-            reader.inputs(&revision, application)
+            super::inputs(&reader, &revision, application)
         };
         let loaded = previous.complete(&mut snapshot, &[], &self.repository, build, announce);
         assert!(!loaded.unwrap(), "no build lacks a source");

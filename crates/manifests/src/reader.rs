@@ -1,7 +1,6 @@
-//! The history of an application between two revisions, and trial builds of its repairs.
+//! Reads applications, their histories and trial builds of their repairs from a clone.
 
-use super::Worker;
-use crate::serve::metrics::{GitOperation, GitResult};
+use crate::{Builds, Made};
 use regraft_model::config::{Application, CONFIG_FOLDER};
 use regraft_model::git::{History, HistoryError};
 use regraft_model::problem::Severity;
@@ -9,24 +8,82 @@ use regraft_model::source::{Revision, SourceFile, SourceTree, TreeId};
 use regraft_model::sources::is_unavailable;
 use regraft_process::failure;
 use regraft_remedy::{BotSearch, Reads, Revisions, Trial, TrialRequest, built_history, try_out};
-use regraft_repo::Error;
+use regraft_repo::{Error, Repository};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Longest history looked at for an incident: more commits since the last verified revision are no small step back.
 const HISTORY_COMMITS_MAX: usize = 200;
 
-impl Worker {
-    pub(super) fn history(
-        &mut self,
+/// Reads and builds applications at revisions that are in a clone.
+pub struct Reader<'a> {
+    /// The clone.
+    pub repository: &'a Repository,
+    /// Runs kustomize and Helm.
+    pub builds: &'a Builds,
+}
+
+impl Reader<'_> {
+    /// The files of an application, with their build.
+    pub fn source(
+        &self,
+        revision: &Revision,
+        application: &Application,
+    ) -> Result<(TreeId, SourceTree), Error> {
+        if application.deployer.is_some() {
+            let tree = self
+                .builds
+                .followed(self.repository, revision, application)?;
+            return Ok((tree.id.clone(), tree));
+        }
+        let read = self.repository.read(revision, &application.path);
+        let Some(made) = self.build(revision, application)? else {
+            return read.map(|(id, tree)| (id, self.builds.decrypted(tree, application)));
+        };
+        let tree = match read {
+            // The folder is in a source or a submodule.
+            Err(Error::PathMissing { .. } | Error::NotAFolder { .. })
+                if !application.build.sources.is_nothing() =>
+            {
+                SourceTree {
+                    revision: revision.clone(),
+                    ..SourceTree::default()
+                }
+            }
+            read => read?.1,
+        };
+        let has_seed = !application.build.helm.seed_file.is_empty();
+        let tree = SourceTree {
+            seeded_chart: has_seed.then(|| Arc::new(application.clone())),
+            ..tree
+        };
+        Ok((made.id.clone(), made.of(tree, &application.path)))
+    }
+
+    /// What a tool makes of an application; nothing where its manifests are plain.
+    pub fn build(
+        &self,
+        revision: &Revision,
+        application: &Application,
+    ) -> Result<Option<Made>, Error> {
+        let tree = self.repository.tree(revision)?;
+        let release = application.name.as_str();
+        let made = self.builds.build(tree, application, release);
+        let made = made.map_err(|error| Error::Request {
+            problem: failure::chain(&error),
+        })?;
+        Ok(made.map(Made::for_clusters))
+    }
+
+    /// The changes of an application after one revision, up to another.
+    pub fn history(
+        &self,
         from: &Revision,
         to: &Revision,
         application: &Application,
     ) -> Result<History, HistoryError> {
-        let history = self.read_history(from, to, application);
-        let history = history.map(|history| self.with_bot_files(history, application));
-        self.metrics
-            .git(&self.name, GitOperation::History, GitResult::from(&history));
-        history
+        let history = self.read_history(from, to, application)?;
+        Ok(self.with_bot_files(history, application))
     }
 
     /// A failed search must not hold the revert up. Without the files, regraft asks a person to tell the bot.
@@ -40,16 +97,14 @@ impl Worker {
     }
 
     fn read_history(
-        &mut self,
+        &self,
         from: &Revision,
         to: &Revision,
         application: &Application,
     ) -> Result<History, HistoryError> {
         let unreadable = |error: Error| HistoryError::Unreadable(failure::chain(&error));
-        self.ensure(to).map_err(unreadable)?;
         let is_built = |revision| {
-            Ok(application.deployer.is_some()
-                || self.reader().build(revision, application)?.is_some())
+            Ok(application.deployer.is_some() || self.build(revision, application)?.is_some())
         };
         // A revision that a force push removed is reported as such.
         let was_built = self.repository.has(from).and_then(|has| match has {
@@ -67,13 +122,14 @@ impl Worker {
         built_history(self, application, from, line, HISTORY_COMMITS_MAX)
     }
 
-    pub(super) fn trial(&self, request: &TrialRequest) -> Result<Box<Trial>, String> {
+    /// Builds a revision with the edits of a repair.
+    pub fn trial(&self, request: &TrialRequest) -> Result<Box<Trial>, String> {
         let edited = chained(self.repository.trial(&request.parent, &request.edits))?;
         try_out(self, request, &edited).map(Box::new)
     }
 }
 
-impl Revisions for Worker {
+impl Revisions for Reader<'_> {
     fn configuration(&self, at: &Revision) -> Result<SourceTree, String> {
         or_empty(at, self.repository.read(at, CONFIG_FOLDER))
     }
@@ -81,7 +137,7 @@ impl Revisions for Worker {
     fn inputs(&self, at: &Revision, of: &Application) -> Result<Reads, String> {
         if of.deployer.is_some() {
             // An application that cannot be read must not hold up the repairs of others.
-            let read = self.reader().source(at, of);
+            let read = Reader::source(self, at, of);
             let (is_partial, (id, tree)) = (read.is_err(), read.unwrap_or_default());
             return Ok(Reads {
                 id,
@@ -89,7 +145,7 @@ impl Revisions for Worker {
                 is_partial,
             });
         }
-        if let Some(made) = chained(self.reader().build(at, of))? {
+        if let Some(made) = chained(self.build(at, of))? {
             let problems = &made.built.problems;
             return Ok(Reads {
                 id: made.id.clone(),
@@ -113,7 +169,7 @@ impl Revisions for Worker {
     }
 
     fn source(&self, at: &Revision, of: &Application) -> Result<SourceTree, String> {
-        let tree = or_empty(at, self.reader().source(at, of))?;
+        let tree = or_empty(at, Reader::source(self, at, of))?;
         let problems = tree.built.as_ref().map_or(&[][..], |it| &it.problems);
         // A source that is not fetched yet says nothing about the commit.
         match problems.iter().find(|it| is_unavailable(it)) {

@@ -1,0 +1,3 @@
+resources: [mlflow.yaml]
+secretGenerator:
+  - {name: mlflow, envs: [mlflow.env]}

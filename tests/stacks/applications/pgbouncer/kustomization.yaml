@@ -1,0 +1,5 @@
+resources: [pgbouncer.yaml]
+configMapGenerator:
+  - {name: pgbouncer, files: [pgbouncer.ini]}
+secretGenerator:
+  - {name: pgbouncer, files: [userlist.txt]}

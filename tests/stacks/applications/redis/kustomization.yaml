@@ -1,0 +1,3 @@
+resources: [redis.yaml]
+configMapGenerator:
+  - {name: redis, files: [redis.conf]}

@@ -1,0 +1,84 @@
+# The stacks of `cargo xtask plays`. Each application is a folder of `applications/`; Traefik stands before every stack.
+# `{NAME}` is a captured value, `{number}` a random one, and `{text}` a text of up to 4,000 bytes.
+stacks:
+  forge:
+    applications: [postgresql, pgbouncer, redis, gitea, gitea-routes]
+    authorization: token {token}
+    login:
+      pod: gitea
+      run: >-
+        gitea admin user create --config /tmp/app.ini --admin --username team --password only-for-plays
+        --email team@example.com --must-change-password=false --access-token | grep -oE '[0-9a-f]{40}'
+    setup:
+      - {request: POST /api/v1/user/repos, body: '{"name": "docs", "auto_init": true}'}
+      - {request: POST /api/v1/repos/team/docs/issues, body: '{"title": "Notes"}'}
+      - {request: POST /api/v1/repos/team/docs/milestones, body: '{"title": "Next"}'}
+    visitsPerSecond: 1.5
+    visits:
+      - [{request: GET /explore/repos, anonymous: true, expect: /team/docs}]
+      - [{request: GET /team/docs/raw/branch/main/README.md, anonymous: true, expect: "# docs"}]
+      - [{request: GET /api/v1/user}]
+      - [{request: GET /api/v1/users/team, anonymous: true}]
+      - [{request: GET /api/v1/repos/team/docs/issues/1}]
+      - [{request: GET /api/v1/repos/team/docs/milestones}]
+      - [{request: PATCH /api/v1/repos/team/docs/milestones/1, body: '{"description": "{text}"}'}]
+    missing: /{number}
+  tracking:
+    applications: [postgresql, mlflow, nginx]
+    authorization: Basic dGVhbTpvbmx5LWZvci1wbGF5cw==
+    setup:
+      - {request: POST /api/2.0/mlflow/runs/create, body: '{"experiment_id": "0"}', capture: {run: /run/info/run_id}}
+      - {request: PUT /api/2.0/mlflow-artifacts/artifacts/model.txt, body: weights}
+    visitsPerSecond: 2
+    visits:
+      - [{request: "GET /api/2.0/mlflow/experiments/get?experiment_id=0"}]
+      - [{request: "GET /api/2.0/mlflow/runs/get?run_id={run}"}]
+      - [{request: POST /api/2.0/mlflow/runs/set-tag, body: '{"run_id": "{run}", "key": "step", "value": "{number}"}'}]
+      - [{request: GET /api/2.0/mlflow-artifacts/artifacts/model.txt, expect: weights}]
+      - [{request: PUT /api/2.0/mlflow-artifacts/artifacts/notes.txt, body: "{text}"}]
+    missing: /api/2.0/mlflow/{number}
+  jobs:
+    applications: [redis, flower, worker]
+    authorization: Basic dGVhbTpvbmx5LWZvci1wbGF5cw==
+    visitsPerSecond: 1.5
+    visits:
+      - - {request: POST /jobs/api/task/send-task/celery.accumulate, body: '{"args": [1]}', capture: {task: /task-id}}
+        - {request: "GET /jobs/api/task/result/{task}", afterSeconds: 4, expect: SUCCESS}
+      - [{request: GET /jobs/api/task/types}]
+    missing: /jobs/{number}
+
+# Everyday commits. Each replaces the end of a line by the other one.
+routines:
+  - {file: gitea/values.yaml, either: ["tag: 1.25.4", "tag: 1.25.5"], author: "renovate[bot]"}
+  - {file: gitea/values.yaml, either: ["memory: 512Mi", "memory: 640Mi"]}
+  - {file: gitea-routes/middlewares.yaml, either: ["burst: 30", "burst: 40"]}
+  - {file: pgbouncer/pgbouncer.yaml, either: [":1.18", ":1.18-r1"], author: "renovate[bot]"}
+  - {file: postgresql/postgresql.yaml, either: [":17", ":17-r1"], author: "renovate[bot]"}
+  - {file: redis/redis.yaml, either: ["redis:7", "redis:7-r1"], author: "renovate[bot]"}
+  - {file: mlflow/mlflow.yaml, either: [":3.3.2", ":3.3.2-r1"]}
+  - {file: nginx/nginx.yaml, either: [":1.22", ":1.22-r1"], author: "renovate[bot]"}
+  - {file: nginx/nginx.conf, either: ["timeout 60s;", "timeout 90s;"]}
+  - {file: flower/flower.yaml, either: [":5.5", ":5.5-r1"]}
+  - {file: worker/values.yaml, either: ['"5.5"', '"5.5-r1"']}
+  - {file: traefik/traefik.yaml, either: [":3.7", ":3.7-r1"], author: "renovate[bot]"}
+
+# Failures outside Git: commands in a pod. Without commands, the network drops the packets to that pod.
+accidents:
+  - {name: repositories vanish, pod: gitea, begin: mv /data/repositories/team /data/lost, end: mv /data/lost /data/repositories/team}
+  - {name: artifacts vanish, pod: mlflow, begin: mv /data/artifacts/model.txt /data/lost, end: mv /data/lost /data/artifacts/model.txt}
+  - name: the password expires
+    pod: postgresql
+    begin: psql -U postgres -c "ALTER ROLE app VALID UNTIL '2020-01-01'" -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'"
+    end: psql -U postgres -c "ALTER ROLE app VALID UNTIL 'infinity'"
+  - name: the database turns read-only
+    pod: postgresql
+    begin: psql -U postgres -c "ALTER SYSTEM SET default_transaction_read_only = on" -c "SELECT pg_reload_conf()"
+    end: psql -U postgres -c "ALTER SYSTEM RESET ALL" -c "SELECT pg_reload_conf()"
+  - name: a grant is revoked
+    pod: postgresql
+    begin: psql -U postgres app -c "REVOKE UPDATE ON ALL TABLES IN SCHEMA public FROM app"
+    end: psql -U postgres app -c "GRANT UPDATE ON ALL TABLES IN SCHEMA public TO app"
+  - {name: Redis is full, pod: redis, begin: redis-cli config set maxmemory 1, end: redis-cli config set maxmemory 100mb}
+  - {name: Redis turns into a replica, pod: redis, begin: redis-cli replicaof 127.0.0.1 1, end: redis-cli replicaof no one}
+  - {name: the network drops packets to PostgreSQL, pod: postgresql}
+  - {name: the network drops packets to Redis, pod: redis}

@@ -1,0 +1,186 @@
+//! The recording of one play: the world, and not regraft's view of it. So it outlives changes of queries and events.
+//!
+//! ```text
+//! start ─ calm ─> first event ─ commits, an accident, visitors ─> end        (then the undoing, which gives the label)
+//! ```
+//!
+//! Times are milliseconds since the Unix epoch. A file is JSON, packed by `xz`.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use regraft_testbed::Program;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The name of the cluster in all plays.
+pub const CLUSTER: &str = "production";
+/// A recording begins with this long a calm. It is a multiple of each scrape interval.
+pub const CALM_MS: i64 = 90_000;
+
+/// Everything that happened in the namespaces of one stack.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Recording {
+    /// What was done, and its effect on visitors.
+    pub truth: Truth,
+    /// The start of the calm.
+    pub start_ms: i64,
+    /// The last recorded moment.
+    pub end_ms: i64,
+    /// The repository as a Git bundle, in Base64.
+    pub bundle: String,
+    /// Its address in Argo CD's objects.
+    pub url: String,
+    /// Its tip at the start.
+    pub base: String,
+    /// All objects at the start, and then their changes.
+    pub objects: Vec<WatchEvent>,
+    /// The scraped samples.
+    pub series: Vec<Series>,
+    /// The logs of all containers.
+    pub logs: Vec<Log>,
+}
+
+/// The facts by which a play is judged. regraft sees none of them but the commits.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Truth {
+    /// It decides all choices of the play.
+    pub seed: u64,
+    /// The name of the stack.
+    pub stack: String,
+    /// Whether Argo CD deploys.
+    pub beside_argo_cd: bool,
+    /// The visitors' verdict.
+    pub label: Label,
+    /// Each step, with its time.
+    pub steps: Vec<(i64, String)>,
+    /// The commits, oldest first.
+    pub pushes: Vec<Push>,
+    /// The share of visits that failed in the last minutes.
+    pub failed_share: f64,
+    /// The first failed visit since the change or the accident.
+    pub first_failure_ms: Option<i64>,
+    /// All visits.
+    pub visits: Vec<Visit>,
+}
+
+/// The visitors' verdict on a play.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Label {
+    /// They fail, and the revert of the generated commit cures them.
+    Harmful,
+    /// They do not fail, or only while pods restart.
+    Harmless,
+    /// They fail, and the end of an accident cures them while all commits stay.
+    Outside,
+}
+
+/// A commit on the tracked branch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Push {
+    /// When it was pushed.
+    pub at_ms: i64,
+    /// Its id.
+    pub commit: String,
+    /// The one file that it changes.
+    pub file: String,
+    /// Whether the generator made it. Only such a commit can be harmful.
+    pub is_generated: bool,
+}
+
+/// One visit.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Visit {
+    /// When it began.
+    pub at_ms: i64,
+    /// Whether an answer was missing, late or wrong.
+    pub is_failed: bool,
+}
+
+/// One event of a watch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct WatchEvent {
+    /// When it arrived.
+    pub at_ms: i64,
+    /// Whether the object is gone.
+    pub is_deleted: bool,
+    /// The whole object.
+    pub object: Value,
+}
+
+/// The samples of one time series.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Series {
+    /// With `__name__`.
+    pub labels: BTreeMap<String, String>,
+    /// When each sample was scraped.
+    pub times_ms: Vec<i64>,
+    /// As Prometheus writes them.
+    pub values: Vec<String>,
+}
+
+/// The log of one run of a container.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Log {
+    /// The pod's namespace.
+    pub namespace: String,
+    /// The pod's UID.
+    pub uid: String,
+    /// The container's name.
+    pub container: String,
+    /// The container's restarts before this run.
+    pub restarts: u64,
+    /// Each with its time.
+    pub lines: Vec<(i64, String)>,
+}
+
+impl Recording {
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// If it is no recording, or `xz` is missing.
+    pub fn read(path: &Path) -> Result<Self> {
+        let unpack = Program::new("xz").args(["--decompress", "--stdout"]);
+        let text = unpack.args([path]).run()?;
+        serde_json::from_str(&text).with_context(|| format!("read {}", path.display()))
+    }
+
+    /// Writes it into a folder, as `NAME.json.xz`.
+    ///
+    /// # Errors
+    /// If the file cannot be written, or `xz` is missing.
+    pub fn write(&self, folder: &Path) -> Result<()> {
+        let path = folder.join(format!("{}.json", self.truth.name()));
+        std::fs::write(&path, serde_json::to_vec(self)?)
+            .with_context(|| format!("write {}", path.display()))?;
+        Program::new("xz").args([path]).run()?;
+        Ok(())
+    }
+}
+
+impl Truth {
+    /// `LABEL-DEPLOYER-STACK-SEED`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let group = self.label.group(self.beside_argo_cd);
+        format!("{group}-{}-{}", self.stack, self.seed)
+    }
+
+    /// The commit that makes visitors fail.
+    #[must_use]
+    pub fn culprit(&self) -> Option<&Push> {
+        let generated = self.pushes.iter().find(|push| push.is_generated);
+        generated.filter(|_| self.label == Label::Harmful)
+    }
+}
+
+impl Label {
+    /// `LABEL-DEPLOYER`.
+    #[must_use]
+    pub fn group(self, beside_argo_cd: bool) -> String {
+        let deployer = if beside_argo_cd { "argocd" } else { "own" };
+        format!("{self:?}-{deployer}").to_lowercase()
+    }
+}

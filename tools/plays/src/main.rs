@@ -1,0 +1,133 @@
+//! `cargo xtask plays`: a seeded generator changes stacks of real programs, and visitors judge each change.
+//!
+//! ```text
+//! stacks.yaml ─> Site: one stack with its repository, deployer and Visitors ─> Script ─> play ─> Recording
+//!                 └─ Stage: one real node, Argo CD, Prometheus and the Journal of all sites
+//! ```
+#![expect(clippy::print_stdout, reason = "progress goes to standard output")]
+
+mod catalogue;
+mod journal;
+mod mutation;
+mod quota;
+mod record;
+mod script;
+mod site;
+mod stage;
+mod visitors;
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::atomic::AtomicU64;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use clap::Parser;
+use regraft_testbed::realnode::{self, confined};
+use regraft_testbed::{TestDir, unix_time_ms};
+
+use crate::catalogue::Catalogue;
+use crate::quota::Quota;
+use crate::site::Site;
+use crate::stage::Stage;
+
+/// A site that does not recover from a play is replaced, so many times at most.
+const MAX_REPLACEMENTS: usize = 5;
+
+/// Plays seeded faults on real programs, and records them
+#[derive(Parser)]
+#[command(name = "plays")]
+struct Options {
+    /// The folder of the recordings; those in it count
+    folder: PathBuf,
+    /// How many recordings: 40 % harmful, 40 % harmless, 20 % outside Git; half of each beside Argo CD
+    #[arg(long, default_value_t = 150)]
+    count: usize,
+    /// The seed of the first play
+    #[arg(long)]
+    seed: u64,
+    /// The stacks, which take turns
+    #[arg(long, value_delimiter = ',', default_value = "forge,tracking,jobs")]
+    stacks: Vec<String>,
+    /// How many stacks run side by side
+    #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u8).range(2..=30))]
+    jobs: u8,
+    /// Set by this program for itself: the folder to play in
+    #[arg(long, hide = true)]
+    confined: Option<PathBuf>,
+}
+
+fn main() -> ExitCode {
+    let options = Options::parse();
+    let played = match &options.confined {
+        Some(dir) => play_all(&options, dir),
+        None => confine(),
+    };
+    if let Err(error) = played {
+        eprintln!("{error:#}");
+        return ExitCode::FAILURE;
+    }
+    ExitCode::SUCCESS
+}
+
+fn confine() -> Result<()> {
+    let mut dir = TestDir::new("plays")?;
+    let mut arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
+    arguments.extend(["--confined".into(), dir.path().into()]);
+    let status = confined::run(arguments)?;
+    ensure!(status.code().is_some(), "interrupted");
+    if !status.success() {
+        dir.keep();
+        realnode::remove_data(dir.path());
+    }
+    ensure!(status.success(), "logs are in {}", dir.path().display());
+    Ok(())
+}
+
+fn play_all(options: &Options, dir: &Path) -> Result<()> {
+    for name in &options.stacks {
+        Catalogue::read(name)?;
+    }
+    let jobs = usize::from(options.jobs);
+    let quota = Quota::new(&options.folder, options.count)?;
+    let stage = Stage::start(dir, jobs * (1 + MAX_REPLACEMENTS))?;
+    let seeds = AtomicU64::new(options.seed);
+    let work = |job: usize| {
+        let stack = &options.stacks[job / 2 % options.stacks.len()];
+        for replacement in 0..=MAX_REPLACEMENTS {
+            let number = replacement * jobs + job;
+            let site = Site::start(&stage, number, stack, job % 2 == 1);
+            match site.and_then(|site| record::fill(&site, &quota, &seeds)) {
+                Ok(()) => return,
+                Err(error) => println!("site {number} ({stack}) has ended: {error:#}"),
+            }
+        }
+    };
+    std::thread::scope(|scope| {
+        for job in 0..jobs {
+            scope.spawn(move || work(job));
+        }
+    });
+    ensure!(
+        quota.is_met(),
+        "recordings are missing: run again with a new --seed"
+    );
+    Ok(())
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A play follows a timetable.
+fn wait_until(at_ms: i64) {
+    while let Ok(left_ms @ 1..) = u64::try_from(at_ms - unix_time_ms()) {
+        std::thread::park_timeout(Duration::from_millis(left_ms));
+    }
+}
+
+fn text(value: &serde_json::Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

@@ -1,0 +1,223 @@
+//! The event loop of one member, with its replicated state in memory.
+
+use anyhow::{Result, bail, ensure};
+use prost::Message;
+use regraft_alongside::{GitAccess, Rule, Signing};
+use regraft_engine::{
+    Effect, Engine, Event, Proof, ProposeOutcome, Role, Settings, TrackedRepository,
+};
+use regraft_manifests::Builds;
+use regraft_model::{MemberId, Mode, Seconds, Timestamp};
+use regraft_plays::{CLUSTER, Recording};
+use regraft_state::command::{COMMAND_FORMAT, Envelope, NEWEST_FORMAT, Stamped};
+use regraft_state::operation::{Operation, RaiseFormat, Request};
+use regraft_state::store::Memory;
+use regraft_testbed::TestDir;
+
+use crate::calm;
+use crate::cluster::Cluster;
+use crate::git::{BRANCH, Git, REPOSITORY};
+use crate::meter::Meter;
+use crate::score::Outcome;
+
+const MEMBER: MemberId = MemberId(1);
+/// The default `pollInterval`.
+const POLL: Seconds = Seconds(30);
+/// The member starts once its first rates have a full window.
+const FIRST_WINDOW_MS: i64 = 4 * 60_000;
+/// An engine that answers itself so often at one moment would never stop.
+const MAX_ROUNDS: usize = 1000;
+
+struct Member<'a> {
+    engine: Engine,
+    store: Memory,
+    index: u64,
+    git: Git<'a>,
+    cluster: Cluster<'a>,
+    meter: Meter,
+    outcome: Outcome,
+    now: Timestamp,
+}
+
+/// Replays one recording in mode `auto`.
+///
+/// # Errors
+/// If a program cannot start, or a build or a query fails.
+pub fn replay(mut recording: Recording, builds: &Builds) -> Result<Outcome> {
+    calm::prolong(&mut recording);
+    let dir = TestDir::new("replay")?;
+    let cluster = Cluster::new(std::mem::take(&mut recording.objects), &recording.logs);
+    let mut member = Member {
+        engine: engine(&recording, cluster.installation.clone()),
+        store: Memory::default(),
+        index: 0,
+        git: Git::open(&recording, dir.path(), builds)?,
+        meter: Meter::start(dir.path(), &recording.series)?,
+        cluster,
+        outcome: Outcome::new(&recording.truth),
+        now: Timestamp(recording.start_ms - calm::PAST_MS + FIRST_WINDOW_MS),
+    };
+    member.start()?;
+    member.run_until(Timestamp(recording.start_ms))?;
+    let statuses = &member.engine.view().statuses;
+    let is_ready =
+        !statuses.is_empty() && statuses.values().all(|status| status.verified.is_some());
+    ensure!(
+        is_ready,
+        "not all is verified in the calm:\n{:#}",
+        member.outcome
+    );
+    member.run_until(Timestamp(recording.end_ms))?;
+    Ok(member.outcome)
+}
+
+fn engine(recording: &Recording, installation: String) -> Engine {
+    let own = (!recording.truth.beside_argo_cd).then(|| TrackedRepository {
+        name: REPOSITORY.into(),
+        branch: BRANCH.into(),
+        poll: POLL,
+        branch_template: Default::default(),
+    });
+    let repositories = own.into_iter().collect();
+    let mut engine = Engine::new(Settings {
+        member: MEMBER,
+        installation,
+        repositories,
+    });
+    engine.enable_logs();
+    if recording.truth.beside_argo_cd {
+        engine.enable_alongside(regraft_alongside::Settings {
+            hubs: [CLUSTER.into()].into(),
+            git: vec![GitAccess {
+                url: recording.url.clone(),
+                configured: None,
+                poll: POLL,
+                branch_template: Default::default(),
+                signing: Signing::Unsigned,
+            }],
+            rules: vec![Rule {
+                mode: Some(Mode::Auto),
+                ..Rule::default()
+            }],
+            ..Default::default()
+        });
+    }
+    engine
+}
+
+impl Member<'_> {
+    fn start(&mut self) -> Result<()> {
+        let request = Some(Request::RaiseFormat(RaiseFormat {
+            format: NEWEST_FORMAT,
+        }));
+        self.append(&Envelope::of_operation(
+            "replay",
+            Operation {
+                request,
+                ..Operation::default()
+            },
+        ))?;
+        let pairs = self.store.0.clone().into_iter().collect();
+        self.send(vec![Event::Restored {
+            index: self.index,
+            pairs,
+        }])
+    }
+
+    fn run_until(&mut self, end: Timestamp) -> Result<()> {
+        let (mut tick, mut tip) = (self.now, self.git.tip(self.now));
+        while self.now < end && !self.outcome.has_pushed() {
+            // The webhook comes before the writes that it leads to.
+            if std::mem::replace(&mut tip, self.git.tip(self.now)) != tip {
+                self.send(vec![Event::Pushed(REPOSITORY.into())])?;
+            }
+            let mut events = self.cluster.advance(self.now);
+            if self.now >= tick {
+                tick = tick.plus(Seconds(1));
+                events.extend(self.meter.advance(self.now)?);
+                events.extend([self.role(), Event::Tick]);
+            }
+            self.send(events)?;
+            self.now = self.cluster.next_at().map_or(tick, |at| at.min(tick));
+        }
+        Ok(())
+    }
+
+    fn role(&self) -> Event {
+        Event::Role(Role {
+            leader: Some(MEMBER),
+            members: vec![MEMBER],
+            confirmed: Some(Proof {
+                at: self.now,
+                index: self.index,
+            }),
+            ..Role::default()
+        })
+    }
+
+    fn send(&mut self, mut events: Vec<Event>) -> Result<()> {
+        for _ in 0..MAX_ROUNDS {
+            if events.is_empty() || self.outcome.has_pushed() {
+                return Ok(());
+            }
+            for effect in self.engine.on(std::mem::take(&mut events), self.now) {
+                self.outcome.note(&effect, self.engine.view(), self.now);
+                self.perform(effect, &mut events)?;
+            }
+        }
+        bail!("the engine never rests: {events:?}")
+    }
+
+    fn perform(&mut self, effect: Effect, answers: &mut Vec<Event>) -> Result<()> {
+        match effect {
+            Effect::Propose { id, command } => {
+                let (replicated, response) = self.append(&Envelope {
+                    client: "replay".to_owned(),
+                    sequence: self.index + 1,
+                    actor: "replay".to_owned(),
+                    format: COMMAND_FORMAT,
+                    command: serde_json::to_vec(&command)?,
+                    operation: None,
+                })?;
+                let (index, response) = (self.index, serde_json::from_slice(&response)?);
+                let outcome = ProposeOutcome::Answered { index, response };
+                answers.extend([replicated, Event::Proposed { id, outcome }]);
+            }
+            Effect::Watch { kinds, .. } => answers.extend(self.cluster.watch(kinds)),
+            Effect::Apply(request) => self.cluster.apply(*request, self.now),
+            Effect::ReadLogs(request) => answers.push(self.cluster.read_logs(request, self.now)),
+            Effect::Inspect(request) => answers.push(Event::Inspected {
+                target: request.target,
+                number: request.number,
+                outcome: Ok(Default::default()),
+            }),
+            Effect::Admit {
+                incident, request, ..
+            } => answers.push(Event::Admitted {
+                incident,
+                request,
+                objections: Vec::new(),
+            }),
+            Effect::Measure {
+                spec, namespaces, ..
+            } => {
+                (self.meter.spec, self.meter.namespaces) = (spec, namespaces.into_keys().collect());
+            }
+            Effect::Focus { workloads, .. } => self.meter.focus = workloads,
+            other => answers.extend(self.git.answer(other, self.now)?),
+        }
+        Ok(())
+    }
+
+    fn append(&mut self, envelope: &Envelope) -> Result<(Event, Vec<u8>)> {
+        self.index += 1;
+        let entry = Stamped {
+            stamped_ms: self.now.0,
+            command: envelope.encode_to_vec(),
+        };
+        let applied = regraft_state::apply(&self.store, self.index, &entry.encode_to_vec())?;
+        let (index, writes) = (self.index, applied.batch.writes.clone());
+        self.store.write(applied.batch);
+        Ok((Event::Replicated { index, writes }, applied.response))
+    }
+}
