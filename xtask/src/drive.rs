@@ -1,4 +1,4 @@
-//! The drivers that use the real parts: `demo`, `bench` and `incidents`, binaries of the testbed.
+//! The drivers that use the real parts: `demo`, `bench`, `incidents`, `plays` and `replay`.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -79,6 +79,22 @@ pub(crate) fn drive(
     run_alone(workspace, &prepared, driver, command, args)
 }
 
+/// A replay needs no member, so it does not wait for the build of one.
+pub(crate) fn replay(workspace: &Workspace, args: &[String]) -> Result<()> {
+    let parts = [
+        Part::RocksDb,
+        Part::SystemTools,
+        Part::Prometheus,
+        Part::Builder,
+    ];
+    let (prepared, binaries) = bootstrap::prepare_beside(workspace, parts, |prepared| {
+        build(workspace, prepared, Profile::Dev, &["replay"])
+    })?;
+    let mut command = Command::new(binaries.join("replay"));
+    command.args(args);
+    run_alone(workspace, &prepared, "replay", command, args)
+}
+
 /// Runs a driver, which must leave nothing running unless it is told to keep it.
 pub(crate) fn run_alone(
     workspace: &Workspace,
@@ -90,6 +106,7 @@ pub(crate) fn run_alone(
     let before = leftovers::running(workspace, prepared);
     command
         .current_dir(&workspace.root)
+        .env("CARGO_MANIFEST_DIR", workspace.root.join("tools/testbed"))
         .envs([leftovers::mark()]);
     command.envs(prepared.environment());
     let status = command

@@ -79,6 +79,18 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<String>,
     },
+    /// Play seeded faults on real programs, and record them
+    Plays {
+        /// The folder for the recordings, --seed N, --count N, --jobs N; see --help after --
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
+    /// Replay the recorded plays through the engine, and print the score
+    Replay {
+        /// Parts of the names of recordings, --story, --folder DIR, -o json; see --help after --
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
     /// Try what is shipped as users run it
     Accept {
         #[command(subcommand)]
@@ -275,6 +287,12 @@ fn act(cli: &Cli) -> Result<()> {
             };
             drive::drive(&workspace, "incidents", Profile::Dev, parts, args)
         }
+        Command::Plays { args } => {
+            let mut parts = Parts::Node.and([bootstrap::Part::StackImages]);
+            parts.extend(Deployer::ArgoCd.require(&workspace)?);
+            drive::drive(&workspace, "plays", Profile::Dev, parts, args)
+        }
+        Command::Replay { args } => drive::replay(&workspace, args),
         Command::Accept { what } => accept::accept(&workspace, what),
         Command::Build { release: true } => build(&workspace, Profile::Release),
         Command::Build { release: false } => build(&workspace, Profile::Dev),

@@ -7,12 +7,15 @@ use serde_json::Value;
 pub(crate) const PAST_MS: i64 = 15 * 60_000;
 /// Only the end of the calm is repeated in logs: its start may hold a pod's first lines.
 const LOG_PERIOD_MS: i64 = 60_000;
+/// The added time shows the objects of the calm's end: at its start, the previous play may still replace pods.
+/// Kubernetes rounds times down to seconds, so the last second belongs to the play.
+const SETTLED_MS: i64 = CALM_MS - 1000;
 
 pub(crate) fn prolong(recording: &mut Recording) {
     let start_ms = recording.start_ms;
     for event in &mut recording.objects {
-        age(&mut event.object, start_ms);
-        if event.at_ms < start_ms {
+        age(&mut event.object, start_ms + SETTLED_MS);
+        if event.at_ms < start_ms + SETTLED_MS {
             event.at_ms = 0;
         }
     }
@@ -24,14 +27,14 @@ pub(crate) fn prolong(recording: &mut Recording) {
     }
 }
 
-/// Everything before the calm happened before the added time.
-fn age(value: &mut Value, start_ms: i64) {
+/// Moves the times before `settled_ms` back by the added time.
+fn age(value: &mut Value, settled_ms: i64) {
     match value {
-        Value::Array(items) => items.iter_mut().for_each(|item| age(item, start_ms)),
-        Value::Object(fields) => fields.values_mut().for_each(|field| age(field, start_ms)),
+        Value::Array(items) => items.iter_mut().for_each(|item| age(item, settled_ms)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| age(field, settled_ms)),
         Value::String(text) if text.ends_with('Z') => {
             if let Ok(at) = text.parse::<jiff::Timestamp>()
-                && at.as_millisecond() < start_ms
+                && at.as_millisecond() < settled_ms
             {
                 *text = (at - jiff::SignedDuration::from_millis(PAST_MS)).to_string();
             }

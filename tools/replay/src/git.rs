@@ -107,8 +107,12 @@ impl<'a> Git<'a> {
                 request,
             },
             Effect::Commit {
-                incident, request, ..
+                incident,
+                mut request,
+                ..
             } => {
+                // Beside a deployer, the engine names the repository after its URL.
+                request.repository = REPOSITORY.into();
                 self.remote
                     .git(["branch", "--force", BRANCH, &self.tip(now).0])?;
                 let permit: Permit = Arc::new(|| Ok(()));

@@ -91,6 +91,17 @@ pub(super) fn build(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
     Ok(found)
 }
 
+/// Packs the images of `tests/stacks` that the cache lacks.
+pub(super) fn stack_images(workspace: &Workspace) -> Result<Vec<(String, PathBuf)>> {
+    let _lock = super::cache::lock(&workspace.cache, "stacks")?;
+    let folder = workspace.cache.join("stacks");
+    std::fs::create_dir_all(&folder)?;
+    packages::install_missing(&["python3-pip"])?;
+    packages::update()?;
+    run::shown(Command::new(workspace.root.join("tests/stacks/images.sh")).arg(&folder))?;
+    Ok(vec![("REGRAFT_STACK_IMAGES".to_owned(), folder)])
+}
+
 /// What this machine lacks to run real containers, if anything.
 pub(crate) fn missing_for_nodes() -> Option<&'static str> {
     let groups = std::fs::read_to_string("/proc/self/cgroup").unwrap_or_default();

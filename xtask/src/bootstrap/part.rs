@@ -37,6 +37,7 @@ pub(crate) enum Part {
     /// Argo Rollouts and Flagger.
     Delivery,
     Nodes,
+    StackImages,
     Released,
 }
 
@@ -119,6 +120,7 @@ impl Part {
             Self::Flux => Deployer::Flux.find(workspace),
             Self::Delivery => delivery::build(workspace),
             Self::Nodes => node::build(workspace),
+            Self::StackImages => node::stack_images(workspace),
             Self::Released => released::build(workspace, so_far),
         }
     }

@@ -13,6 +13,7 @@ const PARTS: [(Part, &[&str]); 14] = [
         Part::SystemTools,
         &[
             "node/", "repo/", "source/", "testbed/", "trial/", "ship/", "replica/", "wal/",
+            "replay/",
         ],
     ),
     (
@@ -48,6 +49,7 @@ const PARTS: [(Part, &[&str]); 14] = [
             "node/people::browser",
             "node/scenarios::load",
             "node/scenarios::received",
+            "replay/",
             "telemetry/",
         ],
     ),
@@ -60,6 +62,7 @@ const PARTS: [(Part, &[&str]); 14] = [
             "member/",
             "node/",
             "remedy/",
+            "replay/",
             "repo/",
             "source/",
         ],

@@ -1,0 +1,36 @@
+//! Some recordings that regraft gets right stay right. `cargo xtask replay` scores all, the misses too.
+
+use anyhow::{Result, ensure};
+use regraft_manifests::Builds;
+use regraft_plays::Recording;
+use regraft_replay::replay;
+
+fn expect_right(names: &[&str]) -> Result<()> {
+    let folder = regraft_testbed::checkout().join("tests/stacks/recordings");
+    let builds = Builds::default();
+    for name in names {
+        let recording = Recording::read(&folder.join(format!("{name}.json.xz")))?;
+        let outcome = replay(recording, &builds)?;
+        ensure!(outcome.is_right(), "{outcome:#}");
+    }
+    Ok(())
+}
+
+#[test]
+fn a_harmful_commit_is_reverted_or_proposed() -> Result<()> {
+    expect_right(&[
+        "harmful-argocd-forge-1171",
+        "harmful-argocd-tracking-1001",
+        "harmful-own-jobs-1005",
+    ])
+}
+
+#[test]
+fn a_harmless_commit_stays_without_a_page() -> Result<()> {
+    expect_right(&["harmless-argocd-forge-1006", "harmless-own-tracking-1047"])
+}
+
+#[test]
+fn a_failure_outside_git_pages_once_and_spares_the_commit_close_by() -> Result<()> {
+    expect_right(&["outside-own-jobs-1056", "outside-own-tracking-1128"])
+}
