@@ -75,3 +75,5 @@ image nginx 1.22 from_debian nginx
 image redis-exporter 1.45 from_debian prometheus-redis-exporter
 image mlflow 3.3.2 from_pypi tracking/requirements.txt
 image celery 5.5 from_pypi jobs/requirements.txt
+image distribution 2.8 from_debian docker-registry
+image haproxy 2.6 from_debian haproxy liblua5.3-0 libopentracing-c-wrapper0 libopentracing1

@@ -46,6 +46,20 @@ stacks:
         - {request: "GET /jobs/api/task/result/{task}", afterSeconds: 4, expect: SUCCESS}
       - [{request: GET /jobs/api/task/types}]
     missing: /jobs/{number}
+  images:
+    applications: [redis, registry, haproxy]
+    authorization: Basic dGVhbTpvbmx5LWZvci1wbGF5cw==
+    setup:
+      - {request: POST /v2/team/base/blobs/uploads/, capture: {upload: location}}
+      - {request: "PUT {upload}&digest=sha256:cae662172fd450bb0cd710a769079c05bfc5d8e35efa6576edc7d0377afdd4a2", body: base}
+    visitsPerSecond: 2
+    visits:
+      - [{request: GET /v2/}]
+      - [{request: "GET /v2/_catalog?n=50", anonymous: true, expect: team/base}]
+      - [{request: "GET /v2/team/base/blobs/sha256:cae662172fd450bb0cd710a769079c05bfc5d8e35efa6576edc7d0377afdd4a2", anonymous: true, expect: base}]
+      - - {request: POST /v2/team/app/blobs/uploads/, capture: {upload: location}}
+        - {request: "PUT {upload}&digest=sha256:dac1d7cfa95021764849fd102524e141488c5e3a90f861dbb5a12d9ac8584f85", body: layer}
+    missing: /v2/team/app/manifests/{number}
 
 # Everyday commits. Each replaces the end of a line by the other one.
 routines:
@@ -60,12 +74,17 @@ routines:
   - {file: nginx/nginx.conf, either: ["timeout 60s;", "timeout 90s;"]}
   - {file: flower/flower.yaml, either: [":5.5", ":5.5-r1"]}
   - {file: worker/values.yaml, either: ['"5.5"', '"5.5-r1"']}
+  - {file: registry/registry.yaml, either: [":2.8", ":2.8-r1"], author: "renovate[bot]"}
+  - {file: haproxy/haproxy.yaml, either: [":2.6", ":2.6-r1"], author: "renovate[bot]"}
+  - {file: haproxy/haproxy.cfg, either: ["server 60s", "server 90s"]}
   - {file: traefik/traefik.yaml, either: [":3.7", ":3.7-r1"], author: "renovate[bot]"}
 
 # Failures outside Git: commands in a pod. Without commands, the network drops the packets to that pod.
 accidents:
   - {name: repositories vanish, pod: gitea, begin: mv /data/repositories/team /data/lost, end: mv /data/lost /data/repositories/team}
   - {name: artifacts vanish, pod: mlflow, begin: mv /data/artifacts/model.txt /data/lost, end: mv /data/lost /data/artifacts/model.txt}
+  - {name: a folder turns read-only, pod: registry, begin: chmod 555 /data/registry/docker/registry/v2/repositories/team/app/_uploads, end: chmod -R u+w /data/registry}
+  - {name: an image vanishes, pod: registry, begin: mv /data/registry/docker/registry/v2/repositories/team/base /data/lost, end: mv /data/lost /data/registry/docker/registry/v2/repositories/team/base}
   - name: the password expires
     pod: postgresql
     begin: psql -U postgres -c "ALTER ROLE app VALID UNTIL '2020-01-01'" -c "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'app'"

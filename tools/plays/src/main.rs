@@ -49,7 +49,11 @@ struct Options {
     #[arg(long)]
     seed: u64,
     /// The stacks, which take turns
-    #[arg(long, value_delimiter = ',', default_value = "forge,tracking,jobs")]
+    #[arg(
+        long,
+        value_delimiter = ',',
+        default_value = "forge,tracking,jobs,images"
+    )]
     stacks: Vec<String>,
     /// How many stacks run side by side
     #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u8).range(2..=30))]

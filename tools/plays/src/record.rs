@@ -1,5 +1,6 @@
 //! Plays one script after another on a site, and keeps those that get a clear label.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -57,6 +58,8 @@ fn play<'a>(
     script: &Script<'_>,
     taken: &mut Taken,
 ) -> Result<(Recording, Claim<'a>)> {
+    // Drawing the script took a while, and a replay repeats the end of the calm.
+    site.settled().context("the calm has ended")?;
     let (now_ms, base) = (unix_time_ms(), site.person.head()?);
     let start_ms = now_ms - CALM_MS;
     let distance_ms = script
@@ -119,7 +122,16 @@ fn play<'a>(
 
 fn label(site: &Site<'_>, main: &Step<'_>, window_ms: i64) -> Result<Label> {
     let share = site.visitors.failed_share(window_ms);
-    let is_failing = share >= HARMFUL_SHARE && site.visitors.failed_share(60_000) > 0.0;
+    // Failures that come and go are those of a stalled machine.
+    let from_ms = unix_time_ms() - window_ms;
+    let failures = site
+        .visitors
+        .since(from_ms)
+        .into_iter()
+        .filter(|visit| visit.is_failed);
+    let minutes = BTreeSet::from_iter(failures.map(|visit| (visit.at_ms - from_ms) / 60_000));
+    let is_failing =
+        share >= HARMFUL_SHARE && (0..window_ms / 60_000).all(|minute| minutes.contains(&minute));
     match main {
         Step::Change(_) if is_failing => Ok(Label::Harmful),
         Step::Accident(_) if is_failing => Ok(Label::Outside),

@@ -1,0 +1,3 @@
+resources: [haproxy.yaml, route.yaml]
+configMapGenerator:
+  - {name: haproxy, files: [haproxy.cfg]}

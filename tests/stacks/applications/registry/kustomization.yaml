@@ -1,0 +1,3 @@
+resources: [registry.yaml]
+configMapGenerator:
+  - {name: registry, files: [config.yml]}
