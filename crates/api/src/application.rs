@@ -12,6 +12,7 @@ use regraft_model::health::Health;
 use regraft_model::id::{
     ApplicationName, ClusterName, Fence, IncidentId, MemberId, RepositoryName, TargetKey,
 };
+use regraft_model::impact::VerifiedBy;
 use regraft_model::incident::{Incident, OutcomeKind};
 use regraft_model::problem::Problem;
 use regraft_model::source::Revision;
@@ -58,6 +59,9 @@ pub struct ApplicationDocument {
     pub verified: Option<Revision>,
     /// When it had been healthy for that long.
     pub verified_at: Option<Timestamp>,
+    /// What regraft saw of it. Absent if an earlier version verified it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verified_by: Option<VerifiedBy>,
     /// How many it has.
     pub workloads: u32,
     /// Confirmed failures.
@@ -358,6 +362,7 @@ pub(crate) fn target(
         health: status.health,
         since: status.health_since,
         applied_at: status.applied.map(|applied| applied.at),
+        verified_by: status.verified.as_ref().and(status.verified_by),
         verified_at: status.verified.as_ref().map(|verified| verified.at),
         verified: status.verified.map(|verified| verified.revision),
         workloads: status.workloads,

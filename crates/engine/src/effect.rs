@@ -118,6 +118,13 @@ pub enum Effect {
         /// The suspects; none to stop.
         workloads: BTreeSet<ObjectKey>,
     },
+    /// Read the raw counts of exactly these namespaces scrape by scrape. It follows a `Counted`, and is answered by the next ones.
+    CountClosely {
+        /// Cluster.
+        cluster: ClusterName,
+        /// Those with a release nearby, or with an impact.
+        namespaces: BTreeSet<String>,
+    },
     /// Stop reading the metrics of a cluster. Not answered.
     Unmeasure {
         /// Cluster.

@@ -187,6 +187,15 @@ pub enum Event {
         /// The gauges of pods.
         samples: Vec<Sample>,
     },
+    /// The raw counts that were due, several times an interval.
+    Counted {
+        /// Which cluster.
+        cluster: ClusterName,
+        /// Their source.
+        spec: MetricsSpec,
+        /// The counts.
+        counts: Vec<regraft_model::measure::Counts>,
+    },
     /// The volumes and clocks of a cluster whose metrics are read, every few intervals.
     Surveyed {
         /// Which cluster.

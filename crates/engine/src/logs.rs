@@ -28,6 +28,8 @@ const FORBIDDEN_PERIOD: Seconds = Seconds(60);
 const SAME_NEED: Seconds = Seconds(30);
 /// No comparison begins while the logs of so many workloads of a cluster are read. That leaves room for failures.
 const MAX_COMPARED: usize = 32;
+/// A worker's lines of so long ago show what is usual. The newest lines of a busy one span only seconds.
+const USUAL_WORK: Seconds = Seconds(180);
 
 /// Asks for pieces of the logs of one workload's pods.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +79,7 @@ enum Need {
     Impact,
     OldPods,
     NewPods,
+    Work,
 }
 
 impl LogReader {
@@ -114,7 +117,10 @@ impl LogReader {
                 .service(key)
                 .and_then(|service| service.impact.as_ref());
             let may_fail = !observed.census.has_only_ready_pods(key) || !status.troubles.is_empty();
-            let is_wanted = is_comparing || is_compared || may_fail || impact.is_some();
+            let may_stall = (logs.has(key) || logs.workloads() < MAX_COMPARED / 2)
+                && is_worker_near_change(target, status, key);
+            let is_wanted =
+                may_stall || is_comparing || is_compared || may_fail || impact.is_some();
             let Some(workload) = is_wanted.then(|| observed.live.get(key)).flatten() else {
                 continue;
             };
@@ -137,7 +143,16 @@ impl LogReader {
                     .retain(|need, _| !matches!(need, Need::OldPods | Need::NewPods));
             }
             let since = impact.map(|impact| errors_since(target, impact.since));
-            let reads = watch.reads(&view, logs, since, target.now);
+            let mut reads = watch.reads(&view, logs, since, target.now);
+            if may_stall {
+                let sample = Sample {
+                    view: &view,
+                    logs,
+                    comparison: None,
+                };
+                let serving = [sample.serving_earlier(USUAL_WORK), sample.serving()].concat();
+                reads.extend((!serving.is_empty()).then_some((Need::Work, serving)));
+            }
             watch.ask(target, key, reads, out);
         }
         let awaited = self
@@ -227,6 +242,20 @@ impl Watch {
     }
 }
 
+/// Whether a workload calls others and has no Service, and a change may stop its work. A deployer replaces its pods before
+/// regraft knows the commit, so a sync under way counts too.
+fn is_worker_near_change(target: Target<'_>, status: &TargetStatus, key: &ObjectKey) -> bool {
+    let is_syncing = status.deployer.is_some()
+        && status.verified.is_some()
+        && status.sync.state == SyncState::OutOfSync;
+    let is_near = target
+        .measured
+        .is_some_and(|measured| measured.counted_closely.contains(&key.namespace));
+    let service = status.traffic.service(key);
+    (is_syncing || is_near)
+        && service.is_some_and(|service| service.addresses.is_empty() && !service.calls.is_empty())
+}
+
 /// Whether Git asks for other inputs of a workload than the verified ones.
 fn is_unverified(
     target: Target<'_>,
@@ -272,7 +301,10 @@ fn awaits_verification(target: Target<'_>, key: &ObjectKey) -> bool {
     open.flat_map(Incident::outages).any(|(cluster, blame)| {
         *cluster == target.key.cluster
             && blame.origin == *key
-            && blame.impact.kind == ImpactKind::ErrorLines
+            && matches!(
+                blame.impact.kind,
+                ImpactKind::ErrorLines | ImpactKind::StalledWork
+            )
     })
 }
 

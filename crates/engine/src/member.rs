@@ -8,9 +8,11 @@ use crate::pull_requests::PullRequests;
 use crate::security::Journals;
 use regraft_model::apply::KindVersion;
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::ImpactKind;
+use regraft_model::impact::{Impact, ImpactKind};
 use regraft_model::operation::{Progress, Stage};
-use regraft_model::{ApplicationName, ClusterName, MemberId, SyncReason, TargetKey, Timestamp};
+use regraft_model::{
+    ApplicationName, ClusterName, Incident, MemberId, ObjectKey, SyncReason, TargetKey, Timestamp,
+};
 use regraft_remedy::{Outage, may_start_outage, outages_in};
 use regraft_state::record::Assignment;
 use regraft_state::store::Write;
@@ -104,6 +106,26 @@ impl MemberState {
             let (statuses, incidents) = (&self.view.statuses, self.view.incidents.values());
             self.outages = outages_in(&clusters.collect(), statuses, incidents);
         }
+    }
+
+    pub(crate) fn statuses_in(&self, cluster: &ClusterName) -> impl Iterator<Item = &TargetStatus> {
+        self.view
+            .statuses
+            .values()
+            .filter(move |status| status.key.cluster == *cluster)
+    }
+
+    /// The origins in a cluster for which incidents are open, each with its impact.
+    pub(crate) fn blamed_impacts(&self, cluster: &ClusterName) -> BTreeMap<&ObjectKey, &Impact> {
+        let open = self
+            .incidents
+            .values()
+            .filter(|incident| incident.is_open());
+        let here = open
+            .flat_map(Incident::outages)
+            .filter(|(other, _)| *other == cluster);
+        here.map(|(_, blame)| (&blame.origin, &blame.impact))
+            .collect()
     }
 
     /// Whether any target in a cluster reports rates of requests.
@@ -314,7 +336,7 @@ fn include<K: Ord + Clone>(
 fn has_rates(status: &TargetStatus) -> bool {
     let services = status.traffic.services.iter();
     let mut watched = services.flat_map(|service| &service.watched);
-    watched.any(|kind| *kind != ImpactKind::ErrorLines)
+    watched.any(|kind| !matches!(kind, ImpactKind::ErrorLines | ImpactKind::StalledWork))
 }
 
 /// Whether a target declares an object of another application.

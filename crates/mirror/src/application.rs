@@ -8,6 +8,7 @@ use regraft_api::ApplicationDocument;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::id::IncidentId;
+use regraft_model::impact::VerifiedBy;
 use regraft_model::text::{one_line, quoted};
 use regraft_model::time::{Seconds, Timestamp};
 use serde_json::{Value, json};
@@ -68,10 +69,14 @@ fn conditions(target: &ApplicationDocument) -> Value {
         _ => (synced, sync_reason),
     };
     let is_verified = target.verified.is_some() && target.verified == target.revision;
+    let mut verified = json!({"type": "Verified", "status": truth(is_verified)});
+    if is_verified && target.verified_by == Some(VerifiedBy::ReadyPods) {
+        verified["reason"] = json!("ReadyPodsOnly");
+    }
     json!([
         {"type": "Ready", "status": ready, "reason": ready_reason},
         {"type": "Synced", "status": synced, "reason": sync_reason},
         {"type": "Healthy", "status": healthy, "reason": target.health},
-        {"type": "Verified", "status": truth(is_verified)},
+        verified,
     ])
 }

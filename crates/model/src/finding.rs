@@ -46,6 +46,8 @@ words! {
         RunFailed => "RunFailed",
         /// Argo Rollouts, Flagger or Helm gave up the newest version.
         RolloutAborted => "RolloutAborted",
+        /// A queue grows, or a worker has stopped its work; since format 5.
+        StalledWork => "StalledWork",
     }
 }
 
@@ -61,7 +63,11 @@ impl FailureClass {
     pub const fn is_measured(self) -> bool {
         matches!(
             self,
-            Self::HighErrorRate | Self::HighLatency | Self::LostTraffic | Self::AlertFiring
+            Self::HighErrorRate
+                | Self::HighLatency
+                | Self::LostTraffic
+                | Self::AlertFiring
+                | Self::StalledWork
         )
     }
 }
@@ -315,6 +321,9 @@ pub struct TargetStatus {
     /// The other installations that have its objects; since format 5.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub held_by: BTreeSet<String>,
+    /// The evidence behind `verified`; since format 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verified_by: Option<crate::impact::VerifiedBy>,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched

@@ -1,4 +1,4 @@
-//! What users feel, who calls whom, and what changed. Each target reports its part, and `remedy::outage` joins the parts.
+//! What users feel, who calls whom, and what changed. Each target reports its part, and `remedy::explain` joins the parts.
 //!
 //! All of this is replicated, and exists since format 4. A service is named `namespace/name`, after its workload or its Service.
 
@@ -10,7 +10,7 @@ use crate::source::Revision;
 use crate::time::{Seconds, Timestamp};
 use crate::words;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 words! {
     /// How a service fails its users.
@@ -27,6 +27,8 @@ words! {
         LostTraffic => "lostTraffic",
         /// Its pods fail. A status reports that as a finding or a notice.
         Pods => "pods",
+        /// Its queue grows, or its usual log lines have stopped; since format 5.
+        StalledWork => "stalledWork",
     }
 }
 
@@ -40,6 +42,7 @@ impl ImpactKind {
             Self::Latency => FailureClass::HighLatency,
             Self::LostTraffic => FailureClass::LostTraffic,
             Self::Pods => FailureClass::NotReady,
+            Self::StalledWork => FailureClass::StalledWork,
         }
     }
 }
@@ -99,6 +102,15 @@ pub struct Impact {
     pub lag: Seconds,
     /// The measured and the normal values, for people. Never the text of a log.
     pub evidence: String,
+    /// The harm began after this time, if counts or logs show that; since format 5, as all that follow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_before: Option<Timestamp>,
+    /// The proxies, as `namespace/name`, if the requests do not get past them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub proxies: BTreeSet<String>,
+    /// Whether the rejected requests may have come on top of the usual ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_uncertain: bool,
 }
 
 impl Impact {
@@ -116,11 +128,21 @@ impl Impact {
             is_shared: false,
             lag: Seconds(0),
             evidence,
+            not_before: None,
+            proxies: BTreeSet::new(),
+            is_uncertain: false,
         }
     }
 
+    /// Whether counts prove that requests fail, and since when.
+    #[must_use]
+    pub fn has_dated_errors(&self) -> bool {
+        self.kind == ImpactKind::Errors && self.not_before.is_some() && !self.is_uncertain
+    }
+
     /// Of two impacts on one service, the higher one counts. Lost traffic says least: it is mostly the effect of another fault.
-    fn precedence(&self) -> (bool, bool, u8, bool) {
+    #[must_use]
+    pub fn precedence(&self) -> impl Ord + use<> {
         let proof = match self.stage {
             ImpactStage::Ending => 0,
             ImpactStage::Beginning => 1,
@@ -133,6 +155,8 @@ impl Impact {
             !self.is_shared,
             proof,
             kind == ImpactKind::Errors,
+            self.not_before.is_some(),
+            !self.is_uncertain,
         )
     }
 }
@@ -147,16 +171,34 @@ pub struct Traffic {
     /// The unverified changes and the recent verified ones, oldest first; at most [`Traffic::MAX_CHANGES`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ObjectChange>,
+    /// At most [`Traffic::MAX_ROUTES`]; since format 5.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub routes: Vec<Route>,
+}
+
+/// An Ingress, an IngressRoute or a route of the Gateway API.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Route {
+    /// The route.
+    pub object: ObjectKey,
+    /// The Services of each rule, by the name that a proxy's metrics give it.
+    pub backends: BTreeMap<String, BTreeSet<String>>,
+    /// Its middlewares, TLS settings and gateways.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub uses: BTreeSet<String>,
 }
 
 impl Traffic {
     /// Most changes of one target.
     pub const MAX_CHANGES: usize = 64;
+    /// Most routes of one target.
+    pub const MAX_ROUTES: usize = 256;
 
     /// Whether it says nothing.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.services.is_empty() && self.changes.is_empty()
+        self.services.is_empty() && self.changes.is_empty() && self.routes.is_empty()
     }
 
     /// The changes since the verified revision.
@@ -233,7 +275,8 @@ impl ServiceStatus {
         if other.kind != ImpactKind::LostTraffic && kept.contrast == Contrast::Unknown {
             kept.contrast = other.contrast;
         }
-        if other.kind == kept.kind {
+        // Rates blur an onset that counts have dated.
+        if other.kind == kept.kind && kept.not_before.is_none() {
             kept.since = kept.since.min(other.since);
             (kept.size, kept.peak) = (kept.size.max(other.size), kept.peak.max(other.peak));
         }
@@ -259,11 +302,57 @@ pub struct ObjectChange {
     /// Set once its revision is verified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification: Option<Verification>,
+    /// Set once its rollout is complete; since format 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_effect: Option<InEffect>,
+}
+
+/// The time in which a change reached the requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InEffect {
+    /// It reached none before.
+    pub from: Timestamp,
+    /// It reached all by then.
+    pub until: Timestamp,
+}
+
+words! {
+    /// What regraft saw of a revision before it verified it; since format 5.
+    pub enum VerifiedBy {
+        /// Requests succeeded: its own, or those of its callers.
+        Requests => "requests",
+        /// Its pods were ready, and no metric shows its requests.
+        ReadyPods => "readyPods",
+    }
 }
 
 impl ObjectChange {
     /// An older change explains no new impact.
     pub const MAX_AGE: Seconds = Seconds(3600);
+    /// A member records an apply a moment after its first write, and a proxy follows it a moment later.
+    const SLACK: Seconds = Seconds(3);
+    /// The default progress deadline of a Deployment.
+    const MAX_ROLLOUT: Seconds = Seconds(600);
+
+    /// Whether it may have come before an impact began.
+    #[must_use]
+    pub fn precedes(&self, impact: &Impact) -> bool {
+        self.at <= impact.since.plus(Self::SLACK)
+    }
+
+    /// Whether an impact with a dated onset may have begun while it took effect.
+    #[must_use]
+    pub fn coincides_with(&self, impact: &Impact) -> bool {
+        let under_way = InEffect {
+            from: self.at,
+            until: self.at.plus(Self::MAX_ROLLOUT),
+        };
+        let InEffect { from, until } = self.in_effect.unwrap_or(under_way);
+        let overlaps = |not_before| {
+            from <= impact.since.plus(Self::SLACK) && not_before <= until.plus(Self::SLACK)
+        };
+        self.precedes(impact) && impact.not_before.is_some_and(overlaps)
+    }
 
     /// The revision to go back to, if it is not the verified one.
     #[must_use]
@@ -321,6 +410,21 @@ impl ObjectKey {
     #[must_use]
     pub fn is_scale(&self) -> bool {
         self.group == "autoscaling" && self.kind == "Scale"
+    }
+
+    /// Whether a change of it takes effect in pods: it is a workload, or holds settings.
+    #[must_use]
+    pub fn reaches_pods(&self) -> bool {
+        self.holds_settings() || self.workload_kind().is_long_running()
+    }
+
+    /// Whether it leads requests from a proxy to Services.
+    #[must_use]
+    pub fn is_route(&self) -> bool {
+        matches!(
+            self.kind.as_str(),
+            "Ingress" | "IngressRoute" | "HTTPRoute" | "GRPCRoute" | "HTTPProxy"
+        )
     }
 
     /// Whether it is a ConfigMap or a Secret. The kubelet brings a change of one to running pods only after a while.

@@ -36,6 +36,7 @@ pub mod link;
 pub mod measure;
 pub mod node;
 pub mod object;
+pub mod observation;
 pub mod operation;
 pub mod order;
 pub mod owner;
@@ -79,6 +80,7 @@ pub use id::{
 pub use incident::{Class, Incident, Outcome, Phase, Step};
 pub use invariant::InvariantId;
 pub use object::{Object, ObjectKey};
+pub use observation::Observation;
 pub use plan::{Edit, Guard, GuardResult, Plan};
 pub use playbook::{Issue, Remedy};
 pub use problem::{Location, Problem, Severity};

@@ -93,6 +93,44 @@ words! {
     }
 }
 
+words! {
+    /// What a series of raw counts has at each scrape.
+    pub enum Count {
+        /// The successful answers since the previous scrape.
+        Succeeded => "succeeded",
+        /// Those that turn the request away, as with a 4xx status.
+        Rejected => "rejected",
+        /// Those that send it elsewhere, perhaps to a login page.
+        Redirected => "redirected",
+        /// Those with a failure of the server.
+        Failed => "failed",
+        /// The errors that a proxy answers by itself. They name no service.
+        Unrouted => "unrouted",
+        /// The length of a queue.
+        Waiting => "waiting",
+    }
+}
+
+/// The steps in one interval of counts that are read scrape by scrape.
+pub const STEPS_AN_INTERVAL: u64 = 12;
+/// A counter that was not scraped for so long counts from zero.
+pub const COUNTER_MEMORY: crate::Seconds = crate::Seconds(300);
+
+/// All raw counts of some namespaces in one period.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Counts {
+    /// The namespaces.
+    pub namespaces: std::collections::BTreeSet<String>,
+    /// The exclusive start.
+    pub after: Timestamp,
+    /// The inclusive end.
+    pub until: Timestamp,
+    /// A value comes at most this long after its scrape.
+    pub step: crate::Seconds,
+    /// With those of proxies in any namespace.
+    pub series: Vec<Series<Count>>,
+}
+
 /// One value of a gauge.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sample {

@@ -1,9 +1,9 @@
 //! Checks every invariant of a plan against the case, independently of the planner.
 
-use crate::blame::repaired;
 use crate::bots::check::check_bot_release;
 use crate::case::Case;
 use crate::edit::{diff_hash, restored};
+use crate::explain::repaired;
 use crate::guards;
 use crate::history::{self, OPTIONS, changed_paths, objects_of, path_of, same_file};
 use crate::message::{MAX_SUBJECT_CHARS, trailers};

@@ -2,8 +2,8 @@
 //!
 //! Assumptions: manifests show a database only by the words in a pod's settings.
 
-use crate::blame::findings;
 use crate::case::{Basis, Case};
+use crate::explain::findings;
 use crate::history::{InputHistory, objects_of};
 use crate::revert::{Changes, Revert, touched_objects};
 use crate::trial::Reader;

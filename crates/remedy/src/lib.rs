@@ -1,10 +1,9 @@
 //! Turns evidence and history into a diagnosis, a plan and a commit message.
 //!
 //! ```text
-//!       ┌─ outage ── graph ── suspects ──┐
-//! Case ─┼─ failing workloads ── blame ── revert ── trial build ──┐
-//!       │                                                        ├─> pipeline: guards, plan, check ──> Decision
-//!       └─ signal ── ladder: the playbook's rules ── actions ────┘
+//!                  ┌─ a commit ── revert ── trial build ───────────────────────┐
+//! Case ── explain ─┤                                                           ├─> pipeline: guards, plan, check ──> Decision
+//!                  └─ another cause ── ladder: the playbook's rules ── actions ┘
 //! ```
 //!
 //! It restores bytes that Git already holds, and writes others only as the value of a field or as an operation's file. It never
@@ -13,17 +12,16 @@
 
 mod actions;
 mod admission;
-mod blame;
 mod bots;
 mod case;
 mod chart_version;
 mod check;
 mod decide;
-mod diagnosis;
 mod difference;
 mod directives;
 mod downgrade;
 mod edit;
+mod explain;
 mod guards;
 mod hindsight;
 mod history;
@@ -34,7 +32,6 @@ mod message;
 mod nodes;
 pub mod operation;
 mod options;
-mod outage;
 mod partial;
 mod pipeline;
 mod record;
@@ -60,19 +57,19 @@ pub use bots::{BOT_REPEATS, BotSearch, UNDONE_BY_BOT, bot_page, undone_by_bot};
 pub use case::{Basis, Case, Decision};
 pub use check::{Violation, check};
 pub use decide::decide;
-pub use diagnosis::{ALREADY_PAGED, diagnose, is_covered, next_action, suspects};
 pub use difference::rendered_difference;
 pub use edit::{diff_hash, fingerprint, identity, inputs_are_back, restored, undone};
+pub use explain::bottleneck::bottleneck;
+pub use explain::{
+    ALREADY_PAGED, Failing, Graph, Outage, Recovery, diagnose, is_covered, is_repaired_by,
+    may_start_outage, next_action, outages, outages_in, recovery, suspects,
+};
 pub use guards::{CHANGED_OUTSIDE_GIT, is_unwanted, limit_ends_at, unwanted_since};
 pub use hindsight::{done_by_hand, grade, is_verified};
 pub use hooks::hooks_not_undone;
 pub use ladder::{left_standing, owed};
 pub use message::notes::notes;
 pub use nodes::{Objection, Standing, storm_against, storm_for};
-pub use outage::bottleneck::bottleneck;
-pub use outage::{
-    Failing, Outage, Recovery, is_repaired_by, may_start_outage, outages, outages_in, recovery,
-};
 pub use record::{Decided, Record};
 pub use regraft_model::git::{INCIDENT_TRAILER, PLAN_TRAILER};
 /// Ranking has a crate of its own; this name was here first.

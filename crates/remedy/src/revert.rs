@@ -382,7 +382,7 @@ fn check_superseded(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), St
             case.history.from.short()
         );
         // A new incident would find the same, again and again.
-        let fails_with_them = crate::blame::findings(case).any(|(_, finding)| {
+        let fails_with_them = crate::explain::findings(case).any(|(_, finding)| {
             let inputs = states.tip().inputs.get(&finding.symptom.workload);
             finding.outage.is_none()
                 && inputs.is_some_and(|inputs| inputs.as_ref() == Some(&finding.inputs))

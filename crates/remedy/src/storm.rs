@@ -4,7 +4,7 @@
 //! Guarantees: `stormWorkloads` and `stormPercent` are the only thresholds. A workload counts once, however many clusters
 //! and applications run it. A failure is as old as its trouble, whichever class it has now.
 
-use crate::diagnosis::{Graph, external_cause_in, outside};
+use crate::explain::{Graph, external_cause_in, outside};
 use regraft_model::finding::{Change, FailureClass, TargetStatus, Template};
 use regraft_model::{
     ApplicationName, Cause, ClusterName, Finding, Health, Incident, ObjectKey, Policy, StepReason,
@@ -93,7 +93,7 @@ pub(crate) fn storm_without(
     now: Timestamp,
     is_explained: impl Fn(&TargetStatus, &Finding) -> bool,
 ) -> Option<Storm> {
-    let graph = LazyCell::new(|| Graph::of(statuses));
+    let graph = LazyCell::new(|| Graph::of_findings(statuses));
     let failures = statuses
         .values()
         .flat_map(|status| status.findings.iter().map(move |finding| (status, finding)))

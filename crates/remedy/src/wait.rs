@@ -1,6 +1,6 @@
 //! What an incident waits for. Each wait becomes one sentence, with its end and its way out.
 
-use crate::diagnosis::next_action;
+use crate::explain::next_action;
 use regraft_model::{Cause, Incident, Timestamp};
 use std::fmt;
 

@@ -58,6 +58,8 @@ pub enum Feature {
     Details,
     /// Plans name the other applications that they change, and teams approve for their own.
     Consent,
+    /// Statuses have routes, dated onsets, stalled work, and the evidence of a verification.
+    Onsets,
 }
 
 impl Feature {
@@ -70,7 +72,7 @@ impl Feature {
             | TakeOver | DetailedAudit => TROUBLE_FORMAT,
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
-            Serving | Details | Consent => EFFECT_FORMAT,
+            Serving | Details | Consent | Onsets => EFFECT_FORMAT,
         }
     }
 }

@@ -4,7 +4,7 @@ use crate::error::Error;
 use crate::query::{Gives, Query};
 use crate::source::Protocol;
 use regraft_model::Timestamp;
-use regraft_model::measure::{Call, Gauge, Metric, Sample, Series};
+use regraft_model::measure::{Call, Count, Gauge, Metric, Sample, Series};
 use serde::Deserialize;
 use serde::de::{Deserializer, SeqAccess, Visitor};
 use std::borrow::Cow;
@@ -130,6 +130,25 @@ pub(crate) fn calls(
         );
     }
     Ok(series)
+}
+
+/// The raw counts of each controller.
+pub(crate) fn counts(place: &str, body: &[u8]) -> Result<Vec<Series<Count>>, Error> {
+    let rows = matrix(place, body)?
+        .result
+        .into_iter()
+        .filter(Row::is_named);
+    let series = rows.filter_map(|row| {
+        Some(Series {
+            metric: *Count::ALL
+                .iter()
+                .find(|count| count.as_str() == row.metric.outcome)?,
+            namespace: row.metric.namespace.into_owned(),
+            controller: row.metric.controller.into_owned(),
+            values: row.values.0,
+        })
+    });
+    Ok(series.collect())
 }
 
 /// The labels of each series.

@@ -42,6 +42,8 @@ pub(crate) struct Scope<'a> {
     pub(crate) pods: Option<&'a str>,
     /// The time over which rates are taken.
     pub(crate) window: Seconds,
+    /// Whether the increases of counters take the place of their rates.
+    pub(crate) counts_raw: bool,
 }
 
 impl Scope<'_> {

@@ -1,7 +1,12 @@
 //! The metrics of one source as a store spells them, and their rates in PromQL.
 
 use crate::attribution::{Scope, TARGET, label_replace};
-use crate::source::{CALL_SOURCES, Library, Naming, RESOURCE, SOURCES, Source};
+use crate::query::{MAX_BY_SHAPE, is_plain_name};
+use crate::source::{
+    CALL_SOURCES, CLIENT_WORDS, Library, Naming, PREFIXED, RESOURCE, SOURCES, Source,
+};
+use regraft_model::Seconds;
+use regraft_model::measure::COUNTER_MEMORY;
 use std::collections::BTreeSet;
 
 /// Labels that tell the replicas of a Prometheus apart. Each replica has the same series.
@@ -53,13 +58,31 @@ impl Family {
     }
 
     /// Those that count the requests that workloads serve, the best first.
-    pub(crate) fn of_servers() -> impl Iterator<Item = Self> {
-        SOURCES.iter().flat_map(Self::spellings)
+    pub(crate) fn of_servers(names: &BTreeSet<String>) -> impl Iterator<Item = Self> {
+        let prefixed = names.iter().filter_map(|name| Self::with_prefix(name));
+        SOURCES
+            .iter()
+            .flat_map(Self::spellings)
+            .chain(prefixed.take(MAX_BY_SHAPE))
+    }
+
+    /// Many programs put their own name before a usual one, as in `mlflow_http_request_total`.
+    fn with_prefix(name: &str) -> Option<Self> {
+        let (source, prefix) = PREFIXED
+            .iter()
+            .find_map(|source| Some((source, name.strip_suffix(source.requests)?)))?;
+        let is_about_calls = prefix.split('_').any(|word| CLIENT_WORDS.contains(&word));
+        let is_known = SOURCES.iter().any(|known| known.requests == name);
+        (is_plain_name(name) && !is_about_calls && !is_known).then(|| Self {
+            source,
+            requests: name.to_owned(),
+            histogram: format!("{prefix}{}", source.histogram),
+        })
     }
 
     pub(crate) fn all() -> impl Iterator<Item = Self> {
         let clients = CALL_SOURCES.iter().map(|calls| &calls.source);
-        Self::of_servers().chain(clients.flat_map(Self::spellings))
+        SOURCES.iter().chain(clients).flat_map(Self::spellings)
     }
 
     /// Whether its labels have dots. No syntax for such a matcher works in every store, so its queries have none.
@@ -79,7 +102,8 @@ impl Family {
     pub(crate) fn request_rates(&self, scope: &Scope<'_>, keep: &[&str]) -> Vec<String> {
         let outcomes = self.source.outcomes.iter().map(|(label, _)| *label);
         let keep: Vec<&str> = outcomes.chain(keep.iter().copied()).collect();
-        let is_native = scope.has(&self.histogram)
+        let is_native = !scope.counts_raw
+            && scope.has(&self.histogram)
             && self.requests.strip_suffix("_count") == Some(&self.histogram);
         let has_counter = scope.has(&self.requests);
         if !has_counter && !is_native {
@@ -149,7 +173,11 @@ impl Family {
         // `irate` takes the last two scrapes, so a short spike of one pod is soon over. Few stores have it for native histograms.
         let is_instant = scope.pods.is_some() && metric != self.histogram;
         let function = if is_instant { "irate" } else { "rate" };
-        let mut rate = format!("{function}({series}[{}s])", scope.window.0);
+        let mut rate = if scope.counts_raw {
+            increase(&series, scope.window)
+        } else {
+            format!("{function}({series}[{}s])", scope.window.0)
+        };
         for dotted in DOTTED_LABELS.iter().filter(|_| self.is_dotted()) {
             let plain = dotted.replace('.', "_");
             if labels.contains(plain.as_str()) {
@@ -158,6 +186,17 @@ impl Family {
         }
         format!("sum by({})({rate})", Vec::from_iter(labels).join(","))
     }
+}
+
+/// What counters have gained in a step. PromQL's `increase` extrapolates, and misses the first value of a new series.
+pub(crate) fn increase(series: &str, step: Seconds) -> String {
+    let (once, step) = (format!("max without({})", REPLICA_LABELS.join(",")), step.0);
+    let now = format!("{once}(last_over_time({series}[{step}s]))");
+    let before = format!(
+        "{once}(last_over_time({series}[{}s] offset {step}s))",
+        COUNTER_MEMORY.0
+    );
+    format!("({now}-{before}>=0 or {now})")
 }
 
 /// The series of the first expression, and those of the second that it lacks.

@@ -43,11 +43,12 @@ pub(crate) fn of_pods(
         labels,
         namespaces: &namespaces,
         pods: Some(&pods),
+        counts_raw: false,
         window,
     };
     let mut queries = Vec::new();
     let by_pod = format!("{NAMESPACE},{POD}");
-    for latency in Family::of_servers().flat_map(|family| family.latencies(&scope, &by_pod)) {
+    for latency in Family::of_servers(names).flat_map(|family| family.latencies(&scope, &by_pod)) {
         let query = (Gauge::Latency, latency);
         // Two sources may share a histogram.
         if !queries.contains(&query) {

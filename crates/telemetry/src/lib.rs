@@ -16,6 +16,7 @@ mod answer;
 mod ask;
 mod attribution;
 mod calls;
+mod counts;
 mod direct;
 mod discover;
 mod error;
@@ -31,6 +32,7 @@ mod source;
 mod status;
 
 pub use ask::{Ask, AskError, MAX_ANSWER_BYTES};
+pub use counts::CountReader;
 pub use direct::{Credentials, direct};
 pub use discover::{Found, choose, discover};
 pub use error::Error;

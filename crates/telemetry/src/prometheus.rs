@@ -217,13 +217,19 @@ impl Prometheus {
         (is_fresh && known.is_whole).then(|| Arc::clone(&known.names))
     }
 
-    fn known_names(&self) -> Arc<BTreeSet<String>> {
+    pub(crate) fn has_own_requests(&self) -> bool {
+        self.own
+            .iter()
+            .any(|query| matches!(query.replaces(), Some(Metric::Requests | Metric::Errors)))
+    }
+
+    pub(crate) fn known_names(&self) -> Arc<BTreeSet<String>> {
         let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let names = known.as_ref().map(|known| Arc::clone(&known.names));
         names.unwrap_or_default()
     }
 
-    fn scope<'a>(
+    pub(crate) fn scope<'a>(
         &'a self,
         names: &'a BTreeSet<String>,
         namespaces: &'a str,
@@ -234,6 +240,7 @@ impl Prometheus {
             labels: &self.labels,
             namespaces,
             pods: None,
+            counts_raw: false,
             window: range.window,
         }
     }

@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) const OUTCOME: &str = "regraft_outcome";
 /// Most bytes of the names in one query, which may stand in it four times: proxies refuse a request line above 8 KiB.
 const MAX_NAMESPACES_BYTES: usize = 1024;
+/// Most metrics of one sort that are recognised by the end of their name. Each takes queries of its own.
+pub(crate) const MAX_BY_SHAPE: usize = 32;
 /// Longest name of a namespace.
 const MAX_NAMESPACE_BYTES: usize = 63;
 
@@ -63,6 +65,18 @@ pub(crate) fn labels(labels: &BTreeMap<String, String>) -> String {
 
 /// Namespaces as queries name them, in as few groups as fit. A name that no namespace can have has no metrics.
 pub(crate) fn groups(namespaces: &BTreeSet<String>) -> Vec<String> {
+    groups_within(namespaces, MAX_NAMESPACES_BYTES)
+}
+
+/// Whether a metric's name may stand in a query as it is.
+pub(crate) fn is_plain_name(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+}
+
+pub(crate) fn groups_within(namespaces: &BTreeSet<String>, max_bytes: usize) -> Vec<String> {
     let is_letter = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     let can_be = |name: &&String| {
         (1..=MAX_NAMESPACE_BYTES).contains(&name.len()) && name.bytes().all(is_letter)
@@ -70,7 +84,7 @@ pub(crate) fn groups(namespaces: &BTreeSet<String>) -> Vec<String> {
     let mut groups: Vec<String> = Vec::new();
     for name in namespaces.iter().filter(can_be) {
         match groups.last_mut() {
-            Some(group) if group.len() + 1 + name.len() <= MAX_NAMESPACES_BYTES => {
+            Some(group) if group.len() + 1 + name.len() <= max_bytes => {
                 group.push('|');
                 group.push_str(name);
             }
@@ -94,7 +108,7 @@ pub(crate) fn all(scope: &Scope<'_>) -> Vec<Query> {
             queries.push(query);
         }
     };
-    for family in Family::of_servers() {
+    for family in Family::of_servers(scope.names) {
         let protocol = family.source.protocol;
         for rates in family.request_rates(scope, &[]) {
             add(Gives::Requests, protocol, requests(family.source, rates));
@@ -173,6 +187,7 @@ pub(crate) fn given(names: &BTreeSet<String>) -> BTreeSet<Metric> {
         labels: "",
         namespaces: "",
         pods: None,
+        counts_raw: false,
         window: Seconds(1),
     };
     let queries = all(&nobody).into_iter();
@@ -277,6 +292,7 @@ mod tests {
             labels: &labels(&[("cluster".to_owned(), r#"ea"st"#.to_owned())].into()),
             namespaces: "pay|shop",
             pods: None,
+            counts_raw: false,
             window: Seconds(60),
         })
     }
@@ -301,7 +317,7 @@ mod tests {
             .map(|number| format!("namespace-{number}"))
             .collect();
         let groups = groups(&namespaces);
-        for family in Family::of_servers() {
+        for family in Family::of_servers(&BTreeSet::new()) {
             let parts =
                 ["_bucket", "_sum", "_count"].map(|part| format!("{}{part}", family.histogram));
             let mut names = BTreeSet::from(parts);
@@ -311,6 +327,7 @@ mod tests {
                 labels: "",
                 namespaces: &groups[0],
                 pods: None,
+                counts_raw: false,
                 window: Seconds(60),
             };
             let own = family.request_rates(&scope, &[]).len() + family.latencies(&scope, "").len();

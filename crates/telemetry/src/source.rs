@@ -1,6 +1,8 @@
 //! The table of instrumentations: who counts requests, under which names, and how a series names its workload.
 
-use crate::status::{CLASSIFICATION, CLIENT_HTTP, GRPC, GRPC_NAMES, HTTP, HTTP_CLASS, Outcomes};
+use crate::status::{
+    CLASSIFICATION, CLIENT_HTTP, GRPC, GRPC_NAMES, HTTP, HTTP_CLASS, ISTIO_HTTP, Outcomes,
+};
 
 /// In the pattern of a [`Naming::Encoded`], stands for the namespaces of a query.
 pub(crate) const NAMESPACES: &str = "NAMESPACES";
@@ -109,10 +111,12 @@ pub(crate) const SOURCES: &[Source] = &[
         ],
         ..ISTIO
     },
-    // Linkerd.
+    // Linkerd, without its admin port and the kubelet's probes.
     Source {
         histogram: "response_latency_ms",
-        namings: &[scraped(r#"direction="inbound","#)],
+        namings: &[scraped(
+            r#"direction="inbound",target_port!="4191",route_name!="probe","#,
+        )],
         ..proxy("response_total", &[("classification", CLASSIFICATION)])
     },
     opentelemetry(
@@ -164,6 +168,14 @@ pub(crate) const SOURCES: &[Source] = &[
         "rpc_server_duration_milliseconds_count",
         &[("rpc_grpc_status_code", GRPC)],
     )),
+    // Beyla.
+    grpc(Source {
+        library: Library::Other,
+        ..opentelemetry(
+            "rpc_server_duration_seconds_count",
+            &[("rpc_grpc_status_code", GRPC)],
+        )
+    }),
     grpc(micrometer(
         "grpc_server_processing_duration_seconds_count",
         &[("statusCode", GRPC_NAMES)],
@@ -193,7 +205,7 @@ pub(crate) const SOURCES: &[Source] = &[
         namings: &[
             encoded(
                 "envoy_cluster_name",
-                "httproute/([^/]+)/([^/]+/rule/[0-9]+)",
+                "(?:http|grpc)route/([^/]+)/([^/]+/rule/[0-9]+)(?:/backend/[0-9]+)?",
             ),
             encoded("envoy_cluster_name", "([^_/]+)_([^_/]+)_[0-9]+"),
         ],
@@ -202,6 +214,41 @@ pub(crate) const SOURCES: &[Source] = &[
             &[("envoy_response_code_class", HTTP_CLASS)],
         )
     },
+];
+
+/// The usual names that count behind any prefix.
+pub(crate) const PREFIXED: &[Source] = &[
+    program("_http_request_duration_seconds_count", STATUS_LABELS),
+    Source {
+        histogram: "_http_request_duration_seconds",
+        ..program("_http_requests_total", STATUS_LABELS)
+    },
+    Source {
+        histogram: "_http_request_duration_seconds",
+        ..program("_http_request_total", STATUS_LABELS)
+    },
+];
+/// A prefix with one of these words counts a program's calls to others.
+pub(crate) const CLIENT_WORDS: [&str; 5] =
+    ["client", "outbound", "outgoing", "upstream", "external"];
+
+/// The ends of the names of metrics for jobs or messages that wait.
+pub(crate) const QUEUES: [&str; 9] = [
+    "_queue_length",
+    "_queue_depth",
+    "_queue_backlog",
+    "_queue_messages_ready",
+    "_consumergroup_lag",
+    "_consumer_lag",
+    "_records_lag_max",
+    "_consumer_num_pending",
+    "redis_key_size",
+];
+
+/// All answers of Traefik, and a metric that each of its scrapes has.
+pub(crate) const TRAEFIK_OWN: [&str; 2] = [
+    "traefik_entrypoint_requests_total",
+    "traefik_config_reloads_total",
 ];
 
 /// All of them count: a service often has clients of several kinds.
@@ -297,11 +344,14 @@ pub(crate) const CALL_SOURCES: &[CallSource] = &[
 
 const ISTIO: Source = proxy(
     "istio_requests_total",
-    &[("response_code", HTTP), ("grpc_response_status", GRPC)],
+    &[
+        ("response_code", ISTIO_HTTP),
+        ("grpc_response_status", GRPC),
+    ],
 );
 const STATUS_LABELS: Outcomes = &[("code", HTTP), ("status", HTTP), ("status_code", HTTP)];
-/// `NAMESPACE-SERVICE-PORT@PROVIDER`.
-const TRAEFIK_SERVICE: &str = "(NAMESPACES)-(.+?)(?:-http)?-[^-]+@kubernetes(?:gateway)?";
+/// `NAMESPACE-SERVICE-PORT@PROVIDER`, or `NAMESPACE-ROUTE-DIGEST` for an IngressRoute, or `httproute-NAMESPACE-ROUTE-gw-…`.
+const TRAEFIK_SERVICE: &str = "(?:(?:http|grpc)route-)?(NAMESPACES)-(.+?)(?:-gw-.+-ep-.+|(?:-http)?-[^-]{1,15})?@kubernetes(?:gateway|crd|ingressnginx)?";
 
 /// OpenTelemetry's resource attributes, as labels.
 pub(crate) const RESOURCE: Naming = Naming::Pod {

@@ -25,6 +25,12 @@ pub(crate) const CLIENT_HTTP: Statuses = Statuses {
     failed: "5..|IO_ERROR|CLIENT_ERROR|",
     ..HTTP
 };
+/// Istio writes 0 if the caller gave up before an answer came.
+pub(crate) const ISTIO_HTTP: Statuses = Statuses {
+    failed: "5..|0",
+    ..HTTP
+};
+
 /// The first digit alone.
 pub(crate) const HTTP_CLASS: Statuses = Statuses {
     served: "1|2|3|4",

@@ -131,6 +131,7 @@ export type AnyDocument =
   | Trust
   | Unresolved
   | Verdict
+  | VerifiedBy
   | Via;
 export type Answer =
   | "passed"
@@ -155,7 +156,8 @@ export type FailureClass =
   | "LostTraffic"
   | "AlertFiring"
   | "RunFailed"
-  | "RolloutAborted";
+  | "RolloutAborted"
+  | "StalledWork";
 export type SignalClass =
   | "Surge"
   | "AtMaximum"
@@ -226,6 +228,7 @@ export type Remedy =
 export type Stage = "Waiting" | "Begun" | "Done" | "Failed" | "Expired" | "Lifted" | "Undone";
 export type TargetState = "failing" | "blocked" | "unreachable" | "unknown" | "progressing" | "suspended" | "healthy";
 export type SyncState = "Unknown" | "Synced" | "OutOfSync" | "Blocked" | "Unreachable" | "Suspended";
+export type VerifiedBy = "requests" | "readyPods";
 export type BranchName = string;
 export type Cause =
   | "load"
@@ -383,6 +386,7 @@ export interface RevisionRow {
   at: Timestamp;
   commit: CommitDocument;
   verified: number;
+  verifiedByPods: number;
 }
 export interface CommitDocument {
   at: Timestamp;
@@ -430,6 +434,7 @@ export interface TargetRow {
   unresolvedIncident?: IncidentId | null;
   verified: Revision | null;
   verifiedAt: Timestamp | null;
+  verifiedBy?: VerifiedBy | null;
   workloads: number;
 }
 export interface DeployerDocument {

@@ -42,7 +42,17 @@ const COLUMNS: Record<"fleet" | "application", Column<TargetRow>[]> = {
   application: [
     { title: "Cluster", kind: "name", cell: (it) => <a href={hereWith({ cluster: it.cluster })}>{it.cluster}</a> },
     ...STANDING,
-    { title: "Verified", kind: "value", cell: (it) => it.verified && <Revision id={it.verified} /> },
+    {
+      title: "Verified",
+      kind: "value",
+      cell: (it) =>
+        it.verified && (
+          <>
+            <Revision id={it.verified} />
+            {it.verifiedBy === "readyPods" && " (ready pods only)"}
+          </>
+        ),
+    },
     { title: "Since", kind: "value", cell: (it) => <Age at={it.since} /> },
     MESSAGE,
   ],

@@ -203,6 +203,7 @@ impl Member<'_> {
             } => {
                 (self.meter.spec, self.meter.namespaces) = (spec, namespaces.into_keys().collect());
             }
+            Effect::CountClosely { namespaces, .. } => self.meter.counted_closely = namespaces,
             Effect::Focus { workloads, .. } => self.meter.focus = workloads,
             other => answers.extend(self.git.answer(other, self.now)?),
         }

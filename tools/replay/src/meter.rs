@@ -13,12 +13,14 @@ use regraft_model::config::MetricsSpec;
 use regraft_model::measure::SCRAPES;
 use regraft_model::{ObjectKey, Seconds, Timestamp};
 use regraft_plays::{CLUSTER, Series};
-use regraft_telemetry::{AskError, Prometheus, Range};
+use regraft_telemetry::{AskError, CountReader, Prometheus, Range};
 
 pub(crate) struct Meter {
     service: Prometheus,
     pub(crate) spec: MetricsSpec,
     pub(crate) namespaces: BTreeSet<String>,
+    counts: CountReader,
+    pub(crate) counted_closely: BTreeSet<String>,
     pub(crate) focus: BTreeSet<ObjectKey>,
     /// The looks so far, and the time of the next.
     looks: u32,
@@ -40,6 +42,8 @@ impl Meter {
             spec: MetricsSpec::default(),
             namespaces: BTreeSet::new(),
             focus: BTreeSet::new(),
+            counts: CountReader::default(),
+            counted_closely: BTreeSet::new(),
             looks: 0,
             due: Timestamp::default(),
         })
@@ -80,6 +84,17 @@ impl Meter {
                 samples,
             });
         }
+        let counts = block_on(self.counts.read(
+            &self.service,
+            (&self.namespaces, &self.counted_closely),
+            step,
+            now,
+        ))?;
+        events.push(Event::Counted {
+            cluster: CLUSTER.into(),
+            spec: spec.clone(),
+            counts,
+        });
         self.looks += 1;
         self.due = Timestamp(now.0 + step.as_millis() / i64::from(LOOKS_AN_INTERVAL));
         Ok(events)

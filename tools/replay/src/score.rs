@@ -154,13 +154,22 @@ impl Outcome {
             name.to_owned(),
             format!("{:?}, {:?}, {proof}", status.sync.state, status.health),
         );
+        for change in &status.traffic.changes {
+            if let Some(effect) = change.in_effect {
+                let [at, from, until] =
+                    [change.at, effect.from, effect.until].map(|at| self.in_story(at));
+                self.tell(
+                    now,
+                    format!("{} {}", change.revision.short(), change.object),
+                    format!("applied at {at}, takes effect {from} to {until}"),
+                );
+            }
+        }
         for service in &status.traffic.services {
             let impact = service.impact.as_ref().map_or("well".to_owned(), |impact| {
-                let since_s = (impact.since.0 - self.truth.steps[0].0) / 1000;
-                format!(
-                    "{} {} since {since_s}, {}",
-                    impact.kind, impact.stage, impact.contrast
-                )
+                let [from_s, to_s] = [impact.not_before.unwrap_or(impact.since), impact.since]
+                    .map(|at| self.in_story(at));
+                format!("{} {} since {from_s} to {to_s}", impact.kind, impact.stage)
             });
             let line = format!(
                 "{impact}; calls {:?}, failing {:?}",
@@ -175,6 +184,10 @@ impl Outcome {
             self.story.push((at.0, format!("{subject}: {line}")));
             self.told.insert(subject, line);
         }
+    }
+
+    fn in_story(&self, at: Timestamp) -> i64 {
+        (at.0 - self.truth.steps[0].0) / 1000
     }
 
     fn seconds_at(&self, now: Timestamp) -> i64 {
@@ -214,7 +227,7 @@ impl Display for Outcome {
         story.sort_by_key(|(at_ms, _)| *at_ms);
         let mut lines = story.iter();
         lines.try_for_each(|(at_ms, line)| {
-            write!(out, "\n{:6} {line}", (at_ms - self.truth.steps[0].0) / 1000)
+            write!(out, "\n{:6} {line}", self.in_story(Timestamp(*at_ms)))
         })
     }
 }

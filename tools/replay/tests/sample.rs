@@ -26,11 +26,20 @@ fn a_harmful_commit_is_reverted_or_proposed() -> Result<()> {
 }
 
 #[test]
+fn a_route_that_turns_visitors_away_and_a_worker_that_stops_are_found() -> Result<()> {
+    expect_right(&[
+        "harmful-argocd-forge-1123",
+        "harmful-argocd-jobs-1060",
+        "harmful-own-jobs-1105",
+    ])
+}
+
+#[test]
 fn a_harmless_commit_stays_without_a_page() -> Result<()> {
-    expect_right(&["harmless-argocd-forge-1006", "harmless-own-tracking-1047"])
+    expect_right(&["harmless-argocd-forge-1018", "harmless-own-tracking-1047"])
 }
 
 #[test]
 fn a_failure_outside_git_pages_once_and_spares_the_commit_close_by() -> Result<()> {
-    expect_right(&["outside-own-jobs-1056", "outside-own-tracking-1128"])
+    expect_right(&["outside-argocd-jobs-1164", "outside-own-tracking-1098"])
 }

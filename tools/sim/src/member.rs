@@ -223,6 +223,7 @@ impl World {
                 | Effect::Prevented { .. }
                 | Effect::Recall { .. }
                 | Effect::Focus { .. }
+                | Effect::CountClosely { .. }
                 | Effect::Record(_) => {}
                 _ => {
                     let delay = match self.mishap(5) {
@@ -320,7 +321,7 @@ impl World {
             Effect::Unwatch { cluster } => self.unwatch_cluster(member, &cluster),
             Effect::Measure { cluster, spec, .. } => self.measure(member, &cluster, spec),
             Effect::Unmeasure { cluster } => self.stop_measuring(member, &cluster),
-            Effect::Recall { .. } | Effect::Focus { .. } => {}
+            Effect::Recall { .. } | Effect::Focus { .. } | Effect::CountClosely { .. } => {}
             // The seeded worlds have no charts, no hooks and no logs.
             Effect::Build(_) | Effect::Inspect(_) | Effect::ReadLogs(_) => {}
             // Nor do they have another deployer.

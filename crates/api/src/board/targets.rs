@@ -6,6 +6,7 @@ use crate::incident::CommitDocument;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::health::Health;
 use regraft_model::id::{ApplicationName, ClusterName, TargetKey};
+use regraft_model::impact::VerifiedBy;
 use regraft_model::source::Revision;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
@@ -67,6 +68,8 @@ pub struct RevisionRow {
     pub applied: usize,
     /// Clusters in which it is the last verified one.
     pub verified: usize,
+    /// Those of them in which regraft saw only ready pods.
+    pub verified_by_pods: usize,
     /// When it was last applied; if no cluster runs it, when it was last verified.
     pub at: Timestamp,
 }
@@ -140,10 +143,14 @@ pub fn revisions(
         row.applied += 1;
         row.at = row.at.max(applied.at);
     }
-    for verified in statuses.iter().filter_map(|it| it.verified.as_ref()) {
+    for (verified, by) in statuses
+        .iter()
+        .filter_map(|status| Some((status.verified.as_ref()?, status.verified_by)))
+    {
         let row = rows.entry(&verified.revision);
         let row = row.or_insert_with(|| unused(&verified.revision));
         row.verified += 1;
+        row.verified_by_pods += usize::from(by == Some(VerifiedBy::ReadyPods));
         if row.applied == 0 {
             row.at = row.at.max(verified.at);
         }
@@ -163,6 +170,7 @@ fn unused(revision: &Revision) -> RevisionRow {
         },
         applied: 0,
         verified: 0,
+        verified_by_pods: 0,
         at: Timestamp::default(),
     }
 }

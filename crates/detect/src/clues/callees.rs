@@ -1,10 +1,13 @@
-//! The Services that a workload names: in its environment, arguments and ConfigMaps, or in its errors.
+//! The Services that a workload names: in its environment, arguments, ConfigMaps and Secrets, or in its errors.
 
 use super::outside_error::is_in_name;
 use super::{Scene, containers};
 use crate::Census;
+use regex::Regex;
+use regraft_model::Object;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 /// Most bytes of a workload's settings that are searched for names.
 const MAX_SETTINGS_BYTES: usize = 64 * 1024;
@@ -23,10 +26,11 @@ pub(super) fn in_settings(scene: &Scene<'_>) -> BTreeSet<Callee> {
             .chain(items(&container["command"]))
             .chain(items(&container["args"]))
     });
-    let maps = scene
+    let (secrets, maps): (Vec<&Object>, Vec<_>) = scene
         .config_maps
         .iter()
-        .filter_map(|map| map.0["data"].as_object());
+        .partition(|object| object.kind() == "Secret");
+    let maps = maps.iter().filter_map(|map| map.0["data"].as_object());
     let texts = own
         .chain(maps.flat_map(|data| data.values()))
         .filter_map(Value::as_str);
@@ -36,7 +40,43 @@ pub(super) fn in_settings(scene: &Scene<'_>) -> BTreeSet<Callee> {
         left -= if fits { text.len() } else { 0 };
         fits
     });
-    in_texts(scene, fitting)
+    let mut found = in_texts(scene, fitting);
+    found.extend(
+        secrets
+            .into_iter()
+            .flat_map(|secret| in_secret(scene, secret)),
+    );
+    found
+}
+
+/// Only a word in the place of a host counts, and only if the cluster has that Service. So no password can become a name.
+fn in_secret(scene: &Scene<'_>, secret: &Object) -> BTreeSet<Callee> {
+    let mut found = in_texts(scene, hosts_in(secret).iter().map(String::as_str));
+    found.retain(|(namespace, name)| scene.census.knows_service(namespace, name));
+    found
+}
+
+fn hosts_in(secret: &Object) -> Vec<String> {
+    static HOST: LazyLock<Regex> = LazyLock::new(|| {
+        let host = r#"(?i)(?:://(?:\S*@)?|@tcp\(|(?:host|hostname|addr|address|server|endpoint)s?["']?\s*[=:]\s*["']?(?:\w+://(?:\S*@)?)?)([a-z0-9.-]+(?::\d+)?)"#;
+        Regex::new(host).expect("the tests compile it")
+    });
+    let entries = |field: &str| secret.0[field].as_object().into_iter().flatten();
+    let plain =
+        entries("stringData").filter_map(|(key, value)| Some((key, value.as_str()?.to_owned())));
+    let decoded = entries("data").filter_map(|(key, value)| {
+        let bytes = data_encoding::BASE64
+            .decode(value.as_str()?.as_bytes())
+            .ok()?;
+        Some((key, String::from_utf8(bytes).ok()?))
+    });
+    let all = plain
+        .chain(decoded)
+        .filter(|(_, value)| value.len() <= MAX_SETTINGS_BYTES);
+    let text = String::from_iter(all.map(|(key, value)| format!("{key}={value}\n")));
+    HOST.captures_iter(&text)
+        .map(|found| found[1].to_owned())
+        .collect()
 }
 
 /// The Services that some texts name.
@@ -110,4 +150,26 @@ fn callee(census: &Census, own: &str, word: &str) -> Option<Callee> {
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_gives_only_its_hosts() {
+        let plain = serde_json::json!({
+            "DB_HOST": "pool",
+            "PASSWORD": "redis",
+            "dsn": "app:cart@tcp(mysql:3306)/shop",
+            "url": "postgres://app:p@ss@db.shop:5432/orders?password=cart",
+        });
+        let encoded = data_encoding::BASE64
+            .encode(b"[cache]\r\nHOST = redis://:cart@cache:6379/0\r\nKEY = cart");
+        let secret = Object(serde_json::json!({"stringData": plain, "data": {"app.ini": encoded}}));
+        assert_eq!(
+            hosts_in(&secret),
+            ["pool", "mysql:3306", "db.shop:5432", "cache:6379"]
+        );
+    }
 }

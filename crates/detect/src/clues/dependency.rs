@@ -3,12 +3,12 @@
 use super::outside_error::{
     LAST_LINES, Message, OutsideError, is_in_name, last_words, outside_error_of, parse_error,
 };
-use super::{Scene, Suspect, callees, contains_any, weight};
+use super::{Scene, Suspect, callees, contains_any, unless_commit};
 use crate::census::Outage;
 use crate::container::{ContainerStatus, is_start_error, time};
 use crate::view::Age;
 use regraft_model::text::redact;
-use regraft_model::{Cause, Clue, Object, Ratio, Seconds, Timestamp};
+use regraft_model::{Cause, Clue, Object, Observation, Seconds, Timestamp};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -16,8 +16,6 @@ use std::collections::BTreeSet;
 const RECENT_OUTAGE: Seconds = Seconds(3600);
 /// A pod that ran this long before the failure began has worked with its settings.
 const PROVEN_RUN: Seconds = Seconds(60);
-/// The weight of an outage that may have nothing to do with the failure.
-const COINCIDENCE: u32 = 40;
 /// Most failing pods whose messages are read; their siblings say the same.
 const MAX_PODS: usize = 8;
 /// A message with any of these may be about another service.
@@ -65,15 +63,15 @@ pub(super) fn clues(scene: &Scene<'_>, pods: &[&Object]) -> Vec<Clue> {
         let mut clue = clue_of_error(scene, pods, &error, message);
         // A headless Service without ready pods has no name, and a resolver without an upstream then answers SERVFAIL.
         let is_callee_down = clues.first().is_some_and(|first| {
-            first.cause == Cause::Dependency && first.weight > Ratio::percent(COINCIDENCE)
+            first.cause == Cause::Dependency && first.weight > Observation::Coincidence.share()
         });
         if is_callee_down && contains_any(message.line, &["server misbehaving"]) {
-            clue.weight = Ratio::percent(COINCIDENCE);
+            clue.weight = Observation::Coincidence.share();
         }
         // An outage names the culprit better than an address does.
         let mut known = clues
             .iter()
-            .filter(|clue| clue.weight > Ratio::percent(COINCIDENCE));
+            .filter(|clue| clue.weight > Observation::Coincidence.share());
         if let Some(known) = known.find(|other| other.cause == clue.cause) {
             clue.subject.clone_from(&known.subject);
         }
@@ -130,19 +128,15 @@ fn outages(scene: &Scene<'_>, messages: &Messages<'_>) -> Vec<Clue> {
     let (census, caller) = (scene.census, scene.workload());
     let mut clues = Vec::new();
     let mut note = |cause: Cause, outage: Outage, is_named: bool, text: String| {
-        let percent = outage_weight(scene, messages, &outage, is_named);
-        let percent = if cause == Cause::Dns && percent > COINCIDENCE {
-            94
-        } else {
-            percent
+        let observation = match cause {
+            _ if !explains(scene, messages, &outage, is_named) => Observation::Coincidence,
+            Cause::Dns => Observation::DnsDown,
+            _ => Observation::CalleeDown,
         };
-        clues.push(Clue::of(cause, &outage.callee, percent, text));
+        clues.push(observation.clue(cause, &outage.callee, text));
         if outage.is_over {
             let text = format!("{} has ready pods again", outage.callee);
-            clues.push(Clue {
-                subject: outage.callee,
-                ..Clue::against(cause, 10, text)
-            });
+            clues.push(Observation::JustEnded.clue(cause, &outage.callee, text));
         }
     };
     if let Some(outage) = census.dns_outage(&caller, messages.at) {
@@ -163,18 +157,13 @@ fn outages(scene: &Scene<'_>, messages: &Messages<'_>) -> Vec<Clue> {
 }
 
 /// `is_named`: a message names the Service.
-fn outage_weight(
-    scene: &Scene<'_>,
-    messages: &Messages<'_>,
-    outage: &Outage,
-    is_named: bool,
-) -> u32 {
+fn explains(scene: &Scene<'_>, messages: &Messages<'_>, outage: &Outage, is_named: bool) -> bool {
     let lines = &messages.lines;
     let may_be_meant = lines.is_empty()
         || lines
             .iter()
             .any(|message| contains_any(message.line, ABOUT_OTHERS));
-    let explains = match outage.since {
+    match outage.since {
         Some(since) => is_named || (may_be_meant && scene.since < since.plus(RECENT_OUTAGE)),
         // A commit may have chosen a Service that never worked.
         None => match scene.suspect {
@@ -182,8 +171,7 @@ fn outage_weight(
             Suspect::Recent => is_named,
             Suspect::Nobody => is_named || may_be_meant,
         },
-    };
-    if explains { 88 } else { COINCIDENCE }
+    }
 }
 
 /// The output of a probe that runs a command. A connection that the kubelet could not make says nothing of others.
@@ -227,26 +215,32 @@ fn clue_of_error(
                     .to_vec()
             };
             let may_be_commit = changed(dns) || is_misspelt(scene, line);
-            Clue::of(Cause::Dns, "", weight(92, may_be_commit), text)
+            unless_commit(Observation::LookupsFail, may_be_commit).clue(Cause::Dns, "", text)
         }
         OutsideError::Certificate => {
-            let percent = weight(92, changed(|spec| vec![spec["volumes"].clone()]));
-            Clue::of(
+            let observation = unless_commit(
+                Observation::CertificateRefused,
+                changed(|spec| vec![spec["volumes"].clone()]),
+            );
+            observation.clue(
                 Cause::Certificate,
                 &server(line).map_or_else(|| scene.workload(), |host| subject(&host)),
-                percent,
                 text,
             )
         }
         OutsideError::DiskFull => {
-            let percent = weight(85, scene.suspect == Suspect::Unverified);
-            Clue::of(Cause::Volume, &scene.workload(), percent, text)
+            let observation =
+                unless_commit(Observation::DiskFull, scene.suspect == Suspect::Unverified);
+            observation.clue(Cause::Volume, &scene.workload(), text)
         }
         OutsideError::UnknownHost(name)
         | OutsideError::Unreachable(name)
         | OutsideError::Registry(name) => {
-            let percent = weight(80, !worked_before(scene, pods, error));
-            Clue::of(Cause::Dependency, &subject(name), percent, text)
+            let observation = unless_commit(
+                Observation::HostUnreachable,
+                !worked_before(scene, pods, error),
+            );
+            observation.clue(Cause::Dependency, &subject(name), text)
         }
     }
 }
@@ -301,7 +295,14 @@ fn worked_before(scene: &Scene<'_>, pods: &[&Object], error: &OutsideError) -> b
             started.is_some_and(|started| started.plus(PROVEN_RUN) <= scene.since)
         }),
         // Older pods read a changed ConfigMap too.
-        Suspect::Unverified if !scene.config_maps.is_empty() => false,
+        Suspect::Unverified
+            if scene
+                .config_maps
+                .iter()
+                .any(|map| map.kind() == "ConfigMap") =>
+        {
+            false
+        }
         Suspect::Unverified => {
             let mut older = view.live_pods().filter(|pod| view.age(pod) == Age::Older);
             older.any(|pod| {

@@ -27,14 +27,12 @@ use crate::container::ContainerStatus;
 use crate::view::{Age, WorkloadView, is_ready};
 use regraft_model::diagnosis::Layer;
 use regraft_model::text::{one_line, redact, truncate};
-use regraft_model::{Cause, Clue, Object, Ratio, Timestamp};
+use regraft_model::{Cause, Clue, Object, Observation, Ratio, Timestamp};
 use serde_json::Value;
 use std::cmp::Reverse;
 
 /// From this weight on, a clue about a node or a dependency rules commits out.
 const DECISIVE: u32 = 80;
-/// The weight of a clue that fits a bad commit as well.
-const POSSIBLE: u32 = 55;
 /// Longest text of a clue, in bytes: clues are replicated.
 const MAX_TEXT_BYTES: usize = 240;
 /// Longest subject, in bytes.
@@ -47,7 +45,7 @@ pub struct Scene<'a> {
     pub view: &'a WorkloadView<'a>,
     /// The rest of the cluster.
     pub census: &'a Census,
-    /// The ConfigMaps that its pods read.
+    /// The ConfigMaps and Secrets that its pods read.
     pub config_maps: Vec<&'a Object>,
     /// How close a commit came to the failure.
     pub suspect: Suspect,
@@ -148,9 +146,13 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// The weight of a clue that a commit may have brought.
-fn weight(percent: u32, may_be_commit: bool) -> u32 {
-    if may_be_commit { POSSIBLE } else { percent }
+/// An observation rules out no commit that may have brought it.
+fn unless_commit(observation: Observation, may_be_commit: bool) -> Observation {
+    if may_be_commit {
+        Observation::FitsCommitToo
+    } else {
+        observation
+    }
 }
 
 /// The containers of a pod's spec.

@@ -1,11 +1,11 @@
 //! Clues about pods that cannot be created, scheduled or started: quotas, capacity, nodes, volumes and registries.
 
-use super::{DECISIVE, POSSIBLE, Scene, containers, contains_any, registry, weight};
+use super::{DECISIVE, Scene, containers, contains_any, registry, unless_commit};
 use crate::census::Census;
 use crate::nodes::NodeProblem;
 use crate::view::{WorkloadView, condition, is_ready};
 use regraft_model::object::{CONTAINER_PLACEMENT, PLACEMENT};
-use regraft_model::{Cause, Clue, Object, Ratio};
+use regraft_model::{Cause, Clue, Object, Observation, Ratio};
 use serde_json::Value;
 
 /// The scheduler's messages for a claim that keeps a pod off every node.
@@ -28,7 +28,7 @@ pub(super) fn clues(scene: &Scene<'_>, pods: &[&Object]) -> Vec<Clue> {
         .filter(|clue| clue.weight >= Ratio::percent(DECISIVE));
     if decisive.count() < pods.len() {
         for clue in &mut clues {
-            clue.weight = clue.weight.min(Ratio::percent(POSSIBLE));
+            clue.weight = clue.weight.min(Observation::FitsCommitToo.share());
         }
     }
     clues.extend(quota(scene, pods));
@@ -42,17 +42,15 @@ pub(crate) fn unhealthy_node(census: &Census, name: &str) -> Option<Clue> {
     }
     let text = format!("node {name} is not ready");
     Some(match census.roster.lost_zone_of(name) {
-        None => Clue::of(Cause::Node, name, 95, text),
-        Some("") => Clue::of(
+        None => Observation::NodeDown.clue(Cause::Node, name, text),
+        Some("") => Observation::ZoneDown.clue(
             Cause::Zone,
             "",
-            97,
             format!("{text}, like at least half of all nodes"),
         ),
-        Some(zone) => Clue::of(
+        Some(zone) => Observation::ZoneDown.clue(
             Cause::Zone,
             zone,
-            97,
             format!("{text}, like at least half of zone {zone}"),
         ),
     })
@@ -64,8 +62,7 @@ fn node(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
         return Some(clue);
     }
     if census.is_bad_node(name) {
-        let text = format!("several workloads fail only on node {name}, and work on other nodes");
-        return Some(Clue::of(Cause::Node, name, 93, text));
+        return Some(Observation::FailsOnlyOnNode.naming(Cause::Node, name));
     }
     let NodeProblem::Pressure(pressure) = census.roster.problem(name)? else {
         return None;
@@ -75,12 +72,13 @@ fn node(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
         is_ready(other) && view.age(other) == view.age(pod) && other.text("/spec/nodeName") != name
     });
     let text = format!("node {name} reports {pressure}");
-    Some(Clue::of(
-        Cause::Node,
-        name,
-        weight(85, !works_elsewhere),
-        text,
-    ))
+    Some(
+        unless_commit(Observation::NodeUnderPressure, !works_elsewhere).clue(
+            Cause::Node,
+            name,
+            text,
+        ),
+    )
 }
 
 fn unscheduled(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
@@ -119,7 +117,7 @@ fn unscheduled(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
         ),
         None => (Cause::Capacity, String::new(), text),
     };
-    Some(Clue::of(cause, &subject, weight(90, asks_more), text))
+    Some(unless_commit(Observation::Unschedulable, asks_more).clue(cause, &subject, text))
 }
 
 /// The first sentence of the scheduler's message. The others are about devices and preemption.
@@ -157,10 +155,9 @@ fn volume(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
     } else {
         scene.commit_changed(|spec| spec["volumes"].clone()) != Some(false)
     };
-    Some(Clue::of(
+    Some(unless_commit(Observation::MountFails, may_be_commit).clue(
         Cause::Volume,
         &scene.workload(),
-        weight(90, may_be_commit),
         message,
     ))
 }
@@ -176,12 +173,9 @@ fn quota(scene: &Scene<'_>, pods: &[&Object]) -> Option<Clue> {
     // The quota does not explain pods that exist and fail.
     let may_be_commit = scene.commit_changed(resources) != Some(false) || !pods.is_empty();
     let text = format!("the API server refuses new pods: exceeded quota: {rest}");
-    Some(Clue::of(
-        Cause::Quota,
-        &subject,
-        weight(95, may_be_commit),
-        text,
-    ))
+    Some(
+        unless_commit(Observation::QuotaExceeded, may_be_commit).clue(Cause::Quota, &subject, text),
+    )
 }
 
 /// The API server's message, while it refuses to create the pods that a workload lacks.

@@ -3,7 +3,7 @@
 use super::{Scene, Suspect};
 use crate::container::ContainerStatus;
 use crate::view::{Age, is_ready};
-use regraft_model::{Cause, Clue, FailureClass, Object};
+use regraft_model::{Cause, Clue, FailureClass, Object, Observation};
 
 pub(super) fn clues(scene: &Scene<'_>, pods: &[&Object]) -> Vec<Clue> {
     let ends = pods.iter().flat_map(|pod| {
@@ -18,16 +18,16 @@ fn end(scene: &Scene<'_>, pod: &Object, container: ContainerStatus<'_>) -> Optio
     let end = container.last_end().filter(|_| crashes)?;
     let name = container.name();
     // After a commit, these only say how the commit does its harm.
-    let percent = |alone| {
+    let killed = |alone| {
         if scene.suspect == Suspect::Nobody {
             alone
         } else {
-            60
+            Observation::KilledAfterCommit
         }
     };
     if end["reason"] == "OOMKilled" {
-        let text = format!("the kernel kills container {name} at its memory limit");
-        return Some(Clue::of(Cause::MemoryLimit, name, percent(90), text));
+        let text = Observation::KilledForMemory.sentence(name);
+        return Some(killed(Observation::KilledForMemory).clue(Cause::MemoryLimit, name, text));
     }
     let code = end["exitCode"].as_i64()?;
     let is_signal = matches!(code, 137 | 143);
@@ -37,18 +37,18 @@ fn end(scene: &Scene<'_>, pod: &Object, container: ContainerStatus<'_>) -> Optio
         .is_some_and(|message| message.contains("goroutine "));
     let last_words = scene.census.logs.last_words(pod, name);
     let panicked = panicked || last_words.is_some_and(|words| words.has_panicked);
-    let (percent, text) = match view.failed_probe(pod) {
+    let (observation, text) = match view.failed_probe(pod) {
         Some(message) if is_signal || code == 0 || (code == 2 && !panicked) => (
-            percent(78),
+            killed(Observation::KilledByProbe),
             format!("the kubelet kills container {name}: {message}"),
         ),
         None if is_signal => (
-            50,
-            format!("container {name} ends by a signal, and not for its memory"),
+            Observation::EndedBySignal,
+            Observation::EndedBySignal.sentence(name),
         ),
         _ => return None,
     };
-    Some(Clue::of(Cause::Probe, name, percent, text))
+    Some(observation.clue(Cause::Probe, name, text))
 }
 
 fn older_pods(scene: &Scene<'_>) -> Option<Clue> {
@@ -59,12 +59,5 @@ fn older_pods(scene: &Scene<'_>) -> Option<Clue> {
         .peekable();
     let work =
         scene.suspect == Suspect::Unverified && older.peek().is_some() && older.all(is_ready);
-    work.then(|| {
-        Clue::of(
-            Cause::Change,
-            "",
-            45,
-            "the pods of the older template are ready",
-        )
-    })
+    work.then(|| Observation::OlderPodsReady.about(Cause::Change))
 }

@@ -4,7 +4,7 @@
 
 use super::{decisive, normalize};
 use crate::CRASH_LOOP_GRACE;
-use regraft_model::{Clue, Finding, ObjectKey, Seconds, Timestamp};
+use regraft_model::{Clue, Finding, ObjectKey, Observation, Seconds, Timestamp};
 use std::collections::BTreeMap;
 
 /// The last decisive clue of each workload of a target.
@@ -47,14 +47,7 @@ impl RecoveryGrace {
             let Some(LastClue { clue, .. }) = known else {
                 continue;
             };
-            let over = Clue {
-                subject: clue.subject.clone(),
-                ..Clue::against(
-                    clue.cause,
-                    10,
-                    "it has just ended, and the pods may still recover",
-                )
-            };
+            let over = Observation::JustEnded.naming(clue.cause, &clue.subject);
             finding.outside.clone_from(&clue.text);
             finding.clues.extend([clue.clone(), over]);
             finding.clues = normalize(std::mem::take(&mut finding.clues));

@@ -1,10 +1,10 @@
 //! Images that cannot be pulled: is the registry down, or is the name wrong?
 
 use super::outside_error::{OutsideError, parse_error};
-use super::{POSSIBLE, Scene, Suspect, containers, contains_any, weight};
+use super::{Scene, Suspect, containers, contains_any, unless_commit};
 use crate::container::ContainerStatus;
 use crate::view::Age;
-use regraft_model::{Cause, Clue, FailureClass, Object};
+use regraft_model::{Cause, Clue, FailureClass, Object, Observation};
 
 /// The registry itself refuses or fails. No name of an image causes that.
 const OUTAGE: &[&str] = &[
@@ -52,7 +52,8 @@ pub(super) fn clue(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
     else {
         let text =
             format!("registry {registry} no longer serves {image}, or refuses the credentials");
-        return (!is_released).then(|| Clue::of(Cause::Registry, registry, POSSIBLE, text));
+        return (!is_released)
+            .then(|| Observation::FitsCommitToo.clue(Cause::Registry, registry, text));
     };
     let before = images_before(scene);
     let is_shared = scene.census.is_shared(
@@ -74,8 +75,11 @@ pub(super) fn clue(scene: &Scene<'_>, pod: &Object) -> Option<Clue> {
         ""
     };
     let text = format!("registry {registry} fails{others}: {}", parts.join(": "));
-    let percent = weight(90, is_released && !(is_known && is_down));
-    Some(Clue::of(cause, registry, percent, text))
+    let observation = unless_commit(
+        Observation::RegistryFails,
+        is_released && !(is_known && is_down),
+    );
+    Some(observation.clue(cause, registry, text))
 }
 
 /// The registry that a pod waits for, if its runtime reports an outage and not a missing image.

@@ -120,6 +120,8 @@ pub(crate) enum Severity {
 /// A line without its format.
 pub(super) struct Line {
     pub(super) severity: Severity,
+    /// The level that the line names itself.
+    pub(super) level: Option<Severity>,
     /// Not redacted yet.
     pub(super) message: String,
 }
@@ -139,7 +141,11 @@ impl Line {
             Some(level) => level.max(by_words.min(Severity::Warning)),
             None => by_words,
         };
-        Self { severity, message }
+        Self {
+            severity,
+            level,
+            message,
+        }
     }
 }
 
@@ -226,7 +232,7 @@ fn plain_level(text: &str) -> Option<Severity> {
     // In small letters and without a mark, it is a word of the message.
     let mut words = text.split_whitespace().take(LEVEL_WITHIN_WORDS);
     words.find_map(|word| {
-        let bare = word.split(':').next()?.trim_matches(['[', ']']);
+        let bare = word.split([':', '/']).next()?.trim_matches(['[', ']']);
         let level = level_of(bare)?;
         let is_marked = word.starts_with('[') || (word.ends_with(':') && level != Severity::Error);
         (is_marked || bare == bare.to_uppercase()).then_some(level)

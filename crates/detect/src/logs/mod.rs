@@ -17,11 +17,13 @@ mod sample;
 mod tail;
 #[cfg(test)]
 mod tests;
+mod usual;
 
 pub use callees::failing_callees;
 pub use new_errors::{NewErrors, Verdict, compare_versions};
 pub use sample::{LogPart, LogRead, Sample};
 pub use tail::Tail;
+pub use usual::Activity;
 
 pub(crate) use line::template;
 pub(crate) use tail::LastWords;
@@ -30,6 +32,7 @@ use crate::WorkloadView;
 use history::{ContainerLog, Errors};
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// Errors that pause for longer have ended, and a later line begins a new streak.
 pub const MAX_PAUSE: Seconds = Seconds(30);
@@ -43,6 +46,8 @@ const MAX_WORKLOADS: usize = 256;
 const MAX_SHOWN: usize = 5;
 /// Most templates of one workload whose first observation is kept.
 const MAX_NOTICED: usize = 256;
+/// Fewer lines in a row do not date an onset.
+const STEADY_LINES: u32 = 8;
 
 /// What the logs of one cluster have shown.
 #[derive(Debug, Default)]
@@ -68,6 +73,7 @@ struct WorkloadLogs {
     containers: BTreeMap<(String, String), ContainerLog>,
     /// When this member first saw each template during the comparison. That outlasts the pods, which a revert replaces.
     noticed: BTreeMap<String, Timestamp>,
+    usual: usual::UsualLines,
 }
 
 /// The end of one run of a container.
@@ -97,7 +103,7 @@ impl Logs {
         }
         let known = self.workloads.entry(workload.clone()).or_default();
         if comparison.is_some() && known.comparison.as_ref() != comparison {
-            *known = WorkloadLogs::default();
+            (known.containers, known.noticed) = Default::default();
         }
         known.comparison = comparison.cloned();
     }
@@ -129,6 +135,34 @@ impl Logs {
         shown
     }
 
+    /// Whether a workload prints its usual lines; none if it has none, or they were not read lately.
+    #[must_use]
+    pub fn activity(&self, view: &WorkloadView<'_>, now: Timestamp) -> Option<Activity> {
+        let usual = &self.workloads.get(&view.workload.key())?.usual;
+        let created = view
+            .live_pods()
+            .filter_map(|pod| Timestamp::parse_rfc3339(pod.text("/metadata/creationTimestamp")));
+        usual
+            .activity(created.max()?)
+            .filter(|_| now <= usual.read_at.plus(FRESH_FOR))
+    }
+
+    /// The first line of the steady errors that began within a period.
+    #[must_use]
+    pub fn first_error(
+        &self,
+        workload: &ObjectKey,
+        period: RangeInclusive<Timestamp>,
+    ) -> Option<Timestamp> {
+        let logs = self.workloads.get(workload)?.containers.values();
+        let streaks = logs
+            .flat_map(|log| log.templates.values())
+            .map(Errors::newest);
+        let steady =
+            streaks.filter(|streak| streak.lines >= STEADY_LINES && period.contains(&streak.from));
+        steady.map(|streak| streak.from).min()
+    }
+
     /// Records a tail. `templates` has one for each of its error lines.
     pub(crate) fn record(
         &mut self,
@@ -157,6 +191,7 @@ impl Logs {
         }
         let key = (read.uid.clone(), read.container.clone());
         let log = known.containers.entry(key).or_default();
+        known.usual.record(&tail, now);
         log.is_old = is_old;
         log.record(tail, templates, now);
     }

@@ -4,7 +4,10 @@ use super::line::{Line, Severity};
 use crate::clues::is_final_line;
 use regraft_model::text::{one_line, redact, truncate};
 use regraft_model::{Seconds, Timestamp};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
+/// A program prints the lines of one message within this time.
+const SAME_WRITE_MS: i64 = 50;
 /// A longer line is cut before it is parsed.
 const MAX_LINE_BYTES: usize = 16 * 1024;
 /// Longest message that is kept.
@@ -20,6 +23,10 @@ pub struct Tail {
     /// The time of its first line of any kind.
     pub(super) begins: Option<Timestamp>,
     pub(crate) errors: Vec<ErrorLine>,
+    /// The other lines, each as a checksum of its first words.
+    pub(super) ordinary: Vec<(Timestamp, u64)>,
+    /// The last line that names a level below warning.
+    pub(super) informed_at: Option<Timestamp>,
     pub(super) last_words: LastWords,
 }
 
@@ -60,8 +67,25 @@ impl Tail {
         let last = newest_first.filter(|(from_end, (at, line))| {
             *ends <= at.plus(LAST_MOMENTS) && is_final_line(*from_end, &line.message)
         });
+        let mut error_at = None;
+        // Lines without a level may continue an error, as a traceback does.
+        let ordinary = statements.iter().filter(|(at, line)| {
+            if line.severity != Severity::Info {
+                error_at = Some(*at);
+                return false;
+            }
+            line.level.is_some()
+                || error_at.is_none_or(|error_at| at.millis_since(error_at) > SAME_WRITE_MS)
+        });
+        let informed = statements
+            .iter()
+            .rfind(|(_, line)| line.level == Some(Severity::Info));
         Some(Self {
             begins: Some(*begins),
+            ordinary: ordinary
+                .map(|(at, line)| (*at, checksum(&line.message)))
+                .collect(),
+            informed_at: informed.map(|(at, _)| *at),
             errors: errors.map(redacted).collect(),
             last_words: LastWords {
                 lines: last
@@ -115,6 +139,14 @@ fn statements(stamped: &[(Timestamp, &str)]) -> Vec<(Timestamp, Line)> {
         all.push((*at, Line::parse(&text)));
     }
     all
+}
+
+/// Lines of one statement begin alike, once their times and ids are left out.
+fn checksum(message: &str) -> u64 {
+    let words = message
+        .split_whitespace()
+        .filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(Vec::from_iter(words.take(3)))
 }
 
 fn is_indented(text: &str) -> bool {

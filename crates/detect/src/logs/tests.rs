@@ -197,3 +197,26 @@ proptest::proptest! {
         }
     }
 }
+
+#[test]
+fn usual_lines_have_stopped_unless_they_are_reworded_or_hidden() {
+    let has_stopped = |start: &str, each_job: &[&str]| {
+        let mut usual = usual::UsualLines::default();
+        let before = Vec::from_iter((0..100).map(|second| (second, "[INFO] Task 7 succeeded")));
+        usual.record(&tail(&before), NOON.plus(Seconds(100)));
+        let jobs = (110..200).flat_map(|second| each_job.iter().map(move |line| (second, *line)));
+        usual.record(
+            &tail(&Vec::from_iter([(105, start)].into_iter().chain(jobs))),
+            NOON.plus(Seconds(200)),
+        );
+        usual.activity(NOON.plus(Seconds(100))).unwrap() != Activity::Usual
+    };
+    assert!(has_stopped("[INFO] ready", &[]));
+    assert!(has_stopped(
+        "[INFO] ready",
+        &["[ERROR] cannot decode", "body: b'x'"]
+    ));
+    assert!(!has_stopped("[INFO] ready", &["[INFO] Task 8 succeeded"]));
+    assert!(!has_stopped("[INFO] ready", &["[INFO] Finished job 8"]));
+    assert!(!has_stopped("[WARN] the log level is warning", &[]));
+}

@@ -10,7 +10,7 @@ use super::roster::Roster;
 use regraft_model::node::{NODE_POOL, max_size, pool_in};
 use regraft_model::text::counted;
 use regraft_model::{
-    Cause, Clue, Object, ObjectKey, Ratio, Signal, SignalClass, Timestamp, facts, quantity,
+    Cause, Object, ObjectKey, Observation, Ratio, Signal, SignalClass, Timestamp, facts, quantity,
 };
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -140,7 +140,7 @@ impl Pool<'_> {
                 true => FULL_AHEAD,
                 false => Ratio::ONE,
             }),
-            clues: vec![Clue::of(Cause::Capacity, "", 90, &evidence)],
+            clues: vec![Observation::Reported.clue(Cause::Capacity, "", &evidence)],
             ..Signal::new(key, SignalClass::NoCapacity, now, evidence)
         };
         facts::GROWING.set(&mut signal, growth.map(str::to_owned));

@@ -5,7 +5,7 @@ use super::node::{DISK, MEMORY, Node};
 use super::resources::Resources;
 use super::room::{no_room, roomiest};
 use super::roster::{Outage, Roster};
-use regraft_model::{Cause, Clue, ObjectKey, Ratio, Signal, SignalClass, Timestamp, facts};
+use regraft_model::{Cause, ObjectKey, Observation, Ratio, Signal, SignalClass, Timestamp, facts};
 use std::cell::OnceCell;
 
 /// Most notices of one class. In an outage the first ones say enough.
@@ -102,11 +102,15 @@ impl NodeAssessor<'_> {
         let pods = match neighbour {
             Some(((key, pod), evidence)) => {
                 let subject = format!("{}/{}", key.namespace, pod.workload(key).name);
+                signal.clues.push(Observation::NeighbourFillsNode.clue(
+                    Cause::Neighbour,
+                    &subject,
+                    &evidence,
+                ));
+                // Too little confidence for a drain, which would move the victims.
                 signal
                     .clues
-                    .push(Clue::of(Cause::Neighbour, &subject, 90, &evidence));
-                // Too little confidence for a drain, which would move the victims.
-                signal.clues.push(Clue::against(Cause::Node, 40, evidence));
+                    .push(Observation::DrainMovesVictims.clue(Cause::Node, "", evidence));
                 vec![(key, pod)]
             }
             None => eviction::lowest(roster, node),
@@ -137,7 +141,7 @@ impl NodeAssessor<'_> {
             node: Some(node.incarnation.clone()),
             // A node that regraft has already cordoned comes last.
             severity: (!node.is_cordoned_by_regraft).then_some(Ratio::ONE),
-            clues: vec![Clue::of(Cause::Node, node.name(), 90, &evidence)],
+            clues: vec![Observation::Reported.clue(Cause::Node, node.name(), &evidence)],
             ..Signal::new(&node.key(), class, self.survey.now, evidence)
         };
         if let Some(Outage {
@@ -146,8 +150,12 @@ impl NodeAssessor<'_> {
             figures,
         }) = &self.outage
         {
-            signal.clues.push(Clue::of(Cause::Zone, zone, 95, figures));
-            signal.clues.push(Clue::against(Cause::Node, 90, figures));
+            signal
+                .clues
+                .push(Observation::ManyNodesFail.clue(Cause::Zone, zone, figures));
+            signal
+                .clues
+                .push(Observation::OtherCause.clue(Cause::Node, "", figures));
             facts::OUTAGE.set(&mut signal, summary.clone());
             return signal;
         }

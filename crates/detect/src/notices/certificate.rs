@@ -3,7 +3,7 @@
 use super::notice;
 use crate::container::time;
 use data_encoding::BASE64;
-use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp};
+use regraft_model::{Cause, Object, Observation, Seconds, Signal, SignalClass, Timestamp};
 
 /// How long before its end a certificate needs a person. As long after its end, nobody seems to use it.
 const WARNING: Seconds = Seconds(7 * 24 * 3600);
@@ -40,7 +40,7 @@ pub fn certificate_expiry(object: &Object, now: Timestamp) -> Option<Signal> {
         None => "nothing has renewed it",
     };
     let subject = format!("{}/{}", object.namespace(), object.name());
-    let clues = vec![Clue::of(Cause::Certificate, &subject, 99, why)];
+    let clues = vec![Observation::NotRenewed.clue(Cause::Certificate, &subject, why)];
     Some(notice(
         &object.key(),
         SignalClass::CertificateExpiry,

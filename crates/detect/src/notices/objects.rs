@@ -5,7 +5,7 @@ use crate::census::Census;
 use crate::clues::unhealthy_node;
 use crate::container::{ContainerStatus, time};
 use crate::view::{WorkloadView, condition};
-use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp};
+use regraft_model::{Cause, Object, Observation, Seconds, Signal, SignalClass, Timestamp};
 
 /// Evicted pods stay until somebody deletes them. Older ones say nothing of now.
 const RECENT_EVICTION: Seconds = Seconds(3600);
@@ -32,9 +32,9 @@ pub fn evicted(view: &WorkloadView<'_>, now: Timestamp) -> Option<Signal> {
     let &(_, pod, message) = oldest.filter(|_| recent.len() >= MIN_EVICTIONS)?;
     let node = pod.text("/spec/nodeName");
     let clue = if OWN_USAGE.iter().any(|phrase| message.contains(phrase)) {
-        Clue::of(Cause::Resources, "", 85, message)
+        Observation::Evicted.clue(Cause::Resources, "", message)
     } else {
-        Clue::of(Cause::Node, node, 85, message)
+        Observation::Evicted.clue(Cause::Node, node, message)
     };
     let evidence = format!(
         "the kubelet evicted {} of its pods within an hour",
@@ -77,10 +77,10 @@ pub fn stuck_terminating(
             .find_map(|name| name.as_str());
         let is_stopped = !ContainerStatus::of(pod).any(|container| container.is_running());
         let (wait, clue) = match finalizer.filter(|_| is_stopped) {
-            Some(name) => {
-                let text = format!("its containers have ended, and finalizer {name} holds it");
-                (Seconds(0), Some(Clue::of(Cause::Finalizer, name, 92, text)))
-            }
+            Some(name) => (
+                Seconds(0),
+                Some(Observation::HeldByFinalizer.naming(Cause::Finalizer, name)),
+            ),
             None => (
                 node_loss_wait(rollout_wait),
                 unhealthy_node(census, pod.text("/spec/nodeName")),
@@ -117,13 +117,12 @@ pub fn metrics_missing(autoscaler: &Object, workload: &Object, now: Timestamp) -
         .strip_prefix("the HPA was unable to compute the replica count: ")
         .unwrap_or(message);
     let clue = if message.contains("missing request for") {
-        Clue::of(Cause::Resources, "", 90, message)
+        Observation::Reported.clue(Cause::Resources, "", message)
     } else {
         // One API serves all autoscalers of a cluster for each kind of metric.
-        Clue::of(
+        Observation::Reported.clue(
             Cause::Metrics,
             reason.trim_start_matches("FailedGet"),
-            90,
             message,
         )
     };

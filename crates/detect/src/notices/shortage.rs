@@ -9,7 +9,7 @@ use crate::container::{ContainerStatus, time};
 use crate::readiness::{has_lost_readiness, is_down_in_rollout, is_rolled_out};
 use crate::view::{Age, WorkloadView, condition, is_ready};
 use regraft_model::workload::{Pods, Status};
-use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp};
+use regraft_model::{Cause, Object, Observation, Seconds, Signal, SignalClass, Timestamp};
 
 /// Why a pod that is not ready will not recover by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -141,11 +141,8 @@ pub fn unavailable(scene: &Scene<'_>, shortage: &str) -> Option<Signal> {
         return None;
     }
     if !is_explained && scene.suspect == Suspect::Unverified {
-        let text = format!(
-            "a commit changed {}, and it has not been verified since",
-            workload.key()
-        );
-        clues.push(Clue::of(Cause::Change, "", 70, text));
+        let text = Observation::ChangeUnverified.sentence(&workload.key().to_string());
+        clues.push(Observation::ChangeUnverified.clue(Cause::Change, "", text));
     }
     let refusal = refused_creation(scene.view).filter(|_| !is_explained);
     let evidence = refusal.map_or_else(
@@ -180,8 +177,7 @@ pub fn lost_endpoints(
     if outage.is_over || since <= settled || is_standing(since, now) {
         return None;
     }
-    let text = format!("{} has no ready pods", outage.callee);
-    let clues = vec![Clue::of(Cause::Dependency, &outage.callee, 88, text)];
+    let clues = vec![Observation::CalleeDown.naming(Cause::Dependency, &outage.callee)];
     Some(notice(
         &service.key(),
         SignalClass::Unavailable,

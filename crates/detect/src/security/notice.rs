@@ -6,7 +6,7 @@ use regraft_model::operation::Incarnation;
 use regraft_model::selector::{is_narrow, selects};
 use regraft_model::text::counted;
 use regraft_model::workload::Owns;
-use regraft_model::{Cause, Clue, Object, Signal, SignalClass, facts};
+use regraft_model::{Cause, Clue, Object, Observation, Signal, SignalClass, facts};
 use serde_json::Value;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -92,21 +92,21 @@ fn clues(
     let mut rules = BTreeSet::new();
     let different = events.iter().filter(|event| rules.insert(&event.rule));
     let of_events = different.take(MAX_NAMED).map(|event| {
-        let percent = match event.priority {
-            Priority::Emergency | Priority::Alert => 90,
-            Priority::Critical => 80,
-            Priority::Error => 70,
-            _ => 60,
+        let observation = match event.priority {
+            Priority::Emergency | Priority::Alert => Observation::SecurityAlert,
+            Priority::Critical => Observation::SecurityCritical,
+            Priority::Error => Observation::SecurityError,
+            _ => Observation::SecurityWarning,
         };
-        Clue::of(Cause::Security, "", percent, describe(event))
+        observation.clue(Cause::Security, "", describe(event))
     });
     let is_own = |violation: &&&Violation| {
         let mut own = view.pods.iter().chain([&view.workload]);
         own.any(|object| (object.kind(), object.name()) == (&violation.kind, &violation.name))
     };
     let audit = violations.iter().find(is_own).map(|violation| {
-        let text = format!("it also violates the policy `{}`", violation.rule);
-        Clue::of(Cause::Security, "", 20, text)
+        let text = Observation::PolicyViolated.sentence(&violation.rule);
+        Observation::PolicyViolated.clue(Cause::Security, "", text)
     });
     of_events.chain(audit).collect()
 }

@@ -5,10 +5,11 @@
 //! meanwhile shows only in those.
 
 use crate::deployed::{VETO_WINDOW, has_effect, value_of};
-use crate::{Rendered, Target};
+use crate::{Feature, Rendered, Target};
+use regraft_detect::is_live;
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{ObjectChange, Traffic, Verification};
-use regraft_model::{ObjectKey, TreeId};
+use regraft_model::impact::{InEffect, MOUNT_DELAY, ObjectChange, Traffic, Verification};
+use regraft_model::{Object, ObjectKey, Seconds, Timestamp, TreeId};
 use regraft_remedy::identity;
 use regraft_render::unmatched_ports;
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,13 +78,74 @@ impl LastApplied {
                     before: from.to_owned(),
                     revision: revision.clone(),
                     at,
-                    cuts_off: cuts_off(rendered, key, to),
+                    cuts_off: cuts_off(rendered, key, to)
+                        && (!key.is_route() || target.state.supports(Feature::Onsets)),
                     verification: None,
+                    in_effect: None,
                 });
             }
         }
         bound(changes);
     }
+}
+
+/// Records when the changes reached the requests, once the target is well with them.
+pub(super) fn note_effect(target: Target<'_>, status: &mut TargetStatus) {
+    let well_since = status.well_since.or(status.unsettled.others_well_since);
+    let (Some(well_since), Some(observed)) = (well_since, target.observed) else {
+        return;
+    };
+    let changes = status.traffic.changes.iter_mut();
+    let changes = Vec::from_iter(changes.filter(|change| change.in_effect.is_none()));
+    let workloads = changes
+        .iter()
+        .filter(|change| change.object.workload_kind().is_long_running());
+    let workloads =
+        Vec::from_iter(workloads.filter_map(|change| observed.live.get(&change.object)));
+    // The old pods of such a workload serve until the first new one is ready.
+    let is_rolling = workloads
+        .iter()
+        .all(|workload| workload.text("/spec/strategy/type") == "RollingUpdate");
+    let pods = workloads
+        .iter()
+        .flat_map(|workload| observed.view_of(workload).pods);
+    let ready_times = Vec::from_iter(pods.filter(|pod| is_live(pod)).filter_map(ready_since));
+    let is_in_git = |key: &ObjectKey| {
+        target
+            .rendered()
+            .is_some_and(|rendered| rendered.digests.contains_key(key))
+    };
+    for change in changes {
+        let new = ready_times
+            .iter()
+            .copied()
+            .filter(|at| at.plus(Seconds(1)) >= change.at);
+        let reaches_pods = change.object.reaches_pods();
+        // Running pods may reload settings that change in place.
+        let is_rolling = is_rolling
+            && (!change.object.holds_settings()
+                || change.before.is_empty()
+                || !is_in_git(&change.object));
+        let (from, until) = match new.clone().min().zip(new.max()) {
+            Some((first, last)) if reaches_pods => {
+                (if is_rolling { first } else { change.at }, last)
+            }
+            // Running pods see new settings, and removed pods end, only after a while.
+            _ if reaches_pods || (change.cuts_off && !change.object.is_route()) => {
+                (change.at, change.at.plus(MOUNT_DELAY))
+            }
+            _ => (change.at, well_since),
+        };
+        change.in_effect = Some(InEffect { from, until });
+    }
+}
+
+fn ready_since(pod: &Object) -> Option<Timestamp> {
+    let ready = pod
+        .list("/status/conditions")
+        .iter()
+        .find(|condition| condition["type"] == "Ready")?;
+    Timestamp::parse_rfc3339(ready["lastTransitionTime"].as_str()?)
 }
 
 /// Marks the changes as verified, before the status gets its new verified revision. Only metrics or alerts could still blame them.
@@ -189,7 +251,7 @@ fn cuts_off(rendered: &Rendered, key: &ObjectKey, digest: &str) -> bool {
         service.is_some_and(|service| !unmatched_ports(service, &objects).is_empty())
     };
     match digest {
-        "" => is_service || key.workload_kind().is_long_running(),
+        "" => is_service || key.is_route() || key.workload_kind().is_long_running(),
         "0" => key.is_scale(),
         _ => is_service && has_wrong_port(),
     }

@@ -122,7 +122,13 @@ impl NoticeContext<'_> {
         };
         let since = trouble.map_or(self.now, |trouble| trouble.since);
         notices::unavailable(
-            &clue_scene(self.observed, view, suspect, since, self.now),
+            &clue_scene(
+                (self.observed, self.rendered),
+                view,
+                suspect,
+                since,
+                self.now,
+            ),
             shortage,
         )
     }

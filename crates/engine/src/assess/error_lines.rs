@@ -3,10 +3,15 @@
 //! Guarantees: nothing here holds the text of a log. Request metrics know better than logs whether users suffer.
 
 use super::traffic::lag;
-use crate::Target;
-use regraft_detect::logs::{NewErrors, Verdict, compare_versions, failing_callees};
-use regraft_model::Timestamp;
-use regraft_model::impact::{Contrast, Impact, ImpactKind, ImpactStage, ServiceStatus};
+use crate::{Feature, Target};
+use regraft_detect::logs::{Activity, NewErrors, Verdict, compare_versions, failing_callees};
+use regraft_model::impact::{
+    Contrast, Impact, ImpactKind, ImpactStage, ObjectChange, ServiceStatus,
+};
+use regraft_model::{Seconds, Timestamp};
+
+/// A member reads the first line of a steady error within this time.
+const NOTICED_WITHIN: Seconds = Seconds(30);
 
 /// Reads what the other sources have seen, so it comes last.
 pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
@@ -31,11 +36,74 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
     if let Verdict::Errors(errors) = verdict
         && !service.watched.contains(&ImpactKind::Errors)
     {
-        service.add_impact(impact(errors));
+        let not_before = Timestamp(errors.since.0 - NOTICED_WITHIN.as_millis());
+        service.add_impact(Impact {
+            not_before: Some(not_before).filter(|_| target.state.supports(Feature::Onsets)),
+            ..impact(errors)
+        });
+    }
+    let activity = census.logs.activity(&view, target.now);
+    if let Some(activity) =
+        activity.filter(|_| service.addresses.is_empty() && target.state.supports(Feature::Onsets))
+    {
+        observe_work(target, activity, application.policy.confirm_for, service);
+    }
+    if let Some(impact) = service
+        .impact
+        .as_mut()
+        .filter(|impact| impact.kind == ImpactKind::Errors)
+        && let Some(not_before) = impact.not_before
+        && let Some(first) = census
+            .logs
+            .first_error(&service.workload, not_before..=impact.since)
+    {
+        impact.since = first;
     }
     let since = fails_since(target, service).map(|since| errors_since(target, since));
     for callee in failing_callees(&view, census, &service.calls, since, target.now) {
         service.add_failing_call(callee);
+    }
+}
+
+/// A worker may run out of jobs at any time. That counts only if it comes with a change.
+fn observe_work(
+    target: Target<'_>,
+    activity: Activity,
+    confirm_for: Seconds,
+    service: &mut ServiceStatus,
+) {
+    service.watched.insert(ImpactKind::StalledWork);
+    let (Activity::Stopped { last, due }, Some(reported)) = (activity, target.reported()) else {
+        return;
+    };
+    let stage = if target.now >= due.plus(confirm_for) {
+        ImpactStage::Confirmed
+    } else {
+        ImpactStage::Beginning
+    };
+    let evidence = "its usual log lines have stopped".to_owned();
+    let impact = Impact {
+        not_before: Some(last),
+        ..Impact::new(ImpactKind::StalledWork, stage, due, evidence)
+    };
+    let nearby = target
+        .measured
+        .iter()
+        .flat_map(|measured| measured.nearby.changes(&service.workload.namespace));
+    let mut changes = nearby
+        .map(|near| &near.change)
+        .chain(&reported.traffic.changes);
+    let known = reported
+        .traffic
+        .service(&service.workload)
+        .and_then(|known| known.impact.as_ref());
+    let counts = known.is_some_and(|known| known.kind == impact.kind)
+        || changes.any(|change| change.coincides_with(&impact));
+    let blamed = target.state.blamed_impacts(&target.key.cluster);
+    if counts
+        && (target.now < due.plus(ObjectChange::MAX_AGE) || blamed.contains_key(&service.workload))
+    {
+        service.add_impact(impact);
     }
 }
 

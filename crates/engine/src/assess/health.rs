@@ -3,7 +3,7 @@
 use super::Assessor;
 use super::objects::{ObjectHealth, judged};
 use super::regression::{Regression, regressions};
-use super::trouble::{Observation, Ran};
+use super::trouble::{Ran, SeenWorkload};
 use crate::cache::clue_scene;
 use crate::deployed::{Rollout, rollback_of};
 use crate::preconditions::is_seen;
@@ -14,8 +14,8 @@ use regraft_diff::health::{Profile, Rules};
 use regraft_model::diagnosis::Layer;
 use regraft_model::finding::{AppliedInputs, Change, Holdup, SyncState, TargetStatus, Template};
 use regraft_model::{
-    Application, Cause, Clue, FailureClass, Finding, Health, Incident, Object, ObjectKey, Seconds,
-    StepReason, Symptom, SyncReason, Timestamp, TreeId, Trouble,
+    Application, Cause, FailureClass, Finding, Health, Incident, Object, ObjectKey, Observation,
+    Seconds, StepReason, Symptom, SyncReason, Timestamp, TreeId, Trouble,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -303,7 +303,7 @@ impl HealthContext<'_> {
             }
             class => self.supports_verdicts || !class.is_verdict(),
         });
-        let seen = Observation {
+        let seen = SeenWorkload {
             now: self.now,
             key,
             view: &release.view,
@@ -351,7 +351,7 @@ impl HealthContext<'_> {
     }
 
     /// Running pods miss restored variables. That matters only while their users suffer.
-    fn stale_environment(&self, seen: &Observation<'_>) -> Option<Holdup> {
+    fn stale_environment(&self, seen: &SeenWorkload<'_>) -> Option<Holdup> {
         let impact = self.reported?.traffic.service(seen.key)?.impact.as_ref()?;
         let (rollback, restored) = self.rollback?;
         restored.get(&seen.key.to_string())?;
@@ -506,7 +506,7 @@ impl HealthContext<'_> {
         &self,
         status: &TargetStatus,
         held: Held,
-        seen: &Observation<'_>,
+        seen: &SeenWorkload<'_>,
         trouble: Option<&Trouble>,
     ) -> Option<Finding> {
         let inputs = trouble.map_or(&seen.wanted.inputs, |trouble| &trouble.inputs);
@@ -518,7 +518,7 @@ impl HealthContext<'_> {
         };
         let mut clues = if self.supports_troubles {
             clues(&clue_scene(
-                self.observed,
+                (self.observed, self.rendered),
                 seen.view,
                 suspect,
                 held.since,
@@ -534,8 +534,7 @@ impl HealthContext<'_> {
         if let Some(earlier) = earlier.filter(|_| suspect == Suspect::Recent)
             && Release::new(seen.view.clone(), Some(earlier.until)).has_never_succeeded()
         {
-            let text = "no run has succeeded since the commit";
-            clues.push(Clue::of(Cause::Change, "", 45, text));
+            clues.push(Observation::NoRunSucceeded.about(Cause::Change));
         }
         let outside = decisive(&clues);
         if held.symptom.class == FailureClass::NotReady {

@@ -12,6 +12,7 @@ mod objects;
 mod proof;
 mod regression;
 mod requests;
+mod routes;
 mod traffic;
 pub(crate) mod tree;
 mod trouble;
@@ -102,6 +103,7 @@ impl Assessor {
             unfinished: before.unfinished,
             releases: before.releases.clone(),
             verified: before.verified.clone(),
+            verified_by: before.verified_by,
             verified_inputs: before.verified_inputs.clone(),
             earlier: before.earlier.clone(),
             troubles: before.troubles.clone(),
@@ -154,6 +156,10 @@ impl Assessor {
             status.traffic.changes = changes::recent_changes(target, before);
             self.last_applied.follow(target, before, &mut status);
             status.traffic.services = traffic::services(target, before, &status);
+        }
+        if target.state.supports(Feature::Onsets) {
+            changes::note_effect(target, &mut status);
+            status.traffic.routes = routes::routes(target, before, &status);
         }
         if !status.is_seen() && !before.is_seen() && target.reported().is_some() {
             // Another error, or another member, does not begin the absence anew.

@@ -1,7 +1,7 @@
 //! Regressions: new versions with higher latency or more errors. Only metrics show these failures.
 
 use super::health::HealthContext;
-use super::trouble::{Observation, Workloads};
+use super::trouble::{SeenWorkload, Workloads};
 use crate::metrics::{workloads, worse};
 use crate::{Feature, Rendered, Target};
 use regraft_detect::{Confirmation, Held};
@@ -28,7 +28,14 @@ pub(super) fn regressions<'a>(
 ) -> BTreeMap<&'a ObjectKey, Regression<'a>> {
     let keys = workloads(rendered).filter(|_| target.state.supports(Feature::Signals));
     let regression = |key: &'a ObjectKey| {
-        let (worse, is_fresh) = worse(target, key)?;
+        // A dated onset says better whether the version brought the failures.
+        let impact = target
+            .reported()
+            .and_then(|status| status.traffic.service(key)?.impact.as_ref());
+        let (worse, is_fresh) = worse(target, key).filter(|(worse, _)| {
+            worse.class == FailureClass::HighLatency
+                || !impact.is_some_and(Impact::has_dated_errors)
+        })?;
         let regression = Regression {
             worse,
             is_fresh,
@@ -114,7 +121,7 @@ impl HealthContext<'_> {
         &self,
         workloads: &Workloads,
         status: &mut TargetStatus,
-        seen: &Observation<'_>,
+        seen: &SeenWorkload<'_>,
         trouble: Option<Trouble>,
     ) -> Option<Trouble> {
         let Some(regression) = self.regressions.get(seen.key) else {

@@ -6,13 +6,14 @@
 use super::{alerts, calls, regression, requests};
 use crate::cache::clue_scene;
 use crate::metrics::workloads;
-use crate::{ObservedCluster, Target};
+use crate::{ObservedCluster, Rendered, Target};
 use regraft_detect::clues::Suspect;
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::impact::ServiceStatus;
+use regraft_model::impact::{ImpactStage, ServiceStatus};
 use regraft_model::measure::SCRAPES;
 use regraft_model::{Object, ObjectKey, Policy, Ratio, Seconds};
 use regraft_render::{references, selects};
+use std::collections::BTreeSet;
 
 /// A source adds what it sees of one workload: the kinds that it watches, an impact, calls, failing calls.
 type Source = fn(Target<'_>, &mut ServiceStatus);
@@ -20,6 +21,7 @@ type Source = fn(Target<'_>, &mut ServiceStatus);
 const SOURCES: &[Source] = &[
     requests::observe,
     regression::observe,
+    requests::observe_counts,
     alerts::observe,
     calls::observe,
 ];
@@ -39,10 +41,15 @@ pub(super) fn services(
         return before.traffic.services.iter().map(structure_of).collect();
     };
     let is_steady = status.verified.is_some() && status.verified == status.applied;
+    let is_applied = status
+        .applied
+        .as_ref()
+        .is_some_and(|applied| applied.tree == rendered.tree);
     let service = |key: &ObjectKey| {
         let known = before.traffic.service(key);
         let mut changes = status.traffic.changes.iter();
-        let is_changed = changes.any(|change| change.object == *key && change.at == target.now);
+        let is_changed = changes
+            .any(|change| change.object == *key && change.at == target.now && !change.cuts_off);
         let mut service = match known.filter(|_| !is_changed) {
             Some(known) => structure_of(known),
             None => ServiceStatus {
@@ -51,7 +58,12 @@ pub(super) fn services(
             },
         };
         observe(target, known, &mut service);
-        let is_troubled = service.impact.is_some() || !observed.census.has_only_ready_pods(key);
+        let strain = target
+            .measured
+            .map(|measured| measured.monitor.strain(key, target.now, target.patience()));
+        let is_troubled = service.impact.is_some()
+            || strain.is_some_and(|strain| strain.slowness.is_some())
+            || !observed.census.has_only_ready_pods(key);
         // Settings are long, and most targets are steady.
         if (!is_steady || is_troubled || known.is_none())
             && let Some(workload) = observed.live.get(key)
@@ -64,8 +76,8 @@ pub(super) fn services(
                 .map(|change| change.object.qualified_name());
             service
                 .addresses
-                .retain(|address| changed.clone().any(|name| name == *address));
-            describe(target, observed, workload, &mut service);
+                .retain(|address| !is_applied || changed.clone().any(|name| name == *address));
+            describe(target, (observed, rendered), workload, &mut service);
         }
         service
     };
@@ -79,10 +91,42 @@ pub(super) fn services(
         } = service;
         !(addresses.is_empty() && reads.is_empty() && calls.is_empty() && watched.is_empty())
     };
-    workloads(rendered)
+    served(target, rendered, status)
+        .into_iter()
         .map(service)
         .filter(says_something)
         .collect()
+}
+
+/// The workloads in Git, and those that a commit has just removed while a proxy still counts their requests.
+fn served<'a>(
+    target: Target<'a>,
+    rendered: &'a Rendered,
+    status: &'a TargetStatus,
+) -> BTreeSet<&'a ObjectKey> {
+    let is_applied = status
+        .applied
+        .as_ref()
+        .is_some_and(|applied| applied.tree == rendered.tree);
+    let known = target
+        .reported()
+        .into_iter()
+        .flat_map(|known| &known.traffic.services);
+    let removed = known.map(|service| &service.workload).filter(|key| {
+        (!is_applied
+            || status
+                .traffic
+                .unverified()
+                .any(|change| change.object == **key))
+            && target.measured.is_some_and(|measured| {
+                !measured
+                    .counters
+                    .impact(key, target.now, target.patience())
+                    .watched
+                    .is_empty()
+            })
+    });
+    workloads(rendered).chain(removed).collect()
 }
 
 /// Whether the sources see something else than a target has reported.
@@ -90,7 +134,7 @@ pub(crate) fn has_news(target: Target<'_>) -> bool {
     let Some((reported, rendered)) = target.reported().zip(target.base()) else {
         return false;
     };
-    workloads(rendered).any(|key| {
+    served(target, rendered, reported).into_iter().any(|key| {
         let known = reported.traffic.service(key);
         let blank = ServiceStatus {
             workload: key.clone(),
@@ -147,7 +191,22 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
     // A member that takes over has not seen the beginning.
     let earlier = known.and_then(|known| known.impact.as_ref());
     if let Some(earlier) = earlier.filter(|earlier| earlier.kind == impact.kind) {
-        impact.since = impact.since.min(earlier.since);
+        match (earlier.not_before, impact.not_before) {
+            (None, None) => impact.since = impact.since.min(earlier.since),
+            // Decisions have begun to rest on that onset.
+            (Some(_), _) if earlier.stage == ImpactStage::Confirmed && !earlier.is_uncertain => {
+                (impact.since, impact.not_before) = (earlier.since, earlier.not_before)
+            }
+            // Each scrape moves the estimate a little, and reports are replicated.
+            (Some(known), Some(new))
+                if impact.stage == earlier.stage
+                    && known <= impact.since
+                    && new <= earlier.since =>
+            {
+                (impact.since, impact.not_before) = (earlier.since, earlier.not_before)
+            }
+            _ => {}
+        }
         impact.peak = impact.peak.max(earlier.peak);
     }
 }
@@ -155,14 +214,11 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
 /// Adds what the manifests and the cluster say about a workload.
 fn describe(
     target: Target<'_>,
-    observed: &ObservedCluster,
+    (observed, rendered): (&ObservedCluster, &Rendered),
     workload: &Object,
     service: &mut ServiceStatus,
 ) {
-    let keys = target
-        .rendered()
-        .into_iter()
-        .flat_map(|rendered| rendered.inputs.keys());
+    let keys = rendered.inputs.keys();
     let services =
         keys.filter(|key| super::health::is_service(key) && key.namespace == workload.namespace());
     let own = services.filter(|key| {
@@ -180,8 +236,14 @@ fn describe(
     service
         .addresses
         .extend(generated.map(|name| format!("{}/{name}", workload.namespace())));
-    for (namespace, name) in
-        clue_scene(observed, &view, Suspect::Nobody, target.now, target.now).callees()
+    for (namespace, name) in clue_scene(
+        (observed, rendered),
+        &view,
+        Suspect::Nobody,
+        target.now,
+        target.now,
+    )
+    .callees()
     {
         let callee = format!("{namespace}/{name}");
         if !service.addresses.contains(&callee) {

@@ -54,7 +54,7 @@ pub(super) struct Ran {
 }
 
 /// One observation of a workload.
-pub(super) struct Observation<'a> {
+pub(super) struct SeenWorkload<'a> {
     pub(super) now: Timestamp,
     pub(super) key: &'a ObjectKey,
     pub(super) view: &'a WorkloadView<'a>,
@@ -84,7 +84,7 @@ impl Workloads {
     /// Records an observation of a workload, and returns its trouble.
     pub(super) fn observe(
         &mut self,
-        seen: &Observation<'_>,
+        seen: &SeenWorkload<'_>,
         trouble: Option<Trouble>,
     ) -> Option<Trouble> {
         let known = self.track(seen);
@@ -119,7 +119,7 @@ impl Workloads {
     }
 
     /// Whether a workload's failure counts against its current inputs.
-    pub(super) fn blames_inputs(&self, seen: &Observation<'_>, trouble: Option<&Trouble>) -> bool {
+    pub(super) fn blames_inputs(&self, seen: &SeenWorkload<'_>, trouble: Option<&Trouble>) -> bool {
         let Some(known) = self.known.get(seen.key) else {
             return false;
         };
@@ -129,7 +129,7 @@ impl Workloads {
     }
 
     /// The trouble that metrics show since a moment. They can arrive late, so it may be older than the inputs.
-    pub(super) fn began_at(&self, seen: &Observation<'_>, since: Timestamp) -> Trouble {
+    pub(super) fn began_at(&self, seen: &SeenWorkload<'_>, since: Timestamp) -> Trouble {
         let known = self.known.get(seen.key);
         let before =
             known.and_then(|known| known.before.as_ref().filter(|_| since < known.changed_at));
@@ -160,7 +160,7 @@ impl Workloads {
         self.known.clear();
     }
 
-    fn track(&mut self, seen: &Observation<'_>) -> &mut Tracked {
+    fn track(&mut self, seen: &SeenWorkload<'_>) -> &mut Tracked {
         let fresh = || Tracked {
             inputs: seen.wanted.inputs.clone(),
             before: None,
@@ -207,12 +207,12 @@ impl Ran {
 
 impl Tracked {
     /// Whether something fails that started with the current inputs.
-    fn fails_since_change(&self, seen: &Observation<'_>) -> bool {
+    fn fails_since_change(&self, seen: &SeenWorkload<'_>) -> bool {
         seen.has_verdict || self.runs.show_failure_since(seen.view, seen.now)
     }
 
     /// Whether the lost readiness of old runs was only their end, and the runs with the new inputs fail. A mounted file does that.
-    fn fails_with_new_inputs(&self, seen: &Observation<'_>, trouble: &Trouble) -> bool {
+    fn fails_with_new_inputs(&self, seen: &SeenWorkload<'_>, trouble: &Trouble) -> bool {
         self.began_unready
             && trouble.inputs != self.inputs
             && seen.now < trouble.since.plus(CRASH_WITHIN)
@@ -220,7 +220,7 @@ impl Tracked {
     }
 
     /// The inputs of a workload that begins to fail now.
-    fn ran_when_it_failed(&self, seen: &Observation<'_>) -> Ran {
+    fn ran_when_it_failed(&self, seen: &SeenWorkload<'_>) -> Ran {
         match &self.before {
             Some(before) if !self.fails_since_change(seen) => before.clone(),
             _ => seen.wanted.clone(),

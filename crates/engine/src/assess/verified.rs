@@ -7,7 +7,7 @@ use super::unsettled::left_unverified;
 use crate::deployed::Observed;
 use crate::{Feature, Target};
 use regraft_model::finding::{AppliedInputs, EarlierInputs, SyncState, TargetStatus};
-use regraft_model::impact::MOUNT_DELAY;
+use regraft_model::impact::{ImpactKind, MOUNT_DELAY, VerifiedBy};
 use regraft_model::{Policy, Seconds, Timestamp, TreeId};
 use std::collections::BTreeMap;
 
@@ -69,11 +69,39 @@ pub(super) fn verify_revision(
     if target.state.supports(Feature::Troubles) {
         keep_earlier(status, &inputs, &applied);
     }
+    if target.state.supports(Feature::Onsets) {
+        status.verified_by = Some(evidence(target, status));
+    }
     status.verified_inputs = inputs;
     status.unsettled.unverified = unverified;
     verify_changes(target, status);
     status.verified = Some(applied);
     None
+}
+
+/// Whether measured requests pass through a target's workloads or routes.
+fn evidence(target: Target<'_>, status: &TargetStatus) -> VerifiedBy {
+    let is_reached = |name: &String| {
+        target.measured.is_some_and(|measured| {
+            measured.reached.contains(name) || measured.counters.proxies().contains(name)
+        })
+    };
+    let mut routed = status
+        .traffic
+        .routes
+        .iter()
+        .flat_map(|route| route.backends.values().flatten());
+    let mut services = status.traffic.services.iter();
+    if routed.any(is_reached)
+        || services.any(|service| {
+            service.watched.contains(&ImpactKind::Errors)
+                || is_reached(&service.workload.qualified_name())
+        })
+    {
+        VerifiedBy::Requests
+    } else {
+        VerifiedBy::ReadyPods
+    }
 }
 
 /// Takes over the report on another tool's sync. Revisions and digests hold only within one repository.
@@ -136,10 +164,15 @@ fn watched_for(target: Target<'_>, status: &TargetStatus, policy: &Policy) -> Se
 /// Whether a target's users suffer, or those of a service that its changes may have broken.
 fn is_in_doubt(target: Target<'_>, status: &TargetStatus) -> bool {
     let key = &status.key;
-    let mut outages = target.state.outages.iter();
-    status.traffic.unverified().next().is_some()
-        && outages
-            .any(|outage| outage.cluster == key.cluster && outage.casts_doubt_on(&key.application))
+    let outages = target.state.outages.iter();
+    outages
+        .filter(|outage| outage.cluster == key.cluster)
+        .any(|outage| {
+            let mut changes = status.traffic.unverified();
+            changes.any(|change| {
+                outage.casts_doubt_on(&key.application) || outage.is_unexplained_after(change)
+            })
+        })
 }
 
 /// Keeps the verified inputs of workloads before newer ones replace them.

@@ -9,7 +9,7 @@ use regraft_detect::WorkloadView;
 use regraft_detect::clues::{Scene, Suspect};
 use regraft_model::apply::{ApplyRequest, Inventory, KindVersion};
 use regraft_model::{Application, ApplicationName, ClusterName, ObjectKey, TargetKey, Timestamp};
-use regraft_render::config_maps_of;
+use regraft_render::references;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Default)]
@@ -179,20 +179,31 @@ pub(crate) fn kinds_of(inventory: &Inventory) -> impl Iterator<Item = KindVersio
 
 /// A failing workload with the parts of its cluster that may explain it.
 pub(crate) fn clue_scene<'a>(
-    observed: &'a ObservedCluster,
+    (observed, rendered): (&'a ObservedCluster, &'a crate::Rendered),
     view: &'a WorkloadView<'a>,
     suspect: Suspect,
     since: Timestamp,
     now: Timestamp,
 ) -> Scene<'a> {
-    let read = config_maps_of(view.workload).filter_map(|name| {
-        observed.live.get(&ObjectKey {
-            group: String::new(),
-            kind: "ConfigMap".to_owned(),
-            namespace: view.workload.namespace().to_owned(),
-            name: name.to_owned(),
-        })
-    });
+    // Beside a deployer, regraft watches neither kind: only Git has them.
+    let read = references(view.workload)
+        .into_iter()
+        .filter_map(|(kind, name)| {
+            let key = ObjectKey {
+                group: String::new(),
+                kind: kind.to_owned(),
+                namespace: view.workload.namespace().to_owned(),
+                name: name.to_owned(),
+            };
+            let in_git = || {
+                rendered
+                    .objects
+                    .iter()
+                    .find(|object| object.name() == name && object.key() == key)
+            };
+            key.holds_settings()
+                .then(|| observed.live.get(&key).or_else(in_git))?
+        });
     Scene {
         view,
         census: &observed.census,

@@ -150,7 +150,7 @@ impl Step<'_> {
         let settled_at = errors
             .since
             .plus(Seconds(2 * self.sources.metrics_of(cluster).interval.0));
-        if self.now < settled_at || impact.kind != ImpactKind::Errors {
+        if self.now < settled_at || impact.kind != ImpactKind::Errors || impact.is_uncertain {
             return None;
         }
         let settled = *verification

@@ -130,11 +130,14 @@ fn blames_commit(finding: &Finding) -> bool {
         .is_some_and(|blame| !blame.objects.is_empty())
 }
 
-/// What findings ask for: their origins, the objects to restore, how far the impact is proven, and whether they have doubts.
+/// What findings ask for: their origins, the objects to restore, how far the impact is proven, and their confidence.
 fn accusations(findings: &[Finding]) -> Vec<impl PartialEq> {
-    let blames = findings
-        .iter()
-        .filter_map(|finding| Some((finding.outage.as_deref()?, finding.clues.len())));
+    let blames = findings.iter().filter_map(|finding| {
+        Some((
+            finding.outage.as_deref()?,
+            Vec::from_iter(finding.clues.iter().map(|clue| clue.weight)),
+        ))
+    });
     blames
         .map(|(blame, clues)| {
             let revert = (&blame.objects, &blame.restores);
@@ -159,6 +162,7 @@ impl Step<'_> {
                 ImpactKind::Latency => format!("; {origin} answers in time again"),
                 ImpactKind::ErrorLines => format!("; {origin} no longer logs the errors"),
                 ImpactKind::LostTraffic => format!("; {origin} gets its requests again"),
+                ImpactKind::StalledWork => format!("; the work of {origin} goes on again"),
                 ImpactKind::Pods => format!("; the pods of {origin} are ready again"),
             }
         });

@@ -1,10 +1,11 @@
 //! The workload behind each Service and each rule of an HTTPRoute. A proxy names those in its metrics, and knows no pods.
 
-use regraft_model::Object;
+use regraft_model::finding::TargetStatus;
 use regraft_model::measure::{SERVICE_PREFIX, Series};
+use regraft_model::{Object, ObjectKey};
 use regraft_render::selects;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Names of workloads, by the namespace and the name that a proxy uses.
 #[derive(Debug, Default)]
@@ -51,6 +52,50 @@ impl Backends {
         }
     }
 
+    /// Adds the Services and routes that the targets of a cluster report. A route may lead to another application. Returns the
+    /// workloads that share a Service or a rule with another one.
+    pub(crate) fn add_reported<'a>(
+        &mut self,
+        statuses: &[&'a TargetStatus],
+    ) -> BTreeSet<&'a ObjectKey> {
+        let mut shared = BTreeSet::new();
+        let mut behind: BTreeMap<&String, BTreeSet<&ObjectKey>> = BTreeMap::new();
+        for service in statuses.iter().flat_map(|status| &status.traffic.services) {
+            for address in &service.addresses {
+                behind.entry(address).or_default().insert(&service.workload);
+            }
+        }
+        let services = behind
+            .iter()
+            .filter_map(|(address, workloads)| Some((address.split_once('/')?, workloads.clone())));
+        let routes = statuses.iter().flat_map(|status| &status.traffic.routes);
+        let rules = routes.flat_map(|route| {
+            route.backends.iter().map(|(rule, services)| {
+                let workloads = services
+                    .iter()
+                    .filter_map(|name| behind.get(name))
+                    .flatten();
+                (
+                    (route.object.namespace.as_str(), rule.as_str()),
+                    workloads.copied().collect(),
+                )
+            })
+        });
+        for ((namespace, name), workloads) in services.chain(rules) {
+            let (is_whole, name) = (name.ends_with("/rule"), name.trim_end_matches("/rule"));
+            if let [workload] = Vec::from_iter(&workloads)[..]
+                && workload.namespace == namespace
+            {
+                self.0
+                    .entry((namespace.to_owned(), name.to_owned()))
+                    .or_insert_with(|| workload.name.clone());
+            } else if !is_whole {
+                shared.extend(workloads);
+            }
+        }
+        shared
+    }
+
     /// The workload of a rule, if all its backends lead to the same one in the route's namespace.
     fn only_workload(&self, route: &Object, rule: &Value) -> Option<String> {
         let mut workloads = rule["backendRefs"].as_array()?.iter().map(|backend| {
@@ -66,7 +111,7 @@ impl Backends {
     }
 
     /// Names the workload in each series of a Service or a route. Any other name may already be a workload's.
-    pub(crate) fn rename(&self, series: &mut [Series]) {
+    pub(crate) fn rename<M>(&self, series: &mut [Series<M>]) {
         for one in series {
             let key = one
                 .service()

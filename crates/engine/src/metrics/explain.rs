@@ -4,11 +4,11 @@ use super::Metrics;
 use crate::{MemberState, Sources};
 use regraft_model::measure::Metric;
 use regraft_model::{ClusterName, FailureClass, Incident, ObjectKey, Timestamp};
-use regraft_remedy::Outage;
+use regraft_remedy::{Graph, Outage};
 use regraft_signals::metrics::figure;
 use regraft_signals::monitor::OwnReading;
 use regraft_signals::rank;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Most custom metrics that a page names. More would add nothing.
 const NAMED_MAX: usize = 3;
@@ -74,29 +74,17 @@ fn ranking_context(
     began: Timestamp,
     (workload, class): (&ObjectKey, FailureClass),
 ) -> rank::Input {
-    let here = state
-        .statuses
-        .values()
-        .filter(|status| status.key.cluster == *cluster);
-    let services = here.clone().flat_map(|status| &status.traffic.services);
-    let behind = services.clone().flat_map(|service| {
-        service
-            .addresses
-            .iter()
-            .map(|address| (address.clone(), service.workload.qualified_name()))
-    });
-    let behind = BTreeMap::from_iter(behind);
-    let resolve = |name: &String| behind.get(name).unwrap_or(name).clone();
-    let calls = services.flat_map(|service| {
-        service.calls.iter().map(|callee| rank::Call {
-            caller: service.workload.qualified_name(),
-            callee: resolve(callee),
-        })
-    });
-    let changes = here.flat_map(|status| &status.traffic.changes);
-    let changes = changes.map(|change| rank::RecentChange {
-        service: resolve(&change.object.qualified_name()),
-        ago_s: began.millis_since(change.at) as f64 / 1000.0,
+    let graph = Graph::of(state.statuses_in(cluster));
+    let calls = graph
+        .calls()
+        .map(|(caller, callee)| rank::Call { caller, callee });
+    let changes = state
+        .statuses_in(cluster)
+        .flat_map(|status| &status.traffic.changes);
+    let changes = changes.flat_map(|change| {
+        let ago_s = began.millis_since(change.at) as f64 / 1000.0;
+        let services = graph.resolve(&change.object.qualified_name()).into_iter();
+        services.map(move |service| rank::RecentChange { service, ago_s })
     });
     let metric = match class {
         FailureClass::HighLatency => Some(Metric::Latency),

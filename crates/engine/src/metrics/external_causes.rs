@@ -2,12 +2,9 @@
 
 use super::latency::PodsByLatency;
 use super::strain::{WorkloadContext, running};
-use crate::cache::clue_scene;
-use regraft_detect::clues::Suspect;
-use regraft_model::{Cause, Clue, Object, ObjectKey, Seconds, Timestamp};
-use regraft_render::selects;
+use regraft_model::{Cause, Clue, Object, ObjectKey, Observation, Seconds, Timestamp};
+use regraft_remedy::Graph;
 use regraft_signals::monitor::Slowness;
-use std::collections::BTreeSet;
 
 /// Older trouble of another workload explains nothing.
 const RECENT: Seconds = Seconds(600);
@@ -19,52 +16,43 @@ pub(super) fn clues(
     slow: &Slowness,
     split: &PodsByLatency<'_>,
 ) -> Vec<Clue> {
-    let found = callee(context, slow).or_else(|| neighbour(context, split));
-    let text = "its answers have been slow since its newest rollout";
+    let target = context.target;
+    let graph = Graph::of(target.state.statuses_in(&target.key.cluster));
+    let found = callee(context, &graph, slow).or_else(|| neighbour(context, split));
     let found = found.or_else(|| {
         slow.came_with_rollout
-            .then(|| Clue::of(Cause::Change, "", 70, text))
+            .then(|| Observation::SlowSinceRollout.about(Cause::Change))
     });
     let Some(clue) = found else {
-        return coincidence(context, slow);
+        return coincidence(context, &graph, slow);
     };
-    let against = OWN_CAUSES.map(|cause| Clue::against(cause, 90, &clue.text));
+    let against = OWN_CAUSES.map(|cause| Observation::OtherCause.clue(cause, "", &clue.text));
     std::iter::once(clue).chain(against).collect()
 }
 
-/// A Service that the workload names, and whose pods are gone, slow or failing.
-fn callee(context: &WorkloadContext<'_>, slow: &Slowness) -> Option<Clue> {
+/// A Service that the workload calls, and whose pods are gone, slow or failing.
+fn callee(context: &WorkloadContext<'_>, graph: &Graph<'_>, slow: &Slowness) -> Option<Clue> {
     let (census, caller) = (&context.observed.census, context.key.qualified_name());
-    let callees = callees(context, context.view.workload);
-    let mut outages = callees
-        .iter()
+    let service = context.target.reported()?.traffic.service(context.key)?;
+    let addresses = service.calls.iter().filter_map(|name| name.split_once('/'));
+    let mut outages = addresses
         .filter_map(|(namespace, name)| census.outage(namespace, name, &caller, context.now));
     if let Some(outage) = outages.find(|outage| !outage.is_over && outage.since.is_some()) {
         let text = format!("it calls {}, which has no ready pods", outage.callee);
-        return Some(Clue::of(Cause::Dependency, &outage.callee, 90, text));
+        return Some(Observation::CalleeFirst.clue(Cause::Dependency, &outage.callee, text));
     }
     // Both may first show in the same reading, or the callee in the next one.
     let mut troubled =
         troubled(context).filter(|(since, _)| *since <= slow.since.plus(context.interval));
-    let is_callee = |key| callees.iter().any(|callee| is_behind(context, callee, key));
-    let (_, key) = troubled.find(|(_, key)| is_callee(key))?;
-    let text = format!(
-        "it calls {}, which got slow, busy or failing first",
-        key.qualified_name()
-    );
-    Some(Clue::of(Cause::Dependency, &key.qualified_name(), 90, text))
+    let callees = graph.callees(&caller);
+    let (_, key) = troubled.find(|(_, key)| callees.contains(&key.qualified_name()))?;
+    Some(Observation::CalleeFirst.naming(Cause::Dependency, &key.qualified_name()))
 }
 
 /// Trouble that began just before in a workload that is no known caller. Settings do not name every callee.
-fn coincidence(context: &WorkloadContext<'_>, slow: &Slowness) -> Vec<Clue> {
-    let is_caller = |key: &ObjectKey| {
-        let workload = context.observed.live.get(key);
-        let callees = workload.map(|workload| callees(context, workload));
-        callees
-            .iter()
-            .flatten()
-            .any(|service| is_behind(context, service, context.key))
-    };
+fn coincidence(context: &WorkloadContext<'_>, graph: &Graph<'_>, slow: &Slowness) -> Vec<Clue> {
+    let own = context.key.qualified_name();
+    let is_caller = |key: &ObjectKey| graph.callees(&key.qualified_name()).contains(&own);
     let mut earlier = troubled(context)
         .filter(|(since, _)| *since <= slow.since && slow.since <= since.plus(RECENT));
     let Some((_, key)) = earlier.find(|(_, key)| !is_caller(key)) else {
@@ -75,9 +63,9 @@ fn coincidence(context: &WorkloadContext<'_>, slow: &Slowness) -> Vec<Clue> {
         key.qualified_name()
     );
     vec![
-        Clue::of(Cause::Dependency, &key.qualified_name(), 40, &text),
-        Clue::against(Cause::Process, 50, &text),
-        Clue::against(Cause::Load, 10, text),
+        Observation::Coincidence.clue(Cause::Dependency, &key.qualified_name(), &text),
+        Observation::MayNotBeProcess.clue(Cause::Process, "", &text),
+        Observation::MayNotBeLoad.clue(Cause::Load, "", text),
     ]
 }
 
@@ -109,7 +97,7 @@ fn neighbour(context: &WorkloadContext<'_>, split: &PodsByLatency<'_>) -> Option
         "only its pods on node {node} are slow, and {} uses far more CPU there than usual",
         key.qualified_name()
     );
-    Some(Clue::of(Cause::Neighbour, &key.qualified_name(), 80, text))
+    Some(Observation::BusyNeighbour.clue(Cause::Neighbour, &key.qualified_name(), text))
 }
 
 fn troubled<'a>(context: &WorkloadContext<'a>) -> impl Iterator<Item = &'a (Timestamp, ObjectKey)> {
@@ -121,37 +109,4 @@ fn troubled<'a>(context: &WorkloadContext<'a>) -> impl Iterator<Item = &'a (Time
         .troubled
         .iter()
         .filter(move |(_, key)| key != own)
-}
-
-/// The Services that a workload's settings name, as namespace and name.
-fn callees(context: &WorkloadContext<'_>, workload: &Object) -> BTreeSet<(String, String)> {
-    let (observed, now) = (context.observed, context.now);
-    clue_scene(
-        observed,
-        &observed.view_of(workload),
-        Suspect::Nobody,
-        now,
-        now,
-    )
-    .callees()
-}
-
-/// Whether a Service leads to a workload: it selects its pods, or has its name.
-fn is_behind(
-    context: &WorkloadContext<'_>,
-    (namespace, name): &(String, String),
-    workload: &ObjectKey,
-) -> bool {
-    let service = ObjectKey {
-        group: String::new(),
-        kind: "Service".to_owned(),
-        namespace: namespace.clone(),
-        name: name.clone(),
-    };
-    let live = &context.observed.live;
-    workload.namespace == *namespace
-        && match (live.get(&service), live.get(workload)) {
-            (Some(service), Some(workload)) => selects(service, workload),
-            _ => workload.name == *name,
-        }
 }

@@ -6,7 +6,7 @@
 use super::strain::WorkloadContext;
 use super::{breaker, external_causes};
 use regraft_model::measure::SCRAPES;
-use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, Timestamp};
+use regraft_model::{Cause, Clue, Object, Observation, Seconds, Signal, SignalClass, Timestamp};
 use regraft_signals::metrics::figure;
 use regraft_signals::monitor::Slowness;
 
@@ -64,7 +64,7 @@ pub(super) fn signal(context: &WorkloadContext<'_>) -> Option<Signal> {
         signal.evidence = format!("{}; {text}", signal.evidence);
         signal.severity = Some(f64::from(now.throttling).into());
         signal.container = most_throttled(context).unwrap_or_default();
-        clues.extend(is_throttled.then(|| Clue::of(Cause::CpuLimit, "", 88, text)));
+        clues.extend(is_throttled.then(|| Observation::Throttled.clue(Cause::CpuLimit, "", text)));
     } else {
         signal.severity = Some(
             times
@@ -101,29 +101,30 @@ fn load_clues(slow: &Slowness) -> Vec<Clue> {
         // Idle pods wait for something else, and more of them would wait too.
         return clues;
     }
-    let mut add_clue = |percent, text: String| clues.push(Clue::of(Cause::Load, "", percent, text));
     if now.requests_each >= HIGHER * baseline.requests_each {
         let (each, most) = (
             figure(now.requests_each.into()),
             figure(baseline.requests_each.into()),
         );
-        add_clue(
-            85,
+        clues.push(Observation::MoreRequestsEach.clue(
+            Cause::Load,
+            "",
             format!("each pod gets {each} requests a second, and got at most {most} before"),
-        );
+        ));
     }
     if now.cpu_each >= HIGHER * baseline.cpu_each {
         let (each, most) = (
             figure(now.cpu_each.into()),
             figure(baseline.cpu_each.into()),
         );
-        add_clue(
-            72,
+        clues.push(Observation::MoreCpuEach.clue(
+            Cause::Load,
+            "",
             format!("each pod uses {each} processors, and used at most {most} before"),
-        );
+        ));
     }
     if now.requests >= HIGHER * baseline.requests {
-        add_clue(60, "the workload gets more requests than before".to_owned());
+        clues.push(Observation::MoreRequests.about(Cause::Load));
     }
     clues
 }
@@ -131,8 +132,6 @@ fn load_clues(slow: &Slowness) -> Vec<Clue> {
 fn process_clues(slow: &Slowness, split: &PodsByLatency<'_>) -> Vec<Clue> {
     let Slowness { now, baseline, .. } = slow;
     let mut clues = Vec::new();
-    let mut add_clue =
-        |percent, text: &str| clues.push(Clue::of(Cause::Process, "", percent, text));
     let started = |pod: &&Object| Timestamp::parse_rfc3339(pod.text("/metadata/creationTimestamp"));
     let ages = split
         .slow
@@ -143,15 +142,12 @@ fn process_clues(slow: &Slowness, split: &PodsByLatency<'_>) -> Vec<Clue> {
     // Under more load, the oldest pods are slow because they still work off their queues.
     if now.requests < HIGHER * baseline.requests {
         if ages.is_some_and(|(youngest_slow, oldest_fast)| youngest_slow < oldest_fast) {
-            add_clue(85, "only the oldest pods are slow");
+            clues.push(Observation::OldestPodsSlow.about(Cause::Process));
         }
         if now.cpu_each >= IDLE_CPU && now.cpu >= MUCH_HIGHER * baseline.cpu {
-            add_clue(80, "the pods use much more CPU for the usual requests");
+            clues.push(Observation::CpuWithoutLoad.about(Cause::Process));
         } else if slow.creeps {
-            add_clue(
-                82,
-                "latency has crept up with the age of the pods, at the usual load",
-            );
+            clues.push(Observation::LatencyCreeps.about(Cause::Process));
         }
     }
     clues

@@ -7,7 +7,9 @@ use super::strain::{WorkloadContext, thresholds};
 use regraft_detect::killed_for_memory;
 use regraft_model::operation::{Incarnation, Task};
 use regraft_model::workload::Owns;
-use regraft_model::{Cause, Clue, Issue, Object, Ratio, Seconds, Signal, SignalClass, Timestamp};
+use regraft_model::{
+    Cause, Issue, Object, Observation, Ratio, Seconds, Signal, SignalClass, Timestamp,
+};
 use regraft_signals::monitor::{Fullness, PodLook, Rise, Strain};
 
 /// Growth counts from this share of the limit, and from `ABOVE_USUAL` over the usual level.
@@ -122,13 +124,8 @@ fn leak_signal(context: &WorkloadContext<'_>, full: &Fullness, growth: Rise) -> 
     let mut signal = Signal {
         severity: Some(expected),
         clues: vec![
-            Clue::of(
-                Cause::Leak,
-                "",
-                90,
-                "memory grows steadily with the age of the pods, and not with their requests",
-            ),
-            Clue::against(Cause::MemoryLimit, 95, "a higher limit would fill up too"),
+            Observation::GrowsWithAge.about(Cause::Leak),
+            Observation::WouldFillUp.about(Cause::MemoryLimit),
         ],
         ..Signal::new(context.key, SignalClass::HighMemory, growth.since, evidence)
     };
@@ -186,7 +183,9 @@ fn is_foreseeable(context: &WorkloadContext<'_>, full: &Fullness) -> bool {
 fn load_signal(context: &WorkloadContext<'_>, full: &Fullness, times: f64) -> Option<Signal> {
     let mut signal = confirmed_signal(context, full).filter(|_| full.is_unusual())?;
     let text = format!("memory rose with the requests: each pod gets {times:.1} times as many");
-    signal.clues.push(Clue::of(Cause::Load, "", 85, text));
+    signal
+        .clues
+        .push(Observation::GrowsWithRequests.clue(Cause::Load, "", text));
     context.ask_for_pods(&mut signal, times.min(MORE_PODS_MAX));
     Some(signal)
 }
@@ -208,7 +207,7 @@ fn oom_signal(context: &WorkloadContext<'_>, full: &Fullness) -> Option<Signal> 
     signal.evidence = format!("{}; {text}", signal.evidence);
     signal
         .clues
-        .push(Clue::of(Cause::MemoryLimit, "", 92, text));
+        .push(Observation::KilledWithoutRecentGrowth.clue(Cause::MemoryLimit, "", text));
     Some(Signal {
         severity: Some(Ratio::ONE),
         container: killed.container.to_owned(),

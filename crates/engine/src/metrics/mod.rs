@@ -13,6 +13,7 @@ mod focus;
 mod kept;
 mod latency;
 mod memory;
+mod nearby;
 mod parts;
 mod replicas;
 mod resources;
@@ -30,6 +31,7 @@ pub use survey::SURVEY_INTERVALS;
 
 pub(crate) use backends::Backends;
 pub(crate) use focus::top_suspects;
+pub(crate) use nearby::Nearby;
 pub(crate) use parts::name_after_workloads;
 pub(crate) use replicas::{workloads, workloads_of};
 pub(crate) use services::services;
@@ -54,6 +56,12 @@ type Namespaces = BTreeMap<String, BTreeSet<ApplicationName>>;
 pub(crate) struct Measured {
     pub(crate) monitor: Monitor,
     pub(crate) calls: Calls,
+    pub(crate) counters: regraft_signals::monitor::Counters,
+    pub(crate) nearby: Nearby,
+    /// The workloads and Services that measured requests pass through.
+    pub(crate) reached: BTreeSet<String>,
+    /// The namespaces whose counts the edge reads scrape by scrape.
+    pub(crate) counted_closely: BTreeSet<String>,
     /// The last request to the edge; none after a clock jump, which makes the known timestamps meaningless.
     requested: Option<(MetricsSpec, Namespaces)>,
     /// Why no new samples arrive; empty while they do.

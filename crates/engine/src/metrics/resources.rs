@@ -3,7 +3,7 @@
 use super::strain::WorkloadContext;
 use crate::Rendered;
 use regraft_model::boundary::Duty;
-use regraft_model::{Cause, Clue, Object, Seconds, Signal, SignalClass, facts, quantity};
+use regraft_model::{Cause, Object, Observation, Seconds, Signal, SignalClass, facts, quantity};
 use regraft_signals::monitor::Usage;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -77,7 +77,7 @@ pub(super) fn signal(
     );
     let mut signal = Signal {
         container: name.to_owned(),
-        clues: vec![Clue::of(Cause::Resources, "", 95, &evidence)],
+        clues: vec![Observation::Measured.clue(Cause::Resources, "", &evidence)],
         ..Signal::new(
             context.key,
             SignalClass::MissingResources,

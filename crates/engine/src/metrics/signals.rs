@@ -11,7 +11,7 @@ use regraft_detect::{Killed, killed_for_memory};
 use regraft_model::finding::SyncState;
 use regraft_model::text::counted;
 use regraft_model::{
-    Cause, Clue, Issue, ObjectKey, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
+    Cause, Issue, ObjectKey, Observation, Policy, Ratio, Seconds, Signal, SignalClass, Timestamp,
 };
 use regraft_remedy::is_due;
 
@@ -197,17 +197,8 @@ fn oom_signal(target: Target<'_>, key: &ObjectKey) -> Option<Signal> {
         container: container.to_owned(),
         severity: Some(Ratio::ONE),
         clues: vec![
-            Clue::of(
-                Cause::MemoryLimit,
-                "",
-                95,
-                "the kernel kills a container whose memory does not grow",
-            ),
-            Clue::against(
-                Cause::Leak,
-                95,
-                "its memory has been level for more than a day",
-            ),
+            Observation::KilledWithoutGrowth.about(Cause::MemoryLimit),
+            Observation::LevelForDays.about(Cause::Leak),
         ],
         ..Signal::new(key, SignalClass::OutOfMemory, since, evidence)
     })

@@ -22,6 +22,7 @@ const LOWEST: Thresholds = Thresholds {
 
 /// Everything known about one workload.
 pub(super) struct WorkloadContext<'a> {
+    pub(super) target: Target<'a>,
     pub(super) now: Timestamp,
     pub(super) key: &'a ObjectKey,
     pub(super) rendered: &'a Rendered,
@@ -85,6 +86,7 @@ fn context<'a>(
         return None;
     }
     Some(WorkloadContext {
+        target,
         now: target.now,
         key,
         rendered,

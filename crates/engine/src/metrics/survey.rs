@@ -9,7 +9,7 @@ use regraft_model::boundary::Duty;
 use regraft_model::measure::{Gauge, Sample};
 use regraft_model::operation::Incarnation;
 use regraft_model::{
-    Cause, Clue, Object, ObjectKey, Seconds, Signal, SignalClass, Timestamp, facts,
+    Cause, Object, ObjectKey, Observation, Seconds, Signal, SignalClass, Timestamp, facts,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,12 +35,12 @@ pub(super) struct Survey {
     /// All claims that it has figures of.
     measured: BTreeSet<ObjectKey>,
     /// The claims with their used share, and the nodes with their offset.
-    volumes: BTreeMap<ObjectKey, Observation>,
-    clocks: BTreeMap<String, Observation>,
+    volumes: BTreeMap<ObjectKey, Excess>,
+    clocks: BTreeMap<String, Excess>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Observation {
+struct Excess {
     since: Timestamp,
     value: f64,
 }
@@ -52,7 +52,7 @@ impl Survey {
 
     fn update(&self, at: Timestamp, samples: &[Sample], observed: &ObservedCluster) -> Self {
         let of = |gauge| samples.iter().filter(move |sample| sample.gauge == gauge);
-        let observe = |known: Option<&Observation>, value| Observation {
+        let observe = |known: Option<&Excess>, value| Excess {
             since: known.map_or(at, |known| known.since),
             value,
         };
@@ -130,7 +130,7 @@ pub(super) fn survey_signals(target: Target<'_>, rendered: &Rendered) -> Vec<Sig
         return Vec::new();
     };
     let policy = &rendered.application.policy;
-    let has_lasted = |observation: &Observation, count| {
+    let has_lasted = |observation: &Excess, count| {
         survey.at
             >= observation
                 .since
@@ -176,7 +176,7 @@ pub(super) fn survey_signals(target: Target<'_>, rendered: &Rendered) -> Vec<Sig
     volumes.chain(clocks).map(as_reported).collect()
 }
 
-fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Observation) -> Signal {
+fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Excess) -> Signal {
     let soon = if used.value >= FULL {
         ""
     } else {
@@ -190,10 +190,9 @@ fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Observation)
     let capacity = capacity.filter(|size| !size.is_empty());
     let mut signal = Signal {
         severity: Some(used.value.into()),
-        clues: vec![Clue::of(
+        clues: vec![Observation::Measured.clue(
             Cause::Volume,
             &format!("{}/{}", claim.namespace, claim.name),
-            95,
             &evidence,
         )],
         ..Signal::new(claim, SignalClass::VolumeFull, used.since, evidence)
@@ -202,7 +201,7 @@ fn volume_full(observed: &ObservedCluster, claim: &ObjectKey, used: Observation)
     signal
 }
 
-fn clock_skew(observed: &ObservedCluster, node: &str, offset: Observation) -> Signal {
+fn clock_skew(observed: &ObservedCluster, node: &str, offset: Excess) -> Signal {
     let key = core_key("Node", "", node);
     let evidence = format!(
         "its clock is wrong by {:.2}s; check its time synchronisation",
@@ -210,7 +209,7 @@ fn clock_skew(observed: &ObservedCluster, node: &str, offset: Observation) -> Si
     );
     Signal {
         node: observed.live.get(&key).map(Incarnation::of),
-        clues: vec![Clue::of(Cause::Clock, node, 95, &evidence)],
+        clues: vec![Observation::Measured.clue(Cause::Clock, node, &evidence)],
         ..Signal::new(&key, SignalClass::ClockSkew, offset.since, evidence)
     }
 }

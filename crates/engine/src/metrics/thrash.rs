@@ -2,7 +2,7 @@
 
 use super::replicas::workloads;
 use crate::Target;
-use regraft_model::{Cause, Clue, ObjectKey, Signal, SignalClass};
+use regraft_model::{Cause, ObjectKey, Observation, Signal, SignalClass};
 
 pub(crate) fn thrashing(target: Target<'_>) -> Vec<Signal> {
     let (Some(observed), Some(rendered)) = (target.observed, target.base()) else {
@@ -12,7 +12,7 @@ pub(crate) fn thrashing(target: Target<'_>) -> Vec<Signal> {
         let evidence = observed.swings.get(key)?.thrash(target.now)?;
         Some(Signal {
             autoscaler: Some(observed.autoscaler_of(key)?.key),
-            clues: vec![Clue::of(Cause::Autoscaler, "", 90, &evidence)],
+            clues: vec![Observation::Reported.clue(Cause::Autoscaler, "", &evidence)],
             ..Signal::new(key, SignalClass::AutoscalerThrash, target.now, evidence)
         })
     };

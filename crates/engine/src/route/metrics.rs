@@ -1,12 +1,13 @@
 //! Routes metrics to their monitors, and queues the targets whose signals have changed.
 
 use crate::assess::has_news;
-use crate::metrics::{Backends, name_after_workloads, signals, top_suspects, workloads_of};
-use crate::{Engine, Feature, ObservedCluster, Rendered, Target};
+use crate::metrics::{Backends, Nearby, name_after_workloads, signals, top_suspects, workloads_of};
+use crate::{Effect, Engine, Feature, ObservedCluster, Rendered, Target};
 use regraft_model::config::MetricsSpec;
-use regraft_model::measure::{Call, Sample, Series};
+use regraft_model::impact::ImpactKind;
+use regraft_model::measure::{Call, Counts, Sample, Series};
 use regraft_model::{ClusterName, Health, ObjectKey, Timestamp};
-use regraft_signals::monitor::{Moment, Workload};
+use regraft_signals::monitor::{CountContext, Moment, Workload};
 use std::collections::BTreeMap;
 
 impl Engine {
@@ -117,7 +118,76 @@ impl Engine {
             }
             self.tidy(cluster);
         }
+        backends.add_reported(&Vec::from_iter(self.state.statuses_in(cluster)));
         backends.rename(series);
+    }
+
+    pub(super) fn counted(
+        &mut self,
+        now: Timestamp,
+        cluster: &ClusterName,
+        spec: &MetricsSpec,
+        mut all: Vec<Counts>,
+    ) {
+        if !self.state.supports(Feature::Onsets) {
+            return;
+        }
+        let statuses = Vec::from_iter(self.state.statuses_in(cluster));
+        let mut backends = Backends::default();
+        let shared = backends.add_reported(if all.is_empty() { &[] } else { &statuses });
+        for counts in &mut all {
+            name_after_workloads(self.facts(now), cluster, &mut counts.series);
+            backends.rename(&mut counts.series);
+        }
+        let Some(measured) = self.metrics.of_source(cluster, spec) else {
+            return;
+        };
+        measured.nearby = Nearby::of(&statuses, measured.counters.proxies(), now);
+        let own = statuses
+            .iter()
+            .filter(|status| !all.is_empty() && self.state.owns(&status.key));
+        let own = own.filter_map(|status| {
+            Some((status, self.sources.application(&status.key.application)?))
+        });
+        let (blamed, mut workloads) = (self.state.blamed_impacts(cluster), BTreeMap::new());
+        for (status, application) in own {
+            workloads.extend(status.traffic.services.iter().map(|service| {
+                let context = CountContext {
+                    confirm_for: application.policy.confirm_for,
+                    releases: measured.nearby.changes(&service.workload.namespace),
+                    blamed: blamed.get(&service.workload).copied(),
+                    shares_address: shared.contains(&service.workload),
+                    is_failing: service
+                        .impact
+                        .as_ref()
+                        .is_some_and(|impact| impact.kind == ImpactKind::Errors),
+                };
+                (&service.workload, context)
+            }));
+        }
+        all.iter()
+            .for_each(|counts| measured.counters.take(counts, &workloads));
+        if !all.is_empty() {
+            measured.reached = regraft_remedy::Graph::of(statuses.clone()).reached_by_requests();
+        }
+        let namespaces = measured.nearby.focus(&statuses, now);
+        if namespaces != measured.counted_closely {
+            measured.counted_closely.clone_from(&namespaces);
+            self.out.push(Effect::CountClosely {
+                cluster: cluster.clone(),
+                namespaces,
+            });
+        }
+        self.enqueue_changed_signals(now, cluster, |target| {
+            let mut services = target
+                .reported()
+                .into_iter()
+                .flat_map(|status| &status.traffic.services);
+            services.any(|service| {
+                all.iter()
+                    .any(|counts| counts.namespaces.contains(&service.workload.namespace))
+            }) && has_news(target)
+        });
     }
 
     pub(super) fn measured_closely(

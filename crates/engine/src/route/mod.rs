@@ -136,6 +136,11 @@ impl Engine {
                 spec,
                 samples,
             } => self.measured_closely(now, &cluster, &spec, &samples),
+            Event::Counted {
+                cluster,
+                spec,
+                counts,
+            } => self.counted(now, &cluster, &spec, counts),
             Event::Surveyed {
                 cluster,
                 spec,

@@ -2,11 +2,13 @@
 //! bring them there is no history: what is usual then comes from this member's own registers, and from other clusters.
 
 mod backfill;
+mod counter;
 
 use super::clusters::Clusters;
 use super::engine::Engine;
 use super::receive::Receiver;
 use backfill::{Backfill, Recipient};
+use counter::Counter;
 use futures::FutureExt as _;
 use regraft_config::MetricsService;
 use regraft_engine::{Event, LOOKS_AN_INTERVAL, Moment, SURVEY_INTERVALS};
@@ -52,6 +54,7 @@ struct Followed {
     spec: MetricsSpec,
     namespaces: watch::Sender<Namespaces>,
     suspects: watch::Sender<BTreeSet<ObjectKey>>,
+    counted_closely: watch::Sender<BTreeSet<String>>,
     _current: DropGuard,
 }
 
@@ -91,12 +94,23 @@ impl Meter {
         self.receiver.forget(&cluster);
         let (namespaces, wanted) = watch::channel(namespaces);
         let (suspects, focused) = watch::channel(BTreeSet::new());
+        let counted_closely = watch::Sender::new(BTreeSet::new());
         let current = CancellationToken::new();
         let recipient = Recipient {
             engine: self.engine.clone(),
             cluster: cluster.clone(),
             spec: spec.clone(),
             turns: Arc::clone(&self.histories),
+        };
+        let service = watch::Sender::new(None);
+        let counter = Counter {
+            engine: self.engine.clone(),
+            cluster: cluster.clone(),
+            spec: spec.clone(),
+            service: service.subscribe(),
+            namespaces: wanted.clone(),
+            focus: counted_closely.subscribe(),
+            problem: watch::Sender::new(None),
         };
         let reader = Reader {
             services: Arc::clone(&self.services),
@@ -105,6 +119,8 @@ impl Meter {
             spec: spec.clone(),
             namespaces: wanted,
             suspects: focused,
+            counted_service: service,
+            count_problem: counter.problem.subscribe(),
             close_problem: None,
             survey_problem: None,
             clusters: Arc::clone(&self.clusters),
@@ -117,6 +133,7 @@ impl Meter {
         };
         let _runtime = self.runtime.enter();
         clock::start(current.clone().run_until_cancelled_owned(reader.run()));
+        clock::start(current.clone().run_until_cancelled_owned(counter.run()));
         let _current = current.drop_guard();
         followed.insert(
             cluster,
@@ -124,6 +141,7 @@ impl Meter {
                 spec,
                 namespaces,
                 suspects,
+                counted_closely,
                 _current,
             },
         );
@@ -134,6 +152,14 @@ impl Meter {
         let followed = self.followed.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = followed.get(cluster) {
             known.suspects.send_replace(workloads);
+        }
+    }
+
+    /// Reads the counts of exactly these namespaces scrape by scrape from now on.
+    pub(super) fn count_closely(&self, cluster: &ClusterName, namespaces: BTreeSet<String>) {
+        let followed = self.followed.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(known) = followed.get(cluster) {
+            known.counted_closely.send_replace(namespaces);
         }
     }
 
@@ -163,6 +189,8 @@ struct Reader {
     spec: MetricsSpec,
     namespaces: watch::Receiver<Namespaces>,
     suspects: watch::Receiver<BTreeSet<ObjectKey>>,
+    counted_service: watch::Sender<Option<Arc<Prometheus>>>,
+    count_problem: watch::Receiver<Option<String>>,
     /// Why the newest close look failed, and the newest survey.
     close_problem: Option<String>,
     survey_problem: Option<String>,
@@ -198,6 +226,10 @@ impl Reader {
 
     async fn read_all(&mut self) {
         let outcome = self.read().await;
+        self.counted_service.send_replace(match &self.source {
+            Some(Source::Service(service)) => Some(Arc::clone(service)),
+            _ => None,
+        });
         // Neither calls nor custom metrics hold up anything else.
         let own = if outcome.is_ok() {
             let calls = self.read_calls().await;
@@ -206,7 +238,8 @@ impl Reader {
             None
         };
         let aside = self.close_problem.as_ref().or(self.survey_problem.as_ref());
-        let aside = self.backfill.problem().or(aside);
+        let count_problem = self.count_problem.borrow().clone();
+        let aside = self.backfill.problem().or(aside).or(count_problem.as_ref());
         let problem = outcome.as_ref().err().or(own.as_ref()).or(aside);
         let (clusters, place) = (&self.clusters, &self.place);
         clusters.note_metrics(&self.cluster, place, problem.map(String::as_str));

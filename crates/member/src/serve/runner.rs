@@ -112,6 +112,13 @@ impl Runner {
                 self.meter.focus(&cluster, workloads);
                 None
             }
+            Effect::CountClosely {
+                cluster,
+                namespaces,
+            } => {
+                self.meter.count_closely(&cluster, namespaces);
+                None
+            }
             Effect::Unmeasure { cluster } => {
                 self.meter.leave(&cluster);
                 None

@@ -8,6 +8,7 @@ use regraft_api::{
 };
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
+use regraft_model::impact::VerifiedBy;
 use regraft_model::source::Revision;
 use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
@@ -64,7 +65,7 @@ pub(super) fn applications(rows: Vec<ApplicationDocument>, look: Look) -> String
             give_way: &["REVISION", "DEPLOYER", "MODE", "INCIDENT", "AGE"],
         },
         rows.into_iter().map(|row| {
-            let message = message(&row);
+            let (message, verified) = (message(&row), verified(&row));
             let incident = row.incident.or(row.unresolved_incident);
             [
                 row.name.to_string(),
@@ -78,7 +79,7 @@ pub(super) fn applications(rows: Vec<ApplicationDocument>, look: Look) -> String
                 age(row.since, now),
                 short(row.head.as_ref()),
                 short(row.revision.as_ref()),
-                short(row.verified.as_ref()),
+                verified,
                 row.member.map_or_else(dash, |id| id.to_string()),
                 incident.map_or_else(dash, |id| id.to_string()),
                 or_dash(row.repository.as_str()),
@@ -345,6 +346,15 @@ fn dash() -> String {
 
 pub(super) fn short(revision: Option<&Revision>) -> String {
     revision.map_or_else(dash, |revision| revision.short().to_owned())
+}
+
+/// The verified revision. It says so if regraft saw no requests.
+pub(super) fn verified(target: &ApplicationDocument) -> String {
+    let revision = short(target.verified.as_ref());
+    match target.verified_by {
+        Some(VerifiedBy::ReadyPods) => format!("{revision} (ready pods only)"),
+        _ => revision,
+    }
 }
 
 /// Least room for the message of an entry beside its other columns.

@@ -313,13 +313,14 @@ fn one_target(out: &mut Page, target: &ApplicationDocument, look: Look) {
         None => String::new(),
     };
     for (label, revision, at) in [
-        ("Applied", &target.revision, target.applied_at),
-        ("Verified", &target.verified, target.verified_at),
+        (
+            "Applied",
+            listing::short(target.revision.as_ref()),
+            target.applied_at,
+        ),
+        ("Verified", listing::verified(target), target.verified_at),
     ] {
-        out.field(
-            label,
-            format!("{}{}", listing::short(revision.as_ref()), when(at)),
-        );
+        out.field(label, format!("{revision}{}", when(at)));
     }
     out.field("Handled by", member);
     for failure in &target.failures {

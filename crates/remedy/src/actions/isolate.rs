@@ -170,7 +170,7 @@ pub(crate) fn suspends_repair(case: &Case<'_>) -> Option<GuardResult> {
 fn troubled<'a>(
     case: &'a Case<'_>,
 ) -> impl Iterator<Item = (&'a ClusterName, &'a ObjectKey, &'a [Clue])> {
-    let failing = crate::blame::findings(case)
+    let failing = crate::explain::findings(case)
         .map(|(cluster, finding)| (cluster, &finding.symptom.workload, &*finding.clues));
     let class = case.incident.class.signal().into_iter();
     let signals = class.flat_map(|class| signals_of(case, class));

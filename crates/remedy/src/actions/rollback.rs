@@ -1,12 +1,10 @@
 //! Reverts the commits that broke a workload.
 
 use super::{Draft, IfSignalLasts, Repair, Spec, Trigger, Verb};
-use crate::blame::failing_workloads;
 use crate::case::{Case, Decision, Stop};
-use crate::diagnosis::{self, Explained};
+use crate::explain::{self, Explained, Gate, failing_workloads};
 use crate::guards;
 use crate::history::InputHistory;
-use crate::outage::{self, Gate};
 use crate::partial::admissible_part;
 use crate::pipeline::{self, Change, held_back, stopped};
 use crate::revert::{self, Revert, short_revisions};
@@ -38,27 +36,29 @@ impl Repair for RollbackDeployment {
 
 /// Decides about an incident of failing workloads.
 pub(crate) fn decide(case: &Case<'_>, mut results: Vec<GuardResult>) -> Decision {
-    if let Some(stop) = guards::outside_git(case).filter(|_| !case.incident.is_outage()) {
-        return diagnosis::page_once(case, stopped(stop, results), Explained::Nothing);
+    if !case.incident.is_outage()
+        && let Some(stop) = guards::outside_git(case).or_else(|| explain::fails_with_sibling(case))
+    {
+        return explain::page_once(case, stopped(stop, results), Explained::Nothing);
     }
     let evidence = match case
         .incident
         .is_outage()
-        .then(|| outage::gate(case, &results))
+        .then(|| explain::gate(case, &results))
     {
         Some(Gate::Decided(decision)) => return decision,
         Some(Gate::Revert(evidence)) => Some(evidence),
         None if !case.incident.attempts.is_empty() => return nothing_helped(case, results),
         Some(Gate::LikelyRelease) | None => None,
     };
-    if let Some(decision) = diagnosis::without_commit(case, &results) {
+    if let Some(decision) = explain::without_commit(case, &results) {
         return decision;
     }
     let failing = match guards::outside_git(case).map_or_else(|| failing_workloads(case), Err) {
         Ok(failing) => failing,
         Err(stop) => {
             let Some(wait) = guards::memory_first(case) else {
-                return diagnosis::page_once(case, stopped(stop, results), Explained::Nothing);
+                return explain::page_once(case, stopped(stop, results), Explained::Nothing);
             };
             results.push(wait);
             return held_back(results);
@@ -90,7 +90,7 @@ fn nothing_helped(case: &Case<'_>, guards: Vec<GuardResult>) -> Decision {
         guards,
         rejected: Vec::new(),
     };
-    diagnosis::page_once(case, page, Explained::Nothing)
+    explain::page_once(case, page, Explained::Nothing)
 }
 
 /// The repairs that regraft did not choose in place of a revert.

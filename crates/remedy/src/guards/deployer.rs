@@ -8,9 +8,9 @@
 //! | the change came from no commit | page |
 
 use super::{passed, propose, refused, status};
-use crate::blame::{findings, suspect_objects};
 use crate::case::{Case, Stop};
 use crate::chart_version::{self, Ignored};
+use crate::explain::{findings, suspect_objects};
 use crate::hunks::hunks;
 use crate::partial::{text_after, version};
 use crate::pipeline::Change;

@@ -1,10 +1,9 @@
 //! The guard Evidence: is the evidence fresh and complete (I7)?
 
 use super::{passed, propose, refused, wait, wait_or_refuse};
-use crate::blame::{began_together, blamed, troubles};
 use crate::bots::is_by_bot;
 use crate::case::{Basis, Case};
-use crate::diagnosis::{Graph, current, only_release_fails};
+use crate::explain::{Graph, began_with_blamed, blamed, current, only_release_fails, troubles};
 use crate::history::InputHistory;
 use crate::message::in_words;
 use crate::storm::storm_ended_at;
@@ -261,7 +260,7 @@ fn unconfirmed_coinciding_failure(case: &Case<'_>) -> Option<(Timestamp, String)
 /// An unchanged workload in one of the incident's clusters that began to fail at the same time, and still fails. If it belongs to
 /// another application, it has to fail in the same way. The callers of a service that a commit broke do not count.
 fn coinciding_failure(case: &Case<'_>) -> Option<String> {
-    let graph = Graph::of(case.statuses);
+    let graph = Graph::of_findings(case.statuses);
     case.statuses
         .values()
         .filter(|status| case.incident.targets.contains_key(&status.key.cluster))
@@ -283,7 +282,7 @@ fn coinciding_failure(case: &Case<'_>) -> Option<String> {
             finding.change == Change::Unchanged
                 && is_related
                 && !graph.is_victim(finding)
-                && began_together(case, finding, window)
+                && began_with_blamed(case, finding, window)
         })
         .map(|(status, finding)| {
             format!(

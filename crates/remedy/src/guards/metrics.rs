@@ -2,8 +2,8 @@
 
 use super::evidence::{awaited_clusters, away, clusters, is_away, is_seen, sight, status};
 use super::{passed, wait, wait_or_refuse};
-use crate::blame::findings;
 use crate::case::Case;
+use crate::explain::findings;
 use regraft_model::finding::AppliedInputs;
 use regraft_model::{ClusterName, Guard, GuardResult, Signal, SignalClass};
 

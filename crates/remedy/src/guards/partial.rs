@@ -2,10 +2,9 @@
 
 use super::evidence::{is_away, status};
 use super::{passed, propose, wait};
-use crate::blame::findings;
 use crate::case::Case;
+use crate::explain::{Recovery, findings, recovery};
 use crate::history::InputHistory;
-use crate::outage::{Recovery, recovery};
 use crate::revert::Revert;
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::TargetStatus;

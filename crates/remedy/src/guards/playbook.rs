@@ -1,7 +1,7 @@
 //! Does the playbook allow a rollback?
 
 use crate::case::Case;
-use crate::diagnosis::{diagnose, in_words};
+use crate::explain::{diagnose, in_words};
 use crate::guards::result;
 use regraft_model::plan::Answer;
 use regraft_model::{Guard, GuardResult, Issue, Remedy};

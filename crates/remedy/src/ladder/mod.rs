@@ -17,10 +17,10 @@ pub use take_back::{left_standing, owed};
 
 use crate::actions::{Trigger, is_due, repair, scale};
 use crate::case::{Case, Decision, Stop};
-use crate::diagnosis::{Explained, in_words, of_signal, page_once};
+use crate::explain::bottleneck::bottleneck;
+use crate::explain::{Explained, in_words, of_signal, page_once};
 use crate::guards::{self, signals_of};
 use crate::operation;
-use crate::outage::bottleneck::bottleneck;
 use crate::pipeline::{held_back, run_draft, stopped};
 use regraft_model::plan::{Action, Answer, Choice, Delivery, Rejected};
 use regraft_model::playbook::Rule;

@@ -3,11 +3,10 @@
 //! Guarantees: regraft brings reverted commits back by itself only while the failure goes on (I7).
 
 use crate::actions::{Draft, repair};
-use crate::blame::{findings, repaired, suspect_objects};
 use crate::case::{Case, Decision, Stop};
+use crate::explain::{Recovery, findings, recovery, repaired, suspect_objects};
 use crate::history::{InputHistory, digests, find_object};
 use crate::message::PLAN_TRAILER;
-use crate::outage::{Recovery, recovery};
 use crate::pipeline::{Change, held_back, run, run_draft, stopped};
 use crate::{bots, guards, revert};
 use regraft_model::finding::TargetStatus;

@@ -6,11 +6,11 @@
 pub(crate) mod notes;
 pub(crate) mod values;
 
-use crate::blame::blamed;
 use crate::bots;
 use crate::case::{Basis, Case};
 use crate::difference;
 use crate::directives::defused;
+use crate::explain::blamed;
 use crate::guards::signals_of;
 use crate::hooks;
 use crate::ladder::owed;

@@ -4,7 +4,7 @@ use super::is_fresh;
 use super::newest::NewestVersion;
 use crate::leak::{Detector, Leak, Verdict};
 use regraft_model::time::{Seconds, Timestamp};
-use regraft_model::{Cause, Clue, ObjectKey, Ratio, Signal, SignalClass};
+use regraft_model::{Cause, ObjectKey, Observation, Ratio, Signal, SignalClass};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
@@ -199,13 +199,8 @@ fn signal(
         // Full severity: regraft acts only when the limit is near.
         severity: Some(Ratio::ONE),
         clues: vec![
-            Clue::of(
-                Cause::Leak,
-                "",
-                95,
-                "memory has grown steadily for more than a day",
-            ),
-            Clue::against(Cause::MemoryLimit, 95, "a higher limit would fill up too"),
+            Observation::GrowsForDays.about(Cause::Leak),
+            Observation::WouldFillUp.about(Cause::MemoryLimit),
         ],
         rolled_out_at: newest.and_then(NewestVersion::rolled_out_at),
         ..Signal::new(key, SignalClass::Leak, leak.since, evidence)

@@ -19,6 +19,7 @@
 
 mod ahead;
 mod calls;
+mod counts;
 mod coverage;
 mod custom;
 mod day;
@@ -47,6 +48,7 @@ mod tests;
 use crate::metrics::{Anomaly, Band, Grade, Summary, Verdict};
 pub use ahead::Floor;
 pub use calls::Calls;
+pub use counts::{CountContext, Counters, NearbyChange};
 pub use custom::OwnReading;
 pub use day::{Figures, Usage};
 pub use impact::{ImpactContext, ImpactReport};

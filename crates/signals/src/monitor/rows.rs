@@ -92,6 +92,24 @@ impl<'s> Pods<'s> {
         self.of(WHOLE).is_some()
     }
 
+    /// A proxy adds what the pods do not measure, and the failed requests that never reached them.
+    fn add_proxy(&mut self, proxy: &Row) {
+        let own = self.all();
+        let errors = proxy.number(Metric::Errors).zip(own.number(Metric::Errors));
+        let unseen = errors
+            .filter(|(proxy, own)| *proxy > 2.0 * own)
+            .map(|(proxy, own)| proxy - own);
+        for &metric in Metric::ALL {
+            let added = match own.number(metric) {
+                None => proxy.number(metric),
+                Some(_) => unseen.filter(|_| matches!(metric, Metric::Requests | Metric::Errors)),
+            };
+            added
+                .into_iter()
+                .for_each(|value| self.add_whole(metric, value));
+        }
+    }
+
     /// Adds a value of the whole workload. It says something about a version only while no other one runs.
     fn add_whole(&mut self, metric: Metric, value: f64) {
         if !self.has_proxy() {
@@ -190,17 +208,17 @@ pub(super) fn rows<'s>(series: &[&'s Series]) -> BTreeMap<Timestamp, Pods<'s>> {
             pods.add(&one.controller, one.metric, *value);
         }
     }
-    // A proxy counts only where the pods themselves measure nothing.
-    let values = whole
-        .into_iter()
-        .flat_map(|one| finite(one).map(|(at, value)| (*at, one.metric, *value)));
-    let missing = values.filter(|(at, metric, _)| {
-        found
-            .get(at)
-            .is_none_or(|pods| pods.all().number(*metric).is_none())
-    });
-    for (at, metric, value) in Vec::from_iter(missing) {
-        found.entry(at).or_default().add_whole(metric, value);
+    let mut proxied: BTreeMap<Timestamp, Row> = BTreeMap::new();
+    for one in whole {
+        for (at, value) in finite(one) {
+            proxied
+                .entry(*at)
+                .or_insert(Row::EMPTY)
+                .add(one.metric, *value);
+        }
+    }
+    for (at, proxy) in proxied {
+        found.entry(at).or_default().add_proxy(&proxy);
     }
     found
 }
@@ -215,6 +233,17 @@ mod tests {
             controller: controller.to_owned(),
             metric,
             values: vec![(Timestamp(0), 1.0)],
+        }
+    }
+
+    #[test]
+    fn a_proxy_adds_only_the_errors_that_the_pods_do_not_count() {
+        for own in [0.0, 1.0] {
+            let mut pods = series("web-bbbbb", Metric::Errors);
+            pods.values[0].1 = own;
+            let proxy = series("service/web", Metric::Errors);
+            let all = rows(&[&pods, &proxy])[&Timestamp(0)].all();
+            assert_eq!(all.number(Metric::Errors), Some(1.0));
         }
     }
 

@@ -178,9 +178,12 @@ fn outcome(source: &Source, labels: &Labels) -> Option<bool> {
     source.outcomes.iter().rev().find_map(told)
 }
 
-/// Whether labels are as a part of a query says: `name="value",`.
+/// Whether labels are as a part of a query says: `name="value",other!="value",`.
 fn fits(only: &str, labels: &Labels) -> bool {
     let wanted = only.split_terminator(',');
     let mut wanted = wanted.filter_map(|it| it.split_once('='));
-    wanted.all(|(name, value)| labels.get(name) == value.trim_matches('"'))
+    wanted.all(|(name, value)| {
+        let is_equal = labels.get(name.trim_end_matches('!')) == value.trim_matches('"');
+        is_equal != name.ends_with('!')
+    })
 }

@@ -7,7 +7,7 @@ use prost::Message as _;
 use regraft_model::config::{Hurts, OwnQuery};
 use regraft_model::measure::Series;
 use regraft_model::{ObjectKey, Seconds, Timestamp};
-use regraft_telemetry::{Ask, AskError, Credentials, Prometheus, Range, direct};
+use regraft_telemetry::{Ask, AskError, CountReader, Credentials, Prometheus, Range, direct};
 use regraft_testbed::{Binary, Port, Process, Program, TestDir, unix_time_s, wait};
 use regraft_wire::prometheus::v1::{self, native_histogram::Count};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ use tokio::runtime::Runtime;
 /// and the histogram with its unit. The 95th percentile is 0.55 s.
 const SERVERS: &str = "
 istio_requests_total | reporter=waypoint,namespace=shop,pod=waypoint-1-a,destination_service_namespace=shop,destination_service_name=ambient | response_code=200 | response_code=503 | istio_request_duration_milliseconds ms
-istio_requests_total | reporter=source,namespace=istio,pod=gateway-1-a,destination_service_namespace=shop,destination_service_name=gated | response_code=200 | response_code=503 | istio_request_duration_milliseconds ms
+istio_requests_total | reporter=source,namespace=istio,pod=gateway-1-a,destination_service_namespace=shop,destination_service_name=gated | response_code=200 | response_code=0 | istio_request_duration_milliseconds ms
 grpc_server_handled_total | namespace=shop,pod=interceptor-1-a,grpc_type=unary | grpc_code=NotFound | grpc_code=Unavailable | grpc_server_handling_seconds s
 grpc_server_call_duration_seconds_count | namespace=shop,pod=plugin-1-a | grpc_status=OK | grpc_status=INTERNAL | grpc_server_call_duration_seconds s
 rpc_server_call_duration_seconds_count | namespace=shop,pod=rpc-1-a | rpc_response_status_code=OK | rpc_response_status_code=UNKNOWN | rpc_server_call_duration_seconds s
@@ -46,6 +46,15 @@ nginx_ingress_controller_requests | namespace=shop,pod=controller-1-a,service=ng
 nginx_ingress_controller_requests | namespace=ingress,pod=controller-1-a,service=nginx-pod,ingress=c,exported_namespace=shop | status=200 | status=502 | none
 traefik_service_requests_total | service=shop-eu-traefik-web-80@kubernetes | code=200 | code=502 | traefik_service_request_duration_seconds s
 envoy_cluster_upstream_rq_xx | envoy_cluster_name=httproute/shop/envoy/rule/0 | envoy_response_code_class=2 | envoy_response_code_class=5 | envoy_cluster_upstream_rq_time ms
+traefik_service_requests_total | service=shop-code-0123456789abcdef0123@kubernetescrd | code=200 | code=502 | none
+traefik_service_requests_total | service=httproute-shop-store-gw-edge-main-ep-web-0-0123456789abcdef0123@kubernetesgateway | code=200 | code=502 | none
+mlflow_http_request_total | namespace=shop,pod=mlflow-1-a | status=200 | status=500 | mlflow_http_request_duration_seconds s
+vault_client_http_requests_total | namespace=shop,pod=caller-1-a | code=200 | code=500 | none
+rpc_server_duration_seconds_count | namespace=shop,pod=beyla-1-a | rpc_grpc_status_code=0 | rpc_grpc_status_code=14 | rpc_server_duration_seconds s
+response_total | direction=inbound,namespace=shop,pod=linkerd-1-a,target_port=80,route_name=default | classification=success | classification=failure | none
+response_total | direction=inbound,namespace=shop,pod=linkerd-1-a,target_port=80,route_name=probe | classification=success | classification=failure | none
+response_total | direction=inbound,namespace=shop,pod=linkerd-1-a,target_port=4191 | classification=success | classification=failure | none
+envoy_cluster_upstream_rq_xx | envoy_cluster_name=grpcroute/shop/envoy/rule/1/backend/0 | envoy_response_code_class=2 | envoy_response_code_class=5 | none
 envoy_cluster_upstream_rq_xx | envoy_cluster_name=shop_contour_80 | envoy_response_code_class=4 | envoy_response_code_class=5 | none
 ";
 
@@ -294,11 +303,14 @@ fn each_instrumentation_gives_requests_errors_and_latency() {
     store.write(store.servers());
     let client = store.client();
     insta::assert_snapshot!(store.read(&client), @r"
+    shop beyla-1: errors 2.00, latency 0.55, requests 20.00
     shop both-1: errors 4.00, latency 0.55, requests 40.00
     shop django-1: errors 2.00, latency 0.55, requests 20.00
     shop flask-1: errors 2.00, latency 0.55, requests 20.00
     shop interceptor-1: errors 2.00, latency 0.55, requests 20.00
+    shop linkerd-1: errors 2.00, requests 20.00
     shop mimir-1: errors 2.00, latency 0.55, requests 20.00
+    shop mlflow-1: errors 2.00, latency 0.55, requests 20.00
     shop native-1: errors 2.00, latency 0.49, requests 20.00
     shop otlp-1: errors 2.00, latency 0.55, requests 20.00
     shop plugin-1: errors 2.00, latency 0.55, requests 20.00
@@ -308,13 +320,16 @@ fn each_instrumentation_gives_requests_errors_and_latency() {
     shop rpc-1: errors 2.00, latency 0.55, requests 20.00
     shop service/ambient: errors 2.00, latency 0.55, requests 20.00
     shop service/annotated: errors 2.00, latency 0.55, requests 20.00
+    shop service/code-0123456789abcdef0123: errors 2.00, requests 20.00
     shop service/contour: errors 2.00, requests 20.00
     shop service/envoy/rule/0: errors 2.00, latency 0.55, requests 20.00
+    shop service/envoy/rule/1: errors 2.00, requests 20.00
     shop service/gated: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-honored: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-monitored: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-pod: errors 2.00, requests 20.00
     shop service/podless: errors 2.00, latency 0.55, requests 20.00
+    shop service/store: errors 2.00, requests 20.00
     shop sidecar-1: memory 100.00, memoryShare 0.90, pods 1.00
     shop spring-1: errors 2.00, latency 0.30, requests 20.00
     shop victoria-1: errors 2.00, latency 0.55, requests 20.00
@@ -459,5 +474,39 @@ fn calls_come_from_meshes_service_graphs_and_clients() {
     shop service/istio > pay.shop.svc.cluster.local: All 10.00, Failed 1.00, Rejected 2.00
     shop spring-1 > pay: All 1.00, Failed 1.00
     shop victoria-1 > demo.PayService: All 1.00, Rejected 1.00
+    ");
+}
+
+#[test]
+fn raw_counts_have_a_first_error_the_answers_of_the_proxy_itself_and_queues() {
+    let store = Store::start();
+    let mut all = store.table("
+http_requests_total | namespace=shop,pod=web-1-a,code=500 | 0.05
+http_requests_total | namespace=shop,pod=web-1-a,code=200,job=pods | 2
+http_requests_total | namespace=shop,pod=web-1-a,code=200,job=endpoints | 2
+http_requests_total | namespace=shop,pod=web-1-a,code=403 | 1
+celery_queue_length | namespace=shop,pod=exporter-1-a | 1
+traefik_config_reloads_total | namespace=edge,pod=traefik-1-a | 0
+traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=429 | 3
+traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=403 | 1
+traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web-80@kubernetes,code=403 | 1");
+    // The counter of errors appears with the last scrape.
+    all[0].samples.drain(..MINUTES as usize - 1);
+    store.write(all);
+    let (client, namespaces, mut reader) = (store.client(), namespaces(), CountReader::default());
+    store.read(&client);
+    let now = store.range.end.plus(Seconds(10));
+    let counts = reader.read(&client, (&namespaces, &namespaces), Seconds(60), now);
+    let mut series = store.runtime.block_on(counts).unwrap().remove(0).series;
+    for one in &mut series {
+        // Prometheus 2 shows a scrape on the edge of two steps in both. It counts in the first.
+        one.values.retain(|(_, value)| *value > 0.0);
+        one.values.reverse();
+    }
+    insta::assert_snapshot!(lines(&series, |count| (String::new(), count.to_string())), @r"
+    edge traefik-1: unrouted 180.00
+    shop exporter-1: waiting 480.00
+    shop service/web: rejected 60.00
+    shop web-1: failed 24.00, rejected 60.00, succeeded 120.00
     ");
 }

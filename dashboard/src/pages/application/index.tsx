@@ -30,7 +30,11 @@ const REVISIONS: Column<ApplicationDetail["revisions"][number]>[] = [
   { title: "Subject", kind: "text", cell: (it) => it.commit.subject },
   { title: "Author", cell: (it) => it.commit.author.split(" <")[0] },
   { title: "Runs in", kind: "value", cell: (it) => count(it.applied, "cluster") },
-  { title: "Verified in", kind: "value", cell: (it) => count(it.verified, "cluster") },
+  {
+    title: "Verified in",
+    kind: "value",
+    cell: (it) => count(it.verified, "cluster") + (it.verifiedByPods ? ` (${it.verifiedByPods} by ready pods only)` : ""),
+  },
   { title: "Since", kind: "value", cell: (it) => <Age at={it.at} /> },
 ];
 

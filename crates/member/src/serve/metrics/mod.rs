@@ -103,7 +103,7 @@ impl Metrics {
             Effect::Watch { .. } => "watch",
             Effect::Unwatch { .. } => "unwatch",
             Effect::Measure { .. } => "measure",
-            Effect::Focus { .. } => "focus",
+            Effect::Focus { .. } | Effect::CountClosely { .. } => "focus",
             Effect::Unmeasure { .. } => "unmeasure",
             Effect::Recall { .. } => "recall",
             Effect::FindBranch(_) => "branch",

@@ -97,7 +97,7 @@ pub(crate) fn is_protected(case: &Case<'_>, path: &str, object: &ObjectKey) -> b
         of_keys(application, [key].into())
     });
     // A person reviews the whole commit if the repaired workloads are critical too.
-    let failing = of_keys(case.application, crate::blame::repaired(case));
+    let failing = of_keys(case.application, crate::explain::repaired(case));
     covering(case, &Vec::from_iter(reach))
         .iter()
         .any(|(_, boundary)| {

@@ -7,7 +7,7 @@ use crate::message::in_words;
 use regraft_model::finding::{Change, TargetStatus, Template};
 use regraft_model::impact::{Blame, ImpactKind};
 use regraft_model::text::truncate;
-use regraft_model::{Cause, Clue, Evidence, Finding, Symptom, Trouble};
+use regraft_model::{Cause, Clue, Evidence, Finding, Observation, Symptom, Trouble};
 use std::collections::BTreeSet;
 
 /// Most services that a message or the evidence names beside the origin.
@@ -79,10 +79,9 @@ impl Outage {
         let origin = self.origin.workload.qualified_name();
         let broken = self.broken_callees.iter().take(MAX_NAMED);
         let clue = |callee: &String| {
-            Clue::of(
+            Observation::CallsFail.clue(
                 Cause::Dependency,
                 callee,
-                85,
                 format!("the calls of {origin} to {callee} fail"),
             )
         };
@@ -118,7 +117,7 @@ impl Outage {
         parts.push(match self.suspects.first() {
             Some(suspect) => {
                 let before = elapsed(suspect.change.at, self.origin.impact.since);
-                let against = suspect.weight.evidence_against.first();
+                let against = suspect.odds.evidence_against().next();
                 let against = against
                     .map(|text| format!(", but {text}"))
                     .unwrap_or_default();
@@ -134,17 +133,16 @@ impl Outage {
     }
 }
 
-/// The playbook's rule reads the sum of these. The guard Evidence has already weighed the observations against the suspect.
+/// The first clue has the whole confidence, which the playbook's rule reads. Those against it only tell people why.
 fn clues_for(accusation: &Accusation<'_>) -> Vec<Clue> {
     let text = format!("{}: {}", accusation.suspect.named(), accusation.reasons);
-    let doubt = accusation
-        .doubt
-        .iter()
-        .map(|doubt| Clue::against(Cause::Change, 40, doubt));
-    [Clue::of(Cause::Change, "", 95, text)]
-        .into_iter()
-        .chain(doubt)
-        .collect()
+    let clue = Clue {
+        weight: accusation.confidence(),
+        ..Clue::of(Cause::Change, "", 0, text)
+    };
+    let against = Vec::from_iter(accusation.odds.evidence_against()).join("; ");
+    let against = (!against.is_empty()).then(|| Clue::against(Cause::Change, 0, against));
+    [clue].into_iter().chain(against).collect()
 }
 
 fn source_of(kind: ImpactKind) -> &'static str {
@@ -153,6 +151,7 @@ fn source_of(kind: ImpactKind) -> &'static str {
         ImpactKind::Alert => "alerts",
         ImpactKind::ErrorLines => "logs",
         ImpactKind::Pods => "pods",
+        ImpactKind::StalledWork => "work",
     }
 }
 

@@ -23,11 +23,7 @@ pub fn bottleneck(
         return None;
     }
     let here = statuses.values();
-    let graph = Graph::of(
-        cluster,
-        here.filter(|status| status.key.cluster == *cluster)
-            .collect(),
-    );
+    let graph = Graph::of(here.filter(|status| status.key.cluster == *cluster));
     let name = signal.workload.qualified_name();
     let caller = graph.nodes.get(&name)?.service;
     let callees = graph.reach(&name, |_| true);
@@ -41,6 +37,6 @@ pub fn bottleneck(
             && outage.hurts_users()
             && (outage.has(&signal.workload) || (may_wait_unseen && was_slow_first))
     };
-    let outage = graph.outages().into_iter().find(explains)?;
+    let outage = graph.outages(cluster).into_iter().find(explains)?;
     Some(outage.origin.workload)
 }

@@ -4,17 +4,19 @@
 //! the alert belongs to that outage.
 
 use super::{Outage, began_by};
+use regraft_model::impact::ImpactKind;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// Joins the outages whose origin only shares an alert. They have their suspects already.
+/// Joins the outages whose origin only shares an alert, or lacks work because of a failure beside it. They have their suspects
+/// already.
 pub(super) fn merge(all: Vec<Outage>) -> Vec<Outage> {
-    let (mut shared, mut merged): (Vec<_>, Vec<_>) = all
-        .into_iter()
-        .partition(|outage| outage.origin.impact.is_shared);
+    let (mut shared, mut merged): (Vec<_>, Vec<_>) = all.into_iter().partition(|outage| {
+        outage.origin.impact.is_shared || outage.origin.impact.kind == ImpactKind::StalledWork
+    });
     // The workload with the likeliest change becomes the origin.
     shared
-        .sort_by_key(|outage| Reverse(outage.suspects.first().map(|suspect| suspect.weight.value)));
+        .sort_by_key(|outage| Reverse(outage.suspects.first().map(|suspect| suspect.odds.value())));
     for outage in shared {
         match merged.iter_mut().find(|first| explains(first, &outage)) {
             Some(first) => join(first, outage),
@@ -41,7 +43,7 @@ fn join(first: &mut Outage, other: Outage) {
     if first.origin.impact.is_shared {
         let suspects = &mut first.suspects;
         suspects.extend(other.suspects);
-        suspects.sort_by_key(|suspect| Reverse((suspect.weight.value, suspect.change.at)));
+        suspects.sort_by_key(|suspect| Reverse((suspect.odds.value(), suspect.change.at)));
         let mut seen = BTreeSet::new();
         suspects.retain(|suspect| {
             seen.insert((suspect.application.clone(), suspect.change.object.clone()))

@@ -2,8 +2,9 @@
 //!
 //! Assumptions: workloads with the same kind, namespace and name are one service, in any cluster and application.
 
-use super::suspects::Weight;
+use super::odds::Odds;
 use super::{Outage, began_together};
+use regraft_model::Observation;
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{ObjectChange, ServiceStatus};
 use regraft_model::{ClusterName, ObjectKey, TargetKey};
@@ -63,45 +64,34 @@ impl<'a> Experiment<'a> {
     /// Scales the weight of a change by what the origin does in other clusters.
     pub(super) fn weigh(
         &self,
-        weight: &mut Weight,
+        odds: &mut Odds,
         (changed, change): (&TargetStatus, &ObjectChange),
         outage: &Outage,
     ) {
         use Exposure::{Exposed, NotLately, Unexposed};
-        let (origin, name) = (&outage.origin, outage.origin.workload.qualified_name());
+        let origin = &outage.origin;
         let peers = self.origins.get(&origin.workload).into_iter().flatten();
         let peers = peers.filter(|(peer, service)| {
             peer.key.cluster != outage.cluster && service.watched.contains(&origin.impact.kind)
         });
-        let mut seen = BTreeSet::new();
+
         for (peer, service) in peers.take(MAX_PEERS) {
             let cluster = &peer.key.cluster;
             let impact = service.impact.as_ref();
             let impact = impact.filter(|impact| impact.kind == origin.impact.kind);
-            let (percent, text) = match (self.exposure(peer, changed, change), impact) {
-                (Some(Exposed), Some(_)) => (
-                    105,
-                    format!("{name} also fails in {cluster}, which has the change"),
-                ),
-                (Some(Unexposed), None) => (
-                    125,
-                    format!("{name} is well in {cluster}, which lacks the change"),
-                ),
-                (Some(Unexposed), Some(impact)) if began_together(impact, &origin.impact) => (
-                    35,
-                    format!("{name} also fails in {cluster}, which lacks the change"),
-                ),
-                (Some(NotLately), Some(impact)) if began_together(impact, &origin.impact) => (
-                    35,
-                    format!("{name} also fails in {cluster}, which had no such change"),
-                ),
+            let observation = match (self.exposure(peer, changed, change), impact) {
+                (Some(Exposed), Some(_)) => Observation::FailsWith,
+                (Some(Unexposed), None) => Observation::WellWithout,
+                (Some(Unexposed), Some(impact)) if began_together(impact, &origin.impact) => {
+                    Observation::FailsWithout
+                }
+                (Some(NotLately), Some(impact)) if began_together(impact, &origin.impact) => {
+                    Observation::FailsUnchanged
+                }
                 // If an exposed cluster is well, the guard PartialFailure waits until it could have shown the fault.
                 _ => continue,
             };
-            // Ten clusters that agree are one observation.
-            if seen.insert(percent) {
-                weight.scale(percent, &text);
-            }
+            odds.add_about(observation, cluster.as_str());
         }
     }
 

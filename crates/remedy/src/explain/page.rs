@@ -3,10 +3,10 @@
 //! Guarantees: one fault pages once. An incident stays silent only while another one is open for the same fault, or after
 //! another one has paged for it. Of incidents that wait for each other, the oldest pages.
 
-use super::change::{current, external_cause};
-use super::graph::{MAX_HOPS, is_callee, is_outside, name};
-use super::{diagnose, in_words, named};
-use crate::blame::findings;
+use super::diagnosis::named;
+use super::own_change::{current, external_cause};
+use super::victims::{is_callee, is_outside};
+use super::{diagnose, findings, in_words};
 use crate::case::{Case, Decision};
 use crate::guards;
 use crate::pipeline::held_back;
@@ -21,6 +21,9 @@ use regraft_model::{
 
 /// The reason of an escalation that pages nobody, because another incident has paged for the same fault.
 pub const ALREADY_PAGED: &str = "AlreadyPaged";
+
+/// Longest chain of incidents that is followed.
+const MAX_HOPS: usize = 8;
 
 /// The decision for a failure that no commit is to blame for; none if a commit may be.
 pub(crate) fn without_commit(case: &Case<'_>, results: &[GuardResult]) -> Option<Decision> {
@@ -76,7 +79,7 @@ pub(crate) fn page_once(case: &Case<'_>, decision: Decision, explained: Explaine
     else {
         return decision;
     };
-    if let Some(decision) = crate::outage::leave_to_outage(case, &guards) {
+    if let Some(decision) = super::leave_to_outage(case, &guards) {
         return decision;
     }
     let diagnosis = diagnose(case);
@@ -160,7 +163,7 @@ pub fn is_covered(case: &Case<'_>) -> bool {
         })
     };
     covering_incident(case, cause).is_some()
-        || crate::outage::is_left_to_other(case)
+        || super::is_left_to_other(case)
         || case
             .incidents
             .iter()
@@ -225,7 +228,7 @@ fn is_about(incident: &Incident, cause: &Hypothesis) -> bool {
         .is_none_or(|class| class == SignalClass::Unavailable);
     is_outage
         && is_callee(cause.cause)
-        && subjects(incident).any(|(_, key)| name(key) == cause.subject)
+        && subjects(incident).any(|(_, key)| key.qualified_name() == cause.subject)
 }
 
 fn is_older(one: &Incident, other: &Incident) -> bool {

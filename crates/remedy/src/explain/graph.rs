@@ -4,8 +4,9 @@
 
 use super::{Failing, Outage, began_by};
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
-use regraft_model::{Clue, ClusterName, FailureClass, Seconds, SignalClass};
+use regraft_model::impact::{Impact, ImpactKind, ImpactStage, Route, ServiceStatus};
+use regraft_model::{Clue, ClusterName, FailureClass, Finding, ObjectKey, Seconds, SignalClass};
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A crashed container starts again within this time: the kubelet's longest back-off, and a bit.
@@ -13,18 +14,22 @@ const RESTARTS_WITHIN: Seconds = Seconds(330);
 /// Most services that one walk visits. A gateway may reach the whole cluster, and far services explain little.
 const MAX_VISITED: usize = 256;
 
-/// The services of one cluster.
-pub(super) struct Graph<'a> {
-    cluster: &'a ClusterName,
+/// The routes, Services and workloads of some targets, by `namespace/name`, with their calls and their symptoms.
+#[derive(Debug, Default)]
+pub struct Graph<'a> {
     /// The targets that take part.
     pub(super) statuses: Vec<&'a TargetStatus>,
     pub(super) nodes: BTreeMap<String, Node<'a>>,
+    pub(super) findings: BTreeMap<String, Vec<&'a Finding>>,
     /// The workloads behind each Service.
     addresses: BTreeMap<&'a str, Vec<String>>,
     /// The workloads that a change has cut off from their callers.
     cut: BTreeSet<String>,
+    /// The routes by their own names, and by those of the objects that they use.
+    routes: BTreeMap<String, Vec<&'a Route>>,
 }
 
+#[derive(Debug)]
 pub(super) struct Node<'a> {
     pub(super) status: &'a TargetStatus,
     pub(super) service: &'a ServiceStatus,
@@ -37,6 +42,22 @@ pub(super) struct Node<'a> {
 pub fn may_start_outage(status: &TargetStatus) -> bool {
     let mut services = status.traffic.services.iter();
     services.any(|service| service.impact.is_some() || failing_pods(status, service).is_some())
+}
+
+/// The names that edges lead to, with the number of hops.
+pub(super) fn walk(
+    first: Vec<String>,
+    next: impl Fn(&str) -> Vec<String>,
+) -> BTreeMap<String, u32> {
+    let mut found = BTreeMap::new();
+    let mut open = VecDeque::from_iter(first.into_iter().map(|name| (name, 1)));
+    while let Some((name, hops)) = open.pop_front().filter(|_| found.len() < MAX_VISITED) {
+        if let Entry::Vacant(new) = found.entry(name) {
+            open.extend(next(new.key()).into_iter().map(|name| (name, hops + 1)));
+            new.insert(hops);
+        }
+    }
+    found
 }
 
 /// A finding or a notice about the pods of a service, as an impact.
@@ -63,15 +84,27 @@ pub(super) fn failing_pods(status: &TargetStatus, service: &ServiceStatus) -> Op
 }
 
 impl<'a> Graph<'a> {
-    pub(super) fn of(cluster: &'a ClusterName, statuses: Vec<&'a TargetStatus>) -> Self {
+    /// Joins the reports of targets.
+    pub fn of(statuses: impl IntoIterator<Item = &'a TargetStatus>) -> Self {
         let mut graph = Self {
-            cluster,
-            statuses,
-            nodes: BTreeMap::new(),
-            addresses: BTreeMap::new(),
-            cut: BTreeSet::new(),
+            statuses: statuses.into_iter().collect(),
+            ..Self::default()
         };
         for &status in &graph.statuses {
+            for finding in &status.findings {
+                let name = finding.symptom.workload.qualified_name();
+                graph.findings.entry(name).or_default().push(finding);
+            }
+            for route in &status.traffic.routes {
+                for name in route
+                    .uses
+                    .iter()
+                    .cloned()
+                    .chain([route.object.qualified_name()])
+                {
+                    graph.routes.entry(name).or_default().push(route);
+                }
+            }
             for service in &status.traffic.services {
                 let name = service.workload.qualified_name();
                 for address in &service.addresses {
@@ -99,7 +132,7 @@ impl<'a> Graph<'a> {
             .statuses
             .iter()
             .flat_map(|status| status.traffic.unverified());
-        let cut = changes.filter(|change| change.cuts_off);
+        let cut = changes.filter(|change| change.cuts_off && !change.object.is_route());
         graph.cut = cut
             .flat_map(|change| graph.resolve(&change.object.qualified_name()))
             .collect();
@@ -122,9 +155,65 @@ impl<'a> Graph<'a> {
     }
 
     /// The workloads behind a name. A name that no target explains stands for itself, as that of an operator's database does.
-    pub(super) fn resolve(&self, name: &str) -> Vec<String> {
+    #[must_use]
+    pub fn resolve(&self, name: &str) -> Vec<String> {
         let known = self.addresses.get(name).cloned();
         known.unwrap_or_else(|| vec![name.to_owned()])
+    }
+
+    /// The workloads and Services that measured requests pass through.
+    #[must_use]
+    pub fn reached_by_requests(&self) -> BTreeSet<String> {
+        let mut open = Vec::from_iter(self.nodes.iter().filter(|(_, node)| node.is_measured()));
+        let (mut workloads, mut addresses) = (BTreeSet::new(), BTreeSet::new());
+        while let Some((name, node)) = open.pop() {
+            if workloads.insert(name) {
+                addresses.extend(&node.service.addresses);
+                let callees = node
+                    .service
+                    .calls
+                    .iter()
+                    .flat_map(|call| self.resolve(call));
+                open.extend(callees.filter_map(|callee| self.nodes.get_key_value(&callee)));
+            }
+        }
+        workloads.into_iter().chain(addresses).cloned().collect()
+    }
+
+    /// The workloads that one calls directly.
+    #[must_use]
+    pub fn callees(&self, name: &str) -> Vec<String> {
+        let node = self.nodes.get(name).into_iter();
+        let calls = node.flat_map(|node| node.service.calls.union(&node.service.failing_calls));
+        calls.flat_map(|call| self.resolve(call)).collect()
+    }
+
+    /// Each caller with each of its callees.
+    pub fn calls(&self) -> impl Iterator<Item = (String, String)> {
+        self.nodes
+            .keys()
+            .flat_map(|caller| std::iter::repeat(caller.clone()).zip(self.callees(caller)))
+    }
+
+    pub(super) fn findings_of<'s>(
+        &'s self,
+        name: &str,
+    ) -> impl Iterator<Item = &'a Finding> + use<'a, 's> {
+        self.findings.get(name).into_iter().flatten().copied()
+    }
+
+    /// Whether an object is a route to a service, or a part of one.
+    pub(super) fn routes_to(&self, object: &ObjectKey, service: &str) -> bool {
+        let name = object.qualified_name();
+        let may_be_part =
+            object.kind == "Secret" || object.group.contains("traefik") || object.kind == "Gateway";
+        let routes = self.routes.get(&name).into_iter().flatten();
+        let routes = routes
+            .filter(|route| route.object == *object || (may_be_part && route.uses.contains(&name)));
+        let backends = routes.flat_map(|route| route.backends.values().flatten());
+        backends
+            .flat_map(|name| self.resolve(name))
+            .any(|workload| workload == service)
     }
 
     /// The services that one calls, with the number of hops. The walk passes only through the nodes that `passes`.
@@ -133,24 +222,16 @@ impl<'a> Graph<'a> {
         from: &str,
         passes: impl Fn(&Node<'_>) -> bool,
     ) -> BTreeMap<String, u32> {
-        let mut found = BTreeMap::new();
-        let mut open = VecDeque::from_iter(self.nodes.get(from).map(|node| (node, 1)));
-        while let Some((caller, hops)) = open.pop_front() {
-            let calls = caller.service.calls.union(&caller.service.failing_calls);
-            for callee in calls.flat_map(|call| self.resolve(call)) {
-                if callee == from || found.contains_key(&callee) || found.len() == MAX_VISITED {
-                    continue;
-                }
-                let node = self.nodes.get(&callee).filter(|node| passes(node));
-                open.extend(node.map(|node| (node, hops + 1)));
-                found.insert(callee, hops);
-            }
-        }
+        let mut found = walk(self.callees(from), |name| {
+            let node = self.nodes.get(name).filter(|node| passes(node));
+            node.map(|_| self.callees(name)).unwrap_or_default()
+        });
+        found.remove(from);
         found
     }
 
     /// One outage for each origin. None has suspects yet.
-    pub(super) fn outages(&self) -> Vec<Outage> {
+    pub(super) fn outages(&self, cluster: &ClusterName) -> Vec<Outage> {
         let failing = self.nodes.iter().filter(|(_, node)| node.failure.is_some());
         let causes =
             BTreeMap::from_iter(failing.map(|(name, _)| (name.as_str(), self.causes_of(name))));
@@ -175,10 +256,11 @@ impl<'a> Graph<'a> {
             let path = path.filter_map(|name| self.nodes.get(name));
             let unhealthy = path.filter(|node| node.has_unhealthy_pods());
             Some(Outage {
-                cluster: self.cluster.clone(),
+                cluster: cluster.clone(),
                 origin: self.failing(origin)?,
                 victims: victims.collect(),
                 joined: Vec::new(),
+                siblings: BTreeSet::new(),
                 unhealthy: unhealthy
                     .map(|node| node.service.workload.clone())
                     .collect(),
@@ -210,7 +292,17 @@ impl<'a> Graph<'a> {
                     // Slow answers can time out, but a broken callee explains errors better.
                     let is_weaker = has_broken_callee
                         && (caller.kind, deeper.kind) == (ImpactKind::Errors, ImpactKind::Latency);
-                    let coincides = began_by(caller, deeper) && !is_weaker;
+                    // Jobs that wait fail no request.
+                    let is_effect =
+                        deeper.kind == ImpactKind::StalledWork && caller.kind != deeper.kind;
+                    // Rates still show the callee's restart.
+                    let is_past = caller.has_dated_errors()
+                        && deeper.not_before.is_none()
+                        && deeper.stage != ImpactStage::Confirmed
+                        && (deeper.stage == ImpactStage::Ending
+                            || Some(deeper.since) < caller.not_before);
+                    let coincides =
+                        began_by(caller, deeper) && !is_past && !is_weaker && !is_effect;
                     !deeper.is_shared && (coincides || blamed.contains(&callee))
                 });
                 if explains && found.insert(callee.clone()) {
@@ -290,7 +382,7 @@ impl Node<'_> {
     }
 
     /// A regression is a trouble too, but leaves its target well.
-    fn has_unhealthy_pods(&self) -> bool {
+    pub(super) fn has_unhealthy_pods(&self) -> bool {
         let has_trouble = self
             .status
             .troubles

@@ -1,36 +1,54 @@
-//! Follows what users feel to the deepest failing service, and to the change that broke it.
+//! Finds the cause of symptoms, on one graph and with the weights of [`regraft_model::Observation`].
 //!
 //! ```text
-//! statuses ── graph ──> origin, victims ── suspects ──> Outage ── incidents ──> open one, or leave it to another
-//!                                                          └───── decision ───> wait | revert | page
+//!                    ┌─ impact: origin ── suspects: place, odds ── Outage ─┐
+//! statuses ── graph ─┤                                                     ├─ diagnosis ──> wait | revert | page once
+//!                    └─ failing pods: victims ── own_change ── blame ──────┘
 //! ```
 //!
 //! Guarantees: an outage follows from the replicated state alone, so all members find the same. Each failing service belongs to
 //! an outage. Only changes that came before the impact are suspects.
 
 mod accusation;
+mod blame;
 pub(crate) mod bottleneck;
 mod decision;
+mod diagnosis;
 mod experiment;
 mod finding;
 mod graph;
 mod incidents;
+mod odds;
 mod outcomes;
+mod own_change;
+mod page;
+mod place;
 mod shared;
+mod siblings;
 mod suspects;
 #[cfg(test)]
 mod tests;
 mod unexplained;
+mod victims;
 
+pub(crate) use blame::{
+    began_with_blamed, blamed, failing_workloads, findings, repaired, suspect_objects, troubles,
+};
 pub use decision::is_repaired_by;
 pub(crate) use decision::{Gate, gate, is_left_to_other, leave_to_outage};
-pub use graph::may_start_outage;
+pub use diagnosis::{diagnose, suspects};
+pub(crate) use diagnosis::{in_words, of_signal};
+pub use graph::{Graph, may_start_outage};
 pub use incidents::{Recovery, recovery};
+pub(crate) use own_change::{current, external_cause, external_cause_in, only_release_fails};
+pub use page::{ALREADY_PAGED, is_covered, next_action};
+pub(crate) use page::{Explained, page_once, without_commit};
+pub(crate) use siblings::fails_with_sibling;
+pub(crate) use victims::outside;
 
 use experiment::Experiment;
-use graph::Graph;
 use regraft_model::finding::TargetStatus;
-use regraft_model::impact::{Impact, ImpactKind, ImpactStage};
+use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange};
 use regraft_model::waiting::MAX_SUFFERING;
 use regraft_model::{ApplicationName, ClusterName, Incident, ObjectKey, TargetKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,6 +65,8 @@ pub struct Outage {
     pub victims: Vec<Failing>,
     /// The origins of the outages that were joined to this one. They are victims too.
     joined: Vec<String>,
+    /// The victims that fail beside the origin, on a callee or a queue that they share with it.
+    siblings: BTreeSet<ObjectKey>,
     /// The services below the origin that are unreachable, or whose calls fail. They report no impact themselves.
     broken_callees: BTreeSet<String>,
     /// All services that the origin calls, directly or through others.
@@ -101,8 +121,8 @@ pub fn outages_in<'a>(
         }
     }
     let graphs = by_cluster.into_iter().map(|(cluster, targets)| {
-        let graph = Graph::of(cluster, targets);
-        (graph.outages(), graph)
+        let graph = Graph::of(targets);
+        (graph.outages(cluster), graph)
     });
     let graphs = Vec::from_iter(graphs);
     let all = graphs.iter().flat_map(|(found, _)| found);
@@ -112,7 +132,7 @@ pub fn outages_in<'a>(
         for outage in &mut found {
             outage.suspects = suspects::rank(outage, &graph, &experiment, incidents.clone());
         }
-        let mut found = shared::merge(found);
+        let mut found = siblings::merge(shared::merge(found), &graph);
         // Failing pods have their own incident. The graph adds only victims and suspects.
         found.retain(|outage| outage.hurts_users() || outage.prime_suspect().is_some());
         unexplained::merge(found)
@@ -130,10 +150,33 @@ fn began_by(one: &Impact, other: &Impact) -> bool {
     one.since.millis_since(other.since) <= one.lag.max(other.lag).as_millis()
 }
 
+impl Failing {
+    /// Whether a namespace is its own, or that of a proxy which turns its requests away.
+    fn is_near(&self, namespace: &str) -> bool {
+        self.workload.namespace == namespace
+            || self
+                .impact
+                .proxies
+                .iter()
+                .any(|proxy| proxy.split('/').next() == Some(namespace))
+    }
+}
+
 impl Outage {
     /// The origin, and then the victims.
     pub fn failing(&self) -> impl Iterator<Item = &Failing> {
         std::iter::once(&self.origin).chain(&self.victims)
+    }
+
+    /// The impact that dates it best. A victim may have counts, and the origin only pods or logs.
+    fn onset(&self) -> &Impact {
+        let own = &self.origin.impact;
+        let mut all = self.failing().map(|failing| &failing.impact);
+        let is_same = |other: &Impact| {
+            other.not_before <= Some(own.since) && own.since <= other.since.plus(siblings::TOGETHER)
+        };
+        all.find(|impact| impact.has_dated_errors() && is_same(impact))
+            .unwrap_or(own)
     }
 
     /// Whether a workload is one of its failing services.
@@ -195,10 +238,30 @@ impl Outage {
                 .any(|suspect| suspect.application == *application)
     }
 
+    /// Whether it began after a change and near it, and nothing else is known to be its cause.
+    #[must_use]
+    pub fn is_unexplained_after(&self, change: &ObjectChange) -> bool {
+        let namespace = &change.object.namespace;
+        let is_felt = |failing: &&Failing| {
+            let impact = &failing.impact;
+            change.precedes(impact)
+                && !impact.is_overloaded
+                && !matches!(impact.kind, ImpactKind::Latency | ImpactKind::Pods)
+        };
+        let is_below = self
+            .callees
+            .iter()
+            .any(|callee| callee.split('/').next() == Some(namespace));
+        self.failing()
+            .filter(is_felt)
+            .any(|failing| is_below || failing.is_near(namespace))
+            && !self.accusation().is_some_and(|found| found.is_certain())
+    }
+
     /// Whether more pods or a restart of a workload would only treat a symptom: its callee or a commit is the cause.
     #[must_use]
     pub fn explains_strain_of(&self, workload: &ObjectKey) -> bool {
-        let is_certain = self.accusation().is_some_and(|found| found.doubt.is_none());
+        let is_certain = self.accusation().is_some_and(|found| found.is_certain());
         let is_caller = self.origin.workload != *workload && !self.is_one_of_many;
         self.has(workload) && (is_caller || is_certain)
     }

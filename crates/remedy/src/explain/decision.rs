@@ -3,10 +3,9 @@
 //! Guarantees: the incident's findings only say why it opened. Each decision finds the outage again in the newest statuses (I7).
 
 use super::accusation::Accusation;
-use super::{Outage, outages};
+use super::{ALREADY_PAGED, Explained, Outage, outages, page_once};
 use crate::actions::runbook;
 use crate::case::{Basis, Case, Decision, Stop};
-use crate::diagnosis::{ALREADY_PAGED, Explained, page_once};
 use crate::guards::{self, wait_for_clusters};
 use crate::pipeline::{held_back, stopped};
 use regraft_model::plan::Answer;
@@ -15,8 +14,8 @@ use regraft_model::{
     Revision, TargetKey,
 };
 
-/// From this weight on, a suspect explains the outage better than a commit that somebody has just reverted.
-const STRONG: Ratio = Ratio::percent(75);
+/// From these odds on, a suspect explains the outage better than a commit that somebody has just reverted.
+const STRONG: Ratio = Ratio::percent(2000);
 
 /// The answer for an incident about an outage.
 pub(crate) enum Gate {
@@ -76,11 +75,19 @@ fn with_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Ga
     let is_followed =
         case.incident.phase == Phase::Open && findings.all(|finding| finding.outage.is_some());
     let is_recorded = |found: &Accusation<'_>| {
-        case.incident.outages().any(|(_, blame)| {
-            (!is_followed || blame.impact.stage == outage.origin.impact.stage)
-                && blame.objects == found.objects
-                && blame.restores.as_ref() == found.suspect.change.replaced()
-        })
+        // The playbook reads the recorded confidence.
+        let mut clues = case
+            .incident
+            .targets
+            .values()
+            .flatten()
+            .flat_map(|finding| &finding.clues);
+        (!is_followed || clues.any(|clue| clue.weight == found.confidence()))
+            && case.incident.outages().any(|(_, blame)| {
+                (!is_followed || blame.impact.stage == outage.origin.impact.stage)
+                    && blame.objects == found.objects
+                    && blame.restores.as_ref() == found.suspect.change.replaced()
+            })
     };
     let Some(found) = outage.accusation().filter(is_recorded) else {
         return Gate::Decided(wait(
@@ -90,7 +97,7 @@ fn with_suspect(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Ga
         ));
     };
     let (suspect, evidence) = (found.suspect.named(), found.reasons);
-    Gate::Revert(match found.doubt {
+    Gate::Revert(match found.odds.doubt() {
         Some(doubt) => guards::result(Guard::Evidence, Answer::Propose, doubt),
         None => guards::result(
             Guard::Evidence,
@@ -112,7 +119,7 @@ fn possible_revert<'a>(case: &Case<'a>, outage: &Outage) -> Option<&'a Revision>
         .flat_map(|incident| incident.repairs());
     let is_ours = repairs.any(|repair| *repair.committed == applied.revision);
     let is_due = applied.at.plus(impact.lag).min(case.rollout_deadline()) <= case.now;
-    let is_weak = outage.prime_suspect()?.weight.value < STRONG;
+    let is_weak = outage.prime_suspect()?.odds.value() < STRONG;
     (is_weak && applied.at > impact.since && !is_ours && !is_due).then_some(&applied.revision)
 }
 

@@ -1,27 +1,14 @@
 //! From clues to a diagnosis.
 //!
-//! ```text
-//! clues ── change (commits, other clusters) ── graph (callers, callees) ──> Diagnosis ── page ──> wait | page once
-//! ```
-//!
 //! Guarantees: independent clues for one cause add up, and each clue against it takes its share away. Each finding is
 //! weighed by itself, so many pods or clusters add no confidence. Without a likely cause, the diagnosis says "unknown".
 
-mod change;
-mod graph;
-mod page;
-
-pub(crate) use change::{current, external_cause, external_cause_in, only_release_fails};
-pub(crate) use graph::{Graph, outside};
-pub use page::{ALREADY_PAGED, is_covered, next_action};
-pub(crate) use page::{Explained, page_once, without_commit};
-
-use crate::blame::{findings, repaired};
+use super::{Graph, current, findings, own_change, repaired};
 use crate::case::Case;
 use crate::guards::signals_of;
 use crate::history::InputHistory;
 use regraft_model::diagnosis::Hypothesis;
-use regraft_model::{Cause, Clue, Diagnosis, Ratio, Revision, Signal, SignalClass};
+use regraft_model::{Cause, Clue, Diagnosis, Observation, Ratio, Revision, Signal, SignalClass};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -51,14 +38,14 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
     }
     let all =
         findings(case).map(|(cluster, finding)| (current(case, cluster, finding), finding.change));
-    let graph = Graph::of(case.statuses);
+    let graph = Graph::of_findings(case.statuses);
     let (victims, others): (Vec<_>, Vec<_>) =
         all.partition(|(finding, _)| graph.is_victim(finding));
     // If a commit broke a callee, its callers add no evidence.
     let relevant = if others.is_empty() { victims } else { others }.into_iter();
     ranked(
         relevant
-            .flat_map(|(finding, change)| hypotheses(&change::clues(case, finding, change)))
+            .flat_map(|(finding, change)| hypotheses(&own_change::clues(case, finding, change)))
             .collect(),
     )
 }
@@ -77,7 +64,7 @@ pub(crate) fn in_words(diagnosis: &Diagnosis) -> String {
     }
 }
 
-fn named(diagnosis: &Diagnosis) -> String {
+pub(super) fn named(diagnosis: &Diagnosis) -> String {
     let Some(likeliest) = diagnosis.likeliest() else {
         return "the cause is unknown".to_owned();
     };
@@ -97,7 +84,7 @@ fn clues_of(signal: &Signal) -> Vec<Clue> {
         SignalClass::OutOfMemory => Cause::MemoryLimit,
         _ => return Vec::new(),
     };
-    vec![Clue::of(cause, "", 95, &signal.evidence)]
+    vec![Observation::Measured.clue(cause, "", &signal.evidence)]
 }
 
 /// Every cause with a clue for it. People also want to know why a commit is ruled out.

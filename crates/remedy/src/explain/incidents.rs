@@ -88,6 +88,8 @@ pub fn recovery(
     let is_worse = impact.kind == ImpactKind::Errors && kind != ImpactKind::Errors;
     match impact.stage {
         ImpactStage::Beginning | ImpactStage::Lasting | ImpactStage::Ending => Recovery::Unknown,
+        // A crawler may have come meanwhile.
+        ImpactStage::Confirmed if impact.is_uncertain => Recovery::Unknown,
         ImpactStage::Confirmed if is_worse => Recovery::None(evidence),
         // The rates of the whole service are well, and those of its removed pods fade.
         ImpactStage::Confirmed if is_same && impact.size.0 == 0 && blame.impact.size.0 > 0 => {
@@ -162,7 +164,11 @@ impl Outage {
             None => may_be_strain || !self.unhealthy.is_empty(),
             Some(suspect) => self.unhealthy.contains(&suspect.change.object),
         };
-        may_come && now < impact.since.plus(Seconds(impact.lag.0 + impact.lag.0 / 4))
+        // Counts confirm failures as soon as pods do.
+        let is_prompt =
+            impact.has_dated_errors() && !may_be_strain && self.prime_suspect().is_none();
+        let quarters = if is_prompt { 3 } else { 5 };
+        may_come && now < impact.since.plus(Seconds(impact.lag.0 * quarters / 4))
     }
 
     /// Whether an incident works on this outage, or has paged for it.
@@ -275,10 +281,12 @@ impl Outage {
 
     fn is_at_root(&self, workload: &ObjectKey) -> bool {
         let name = workload.qualified_name();
-        name == self.origin.workload.qualified_name() || self.broken_callees.contains(&name)
+        name == self.origin.workload.qualified_name()
+            || self.broken_callees.contains(&name)
+            || self.siblings.contains(workload)
     }
 
-    fn is_below(&self, workload: &ObjectKey) -> bool {
+    pub(super) fn is_below(&self, workload: &ObjectKey) -> bool {
         self.callees.contains(&workload.qualified_name())
     }
 }

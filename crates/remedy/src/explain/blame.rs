@@ -1,8 +1,8 @@
 //! Finds the failing workloads that a commit may have broken.
 
+use super::{current, external_cause};
 use crate::actions::restart::most_urgent_leak;
 use crate::case::{Basis, Case, Stop};
-use crate::diagnosis::{current, external_cause};
 use crate::guards::status;
 use crate::storm::failing_since;
 use regraft_model::finding::Change;
@@ -74,7 +74,7 @@ pub(crate) fn findings<'a>(
 }
 
 /// Whether a failure began together with the blamed ones, so that they may share a cause.
-pub(crate) fn began_together(case: &Case<'_>, finding: &Finding, window: Seconds) -> bool {
+pub(crate) fn began_with_blamed(case: &Case<'_>, finding: &Finding, window: Seconds) -> bool {
     let window_ms = window.as_millis();
     let apart_ms = |other| failing_since(finding).0.abs_diff(failing_since(other).0);
     blamed(case).any(|(_, other)| apart_ms(other) <= window_ms.unsigned_abs())

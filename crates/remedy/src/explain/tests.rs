@@ -1,3 +1,5 @@
+mod onsets;
+
 use super::*;
 use regraft_model::finding::{AppliedInputs, Change, PendingDeletion, Template};
 use regraft_model::impact::{Blame, Contrast, ObjectChange, ServiceStatus, Verification};
@@ -78,6 +80,7 @@ impl Fleet {
             at: Timestamp(ONSET.0 + 1000 * after_onset_s),
             cuts_off: false,
             verification: None,
+            in_effect: None,
         });
         self
     }
@@ -127,7 +130,7 @@ impl Fleet {
             );
             let answer = match outage.accusation() {
                 None => "page".to_owned(),
-                Some(found) if found.doubt.is_some() => {
+                Some(found) if !found.is_certain() => {
                     format!("propose {}", found.suspect.application)
                 }
                 Some(found) => format!("revert {}", found.suspect.application),

@@ -1,11 +1,12 @@
-//! The evidence for and against commits.
+//! The evidence for and against the commits that changed a failing workload itself.
 
-use super::graph::{Graph, is_callee, outside};
+use super::Graph;
+use super::victims::{is_callee, outside};
 use crate::case::{Basis, Case};
 use crate::guards::{clusters, status};
 use regraft_model::config::PartialFailure;
 use regraft_model::finding::{Change, Template};
-use regraft_model::{Cause, Clue, ClusterName, Finding, Ratio};
+use regraft_model::{Cause, Clue, ClusterName, FailureClass, Finding, Observation, Ratio};
 use std::cell::LazyCell;
 
 /// A finding of the incident as its cluster reports it now. The incident keeps the findings that opened it.
@@ -26,7 +27,10 @@ pub(crate) fn current<'a>(
 
 /// The external cause that rules out every commit for a failure.
 pub(crate) fn external_cause(case: &Case<'_>, finding: &Finding) -> Option<String> {
-    external_cause_in(&LazyCell::new(|| Graph::of(case.statuses)), finding)
+    external_cause_in(
+        &LazyCell::new(|| Graph::of_findings(case.statuses)),
+        finding,
+    )
 }
 
 /// The same for any failure of the fleet. The graph is lazy, because few failures need it.
@@ -64,61 +68,87 @@ pub(crate) fn only_release_fails(finding: &Finding) -> bool {
 pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<Clue> {
     let workload = &finding.symptom.workload;
     let mut clues = finding.clues.clone();
-    let of = |percent, text: String| Clue::of(Cause::Change, "", percent, text);
-    let changed = of(92, format!("a commit changed {workload} before it failed"));
+    let name = workload.to_string();
+    let changed = about_commit(Observation::Changed, &name);
     match (change, case.basis) {
         // The graph has weighed the commits of an outage.
         (Change::Changed, _) if finding.outage.is_some() => {}
         (Change::Changed, _) => clues.push(changed),
         (Change::Unchanged, Basis::Earlier) if only_release_fails(finding) => clues.push(changed),
         (Change::Unchanged, Basis::Earlier) => {
-            clues.push(of(
-                90,
-                format!("a commit changed {workload} within the day before it failed"),
-            ));
-            clues.push(Clue::against(
-                Cause::Change,
-                20,
-                "it was healthy with that commit for a while",
-            ));
+            clues.push(about_commit(Observation::ChangedWithinDay, &name));
+            clues.push(Observation::HealthyAtFirst.about(Cause::Change));
         }
         (Change::Unchanged, Basis::Verified) => {
             let text = match finding.outage {
                 Some(_) => "no recent commit is a likely cause".to_owned(),
-                None => format!("no commit has changed {workload} since it was verified"),
+                None => Observation::Unchanged.sentence(&name),
             };
-            clues.push(Clue::against(Cause::Change, 95, text));
+            clues.push(Observation::Unchanged.clue(Cause::Change, "", text));
         }
         (Change::Unknown, _) => clues.retain(|clue| clue.cause != Cause::Change),
     }
     if finding.symptom.template == Template::AlsoOlder {
-        clues.push(Clue::against(
-            Cause::Change,
-            30,
-            "pods of an older template fail too",
-        ));
+        clues.push(Observation::OlderTemplateFails.about(Cause::Change));
     }
     // The health of a suspect says nothing of its callers.
     if change == Change::Changed && !case.incident.is_outage() {
         clues.extend(healthy_elsewhere(case));
+        clues.extend(failed_before(case, finding));
     }
     match external_cause(case, finding) {
         Some(why) if finding.outside.is_empty() => {
             let subject = clues.iter().find(|clue| clue.cause == Cause::Dependency);
             let subject = subject.map(|clue| clue.subject.clone()).unwrap_or_default();
-            clues.push(Clue::of(Cause::Dependency, &subject, 85, why.clone()));
-            clues.push(Clue::against(Cause::Change, 90, why));
+            clues.push(Observation::CallsFail.clue(Cause::Dependency, &subject, why.clone()));
+            clues.push(Observation::OtherCause.clue(Cause::Change, "", why));
         }
-        Some(why) => clues.push(Clue::against(Cause::Change, 90, why)),
+        Some(why) => clues.push(Observation::OtherCause.clue(Cause::Change, "", why)),
         None if finding.outside.is_empty() => {}
         None => {
-            let text = format!("the services that {workload} calls fail because of it in turn");
+            let text = Observation::CallCycle.sentence(&name);
             clues.extend(
-                [Cause::Dependency, Cause::Dns].map(|cause| Clue::against(cause, 60, &text)),
+                [Cause::Dependency, Cause::Dns]
+                    .map(|cause| Observation::CallCycle.clue(cause, "", &text)),
             );
         }
     }
     clues
+}
+
+/// Requests that failed before the release came. Its pods may only be the first to meet the same fault at their start.
+fn failed_before(case: &Case<'_>, finding: &Finding) -> Option<Clue> {
+    let workload = &finding.symptom.workload;
+    if matches!(
+        finding.symptom.class,
+        FailureClass::ImagePull | FailureClass::ContainerConfig
+    ) {
+        return None;
+    }
+    let clusters = case.incident.targets.keys().collect();
+    let outages = crate::outages_in(&clusters, case.statuses, case.incidents.iter().copied());
+    outages
+        .iter()
+        .filter(|outage| {
+            let service =
+                status(case, &outage.cluster).and_then(|status| status.traffic.service(workload));
+            let shares_callee =
+                service.is_some_and(|service| !service.calls.is_disjoint(&outage.callees));
+            outage.has(workload)
+                || (shares_callee
+                    && outage.origin.workload.namespace == workload.namespace
+                    && outage.prime_suspect().is_none())
+        })
+        .find_map(|outage| {
+            let first = status(case, &outage.cluster)?.traffic.unverified().next()?;
+            let earlier = outage.failing().find(|failing| {
+                failing.impact.has_dated_errors() && !first.precedes(&failing.impact)
+            })?;
+            Some(about_commit(
+                Observation::FailedBefore,
+                &earlier.workload.qualified_name(),
+            ))
+        })
 }
 
 /// A cluster in which the same files work. With `partialFailure: Revert`, people have decided that this does not count.
@@ -137,11 +167,7 @@ fn healthy_elsewhere(case: &Case<'_>) -> Option<Clue> {
             });
         healthy_since.is_some_and(|since| case.now >= since.plus(policy.confirm_for))
     })?;
-    let clue = Clue::against(
-        Cause::Change,
-        20,
-        format!("the same files are healthy in {healthy}"),
-    );
+    let clue = about_commit(Observation::HealthyElsewhere, healthy.as_str());
     Some(match policy.partial_failure {
         PartialFailure::Propose => clue,
         PartialFailure::Revert => Clue {
@@ -149,4 +175,8 @@ fn healthy_elsewhere(case: &Case<'_>) -> Option<Clue> {
             ..clue
         },
     })
+}
+
+fn about_commit(observation: Observation, subject: &str) -> Clue {
+    observation.clue(Cause::Change, "", observation.sentence(subject))
 }

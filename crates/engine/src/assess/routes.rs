@@ -1,0 +1,63 @@
+//! The routes of a target, as a part of the service graph.
+
+use crate::Target;
+use regraft_model::finding::TargetStatus;
+use regraft_model::impact::{Route, Traffic};
+use regraft_render::route_of;
+
+/// A changed route keeps what it led to before: the change may be what turned it away.
+pub(super) fn routes(
+    target: Target<'_>,
+    before: &TargetStatus,
+    status: &TargetStatus,
+) -> Vec<Route> {
+    let known = &before.traffic.routes;
+    let is_steady =
+        !known.is_empty() && status.verified == status.applied && before.traffic.changes.is_empty();
+    let Some(rendered) = target.rendered().filter(|_| !is_steady) else {
+        return known.clone();
+    };
+    let mut routes = Vec::new();
+    if rendered.locations.keys().any(|key| key.is_route()) {
+        routes.extend(
+            rendered
+                .objects
+                .iter()
+                .filter(|object| object.key().is_route())
+                .map(route_of),
+        );
+    }
+    let is_applied = status
+        .applied
+        .as_ref()
+        .is_some_and(|applied| applied.tree == rendered.tree);
+    let is_changed = |route: &&Route| {
+        !is_applied
+            || status
+                .traffic
+                .changes
+                .iter()
+                .any(|change| change.object == route.object)
+    };
+    for old in known.iter().filter(is_changed) {
+        let Some(new) = routes.iter_mut().find(|new| new.object == old.object) else {
+            routes.push(old.clone());
+            continue;
+        };
+        new.uses.extend(old.uses.iter().cloned());
+        for (rule, services) in &old.backends {
+            let now = new
+                .backends
+                .entry(rule.clone())
+                .or_insert_with(|| services.clone());
+            if rule.ends_with("/rule") {
+                now.extend(services.iter().cloned());
+            } else if !rule.contains('/') {
+                // A rule that is named by its match has the same requests, and their baseline is with its earlier backend.
+                now.clone_from(services);
+            }
+        }
+    }
+    routes.truncate(Traffic::MAX_ROUTES);
+    routes
+}

@@ -1,0 +1,263 @@
+//! The table of weights: everything that speaks for or against a cause. `docs/reference/weights.md` prints it.
+//!
+//! Code names an observation, and never a number. A [`Clue`] is its stored form.
+
+use crate::{Cause, Clue, Ratio};
+
+/// How an observation changes the confidence in a cause.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Weight {
+    /// It takes this percentage of the doubt away.
+    For(u32),
+    /// It takes this percentage of the confidence away.
+    Against(u32),
+    /// It multiplies the odds of a change that competes with others. Odds of 9 are a confidence of 90 %.
+    Odds(f64),
+    /// The same, and regraft only proposes the revert.
+    Doubt(f64),
+}
+
+macro_rules! observations {
+    ($($topic:literal { $($name:ident: $kind:ident($size:literal), $sentence:literal;)* })*) => {
+        /// Something that regraft has seen.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Observation {
+            $($(#[doc = $sentence] $name,)*)*
+        }
+
+        static TABLE: &[(&str, Weight, &str)] = &[$($(($topic, Weight::$kind($size), $sentence),)*)*];
+    };
+}
+
+// `{origin}` is the deepest failing service, and `{it}` the subject of the observation.
+observations! {
+    "Failing requests: the place of a change" {
+        RefusesPods:               Odds(60.0),  "it refuses the pods of {it}";
+        CutsOffOrigin:             Odds(60.0),  "it cut off {origin}, the deepest service that fails";
+        CutsOffCallee:             Odds(60.0),  "it cut off {it}, which {origin} calls";
+        AtBrokenCallee:            Odds(40.0),  "it changed {it}, and the calls of {origin} to it fail";
+        AtOrigin:                  Odds(24.0),  "it changed {origin}, the deepest service that fails";
+        AtRoute:                   Odds(24.0),  "it changed the route to {origin}";
+        AtStarvedCallee:           Odds(16.0),  "it changed {it}, which the requests of {origin} no longer reach";
+        AtCallee:                  Odds(12.0),  "it changed {it}, which {origin} calls";
+        AtProxy:                   Odds(12.0),  "it changed the proxy, which no longer passes the requests of {origin} on";
+        AtDependency:              Odds(10.0),  "it changed {it}, which {origin} depends on";
+        AtCalleeSettings:          Odds(10.0),  "it changed the settings of {it}, which {origin} calls";
+        AtQueueUser:               Odds(6.0),   "it changed {it}, which shares a queue with {origin}";
+        AroundPods:                Odds(3.0),   "it changed the surroundings of the pods of {origin}";
+        AtCaller:                  Odds(0.6),   "it changed {it}, which depends on {origin} and fails too";
+        InNamespace:               Doubt(0.4),  "it changed the namespace of {origin}, but nothing known on its path";
+        InCluster:                 Doubt(0.05), "it changed the cluster of {origin}, but nothing known on its path";
+    }
+    "Failing requests: how closely it is tied" {
+        WholeNamespace:            Odds(0.8),   "it applies to the whole namespace";
+        Unnamed:                   Odds(0.5),   "no pod names it";
+        WholeCluster:              Odds(0.08),  "it applies to the whole cluster";
+        OnlyChange:                Odds(6.0),   "it is the only change in the cluster within an hour";
+        ProxyRefuses:              Odds(3.0),   "the proxy itself turns the requests away";
+        CalleeFails:               Odds(0.42),  "the calls of {origin} to {it} fail";
+    }
+    "Failing requests: time" {
+        Coincides:                 Odds(4.0),   "the failures began as it took effect";
+        Soon:                      Odds(1.0),   "the failures began {it} after it";
+        Late:                      Odds(0.42),  "the failures began as late as {it} after it";
+        ServedWell:                Doubt(0.12), "requests succeeded for {it} after it took effect";
+        BeforeNewPods:             Doubt(0.03), "the failures began before its first pod was ready";
+        DuringRestart:             Doubt(0.8),  "it came while a restart made requests fail";
+        SeenLate:                  Doubt(0.1),  "regraft saw it arrive only {it} after the failures began";
+        Verified:                  Doubt(0.02), "it was verified before the impact began";
+    }
+    "Failing requests: pods and load" {
+        NewPods:                   Odds(1.8),   "the impact came with the new pods";
+        NewPodsLater:              Odds(0.55),  "the new pods served well at first";
+        OtherNewPods:              Odds(0.42),  "the impact came with new pods";
+        OldPodsToo:                Odds(0.1),   "older pods fail too";
+        MoreCalls:                 Odds(1.8),   "{origin} gets more requests than usual";
+        Overloaded:                Odds(0.42),  "more requests come than usual";
+        LatencyVaries:             Odds(0.09),  "latency also varies with the load and the neighbours";
+    }
+    "Failing requests: other clusters and earlier reverts" {
+        WellWithout:               Odds(2.0),   "{origin} is well in {it}, which lacks the change";
+        FailsWith:                 Odds(1.2),   "{origin} also fails in {it}, which has the change";
+        FailsWithout:              Odds(0.004), "{origin} also fails in {it}, which lacks the change";
+        FailsUnchanged:            Odds(0.004), "{origin} also fails in {it}, which had no such change";
+        RevertFailed:              Odds(0.42),  "its last revert did not help";
+    }
+    "Failing requests: reasons to ask a person" {
+        Rival:                     Doubt(0.3),  "{it} is as likely a cause";
+        PossibleFix:               Doubt(0.3),  "{it} changed what fails after it had begun to fail, and may be somebody's fix";
+        OneOfMany:                 Doubt(0.3),  "many other services began to fail at the same time, without a change";
+        MayMoveTraffic:            Doubt(0.3),  "no request is seen to fail, and the commit may be meant to move the traffic";
+        MayRetire:                 Doubt(0.3),  "the commit may be meant to retire {origin}";
+        MayPauseWork:              Doubt(0.3),  "no request is seen to fail, and the commit may be meant to change the work";
+        MayBeHarmless:             Doubt(0.3),  "the counts do not prove that visitors get fewer answers";
+    }
+    "Failing pods: the workload's own commits" {
+        Changed:                   For(92),     "a commit changed {it} before it failed";
+        ChangedWithinDay:          For(90),     "a commit changed {it} within the day before it failed";
+        ChangeUnverified:          For(70),     "a commit changed {it}, and it has not been verified since";
+        OlderPodsReady:            For(45),     "the pods of the older template are ready";
+        NoRunSucceeded:            For(45),     "no run has succeeded since the commit";
+        HealthyAtFirst:            Against(20), "it was healthy with that commit for a while";
+        HealthyElsewhere:          Against(20), "the same files are healthy in {it}";
+        OlderTemplateFails:        Against(30), "pods of an older template fail too";
+        FailedBefore:              Against(40), "{it} failed before the commit came";
+        OtherCause:                Against(90), "another cause explains it";
+        Unchanged:                 Against(95), "no commit has changed {it} since it was verified";
+    }
+    "Failing pods: causes that rule a commit out" {
+        ZoneDown:                  For(97),     "half of a zone's nodes are not ready";
+        NodeDown:                  For(95),     "the pod's node is not ready";
+        QuotaExceeded:             For(95),     "a quota refuses new pods";
+        DnsDown:                   For(94),     "the cluster's DNS servers have no ready pods";
+        FailsOnlyOnNode:           For(93),     "several workloads fail only on node {it}, and work on other nodes";
+        LookupsFail:               For(92),     "its pods say that DNS lookups fail";
+        CertificateRefused:        For(92),     "its pods say that a certificate has expired";
+        Unschedulable:             For(90),     "the scheduler finds no node";
+        MountFails:                For(90),     "a volume cannot be mounted";
+        RegistryFails:             For(90),     "the registry refuses connections, or fails";
+        CalleeDown:                For(88),     "{it} has no ready pods";
+        NodeUnderPressure:         For(85),     "the pod's node is under pressure, and its siblings work";
+        DiskFull:                  For(85),     "its pods say that a disk is full";
+        CallsFail:                 For(85),     "the calls of an unchanged workload to {it} fail";
+        HostUnreachable:           For(80),     "its pods cannot reach a host that they reached before";
+    }
+    "Failing pods: other causes" {
+        KilledForMemory:           For(90),     "the kernel kills container {it} at its memory limit";
+        KilledByProbe:             For(78),     "a probe kills the container";
+        KilledAfterCommit:         For(60),     "the kernel or a probe kills the container, but only since a commit";
+        FitsCommitToo:             For(55),     "a cause outside Git shows, but the commit may have brought it";
+        EndedBySignal:             For(50),     "container {it} ends by a signal, and not for its memory";
+        Coincidence:               For(40),     "another service fails too, and nothing ties the two together";
+        JustEnded:                 Against(10), "it has just ended, and the pods may still recover";
+        CallCycle:                 Against(60), "the services that {it} calls fail because of it in turn";
+    }
+    "Latency" {
+        CalleeFirst:               For(90),     "it calls {it}, which got slow, busy or failing first";
+        Throttled:                 For(88),     "the CPU limit holds the pods back";
+        MoreRequestsEach:          For(85),     "each pod gets more requests than before";
+        OldestPodsSlow:            For(85),     "only the oldest pods are slow";
+        LatencyCreeps:             For(82),     "latency has crept up with the age of the pods, at the usual load";
+        CpuWithoutLoad:            For(80),     "the pods use much more CPU for the usual requests";
+        BusyNeighbour:             For(80),     "only the pods beside a busy neighbour are slow";
+        MoreCpuEach:               For(72),     "each pod uses more CPU than before";
+        SlowSinceRollout:          For(70),     "its answers have been slow since its newest rollout";
+        MoreRequests:              For(60),     "the workload gets more requests than before";
+        MayNotBeLoad:              Against(10), "another service got slow first, so load may not be the cause";
+        MayNotBeProcess:           Against(50), "another service got slow first, so the process may not be the cause";
+    }
+    "Memory" {
+        GrowsForDays:              For(95),     "memory has grown steadily for more than a day";
+        KilledWithoutGrowth:       For(95),     "the kernel kills a container whose memory does not grow";
+        KilledWithoutRecentGrowth: For(92),     "the kernel kills a container whose memory has not grown lately";
+        GrowsWithAge:              For(90),     "memory grows steadily with the age of the pods, and not with their requests";
+        GrowsWithRequests:         For(85),     "memory rose with the requests";
+        WouldFillUp:               Against(95), "a higher limit would fill up too";
+        LevelForDays:              Against(95), "its memory has been level for more than a day";
+    }
+    "Other signals" {
+        NotRenewed:                For(99),     "nothing has renewed the certificate";
+        Measured:                  For(95),     "metrics show the cause itself, such as a surge or a full volume";
+        ManyNodesFail:             For(95),     "many nodes fail together";
+        HeldByFinalizer:           For(92),     "its containers have ended, and finalizer {it} holds it";
+        Reported:                  For(90),     "the state of a node, a pool or an autoscaler shows the cause itself";
+        NeighbourFillsNode:        For(90),     "one pod fills the node's memory";
+        Evicted:                   For(85),     "the kubelet names the cause of an eviction";
+        SecurityAlert:             For(90),     "a security event has the priority Alert or Emergency";
+        SecurityCritical:          For(80),     "a security event has the priority Critical";
+        SecurityError:             For(70),     "a security event has the priority Error";
+        SecurityWarning:           For(60),     "a security event has a lower priority";
+        PolicyViolated:            For(20),     "it also violates the policy `{it}`";
+        DrainMovesVictims:         Against(40), "a drain would move the victims of one pod";
+    }
+}
+
+impl Observation {
+    /// Its weight.
+    #[must_use]
+    pub fn weight(self) -> Weight {
+        TABLE[self as usize].1
+    }
+
+    /// Its sentence about a subject.
+    #[must_use]
+    pub fn sentence(self, subject: &str) -> String {
+        TABLE[self as usize].2.replace("{it}", subject)
+    }
+
+    /// The clue about a cause as a whole, with the table's sentence.
+    #[must_use]
+    pub fn about(self, cause: Cause) -> Clue {
+        self.naming(cause, "")
+    }
+
+    /// The clue about one subject of a cause, with the table's sentence.
+    #[must_use]
+    pub fn naming(self, cause: Cause, subject: &str) -> Clue {
+        self.clue(cause, subject, self.sentence(subject))
+    }
+
+    /// The clue with a text that has the figures.
+    pub fn clue(self, cause: Cause, subject: &str, text: impl Into<String>) -> Clue {
+        Clue {
+            cause,
+            subject: subject.to_owned(),
+            against: matches!(self.weight(), Weight::Against(_)),
+            weight: self.share(),
+            text: text.into(),
+        }
+    }
+
+    /// The confidence that it gives or takes by itself.
+    #[must_use]
+    pub fn share(self) -> Ratio {
+        match self.weight() {
+            Weight::For(percent) | Weight::Against(percent) => Ratio::percent(percent),
+            Weight::Odds(odds) | Weight::Doubt(odds) => (odds / (1.0 + odds)).into(),
+        }
+    }
+
+    /// The factor by which it changes the odds of a change.
+    #[must_use]
+    pub fn factor(self) -> f64 {
+        match self.weight() {
+            Weight::Odds(factor) | Weight::Doubt(factor) => factor,
+            Weight::For(_) | Weight::Against(_) => 1.0,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reference_prints_the_table() {
+        let mut lines = Vec::new();
+        for rows in TABLE.chunk_by(|one, other| one.0 == other.0) {
+            lines.push(format!(
+                "\n## {}\n\n| Observation | Weight |\n|---|---|",
+                rows[0].0
+            ));
+            lines.extend(rows.iter().map(|(_, weight, sentence)| {
+                let sentence = sentence
+                    .replace("{origin}", "the origin")
+                    .replace("{it}", "X");
+                match weight {
+                    Weight::For(percent) => format!("| {sentence} | +{percent} % |"),
+                    Weight::Against(percent) => format!("| {sentence} | -{percent} % |"),
+                    Weight::Odds(factor) => format!("| {sentence} | × {factor} |"),
+                    Weight::Doubt(factor) => format!("| {sentence} | × {factor}; proposal |"),
+                }
+            }));
+        }
+        let (tables, page) = (
+            lines.join("\n"),
+            include_str!("../../../docs/reference/weights.md"),
+        );
+        assert!(
+            page.trim_end().ends_with(&tables),
+            "docs/reference/weights.md must end with:\n{tables}"
+        );
+    }
+}

@@ -1,0 +1,87 @@
+//! The odds that a change has caused an outage. Its place gives the first odds, and each other observation multiplies them.
+
+use regraft_model::{Observation, Ratio, observation};
+
+/// No evidence makes a cause certain.
+const MAX_CONFIDENCE: f64 = 0.99;
+
+/// The observations about one change, each with its sentence.
+#[derive(Clone, Debug)]
+pub(super) struct Odds {
+    origin: String,
+    observations: Vec<(Observation, String)>,
+    /// The failed revert that has lowered it, for people.
+    pub(super) demotion: Option<String>,
+}
+
+impl Odds {
+    pub(super) fn of(origin: &str, place: Observation, subject: &str) -> Self {
+        let mut odds = Self {
+            origin: origin.to_owned(),
+            observations: Vec::new(),
+            demotion: None,
+        };
+        odds.add_about(place, subject);
+        odds
+    }
+
+    pub(super) fn add(&mut self, observation: Observation) {
+        self.add_about(observation, "");
+    }
+
+    /// An observation counts once: ten clusters that agree are one.
+    pub(super) fn add_about(&mut self, observation: Observation, subject: &str) {
+        if !self.has(observation) {
+            let sentence = observation
+                .sentence(subject)
+                .replace("{origin}", &self.origin);
+            self.observations.push((observation, sentence));
+        }
+    }
+
+    pub(super) fn has(&self, wanted: Observation) -> bool {
+        self.observations
+            .iter()
+            .any(|(observation, _)| *observation == wanted)
+    }
+
+    pub(super) fn value(&self) -> Ratio {
+        self.rows()
+            .map(|(factor, ..)| factor)
+            .product::<f64>()
+            .into()
+    }
+
+    pub(super) fn confidence(&self) -> Ratio {
+        let odds = f64::from(self.value());
+        (odds / (1.0 + odds)).min(MAX_CONFIDENCE).into()
+    }
+
+    /// The place, and all that raises the odds.
+    pub(super) fn evidence_for(&self) -> impl Iterator<Item = &str> {
+        let raising = self.rows().skip(1).filter(|(factor, ..)| *factor >= 1.0);
+        self.rows()
+            .take(1)
+            .chain(raising)
+            .map(|(.., sentence)| sentence)
+    }
+
+    pub(super) fn evidence_against(&self) -> impl Iterator<Item = &str> {
+        let lowering = self.rows().skip(1).filter(|(factor, ..)| *factor < 1.0);
+        lowering.map(|(.., sentence)| sentence)
+    }
+
+    /// Why a person has to decide, whatever the confidence.
+    pub(super) fn doubt(&self) -> Option<&str> {
+        let mut all = self.observations.iter();
+        let (_, sentence) = all.find(|(observation, _)| {
+            matches!(observation.weight(), observation::Weight::Doubt(_))
+        })?;
+        Some(sentence)
+    }
+
+    fn rows(&self) -> impl Iterator<Item = (f64, &str)> {
+        let all = self.observations.iter();
+        all.map(|(observation, sentence)| (observation.factor(), sentence.as_str()))
+    }
+}

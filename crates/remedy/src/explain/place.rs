@@ -1,0 +1,343 @@
+//! The place of a change on the failing path, which gives it its first odds.
+//!
+//! The graph is always incomplete. An edge raises a change, and a missing edge clears none.
+
+use super::Outage;
+use super::graph::Graph;
+use super::odds::Odds;
+use regraft_model::Observation::{self, *};
+use regraft_model::finding::TargetStatus;
+use regraft_model::impact::{Contrast, ImpactKind, ObjectChange};
+use regraft_model::{Cause, Clue, ObjectKey};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How a changed object is tied to a service.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Tie {
+    /// It is the workload, or its pods read it.
+    Pods,
+    /// It decides whether requests arrive: a Service, the replicas.
+    Address,
+    /// It is the quota that refuses its pods.
+    Refusal,
+    /// It is a route to it, or a middleware or TLS setting of one.
+    Route,
+    /// It governs the traffic, the rights or the resources of the namespace.
+    Namespace,
+    /// It belongs to the same application. Pods may read it through the API.
+    Application,
+    /// It governs the traffic or the rights of the whole cluster, or is part of its DNS.
+    Cluster,
+    /// The graph has no edge.
+    None,
+}
+
+impl Tie {
+    /// Whether the manifests show that the object belongs to the service.
+    pub(super) fn is_direct(self) -> bool {
+        matches!(
+            self,
+            Self::Pods | Self::Address | Self::Refusal | Self::Route
+        )
+    }
+}
+
+/// The services on and around the failing path.
+pub(super) struct Path<'a> {
+    outage: &'a Outage,
+    graph: &'a Graph<'a>,
+    origin: String,
+    /// The services below the origin, with their distance. If calls to some of them fail, only those and their callees.
+    below: BTreeMap<String, u32>,
+    callers: BTreeSet<String>,
+    /// Whether one commit made all recent changes of the cluster.
+    has_one_commit: bool,
+}
+
+impl<'a> Path<'a> {
+    pub(super) fn of(outage: &'a Outage, graph: &'a Graph<'a>) -> Self {
+        let origin = outage.origin.workload.qualified_name();
+        let broken = &outage.broken_callees;
+        let victims = outage
+            .victims
+            .iter()
+            .map(|victim| victim.workload.qualified_name());
+        let (below, callers) = if broken.is_empty() {
+            (graph.reach(&origin, |_| true), victims.collect())
+        } else {
+            let deeper = broken.iter().flat_map(|name| graph.reach(name, |_| true));
+            let direct = broken.iter().map(|name| (name.clone(), 1));
+            (
+                deeper
+                    .map(|(name, hops)| (name, hops + 1))
+                    .chain(direct)
+                    .collect(),
+                BTreeSet::new(),
+            )
+        };
+        let changes = graph
+            .statuses
+            .iter()
+            .flat_map(|status| &status.traffic.changes);
+        Self {
+            has_one_commit: BTreeSet::from_iter(changes.map(|change| &change.revision)).len() == 1,
+            outage,
+            graph,
+            origin,
+            below,
+            callers,
+        }
+    }
+
+    /// The service through which a change best explains the outage, and how well.
+    pub(super) fn weigh(
+        &self,
+        status: &TargetStatus,
+        change: &ObjectChange,
+    ) -> Option<(String, Tie, Odds)> {
+        let services = self.below.keys().chain(&self.callers).chain([&self.origin]);
+        let weighed = services.filter_map(|service| {
+            let tie = self.tie(status, &change.object, service)?;
+            let mut odds = self.place(service, tie, change)?;
+            match tie {
+                Tie::Namespace => odds.add(WholeNamespace),
+                Tie::Application => self.weaken(&mut odds, Unnamed),
+                Tie::Cluster => odds.add(WholeCluster),
+                Tie::Pods | Tie::Address | Tie::Refusal | Tie::Route | Tie::None => {}
+            }
+            Some((service.clone(), tie, odds))
+        });
+        let on_path = weighed.max_by_key(|(.., odds)| odds.value());
+        on_path.or_else(|| Some((String::new(), Tie::None, self.off_path(status, change)?)))
+    }
+
+    /// Without an edge, only a dated onset can point to a change.
+    fn off_path(&self, status: &TargetStatus, change: &ObjectChange) -> Option<Odds> {
+        let (origin, namespace) = (&self.outage.origin, &change.object.namespace);
+        self.outage.onset().not_before?;
+        let is_proxy = |key: &ObjectKey| origin.impact.proxies.contains(&key.qualified_name());
+        if is_proxy(&change.object) {
+            return Some(self.odds(
+                if change.cuts_off {
+                    CutsOffOrigin
+                } else {
+                    AtProxy
+                },
+                "",
+            ));
+        }
+        let read = format!("{}/{}", change.object.kind, change.object.name);
+        if status
+            .traffic
+            .services
+            .iter()
+            .any(|service| is_proxy(&service.workload) && service.reads.contains(&read))
+        {
+            return Some(self.odds(AtProxy, ""));
+        }
+        let uses_queue = |name: &String| {
+            let mut callees = self.graph.reach(name, |_| false).into_keys();
+            origin.impact.kind == ImpactKind::StalledWork
+                && callees.any(|callee| callee == self.origin || self.below.contains_key(&callee))
+        };
+        let mut own = status
+            .traffic
+            .services
+            .iter()
+            .map(|service| service.workload.qualified_name());
+        if let Some(user) = own.find(uses_queue) {
+            return Some(self.odds(AtQueueUser, &user));
+        }
+        let is_beside = self
+            .outage
+            .failing()
+            .any(|failing| failing.is_near(namespace));
+        let mut odds = self.odds(if is_beside { InNamespace } else { InCluster }, "");
+
+        if let Some(callee) = self.outage.broken_callees.first() {
+            odds.add_about(CalleeFails, callee);
+        } else if self.has_one_commit {
+            odds.add(OnlyChange);
+        }
+        Some(odds)
+    }
+
+    fn tie(&self, status: &TargetStatus, object: &ObjectKey, service: &str) -> Option<Tie> {
+        let node = self.graph.nodes.get(service);
+        let (namespace, _) = service.split_once('/')?;
+        let name = object.qualified_name();
+        let is_own = node.is_some_and(|node| node.status.key == status.key);
+        let is_read = || {
+            let read = format!("{}/{}", object.kind, object.name);
+            node.is_some_and(|node| node.service.reads.contains(&read))
+        };
+        let refuses = |clue: &Clue| clue.cause == Cause::Quota && clue.subject == name;
+        match (object.group.as_str(), object.kind.as_str()) {
+            _ if self.graph.routes_to(object, service) => Some(Tie::Route),
+            _ if is_own && object.namespace.is_empty() => Some(Tie::Application),
+            _ if object.namespace != namespace => governs_cluster(object).then_some(Tie::Cluster),
+            ("", "Service") => {
+                let mut behind = self.graph.resolve(&name).into_iter();
+                behind
+                    .any(|workload| workload == service)
+                    .then_some(Tie::Address)
+            }
+            ("", "ResourceQuota") if node.is_some_and(|node| node.clues().any(refuses)) => {
+                Some(Tie::Refusal)
+            }
+            _ if object.is_scale() => (name == service).then_some(Tie::Address),
+            _ if object.workload_kind().is_long_running() => (name == service).then_some(Tie::Pods),
+            _ if is_read() => Some(Tie::Pods),
+            _ if governs_namespace(object) => Some(Tie::Namespace),
+            // An operator names its workload and its Service after its own object.
+            _ => (is_own || (node.is_none() && name == service)).then_some(Tie::Application),
+        }
+    }
+
+    /// The weight of a change by the place of its service.
+    fn place(&self, service: &str, tie: Tie, change: &ObjectChange) -> Option<Odds> {
+        let is_pods = self.outage.origin.impact.kind == ImpactKind::Pods;
+        if tie == Tie::Refusal && !self.callers.contains(service) {
+            return Some(self.odds(RefusesPods, service));
+        }
+        if service == self.origin {
+            return if is_pods {
+                self.at_failing_pods(tie, change)
+            } else {
+                Some(self.at_origin(tie, change))
+            };
+        }
+        let Some(&hops) = self.below.get(service) else {
+            return (!is_pods && matches!(tie, Tie::Pods | Tie::Route))
+                .then(|| self.at_caller(service));
+        };
+        let place = if hops == 1 && change.cuts_off && tie != Tie::Route {
+            CutsOffCallee
+        } else if self.outage.broken_callees.contains(service) {
+            AtBrokenCallee
+        } else if is_pods {
+            // Pods fail for many reasons. But no check of a callee's own pods shows what its settings do to its callers.
+            let crashes = self.graph.nodes.get(&self.origin)?.crashes_at_work();
+            (crashes && hops == 1 && change.object.holds_settings()).then_some(AtCalleeSettings)?
+        } else if self
+            .graph
+            .nodes
+            .get(service)
+            .is_some_and(|node| node.is_starved())
+        {
+            AtStarvedCallee
+        } else if hops == 1 {
+            AtCallee
+        } else {
+            AtDependency
+        };
+        Some(self.odds(place, service))
+    }
+
+    /// A caller can break its callee with other requests, or more of them. Mostly it is only a victim.
+    fn at_caller(&self, caller: &str) -> Odds {
+        let mut odds = self.odds(AtCaller, caller);
+        if self
+            .graph
+            .reach(caller, |_| false)
+            .contains_key(&self.origin)
+        {
+            let node = self.graph.nodes.get(caller);
+            let own = node.and_then(|node| node.service.impact.as_ref());
+            if own.is_some_and(|own| own.contrast == Contrast::NewPods) {
+                odds.add(NewPods);
+            } else if self.outage.origin.impact.is_overloaded {
+                odds.add(MoreCalls);
+            }
+        }
+        odds
+    }
+
+    fn at_failing_pods(&self, tie: Tie, change: &ObjectChange) -> Option<Odds> {
+        let node = self.graph.nodes.get(&self.origin)?;
+        let place = match tie {
+            // The incident about the pods knows the inputs of their own application.
+            Tie::Pods if !node.status.traffic.changes.contains(change) => AtOrigin,
+            // Pods fail for many reasons, so any other explanation is better.
+            Tie::Namespace if node.clues().next().is_none() => AroundPods,
+            _ => return None,
+        };
+        Some(self.odds(place, ""))
+    }
+
+    fn at_origin(&self, tie: Tie, change: &ObjectChange) -> Odds {
+        let impact = &self.outage.origin.impact;
+        let place = match tie {
+            _ if change.cuts_off => CutsOffOrigin,
+            Tie::Route => AtRoute,
+            _ => AtOrigin,
+        };
+        let mut odds = self.odds(place, "");
+        if let Some(callee) = self.outage.broken_callees.first() {
+            odds.add_about(CalleeFails, callee);
+        }
+        if tie == Tie::Route && !impact.proxies.is_empty() && self.outage.unhealthy.is_empty() {
+            odds.add(ProxyRefuses);
+        }
+        match (tie, impact.contrast) {
+            (Tie::Pods, Contrast::NewPods) => odds.add(NewPods),
+            (Tie::Pods, Contrast::NewPodsLater) => self.weaken(&mut odds, NewPodsLater),
+            (Tie::Pods, Contrast::OldPodsToo) => odds.add(OldPodsToo),
+            (_, Contrast::NewPods) => odds.add(OtherNewPods),
+            _ => {}
+        }
+        if impact.is_overloaded && impact.contrast != Contrast::NewPods && !change.object.is_scale()
+        {
+            self.weaken(&mut odds, Overloaded);
+        }
+        odds
+    }
+
+    /// A doubt weighs more for latency than for errors.
+    fn weaken(&self, odds: &mut Odds, doubt: Observation) {
+        odds.add(doubt);
+        if self.outage.origin.impact.kind == ImpactKind::Latency {
+            odds.add(LatencyVaries);
+        }
+    }
+
+    fn odds(&self, place: Observation, subject: &str) -> Odds {
+        Odds::of(&self.origin, place, subject)
+    }
+}
+
+/// Whether an object decides about the traffic, the rights or the resources of other objects in its namespace.
+fn governs_namespace(object: &ObjectKey) -> bool {
+    const GROUPS: [&str; 12] = [
+        "cilium.io",
+        "crd.projectcalico.org",
+        "discovery.k8s.io",
+        "gateway.networking.k8s.io",
+        "networking.istio.io",
+        "networking.k8s.io",
+        "policy.linkerd.io",
+        "projectcalico.org",
+        "rbac.authorization.k8s.io",
+        "security.istio.io",
+        "traefik.containo.us",
+        "traefik.io",
+    ];
+    match object.group.as_str() {
+        "" => matches!(
+            object.kind.as_str(),
+            "ResourceQuota" | "LimitRange" | "Endpoints"
+        ),
+        group => GROUPS.contains(&group),
+    }
+}
+
+fn governs_cluster(object: &ObjectKey) -> bool {
+    let is_dns = ["coredns", "kube-dns", "node-local-dns"]
+        .iter()
+        .any(|name| object.name.starts_with(name));
+    match object.namespace.as_str() {
+        "" => governs_namespace(object),
+        "kube-system" => is_dns,
+        _ => false,
+    }
+}

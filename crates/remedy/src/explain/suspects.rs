@@ -1,0 +1,298 @@
+//! Ranks the changes that reached the failing path: by their place on it, by time, and by the contrast between pods and between
+//! clusters.
+//!
+//! The place gives a change its odds, and each other observation multiplies them. A repair of the same outage that did not help
+//! clears its suspects, and lowers their rank in later outages.
+
+use super::Outage;
+use super::experiment::Experiment;
+use super::graph::Graph;
+use super::odds::Odds;
+use super::outcomes::{demotion, reverted_by};
+use super::place::Path;
+use crate::bots::is_pushed_again;
+use regraft_model::Observation::*;
+use regraft_model::finding::TargetStatus;
+use regraft_model::impact::{Contrast, ImpactKind, MOUNT_DELAY, ObjectChange};
+use regraft_model::{ApplicationName, Incident, ObjectKey, Seconds, Timestamp};
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Callers may fail for this long after a restart.
+const RECONNECT: Seconds = Seconds(10);
+/// A sync may end this long after its first write.
+const SYNC: Seconds = Seconds(20);
+
+/// The changes of one application that reached one service in the same way.
+#[derive(Clone, Debug)]
+pub(super) struct Suspect {
+    pub(super) application: ApplicationName,
+    /// The change that weighs most.
+    pub(super) change: ObjectChange,
+    pub(super) objects: BTreeSet<ObjectKey>,
+    pub(super) odds: Odds,
+    /// A change of its service after the impact began.
+    pub(super) later: Option<ObjectChange>,
+}
+
+/// The suspects of an outage, the likeliest first.
+pub(super) fn rank<'a>(
+    outage: &Outage,
+    graph: &Graph<'_>,
+    experiment: &Experiment<'_>,
+    incidents: impl Iterator<Item = &'a Incident>,
+) -> Vec<Suspect> {
+    let path = Path::of(outage, graph);
+    let restarted_at = end_of_restart(outage, graph);
+    let incidents = Vec::from_iter(incidents);
+    let cleared = cleared(outage, incidents.iter().copied());
+    let mut found: BTreeMap<_, Suspect> = BTreeMap::new();
+    for status in &graph.statuses {
+        let application = &status.key.application;
+        let changes = status.traffic.changes.iter();
+        let changes =
+            changes.map(|change| as_first_pushed(application, change, outage, &incidents));
+        let changes = changes.filter(|change| {
+            may_have_come_before(change, outage, restarted_at)
+                && !is_held(status, change)
+                && !cleared.contains(&(application, &change.object.to_string()))
+        });
+        for mut change in changes {
+            // A removed route has not cut off the requests that still pass the proxy.
+            let onset = outage.onset();
+            if change.object.is_route()
+                && onset.proxies.is_empty()
+                && onset.kind != ImpactKind::LostTraffic
+            {
+                change.to_mut().cuts_off = false;
+            }
+            let change = &*change;
+            let Some((service, tie, mut odds)) = path.weigh(status, change) else {
+                continue;
+            };
+            weigh_time(&mut odds, change, outage, restarted_at);
+            experiment.weigh(&mut odds, (status, change), outage);
+            weigh_outcomes(&mut odds, change, outage, &incidents);
+            let suspect = Suspect::of(status, change, odds, outage);
+            let known = found.entry((
+                application,
+                service,
+                // A harmless change beside the cause must not be reverted with it.
+                (
+                    change.cuts_off,
+                    tie.is_direct(),
+                    suspect.odds.has(Coincides),
+                ),
+                change.replaced().map(|inputs| inputs.at),
+            ));
+            known.or_insert_with(|| suspect.clone()).add(suspect);
+        }
+    }
+    // A later change of a service may be the fix, whichever of its suspects weighs most.
+    let fixes = found.iter().filter_map(|((name, service, ..), suspect)| {
+        Some(((*name, service.clone()), suspect.later.clone()?))
+    });
+    let fixes = BTreeMap::from_iter(fixes);
+    let with_fix = |((name, service, ..), suspect): ((_, _, _, _), Suspect)| Suspect {
+        later: suspect
+            .later
+            .or_else(|| fixes.get(&(name, service)).cloned()),
+        ..suspect
+    };
+    let mut ranked = Vec::from_iter(found.into_iter().map(with_fix));
+    ranked.sort_by_key(|suspect| Reverse((suspect.odds.value(), suspect.change.at)));
+    ranked
+}
+
+/// A bot can push a reverted release again before its impact has ended. That change counts from the start of the impact.
+fn as_first_pushed<'c>(
+    application: &ApplicationName,
+    change: &'c ObjectChange,
+    outage: &Outage,
+    incidents: &[&Incident],
+) -> Cow<'c, ObjectChange> {
+    let at = outage.onset().since;
+    let reverted_it = |incident: &&Incident| {
+        incident.application == *application
+            && incident.committed_at >= Some(at)
+            && is_pushed_again(incident, change)
+    };
+    if change.at > at && incidents.iter().any(reverted_it) {
+        Cow::Owned(ObjectChange {
+            at,
+            in_effect: None,
+            ..change.clone()
+        })
+    } else {
+        Cow::Borrowed(change)
+    }
+}
+
+/// The objects whose revert has not ended this outage.
+fn cleared<'a>(
+    outage: &Outage,
+    incidents: impl Iterator<Item = &'a Incident>,
+) -> BTreeSet<(&'a ApplicationName, &'a String)> {
+    let since = outage.origin.impact.since;
+    let tried = incidents.flat_map(|incident| {
+        let attempts = incident
+            .attempts
+            .iter()
+            .filter(move |attempt| attempt.committed_at >= since);
+        let reverted = attempts.flat_map(|attempt| reverted_by(&attempt.plan));
+        reverted.map(|object| (&incident.application, object))
+    });
+    tried.collect()
+}
+
+/// The end of a restart at the onset. Its failures are expected, and hide the beginning of those that outlast it.
+fn end_of_restart(outage: &Outage, graph: &Graph<'_>) -> Option<Timestamp> {
+    let changes = graph
+        .statuses
+        .iter()
+        .flat_map(|status| status.traffic.unverified());
+    let restarts = changes.filter(|change| {
+        let is_on_path = outage.has(&change.object) || outage.is_below(&change.object);
+        is_on_path
+            && change.object.workload_kind().is_long_running()
+            && !change.cuts_off
+            && change.coincides_with(outage.onset())
+    });
+    let ends = restarts.filter_map(|change| {
+        Some(
+            change
+                .in_effect
+                .filter(|effect| effect.from == change.at)?
+                .until,
+        )
+    });
+    ends.max().map(|end| end.plus(RECONNECT))
+}
+
+fn may_have_come_before(
+    change: &ObjectChange,
+    outage: &Outage,
+    restarted_at: Option<Timestamp>,
+) -> bool {
+    let onset = outage.onset();
+    let may_be_seen_late = onset.not_before.is_some()
+        && !change.object.reaches_pods()
+        && change.at <= onset.since.plus(SYNC);
+    (change.precedes(onset) || may_be_seen_late || Some(change.at) <= restarted_at)
+        && onset.since <= change.at.plus(ObjectChange::MAX_AGE)
+}
+
+/// Whether a change is a deletion that still waits for a person.
+fn is_held(status: &TargetStatus, change: &ObjectChange) -> bool {
+    let pending = status.pending_deletion.as_ref();
+    pending.is_some_and(|pending| pending.objects.contains(&change.object))
+}
+
+fn weigh_time(
+    odds: &mut Odds,
+    change: &ObjectChange,
+    outage: &Outage,
+    restarted_at: Option<Timestamp>,
+) {
+    let impact = outage.onset();
+    if had_passed(change, outage) {
+        return odds.add(Verified);
+    }
+    if change.coincides_with(impact) {
+        return odds.add(Coincides);
+    }
+    if !change.precedes(impact) {
+        let doubt = if Some(change.at) <= restarted_at {
+            DuringRestart
+        } else {
+            SeenLate
+        };
+        return odds.add_about(doubt, &elapsed(impact.since, change.at).to_string());
+    }
+    // Open connections outlast a cut, a rate limit begins with its burst, and a quota meets only the next pod.
+    let may_lag = change.cuts_off || odds.has(ProxyRefuses) || odds.has(RefusesPods);
+    match change.in_effect.zip(impact.not_before).filter(|_| !may_lag) {
+        // A pod logs before it is ready.
+        Some((effect, _))
+            if impact.since < effect.from && impact.kind == ImpactKind::ErrorLines => {}
+        Some((effect, _)) if impact.since < effect.from => return odds.add(BeforeNewPods),
+        Some((effect, not_before)) => {
+            odds.add_about(ServedWell, &elapsed(effect.until, not_before).to_string())
+        }
+        None => {}
+    }
+    let before = elapsed(change.at, impact.since);
+    // A slow rollout shows its fault late, and then in the new pods.
+    let is_soon =
+        before <= Seconds(impact.lag.0 + MOUNT_DELAY.0) || impact.contrast == Contrast::NewPods;
+    odds.add_about(if is_soon { Soon } else { Late }, &before.to_string());
+}
+
+/// A sole strong suspect stays strong enough for a revert. Git alone proves that a change which cuts callers off does harm.
+fn weigh_outcomes(
+    odds: &mut Odds,
+    change: &ObjectChange,
+    outage: &Outage,
+    incidents: &[&Incident],
+) {
+    if let Some(text) = demotion(outage, &change.object, incidents).filter(|_| !change.cuts_off) {
+        odds.add(RevertFailed);
+        odds.demotion = Some(text);
+    }
+}
+
+/// Whether a change was verified while all was well. Late metrics may also let one pass that has already begun to harm.
+fn had_passed(change: &ObjectChange, outage: &Outage) -> bool {
+    let verification = change.verification.as_ref();
+    verification.is_some_and(|verification| verification.at < outage.origin.impact.since)
+}
+
+pub(super) fn elapsed(from: Timestamp, to: Timestamp) -> Seconds {
+    Seconds(to.millis_since(from).max(0).unsigned_abs() / 1000)
+}
+
+impl Suspect {
+    fn of(status: &TargetStatus, change: &ObjectChange, odds: Odds, outage: &Outage) -> Self {
+        let mut changes = status.traffic.changes.iter();
+        let later = changes.find(|other| {
+            other.object == change.object
+                && !other.precedes(outage.onset())
+                && other.revision != change.revision
+        });
+        Self {
+            application: status.key.application.clone(),
+            change: change.clone(),
+            objects: BTreeSet::from([change.object.clone()]),
+            odds,
+            later: later.cloned(),
+        }
+    }
+
+    /// Takes in another change of the same service. A workload stands for the settings that changed with it.
+    fn add(&mut self, other: Self) {
+        self.objects.extend(other.objects);
+        self.later = self.later.take().or(other.later);
+        let rank =
+            |odds: &Odds, change: &ObjectChange| (odds.value(), !change.object.holds_settings());
+        if rank(&other.odds, &other.change) > rank(&self.odds, &self.change) {
+            (self.odds, self.change) = (other.odds, other.change);
+        }
+    }
+
+    /// `commit 1a2b3c4d (Service shop/payment)`.
+    pub(super) fn named(&self) -> String {
+        let ObjectChange {
+            object, revision, ..
+        } = &self.change;
+        if object.is_scale() {
+            format!(
+                "commit {} (the replicas of {})",
+                revision.short(),
+                object.qualified_name()
+            )
+        } else {
+            format!("commit {} ({object})", revision.short())
+        }
+    }
+}

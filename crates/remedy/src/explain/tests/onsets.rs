@@ -1,0 +1,154 @@
+//! Impacts whose onset counts have dated to ten seconds.
+
+use super::*;
+use regraft_model::impact::{InEffect, Route};
+
+fn at(after_onset_s: i64) -> Timestamp {
+    Timestamp(ONSET.0 + 1000 * after_onset_s)
+}
+
+impl Fleet {
+    fn counted(mut self, names: &str) -> Self {
+        self = self.failing("eu", names);
+        for name in names.split(' ') {
+            self.service("eu", name).impact.as_mut().unwrap().not_before = Some(at(-10));
+        }
+        self
+    }
+
+    /// A release with the seconds of its apply, of its first ready pod, and of its last.
+    fn rolled_out(mut self, name: &str, [applied, from, until]: [i64; 3]) -> Self {
+        self = self.changed("eu", name, DEPLOYMENT.key("shop", name), applied);
+        self.status("eu", name).traffic.changes[0].in_effect = Some(InEffect {
+            from: at(from),
+            until: at(until),
+        });
+        self
+    }
+
+    fn routed(mut self, name: &str) -> Self {
+        self.status("eu", "routes").traffic.routes.push(Route {
+            object: key("traefik.io", "IngressRoute", "edge"),
+            backends: [("rule".to_owned(), [format!("shop/{name}")].into())].into(),
+            uses: ["edge/x".to_owned()].into(),
+        });
+        self
+    }
+
+    fn outage(&self) -> Outage {
+        outages(&self.0, [].iter()).remove(0)
+    }
+}
+
+#[test]
+fn only_a_release_that_took_effect_at_the_onset_is_pushed_back() {
+    for (times, expected) in [
+        ([-20, -5, 10], "api: revert api"),
+        ([-90, -70, -60], "api: propose api"),
+        ([-5, 20, 30], "api: page"),
+        ([44, 50, 60], "api: page"),
+    ] {
+        shop()
+            .counted("api")
+            .rolled_out("api", times)
+            .check(&[expected]);
+    }
+}
+
+#[test]
+fn the_confidence_falls_with_the_distance_and_the_delay() {
+    let all = [("web", 0), ("api", 0), ("web", -60), ("api", -60)].map(|(name, ready)| {
+        let fleet = shop()
+            .counted("web")
+            .rolled_out(name, [ready - 9, ready, ready]);
+        fleet.outage().accusation().unwrap().confidence()
+    });
+    assert!(all.is_sorted_by(|one, next| one > next), "{all:?}");
+}
+
+#[test]
+fn a_middleware_is_on_the_path_of_its_route_also_if_the_sync_ended_late() {
+    for (applied, expected) in [
+        (-2, "web: revert routes"),
+        (15, "web: propose routes"),
+        (60, "web: page"),
+    ] {
+        shop()
+            .counted("web")
+            .routed("web")
+            .changed(
+                "eu",
+                "routes",
+                key("traefik.io", "Middleware", "edge"),
+                applied,
+            )
+            .check(&[expected]);
+    }
+}
+
+#[test]
+fn without_an_edge_only_the_sole_change_of_a_cluster_is_proposed() {
+    let fleet = shop()
+        .counted("api")
+        .changed("eu", "pool", key("", "ConfigMap", "data"), -2);
+    fleet.check(&["api: propose pool"]);
+    fleet
+        .changed("eu", "blog", key("", "ConfigMap", "blog"), -900)
+        .check(&["api: page"]);
+}
+
+#[test]
+fn a_restart_is_not_pushed_back_if_another_change_came_before_its_end() {
+    let restarted = || shop().counted("api").rolled_out("cart", [-5, -5, 60]);
+    restarted()
+        .rolled_out("api", [90, 95, 95])
+        .check(&["api: revert cart"]);
+    restarted()
+        .rolled_out("api", [40, 45, 45])
+        .check(&["api: propose cart"]);
+}
+
+#[test]
+fn callers_of_one_database_are_one_outage_unless_one_has_its_own_release() {
+    let both = || Fleet::default().with("eu", "a>db b>db").counted("a b");
+    both().check(&["a+b: page"]);
+    both()
+        .rolled_out("a", [-9, -5, -5])
+        .rolled_out("b", [-9, -5, -5])
+        .check(&["a: revert a", "b: revert b"]);
+}
+
+#[test]
+fn an_unexplained_failure_holds_back_the_earlier_changes_of_its_namespace() {
+    for (namespace, applied, is_held) in [
+        ("shop", -200, true),
+        ("shop", 30, false),
+        ("blog", -200, false),
+    ] {
+        let mut fleet =
+            shop()
+                .counted("api")
+                .changed("eu", "other", key("", "ConfigMap", namespace), applied);
+        let outage = fleet.outage();
+        assert_eq!(
+            outage.is_unexplained_after(&fleet.status("eu", "other").traffic.changes[0]),
+            is_held
+        );
+    }
+}
+
+#[test]
+fn a_neighbour_of_the_proxy_is_not_the_proxy() {
+    for (name, expected) in [
+        ("traefik", "web: revert system"),
+        ("dashboard", "web: propose system"),
+    ] {
+        let mut fleet =
+            shop()
+                .counted("web")
+                .changed("eu", "system", DEPLOYMENT.key("kube-system", name), -2);
+        fleet.service("eu", "web").impact.as_mut().unwrap().proxies =
+            ["kube-system/traefik".to_owned()].into();
+        fleet.check(&[expected]);
+    }
+}

@@ -1,0 +1,510 @@
+//! Finds the moment at which the counts of one service got worse, and says whether that goes on.
+//!
+//! The test is a generalised likelihood ratio over all moments. Its threshold grows with their number, so it may be read after
+//! every scrape.
+
+use libm::log;
+use regraft_model::impact::{Impact, ImpactStage};
+use regraft_model::measure::{COUNTER_MEMORY, Count, STEPS_AN_INTERVAL};
+use regraft_model::{Seconds, Timestamp};
+
+/// The evidence, in nats, for a change at one given moment, and for its end.
+const CHANGE_NATS: f64 = 7.0;
+const END_NATS: f64 = 4.0;
+/// The least harm: so many answers, and this share of all beyond the usual one.
+const MIN_ANSWERS: f64 = 5.0;
+const MIN_SHARE: f64 = 0.005;
+/// The baseline is at most so long, and at least so long.
+const BASELINE_S: f64 = 600.0;
+const MIN_BASELINE_S: f64 = 30.0;
+/// Failures have ended after this time without them.
+const QUIET_S: f64 = 60.0;
+/// The size of a harm is that of this last time.
+const RECENT_S: f64 = 120.0;
+/// Most ended failures that a search looks behind.
+const MAX_EPISODES: usize = 4;
+/// The longest usual time between two scrapes.
+const MAX_SCRAPE_S: f64 = 60.0;
+/// Traffic changes by about this share within minutes, beyond chance.
+const DRIFT: f64 = 0.08;
+/// Traffic is lost if less than this share is left, of at least so many expected requests.
+const LEFT: f64 = 0.1;
+const MIN_LOST: f64 = 25.0;
+/// A queue has grown if it is longer by this than twice its usual peak.
+const MIN_BACKLOG: f64 = 10.0;
+
+/// The increases up to one scrape.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Point {
+    /// The scrape came within `step_s` before this.
+    pub(super) at: Timestamp,
+    step_s: f32,
+    /// The time since the previous scrape.
+    span_s: f32,
+    succeeded: f32,
+    rejected: f32,
+    redirected: f32,
+    failed: f32,
+    unrouted: f32,
+    waiting: f32,
+    /// No scrape came, because the proxy is gone.
+    is_unseen: bool,
+}
+
+/// A change for the worse that goes on.
+#[derive(Clone, Debug)]
+pub(super) struct Harm {
+    pub(super) shape: Shape,
+    /// It began between these two.
+    pub(super) not_before: Timestamp,
+    pub(super) since: Timestamp,
+    /// It still went on then.
+    pub(super) until: Timestamp,
+    pub(super) share: f64,
+    /// Whether each third of its time shows it.
+    pub(super) is_steady: bool,
+    /// Whether most of the missing answers never passed the proxy.
+    pub(super) is_unrouted: bool,
+    /// Whether most of them are redirects, which may lead to the right answer.
+    pub(super) is_redirected: bool,
+    pub(super) evidence: String,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Shape {
+    Failures,
+    /// With the evidence that they take the place of successes, and do not come on top of them.
+    Rejections {
+        nats: f64,
+    },
+    Loss,
+    Backlog,
+}
+
+/// Picks the bad answers of a point.
+type Bad = fn(&Point) -> f32;
+
+#[derive(Clone, Copy, Default)]
+struct Sum {
+    good: f64,
+    bad: f64,
+    seconds: f64,
+}
+
+/// Points with a higher share of bad answers than their baseline.
+struct Rise<'a> {
+    baseline: &'a [Point],
+    points: &'a [Point],
+    bad: Bad,
+}
+
+/// All that is wrong with the answers.
+pub(super) fn answers(points: &[Point]) -> Vec<Harm> {
+    let failures = Rise::find(points, |point| point.failed);
+    let failures = failures.filter(|rise| rise.now().share() >= 2.0 * rise.before().share());
+    let rejections = Rise::find(points, |point| point.failed + point.turned_away());
+    let mut rejections = rejections.filter(Rise::has_rejections).map(|rise| {
+        rise.harm(Shape::Rejections {
+            nats: rise.replaces_successes(),
+        })
+    });
+    let loss = loss(points);
+    // A crawler may have come first.
+    if let Some((harm, loss)) = rejections.as_mut().zip(loss.as_ref())
+        && harm.since < loss.not_before
+    {
+        (harm.not_before, harm.since) = (loss.not_before, loss.since);
+    }
+    let failures = failures.map(|rise| rise.harm(Shape::Failures));
+    [failures, rejections, loss].into_iter().flatten().collect()
+}
+
+/// Whether the newest points have far fewer failures than an impact. A confirmed one needs enough requests to end.
+pub(super) fn have_failures_ended(points: &[Point], impact: &Impact) -> bool {
+    let [now, usual] =
+        [QUIET_S, BASELINE_S].map(|seconds| Sum::of(newest(points, seconds), |point| point.failed));
+    let expected =
+        f64::from(impact.size).max(usual.share()) * (usual.good + usual.bad) * now.seconds
+            / usual.seconds.max(1.0);
+    (expected >= MIN_ANSWERS || impact.stage != ImpactStage::Confirmed) && now.bad < LEFT * expected
+}
+
+/// Whether points that lack the time before an impact still show it, as after a takeover.
+pub(super) fn continues(points: &[Point], impact: &Impact) -> bool {
+    let before = points.partition_point(|point| Some(point.at) <= impact.not_before);
+    let now = Sum::of(newest(points, RECENT_S), |point| {
+        point.failed + point.turned_away()
+    });
+    impact.has_dated_errors()
+        && baseline(&points[..before]).is_none()
+        && now.share() > 0.75 * f64::from(impact.size)
+}
+
+/// Successes that have stopped.
+fn loss(points: &[Point]) -> Option<Harm> {
+    let good = |points: &[Point]| Sum::of(points, |_| 0.0);
+    let mean = good(points).good_rate();
+    let start = 1 + points.iter().rposition(|point| {
+        point.succeeded > 1.0 && good(&[*point]).good_rate() > 2.0 * LEFT * mean
+    })?;
+    let (last, now) = (points[start - 1], good(&points[start..]));
+    // The end of a burst loses nothing.
+    let usual = thirds(baseline(&points[..start])?)
+        .map(|third| good(third).good_rate())
+        .reduce(f64::min)?;
+    let expected = usual * now.seconds;
+    let next = points.get(start)?;
+    (expected >= MIN_LOST && now.good < LEFT * expected).then(|| Harm {
+        shape: Shape::Loss,
+        not_before: last.began(),
+        since: if next.is_unseen {
+            next.at
+        } else {
+            earlier(last.at, -(3.0 + f64::from(next.succeeded)) / usual)
+        },
+        until: points[points.len() - 1].at,
+        share: 1.0 - now.good / expected,
+        is_steady: true,
+        is_unrouted: true,
+        is_redirected: false,
+        evidence: format!(
+            "{:.1} requests a second succeed, usually {usual:.1}",
+            now.good_rate()
+        ),
+    })
+}
+
+/// A queue that has left its usual lengths, and still grows.
+pub(super) fn backlog(points: &[Point]) -> Option<Harm> {
+    let peak = |points: &[Point]| {
+        points
+            .iter()
+            .map(|point| f64::from(point.waiting))
+            .fold(0.0, f64::max)
+    };
+    let last = points.last()?;
+    let is_low = |point: &Point| point.waiting <= last.waiting / 20.0;
+    let grows = |index: &usize| points[index - 1].waiting < points[*index].waiting;
+    let start = 1 + (1..=points.iter().rposition(is_low)?).rfind(|index| !grows(index))?;
+    let (usual, length) = (peak(baseline(&points[..start])?), f64::from(last.waiting));
+    let first = points.get(start)?;
+    let drains = length < 0.75 * peak(&points[start..])
+        || last.waiting < newest(points, RECENT_S)[0].waiting;
+    (length >= 2.0 * usual + MIN_BACKLOG && !drains).then(|| Harm {
+        shape: Shape::Backlog,
+        not_before: points[start - 1].began(),
+        since: first.at,
+        until: last.at,
+        share: 0.0,
+        is_steady: thirds(&points[start..])
+            .map(peak)
+            .is_sorted_by(|earlier, later| earlier < later),
+        is_unrouted: false,
+        is_redirected: false,
+        evidence: format!("{length:.0} jobs wait in its queues, usually at most {usual:.0}"),
+    })
+}
+
+impl<'a> Rise<'a> {
+    /// A large failure that has ended must not hide a smaller one after it.
+    fn find(mut all: &'a [Point], bad: Bad) -> Option<Self> {
+        for _ in 0..MAX_EPISODES {
+            if let Some(rise) = Self::at_best_split(all, bad) {
+                return Some(rise);
+            }
+            let whole = Sum::of(all, bad);
+            let stands_out = |point: &Point| Sum::of(&[*point], bad).exceeds(whole) >= CHANGE_NATS;
+            all = &all[1 + all.iter().rposition(stands_out)?..];
+        }
+        None
+    }
+
+    fn at_best_split(all: &'a [Point], bad: Bad) -> Option<Self> {
+        let (whole, mut before) = (Sum::of(all, bad), Sum::default());
+        let splits = all.iter().map(|point| {
+            let nats = whole.minus(before).exceeds(before);
+            before = before.plus(point, bad);
+            nats
+        });
+        let (start, _) = splits
+            .enumerate()
+            .filter(|(_, nats)| *nats > 0.0)
+            .max_by(|one, other| one.1.total_cmp(&other.1))?;
+        let mut rise = Self {
+            baseline: baseline(&all[..start])?,
+            points: &all[start..],
+            bad,
+        };
+        rise.skip_recoveries();
+        let (before, now) = (rise.before(), rise.now());
+        let newest = rise.points.iter().rposition(|point| bad(point) > 0.0)?;
+        let quiet_s = Sum::of(&rise.points[newest + 1..], bad).seconds;
+        let is_significant = now.exceeds(before) >= CHANGE_NATS + log(all.len() as f64);
+        let is_over =
+            quiet_s > QUIET_S && quiet_s * now.bad / (now.seconds - quiet_s) > 2.0 * END_NATS;
+        (is_significant
+            && now.bad >= MIN_ANSWERS
+            && now.share() >= before.share() + MIN_SHARE
+            && !is_over)
+            .then_some(rise)
+    }
+
+    /// Begins after the last stretch that was well. Failures before it, as those of a restart, are another matter.
+    fn skip_recoveries(&mut self) {
+        let (before, bad) = (self.before(), self.bad);
+        let usual = (before.bad + 0.5) / (before.bad + before.good + 1.0);
+        let raised = self.now().share().min(0.9).max(usual);
+        let nats_for_well = |point: &Point| {
+            f64::from(point.succeeded) * log((1.0 - usual) / (1.0 - raised))
+                - f64::from(bad(point)) * log(raised / usual)
+        };
+        let (mut start, mut nats) = (0, 0.0);
+        for (index, point) in self.points.iter().enumerate() {
+            let own = nats_for_well(point);
+            nats = f64::max(0.0, nats + own);
+            if nats >= END_NATS + 2.0 * log((index + 1 - start) as f64)
+                || (index == start && own >= 0.0)
+            {
+                (start, nats) = (index + 1, 0.0);
+            }
+        }
+        self.points = &self.points[start..];
+    }
+
+    fn before(&self) -> Sum {
+        Sum::of(self.baseline, self.bad)
+    }
+
+    fn now(&self) -> Sum {
+        Sum::of(self.points, self.bad)
+    }
+
+    /// The answers a second of one sort, beyond the usual ones.
+    fn added(&self, sort: Bad) -> f64 {
+        let [now, before] = [self.points, self.baseline].map(|points| Sum::of(points, sort));
+        now.bad / now.seconds - before.bad / before.seconds
+    }
+
+    fn has_rejections(&self) -> bool {
+        self.added(|point| point.turned_away()) > 0.1 * self.added(self.bad).abs()
+    }
+
+    /// The log-likelihood ratio of "successes fell by the added answers" to "they stayed".
+    fn replaces_successes(&self) -> f64 {
+        let (before, now) = (self.before(), self.now());
+        let usual = before.good_rate();
+        let (lost, added) = (usual - now.good_rate(), self.added(self.bad).min(usual));
+        let variance = usual / now.seconds + usual / before.seconds + DRIFT * usual * DRIFT * usual;
+        // A crawler may add to a real loss.
+        let by_itself = lost * lost.abs() / (2.0 * variance) - CHANGE_NATS;
+        (added * (lost - added / 2.0) / variance).max(by_itself)
+    }
+
+    /// Several pods are scraped at different times, so their sum shows a step as a ramp, and its start later.
+    fn with_ramp(&self, delay_s: f64) -> f64 {
+        let step_s = self.points[0].step_s;
+        let mut pairs = self.baseline.windows(2).take(4);
+        let is_one_target = pairs.all(|pair| {
+            pair[0].span_s > 2.0 * step_s && (pair[0].span_s - pair[1].span_s).abs() <= step_s
+        });
+        let longest_scrape_s = MAX_SCRAPE_S.min(f64::from(step_s) * STEPS_AN_INTERVAL as f64);
+        if is_one_target {
+            delay_s
+        } else {
+            delay_s.max((2.0 * longest_scrape_s * delay_s).sqrt())
+        }
+    }
+
+    /// The scrape that proves the rise, if the bad answers of the first one may be usual ones.
+    fn late_proof(&self) -> Option<Timestamp> {
+        let (before, mut sum) = (self.before(), Sum::default());
+        let proof = self.points.iter().position(|point| {
+            sum = sum.plus(point, self.bad);
+            sum.exceeds(before) >= END_NATS
+        })?;
+        (proof > 0).then(|| {
+            earlier(
+                self.points[proof].at,
+                f64::from(self.points[proof].span_s) / 2.0,
+            )
+        })
+    }
+
+    fn harm(&self, shape: Shape) -> Harm {
+        let (before, now, bad) = (self.before(), self.now(), self.bad);
+        let (first, rate) = (self.points[0], now.bad / now.seconds);
+        // The number of bad answers in the first scrape says for how long they had come.
+        let count = f64::from(bad(&first));
+        let [least_s, most_s] =
+            [-2.0, 2.0].map(|deviations| (count + deviations * (count.sqrt() + 0.5)) / rate);
+        let (span_s, step_s) = (f64::from(first.span_s), f64::from(first.step_s));
+        // So does the number of successes: the harm may have been larger at first.
+        let well_s = f64::from(first.succeeded) / before.good_rate().max(f64::EPSILON);
+        let last = *self
+            .points
+            .iter()
+            .rfind(|point| bad(point) > 0.0)
+            .unwrap_or(&first);
+        let is_full = Sum::of(&[last], bad).share() >= 0.7 * now.share();
+        let share = Sum::of(newest(self.points, RECENT_S), bad).share();
+        let verb = if matches!(shape, Shape::Failures) {
+            "fail"
+        } else {
+            "are turned away"
+        };
+        Harm {
+            shape,
+            not_before: earlier(
+                first.at,
+                step_s + self.with_ramp(most_s.min(span_s + 3.0 / rate)),
+            ),
+            since: self
+                .late_proof()
+                .unwrap_or(earlier(first.at, least_s.min(span_s - well_s).max(0.0))),
+            until: if is_full { last.at } else { last.began() },
+            share: (share - before.share()).max(0.0),
+            is_steady: thirds(self.points)
+                .all(|third| Sum::of(third, bad).share() >= before.share() + MIN_SHARE / 2.0),
+            is_redirected: 2.0 * self.added(|point| point.redirected) > self.added(bad),
+            is_unrouted: 2.0 * self.added(|point| point.unrouted) > self.added(bad),
+            evidence: format!(
+                "{:.1}% of requests {verb}, usually {:.1}%",
+                100.0 * share,
+                100.0 * before.share()
+            ),
+        }
+    }
+}
+
+impl Point {
+    pub(super) fn empty(at: Timestamp, step: Seconds) -> Self {
+        let step_s = step.0 as f32;
+        Self {
+            at,
+            step_s,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn unseen(at: Timestamp, step: Seconds) -> Self {
+        Self {
+            is_unseen: true,
+            ..Self::empty(at, step)
+        }
+    }
+
+    pub(super) fn add(&mut self, count: Count, value: f64) {
+        *match count {
+            Count::Succeeded => &mut self.succeeded,
+            Count::Rejected => &mut self.rejected,
+            Count::Redirected => &mut self.redirected,
+            Count::Failed => &mut self.failed,
+            Count::Unrouted => &mut self.unrouted,
+            Count::Waiting => &mut self.waiting,
+        } += value.max(0.0) as f32;
+    }
+
+    /// The first scrape after a long gap holds a counter's whole life, so it counts nothing. If only one pod was away, the size
+    /// shows that.
+    pub(super) fn following(self, earlier: &[Self]) -> Self {
+        let [own, usual] = [&[self][..], newest(earlier, BASELINE_S)]
+            .map(|points| Sum::of(points, |point| point.failed + point.rejected));
+        let is_spike = own.good + own.bad > 2.0 * (usual.good + usual.bad) + MIN_LOST
+            && usual.seconds >= BASELINE_S / 2.0;
+        let previous = earlier
+            .last()
+            .filter(|previous| !is_spike || previous.span_s == 0.0);
+        let Self {
+            at,
+            step_s,
+            waiting,
+            ..
+        } = self;
+        match previous.filter(|previous| at <= previous.at.plus(COUNTER_MEMORY)) {
+            Some(previous) => Self {
+                span_s: at.millis_since(previous.at) as f32 / 1000.0,
+                ..self
+            },
+            None => Self {
+                at,
+                step_s,
+                waiting,
+                ..Self::default()
+            },
+        }
+    }
+
+    pub(super) fn has_successes(&self) -> bool {
+        self.succeeded > 0.0
+    }
+
+    fn turned_away(self) -> f32 {
+        self.rejected + self.redirected + self.unrouted
+    }
+
+    fn began(self) -> Timestamp {
+        earlier(self.at, f64::from(self.span_s + self.step_s))
+    }
+}
+
+impl Sum {
+    fn of(points: &[Point], bad: Bad) -> Self {
+        points
+            .iter()
+            .fold(Self::default(), |sum, point| sum.plus(point, bad))
+    }
+
+    fn plus(self, point: &Point, bad: Bad) -> Self {
+        Self {
+            good: self.good + f64::from(point.succeeded),
+            bad: self.bad + f64::from(bad(point)),
+            seconds: self.seconds + f64::from(point.span_s),
+        }
+    }
+
+    fn minus(self, part: Self) -> Self {
+        Self {
+            good: self.good - part.good,
+            bad: self.bad - part.bad,
+            seconds: self.seconds - part.seconds,
+        }
+    }
+
+    fn share(self) -> f64 {
+        self.bad / (self.bad + self.good).max(1.0)
+    }
+
+    fn good_rate(self) -> f64 {
+        self.good / self.seconds.max(1.0)
+    }
+
+    /// The evidence, in nats, that its share of bad answers is higher than that of another sum.
+    fn exceeds(self, other: Self) -> f64 {
+        let term = |count: f64| if count > 0.0 { count * log(count) } else { 0.0 };
+        let likelihood = |good: f64, bad: f64| term(good) + term(bad) - term(good + bad);
+        if self.share() <= other.share() {
+            return 0.0;
+        }
+        likelihood(self.good, self.bad) + likelihood(other.good, other.bad)
+            - likelihood(self.good + other.good, self.bad + other.bad)
+    }
+}
+
+fn baseline(before: &[Point]) -> Option<&[Point]> {
+    Some(newest(before, BASELINE_S))
+        .filter(|points| Sum::of(points, |_| 0.0).seconds >= MIN_BASELINE_S)
+}
+
+fn newest(points: &[Point], seconds: f64) -> &[Point] {
+    let from = points.last().map(|last| earlier(last.at, seconds));
+    &points[points.partition_point(|point| Some(point.at) <= from)..]
+}
+
+fn thirds(points: &[Point]) -> impl Iterator<Item = &[Point]> {
+    let all = (0..3).map(|third| &points[third * points.len() / 3..(third + 1) * points.len() / 3]);
+    all.filter(|third| !third.is_empty())
+}
+
+fn earlier(at: Timestamp, seconds: f64) -> Timestamp {
+    Timestamp(at.0.saturating_sub((seconds * 1000.0) as i64))
+}

@@ -1,0 +1,387 @@
+//! Compares the answers of each service after a moment with those before it, scrape by scrape.
+//!
+//! ```text
+//! Counts ──> points of each workload, by its pods and by its proxy ── compare ──> Harm ── releases nearby ──> Impact
+//! ```
+//!
+//! Rates over minutes know the seasons, and blur an onset. Counts date it to seconds, and know only the last hour. So they find a
+//! small harm only beside a release, and leave other server errors to the rates.
+//! Guarantees: the restart of a release is never confirmed. An impact keeps its baseline until it ends, for at most a day.
+
+mod compare;
+#[cfg(test)]
+mod tests;
+
+use super::rows::{by_workload, split_hash};
+use compare::{Harm, Point, Shape};
+use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange};
+use regraft_model::measure::{Count, Counts, Series};
+use regraft_model::{ObjectKey, Seconds, Timestamp};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long points are kept, and how long with an impact.
+const KEEP: Seconds = Seconds(3600);
+const KEEP_WITH_IMPACT: Seconds = Seconds(24 * 3600);
+/// Most points of one track. A long impact loses those in its middle.
+const MAX_POINTS: usize = 2000;
+/// Failures must outlast the start of new pods by this time.
+const START_UP: Seconds = Seconds(20);
+/// A release after the onset delays the confirmation by at most this time.
+const LATER_RESTART: Seconds = Seconds(90);
+/// A smaller share of requests counts only if it began with a release.
+const NOTABLE_SHARE: f64 = 0.04;
+/// Its first errors come within this time.
+const FIRST_ERRORS: Seconds = Seconds(120);
+/// An impact without new counts is forgotten after this time.
+const STALE_FOR: Seconds = Seconds(900);
+/// The evidence, in nats, that rejections have taken the place of successes: below this they are a crawler's.
+const REFUTED: f64 = -3.0;
+/// From this on, people hear of them in the hour after a release.
+const LIKELY: f64 = 1.0;
+/// From this on, they justify a push.
+const CERTAIN: f64 = 2.5;
+/// From this on, they count at any time.
+const PROVEN: f64 = 10.0;
+
+/// The counts of the workloads in one cluster.
+#[derive(Debug, Default)]
+pub struct Counters {
+    tracks: BTreeMap<ObjectKey, [Track; 3]>,
+    /// The proxies that report their own answers, as `namespace/name`.
+    proxies: BTreeSet<String>,
+}
+
+/// What decides whether the harm of a workload counts.
+pub struct CountContext<'a> {
+    /// How long an impact must last.
+    pub confirm_for: Seconds,
+    /// The recent changes near the workload.
+    pub releases: &'a [NearbyChange],
+    /// Whether it has reported failing requests.
+    pub is_failing: bool,
+    /// The impact for which an incident is open.
+    pub blamed: Option<&'a Impact>,
+    /// Whether its Service also leads to another workload, so that a proxy counts for neither.
+    pub shares_address: bool,
+}
+
+/// A recent change that may reach a workload.
+#[derive(Clone, Debug)]
+pub struct NearbyChange {
+    /// The change.
+    pub change: ObjectChange,
+    /// Since when its application has had ready pods; none while the first ones start.
+    pub started_at: Option<Timestamp>,
+}
+
+/// Who measures a track.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum View {
+    Pods,
+    Proxy,
+    Queue,
+}
+
+const VIEWS: [View; 3] = [View::Pods, View::Proxy, View::Queue];
+
+#[derive(Debug, Default)]
+struct Track {
+    points: Vec<Point>,
+    impact: Option<Impact>,
+}
+
+impl Counters {
+    /// Replaces the known counts from the start of these on, and judges them. It forgets all workloads but these.
+    pub fn take(&mut self, counts: &Counts, workloads: &BTreeMap<&ObjectKey, CountContext<'_>>) {
+        self.tracks.retain(|key, _| workloads.contains_key(key));
+        let all = counts.series.iter();
+        let unrouted = Vec::from_iter(all.filter(|series| series.metric == Count::Unrouted));
+
+        self.proxies.extend(unrouted.iter().map(|series| {
+            let name =
+                split_hash(&series.controller).map_or(series.controller.as_str(), |(name, _)| name);
+            format!("{}/{name}", series.namespace)
+        }));
+        let found = by_workload(&counts.series, workloads.keys().copied());
+        for key in found.keys() {
+            self.tracks.entry(ObjectKey::clone(key)).or_default();
+        }
+        let read = self
+            .tracks
+            .iter_mut()
+            .filter(|(key, _)| counts.namespaces.contains(&key.namespace));
+        for (key, tracks) in read {
+            let (context, series) = (
+                &workloads[key],
+                found.get(key).map_or(&[][..], Vec::as_slice),
+            );
+            for (track, view) in tracks.iter_mut().zip(VIEWS) {
+                let mut own = Vec::from_iter(
+                    series
+                        .iter()
+                        .copied()
+                        .filter(|series| View::of(series) == Some(view)),
+                );
+                if own.is_empty()
+                    && (track.points.is_empty() || (view == View::Proxy && context.shares_address))
+                {
+                    *track = Track::default();
+                    continue;
+                }
+                // A proxy drops the series of a broken route. Its own answers show that it is still scraped.
+                own.extend(unrouted.iter().filter(|_| view == View::Proxy));
+                track.replace(counts, &own);
+                let proxies = Some(&self.proxies).filter(|_| view == View::Proxy);
+                if view == View::Proxy && context.has_removed_any_of(&self.proxies) {
+                    track.fill_silence(counts);
+                }
+                track.judge(view, context, proxies);
+            }
+        }
+    }
+
+    /// The known proxies, as `namespace/name`.
+    #[must_use]
+    pub fn proxies(&self) -> &BTreeSet<String> {
+        &self.proxies
+    }
+
+    /// Whether any workload has counts.
+    #[must_use]
+    pub fn has_counts(&self) -> bool {
+        !self.tracks.is_empty()
+    }
+
+    /// Whether the newest counts lack the errors that rates still show.
+    #[must_use]
+    pub fn show_end_of(&self, workload: &ObjectKey, impact: &Impact) -> bool {
+        let tracks = self.tracks.get(workload).into_iter().flatten();
+        let mut served = tracks
+            .filter(|track| track.points.iter().any(Point::has_successes))
+            .peekable();
+        impact.kind == ImpactKind::Errors
+            && served.peek().is_some()
+            && served.all(|track| compare::have_failures_ended(&track.points, impact))
+    }
+
+    /// The kinds of impact that the counts of a workload would show, and those that they show.
+    #[must_use]
+    pub fn impact(
+        &self,
+        workload: &ObjectKey,
+        now: Timestamp,
+        patience: Seconds,
+    ) -> super::ImpactReport {
+        let mut report = super::ImpactReport::default();
+        for (track, view) in self.tracks.get(workload).into_iter().flatten().zip(VIEWS) {
+            let is_within = |span| {
+                track
+                    .points
+                    .last()
+                    .is_some_and(|point| super::is_fresh(point.at, now, span))
+            };
+            if !is_within(patience) {
+                // Nothing shows its end, so it holds verification back, and asks for no repair.
+                let stale = track.impact.clone().filter(|_| is_within(STALE_FOR));
+                report.impacts.extend(stale.map(|impact| Impact {
+                    stage: ImpactStage::Ending,
+                    ..impact
+                }));
+                continue;
+            }
+            if view == View::Queue {
+                report.watched.push(ImpactKind::StalledWork);
+            } else if track.points.iter().any(Point::has_successes) {
+                report
+                    .watched
+                    .extend([ImpactKind::Errors, ImpactKind::LostTraffic]);
+            }
+            report.impacts.extend(track.impact.clone());
+        }
+        report
+    }
+}
+
+impl View {
+    fn of(series: &Series<Count>) -> Option<Self> {
+        match series.metric {
+            Count::Unrouted => None,
+            Count::Waiting => Some(Self::Queue),
+            _ if series.service().is_some() => Some(Self::Proxy),
+            _ => Some(Self::Pods),
+        }
+    }
+}
+
+impl Track {
+    fn replace(&mut self, counts: &Counts, series: &[&Series<Count>]) {
+        let mut new: BTreeMap<Timestamp, Point> = BTreeMap::new();
+        for series in series {
+            for &(at, value) in &series.values {
+                let point = new
+                    .entry(at)
+                    .or_insert_with(|| Point::empty(at, counts.step));
+                point.add(series.metric, value);
+            }
+        }
+        let keep = if self.impact.is_some() {
+            KEEP_WITH_IMPACT
+        } else {
+            KEEP
+        };
+        self.points
+            .retain(|point| point.at <= counts.after && counts.until <= point.at.plus(keep));
+        for point in new.into_values() {
+            self.points.push(point.following(&self.points));
+        }
+        if self.points.len() > MAX_POINTS {
+            self.points
+                .drain(MAX_POINTS / 2..self.points.len() - MAX_POINTS / 2);
+        }
+    }
+
+    /// Nobody scrapes a proxy that is gone, and no request passes it.
+    fn fill_silence(&mut self, counts: &Counts) {
+        const SCRAPE: Seconds = Seconds(30);
+        while let Some(last) = self
+            .points
+            .last()
+            .filter(|last| last.at.plus(SCRAPE) <= counts.until)
+        {
+            self.points
+                .push(Point::unseen(last.at.plus(SCRAPE), counts.step).following(&self.points));
+        }
+    }
+
+    fn judge(
+        &mut self,
+        view: View,
+        context: &CountContext<'_>,
+        proxies: Option<&BTreeSet<String>>,
+    ) {
+        let harms = match view {
+            View::Queue => Vec::from_iter(compare::backlog(&self.points)),
+            View::Pods | View::Proxy => compare::answers(&self.points),
+        };
+        let impacts = harms.iter().filter_map(|harm| {
+            let mut impact = context.impact_of(harm, self.impact.as_ref())?;
+            impact.proxies = proxies
+                .filter(|_| harm.is_unrouted)
+                .cloned()
+                .unwrap_or_default();
+            Some(impact)
+        });
+        // Of two equals the first counts: a server's error says more than a rejection.
+        let found = impacts.rev().max_by_key(Impact::precedence);
+        self.impact = found.or_else(|| {
+            context
+                .blamed
+                .filter(|blamed| compare::continues(&self.points, blamed))
+                .cloned()
+        });
+    }
+}
+
+impl CountContext<'_> {
+    fn has_removed_any_of(&self, workloads: &BTreeSet<String>) -> bool {
+        let mut changes = self.releases.iter().map(|release| &release.change);
+        changes.any(|change| {
+            change.cuts_off
+                && change.object.kind != "Service"
+                && workloads.contains(&change.object.qualified_name())
+        })
+    }
+
+    /// Rare errors may begin with a pause.
+    fn has_just_released(&self, impact: &Impact) -> bool {
+        self.releases.iter().any(|release| {
+            release.change.precedes(impact)
+                && impact.not_before <= release.started_at.map(|at| at.plus(FIRST_ERRORS))
+        })
+    }
+
+    fn has_changed_more_than_pods(&self) -> bool {
+        let mut objects = self.releases.iter().map(|release| &release.change.object);
+        objects.any(|object| !object.reaches_pods())
+    }
+
+    /// A later restart may continue the failures of an earlier one. In a busy cluster, that doubt must end.
+    fn outlasts_restarts(&self, harm: &Harm, impact: &Impact) -> bool {
+        let due = harm.since.plus(self.confirm_for);
+        let matters = |change: &ObjectChange| {
+            change.precedes(impact)
+                || (change.at < due
+                    && change.object.reaches_pods()
+                    && harm.until < due.plus(LATER_RESTART))
+        };
+        let mut releases = self
+            .releases
+            .iter()
+            .filter(|release| matters(&release.change));
+        releases.all(|release| {
+            release
+                .started_at
+                .is_some_and(|at| harm.until >= at.plus(START_UP))
+        })
+    }
+
+    fn impact_of(&self, harm: &Harm, known: Option<&Impact>) -> Option<Impact> {
+        let kind = match harm.shape {
+            Shape::Failures | Shape::Rejections { .. } => ImpactKind::Errors,
+            Shape::Loss => ImpactKind::LostTraffic,
+            Shape::Backlog => ImpactKind::StalledWork,
+        };
+        let mut impact = Impact {
+            size: harm.share.into(),
+            not_before: Some(harm.not_before),
+            is_uncertain: matches!(harm.shape, Shape::Rejections { nats } if nats < CERTAIN || harm.is_redirected),
+            ..Impact::new(
+                kind,
+                ImpactStage::Beginning,
+                harm.since,
+                harm.evidence.clone(),
+            )
+        };
+        // A revert ends the change, and must not end the impact with it.
+        let was_confirmed = known.is_some_and(|known| {
+            known.kind == kind
+                && known.stage == ImpactStage::Confirmed
+                && known.is_uncertain >= impact.is_uncertain
+        });
+        let has_release = was_confirmed
+            || self
+                .releases
+                .iter()
+                .any(|release| release.change.coincides_with(&impact));
+        let is_watched = was_confirmed || self.is_failing || !self.releases.is_empty();
+        let is_notable = harm.share >= NOTABLE_SHARE;
+        let counts = match harm.shape {
+            Shape::Failures => {
+                has_release || self.has_just_released(&impact) || (is_watched && is_notable)
+            }
+            Shape::Rejections { nats } => {
+                // The proxy's own answers may be meant for any of its services. A change of pods does not point to this one.
+                let is_own =
+                    !harm.is_unrouted || was_confirmed || self.has_changed_more_than_pods();
+                let needed = if is_watched && is_own {
+                    REFUTED
+                } else {
+                    PROVEN
+                };
+                is_notable && nats >= needed
+            }
+            Shape::Loss | Shape::Backlog => has_release,
+        };
+        // The first reading may be a coarse one. It brings the workload into focus.
+        let has_lasted =
+            known.is_some() && harm.until >= harm.since.plus(self.confirm_for) && harm.is_steady;
+        let is_likely = !matches!(harm.shape, Shape::Rejections { nats } if nats < LIKELY);
+        let goes_on = was_confirmed && known.is_some_and(|known| harm.not_before <= known.since);
+        if goes_on
+            || (has_lasted && self.outlasts_restarts(harm, &impact) && (has_release || is_likely))
+        {
+            impact.stage = ImpactStage::Confirmed;
+        }
+        counts.then_some(impact)
+    }
+}

@@ -1,0 +1,213 @@
+use super::*;
+use crate::tests::noise::Noise;
+use regraft_model::impact::InEffect;
+use regraft_model::workload::DEPLOYMENT;
+
+/// The release comes after this many seconds.
+const RELEASE_S: i64 = 900;
+const SEEDS: u64 = 20;
+
+fn at(after_release_s: i64) -> Timestamp {
+    Timestamp((RELEASE_S + after_release_s) * 1000)
+}
+
+fn release() -> [NearbyChange; 1] {
+    let change = ObjectChange {
+        object: DEPLOYMENT.key("shop", "web"),
+        before: String::new(),
+        revision: "new".into(),
+        at: at(0),
+        cuts_off: false,
+        verification: None,
+        in_effect: Some(InEffect {
+            from: at(0),
+            until: at(10),
+        }),
+    };
+    [NearbyChange {
+        change,
+        started_at: Some(at(10)),
+    }]
+}
+
+/// The first confirmed impact within 15 minutes, with its time. `rates` has successes, rejections and failures a second.
+fn confirmed(
+    seed: u64,
+    releases: &[NearbyChange],
+    rates: impl Fn(i64) -> [f64; 3],
+) -> Option<(i64, Impact)> {
+    let (mut random, mut counters) = (Noise::new(seed), Counters::default());
+    let key = DEPLOYMENT.key("shop", "web");
+    (-RELEASE_S..900).step_by(15).find_map(|now_s| {
+        let sorts = [Count::Succeeded, Count::Rejected, Count::Failed]
+            .into_iter()
+            .enumerate();
+        let series = sorts.map(|(sort, metric)| {
+            let mut left: f64 = (now_s - 15..now_s).map(|second| rates(second)[sort]).sum();
+            let arrivals = std::iter::repeat_with(|| {
+                left += libm::log(random.even());
+                left
+            });
+            let values = vec![(
+                at(now_s),
+                arrivals.take_while(|left| *left > 0.0).count() as f64,
+            )];
+            Series {
+                namespace: "shop".into(),
+                controller: "service/web".into(),
+                metric,
+                values,
+            }
+        });
+        let counts = Counts {
+            namespaces: ["shop".to_owned()].into(),
+            after: at(now_s - 15),
+            until: at(now_s),
+            step: Seconds(5),
+            series: series.collect(),
+        };
+        let releases = if now_s < 0 { &[] } else { releases };
+        let context = CountContext {
+            confirm_for: Seconds(120),
+            releases,
+            is_failing: false,
+            blamed: None,
+            shares_address: false,
+        };
+        counters.take(&counts, &[(&key, context)].into());
+        let impact = counters
+            .impact(&key, at(now_s), Seconds(60))
+            .impacts
+            .pop()?;
+        (impact.stage == ImpactStage::Confirmed).then_some((now_s, impact))
+    })
+}
+
+fn from(onset_s: i64, before: [f64; 3], after: [f64; 3]) -> impl Fn(i64) -> [f64; 3] {
+    move |second| if second < onset_s { before } else { after }
+}
+
+#[test]
+fn one_error_in_a_hundred_is_found_after_a_release_and_only_then() {
+    let rates = from(5, [20.0, 0.5, 0.01], [19.8, 0.5, 0.2]);
+    for seed in 0..SEEDS {
+        assert!(confirmed(seed, &release(), &rates).is_some(), "{seed}");
+        assert_eq!(confirmed(seed, &[], &rates), None);
+    }
+}
+
+#[test]
+fn the_wait_counts_from_an_onset_that_is_known_to_a_scrape() {
+    for seed in 0..SEEDS {
+        let (after_s, impact) = confirmed(
+            seed,
+            &release(),
+            from(50, [10.0, 0.0, 0.0], [7.0, 0.0, 3.0]),
+        )
+        .unwrap();
+        assert!((170..=200).contains(&after_s), "{after_s}");
+        assert!(
+            (at(35)..=at(50)).contains(&impact.not_before.unwrap()),
+            "{impact:?}"
+        );
+        assert!((at(50)..=at(60)).contains(&impact.since), "{impact:?}");
+    }
+}
+
+#[test]
+fn rejections_count_only_if_they_replace_successes() {
+    let usual = [10.0, 0.3, 0.0];
+    for seed in 0..SEEDS {
+        let (_, impact) = confirmed(seed, &release(), from(5, usual, [6.8, 3.5, 0.0])).unwrap();
+        assert!(!impact.is_uncertain);
+        assert!(confirmed(seed, &[], from(5, usual, [2.0, 8.3, 0.0])).is_some());
+        assert_eq!(
+            confirmed(seed, &release(), from(5, usual, [10.0, 6.0, 0.0])),
+            None
+        );
+    }
+}
+
+#[test]
+fn steady_errors_and_a_restart_are_no_impact() {
+    for seed in 0..SEEDS {
+        assert_eq!(confirmed(seed, &release(), |_| [20.0, 2.0, 0.4]), None);
+        let restart = |second| {
+            if (0..90).contains(&second) {
+                [0.0, 0.0, 5.0]
+            } else {
+                [5.0, 0.0, 0.0]
+            }
+        };
+        assert_eq!(confirmed(seed, &release(), restart), None);
+    }
+}
+
+#[test]
+fn a_failure_after_a_restart_has_an_onset_of_its_own() {
+    let rates = |second| match second {
+        0..10 => [0.0, 0.0, 5.0],
+        45.. => [3.0, 0.0, 2.0],
+        _ => [5.0, 0.0, 0.0],
+    };
+    for seed in 0..SEEDS {
+        let (_, impact) = confirmed(seed, &release(), rates).unwrap();
+        assert!(!release()[0].change.coincides_with(&impact), "{impact:?}");
+    }
+}
+
+#[test]
+fn nothing_is_confirmed_while_the_first_new_pods_start() {
+    let starting = release().map(|release| NearbyChange {
+        started_at: None,
+        ..release
+    });
+    assert_eq!(
+        confirmed(0, &starting, from(0, [5.0, 0.0, 0.0], [0.0, 0.0, 5.0])),
+        None
+    );
+}
+
+#[test]
+fn an_ended_outage_does_not_hide_a_small_harm() {
+    let rates = |second| match second {
+        -600..-420 => [0.0, 0.0, 20.0],
+        5.. => [19.8, 0.0, 0.2],
+        _ => [20.0, 0.0, 0.0],
+    };
+    for seed in 0..SEEDS {
+        assert!(
+            confirmed(seed, &release(), rates).unwrap().0 < 300,
+            "{seed}"
+        );
+    }
+}
+
+/// An hour of scrapes, from the release on.
+fn points(counts: impl Fn(f64) -> Vec<(Count, f64)>) -> Vec<Point> {
+    let mut points = Vec::new();
+    for second in (0..3600_i32).step_by(15) {
+        let mut point = Point::empty(at(second.into()), Seconds(5));
+        for (count, value) in counts(f64::from(second)) {
+            point.add(count, value);
+        }
+        points.push(point.following(&points));
+    }
+    points
+}
+
+#[test]
+fn a_long_queue_is_no_harm_once_it_drains() {
+    let queue = points(|second| vec![(Count::Waiting, (second - 600.0).min(6000.0 - second))]);
+    assert!(compare::backlog(&queue[..200]).is_some());
+    assert!(compare::backlog(&queue).is_none());
+}
+
+#[test]
+fn an_impact_from_before_the_first_count_lasts_as_long_as_its_share() {
+    let (_, impact) = confirmed(0, &release(), from(5, [10.0, 0.0, 0.0], [6.0, 4.0, 0.0])).unwrap();
+    for (rejected, goes_on) in [(60.0, true), (3.0, false)] {
+        let later = points(|_| vec![(Count::Succeeded, 90.0), (Count::Rejected, rejected)]);
+        assert_eq!(compare::continues(&later[100..], &impact), goes_on);
+    }
+}

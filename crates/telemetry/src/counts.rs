@@ -1,0 +1,220 @@
+//! Reads the raw increases of request counters, and the lengths of queues.
+//!
+//! Guarantees: a counter that appears with its first error counts that error. A moment without a scrape has no value.
+
+use crate::attribution::{CONTROLLER, NAMESPACE, Scope, label_replace, of_pod};
+use crate::family::{Family, increase};
+use crate::prometheus::{Prometheus, range_path};
+use crate::query::{self, OUTCOME, without_duplicates};
+use crate::source::{Protocol, QUEUES, TRAEFIK_OWN};
+use crate::{Error, Range, answer};
+use regraft_model::measure::{Count, Counts, STEPS_AN_INTERVAL, Series};
+use regraft_model::{Seconds, Timestamp};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The intervals that a namespace's first close reading goes back.
+const HISTORY_INTERVALS: i64 = 30;
+/// Most namespaces of one reading beside those in focus, which wait for them. The rest take turns.
+const MAX_OTHERS: usize = 256;
+/// A query for counts repeats its namespaces three times as often as one for rates.
+const MAX_NAMESPACES_BYTES: usize = 192;
+
+/// Reads the namespaces in focus scrape by scrape, and the others once an interval.
+#[derive(Debug, Default)]
+pub struct CountReader {
+    /// The focus of the last reading, and its time.
+    focus: BTreeSet<String>,
+    read_at: Timestamp,
+    /// When each namespace was read.
+    others: BTreeMap<String, Timestamp>,
+}
+
+impl CountReader {
+    /// The counts that are due. Each reading repeats an interval, because a sample arrives after its time.
+    ///
+    /// # Errors
+    /// See [`Error`]. The next reading makes up for a failed one.
+    pub async fn read(
+        &mut self,
+        service: &Prometheus,
+        (namespaces, focus): (&BTreeSet<String>, &BTreeSet<String>),
+        interval: Seconds,
+        now: Timestamp,
+    ) -> Result<Vec<Counts>, Error> {
+        let oldest = now.0 - HISTORY_INTERVALS * interval.as_millis();
+        let range = |read_at: Timestamp, step: Seconds| {
+            let start = Timestamp((read_at.0.min(now.0) - interval.as_millis()).max(oldest));
+            Range {
+                start,
+                end: now,
+                step,
+                window: step,
+            }
+            .aligned()
+        };
+        let step = Seconds(interval.0 / STEPS_AN_INTERVAL);
+        let mut wanted = vec![
+            (focus - &self.focus, range(Timestamp(oldest), step)),
+            (focus & &self.focus, range(self.read_at, step)),
+        ];
+        self.others.retain(|name, _| namespaces.contains(name));
+        let others = namespaces
+            .difference(focus)
+            .map(|name| (self.others.get(name).copied().unwrap_or_default(), name));
+        let mut due =
+            Vec::from_iter(others.filter(|(at, _)| !(*at..at.plus(interval)).contains(&now)));
+        due.sort();
+        due.truncate(MAX_OTHERS);
+        let names = due.iter().map(|(_, name)| String::clone(name)).collect();
+        wanted.extend(
+            due.first()
+                .map(|(oldest, _)| (names, range(*oldest, interval))),
+        );
+        let mut all = Vec::new();
+        for (namespaces, range) in wanted
+            .into_iter()
+            .filter(|(namespaces, _)| !namespaces.is_empty())
+        {
+            all.push(Counts {
+                series: service.counts(&namespaces, range).await?,
+                namespaces,
+                after: Timestamp(range.start.0 - range.step.as_millis()),
+                until: range.end,
+                step: range.step,
+            });
+        }
+        (self.focus, self.read_at) = (focus.clone(), now);
+        let read = all.iter().flat_map(|counts| &counts.namespaces);
+        self.others.extend(read.map(|name| (name.clone(), now)));
+        Ok(all)
+    }
+}
+
+impl Prometheus {
+    async fn counts(
+        &self,
+        namespaces: &BTreeSet<String>,
+        range: Range,
+    ) -> Result<Vec<Series<Count>>, Error> {
+        let names = self.known_names();
+        let scope = |namespaces| Scope {
+            counts_raw: true,
+            ..self.scope(&names, namespaces, range)
+        };
+
+        let mut all = Vec::new();
+        // A person's own queries say what a failed request is.
+        let families = Family::of_servers(&names).filter(|_| !self.has_own_requests());
+        let families = Vec::from_iter(families);
+        let groups = query::groups_within(namespaces, MAX_NAMESPACES_BYTES);
+        for group in &groups {
+            let mut counted: BTreeMap<(String, String), Protocol> = BTreeMap::new();
+            for family in &families {
+                for query in answers(family, &scope(group)) {
+                    let (mut found, protocol) =
+                        (self.counted(&query, range).await?, family.source.protocol);
+                    let key = |series: &Series<Count>| {
+                        (series.namespace.clone(), series.controller.clone())
+                    };
+                    // The first source that measures a controller knows best.
+                    found.retain(|series| {
+                        group.split('|').any(|name| name == series.namespace)
+                            && counted
+                                .get(&key(series))
+                                .is_none_or(|known| known.complements(protocol))
+                    });
+                    counted.extend(found.iter().map(|series| (key(series), protocol)));
+                    all.extend(found);
+                }
+            }
+            for query in queues(&scope(group)) {
+                all.extend(self.counted(&query, range).await?);
+            }
+        }
+        if let Some(query) = unrouted(&scope("")) {
+            all.extend(self.counted(&query, range).await?);
+        }
+        Ok(all)
+    }
+
+    async fn counted(&self, query: &str, range: Range) -> Result<Vec<Series<Count>>, Error> {
+        answer::counts(&self.place, &self.get(range_path(query, range)).await?)
+    }
+}
+
+fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
+    let classify = |mut counts: String| {
+        for (label, statuses) in family.source.outcomes {
+            let sorts = [
+                (Count::Succeeded, Some(statuses.served)),
+                (Count::Rejected, statuses.rejected),
+                (Count::Redirected, Some("30[12378]")),
+                (Count::Failed, Some(statuses.failed)),
+            ];
+            for (count, pattern) in sorts
+                .into_iter()
+                .filter_map(|(count, pattern)| Some((count, pattern?)))
+            {
+                counts = label_replace(&counts, OUTCOME, count.as_str(), label, pattern);
+            }
+        }
+        without_duplicates(&format!("{NAMESPACE},{CONTROLLER},{OUTCOME}"), &counts)
+    };
+    family
+        .request_rates(scope, &[])
+        .into_iter()
+        .map(classify)
+        .collect()
+}
+
+/// The longest queue that each exporter reports. Its replicas report the same ones.
+fn queues(scope: &Scope<'_>) -> Vec<String> {
+    let Scope {
+        labels,
+        namespaces,
+        window,
+        ..
+    } = scope;
+    let names = scope
+        .names
+        .iter()
+        .filter(|name| QUEUES.iter().any(|suffix| name.ends_with(suffix)));
+    let query = |name: &String| {
+        let lengths = format!(
+            "last_over_time({name}{{{labels}namespace=~\"{namespaces}\"}}[{}s])",
+            window.0
+        );
+        of_exporter(&lengths, "max", Count::Waiting)
+    };
+    names
+        .filter(|name| query::is_plain_name(name))
+        .take(query::MAX_BY_SHAPE)
+        .map(query)
+        .collect()
+}
+
+/// The errors that Traefik answers by itself: those of its entry points, less those of its services.
+fn unrouted(scope: &Scope<'_>) -> Option<String> {
+    let ([entry_points, reloads], labels) = (TRAEFIK_OWN, scope.labels);
+    let by = "by(namespace,pod,job)";
+    let zero = format!(
+        "0*max {by}(last_over_time({reloads}{{{labels}}}[{}s]))",
+        scope.window.0
+    );
+    let [all, routed] = [entry_points, "traefik_service_requests_total"].map(|name| {
+        let errors = increase(&format!("{name}{{{labels}code=~\"[45]..\"}}"), scope.window);
+        format!("(sum {by}({errors}) or {zero})")
+    });
+    let own = format!("max by(namespace,pod)({all}-{routed})");
+    scope
+        .has(reloads)
+        .then(|| of_exporter(&own, "sum", Count::Unrouted))
+}
+
+fn of_exporter(values: &str, together: &str, count: Count) -> String {
+    let values = format!(
+        "{together} by({NAMESPACE},{CONTROLLER})({})",
+        of_pod(values, "namespace", "pod")
+    );
+    label_replace(&values, OUTCOME, count.as_str(), NAMESPACE, ".*")
+}
