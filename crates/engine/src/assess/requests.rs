@@ -1,5 +1,6 @@
 //! The impact that a workload's request metrics show: errors, latency and lost traffic.
 
+use super::traffic::lag;
 use crate::Target;
 use crate::metrics::Measured;
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ServiceStatus};
@@ -55,6 +56,16 @@ pub(super) fn observe_counts(target: Target<'_>, service: &mut ServiceStatus) {
                 stage: ImpactStage::Ending,
                 ..rates
             }),
+            // An older slowness must not hide new errors while they are being confirmed.
+            ImpactStage::Confirmed
+                if rates.kind == ImpactKind::Latency
+                    && counted
+                        .impacts
+                        .iter()
+                        .any(|dated| has_new_errors(target, dated)) =>
+            {
+                None
+            }
             ImpactStage::Confirmed => Some(rates),
             _ => (!is_over && !is_replaced).then_some(rates),
         };
@@ -63,6 +74,13 @@ pub(super) fn observe_counts(target: Target<'_>, service: &mut ServiceStatus) {
     for impact in counted.impacts {
         service.add_impact(impact);
     }
+}
+
+fn has_new_errors(target: Target<'_>, dated: &Impact) -> bool {
+    let lag = target
+        .application()
+        .map(|application| lag(&application.policy, target.interval()));
+    dated.has_dated_errors() && target.now < dated.since.plus(lag.unwrap_or_default())
 }
 
 /// Stale metrics and a load test leave the workload unwatched (I7).

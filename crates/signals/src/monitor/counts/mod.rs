@@ -309,15 +309,12 @@ impl CountContext<'_> {
     fn outlasts_restarts(&self, harm: &Harm, impact: &Impact) -> bool {
         let due = harm.since.plus(self.confirm_for);
         let matters = |change: &ObjectChange| {
-            change.precedes(impact)
-                || (change.at < due
-                    && change.object.reaches_pods()
-                    && harm.until < due.plus(LATER_RESTART))
+            change.precedes(impact) || (change.at < due && harm.until < due.plus(LATER_RESTART))
         };
         let mut releases = self
             .releases
             .iter()
-            .filter(|release| matters(&release.change));
+            .filter(|release| release.change.object.reaches_pods() && matters(&release.change));
         releases.all(|release| {
             release
                 .started_at
