@@ -41,5 +41,9 @@ fn a_harmless_commit_stays_without_a_page() -> Result<()> {
 
 #[test]
 fn a_failure_outside_git_pages_once_and_spares_the_commit_close_by() -> Result<()> {
-    expect_right(&["outside-argocd-jobs-1164", "outside-own-tracking-1098"])
+    expect_right(&[
+        "outside-argocd-jobs-1164",
+        "outside-own-tracking-2052",
+        "outside-own-images-2058",
+    ])
 }

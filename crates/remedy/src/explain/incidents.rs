@@ -7,7 +7,7 @@ use super::Outage;
 use super::graph::failing_pods;
 use crate::ladder::owed;
 use regraft_model::finding::{Change, TargetStatus};
-use regraft_model::impact::{Blame, ImpactKind, ImpactStage};
+use regraft_model::impact::{Blame, Impact, ImpactKind, ImpactStage};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
     ApplicationName, ClusterName, Incident, ObjectKey, Phase, Ratio, Seconds, SignalClass,
@@ -165,10 +165,15 @@ impl Outage {
             Some(suspect) => self.unhealthy.contains(&suspect.change.object),
         };
         // Counts confirm failures as soon as pods do.
-        let is_prompt =
-            impact.has_dated_errors() && !may_be_strain && self.prime_suspect().is_none();
-        let quarters = if is_prompt { 3 } else { 5 };
-        may_come && now < impact.since.plus(Seconds(impact.lag.0 * quarters / 4))
+        let counted = self
+            .failing()
+            .map(|failing| &failing.impact)
+            .find(|other| other.has_dated_errors() && other.stage == ImpactStage::Confirmed);
+        let counted = counted.filter(|_| !impact.is_overloaded && self.prime_suspect().is_none());
+        let after = |impact: &Impact, quarters: u64| {
+            impact.since.plus(Seconds(impact.lag.0 * quarters / 4))
+        };
+        may_come && now < after(impact, 5) && counted.is_none_or(|errors| now < after(errors, 3))
     }
 
     /// Whether an incident works on this outage, or has paged for it.

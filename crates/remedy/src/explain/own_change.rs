@@ -94,7 +94,7 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
     // The health of a suspect says nothing of its callers.
     if change == Change::Changed && !case.incident.is_outage() {
         clues.extend(healthy_elsewhere(case));
-        clues.extend(failed_before(case, finding));
+        clues.extend(other_onset(case, finding));
     }
     match external_cause(case, finding) {
         Some(why) if finding.outside.is_empty() => {
@@ -116,8 +116,9 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
     clues
 }
 
-/// Requests that failed before the release came. Its pods may only be the first to meet the same fault at their start.
-fn failed_before(case: &Case<'_>, finding: &Finding) -> Option<Clue> {
+/// Requests that began to fail at another time than the release. New pods may meet an older fault at their start, and ready ones
+/// may follow a dependency that fails later.
+fn other_onset(case: &Case<'_>, finding: &Finding) -> Option<Clue> {
     let workload = &finding.symptom.workload;
     if matches!(
         finding.symptom.class,
@@ -141,6 +142,16 @@ fn failed_before(case: &Case<'_>, finding: &Finding) -> Option<Clue> {
         })
         .find_map(|outage| {
             let first = status(case, &outage.cluster)?.traffic.unverified().next()?;
+            let mut changes = status(case, &outage.cluster)?.traffic.unverified();
+            let onset = &outage
+                .failing()
+                .find(|failing| failing.impact.has_dated_errors())?
+                .impact;
+            let has_served_well =
+                changes.all(|change| change.precedes(onset) && !change.coincides_with(onset));
+            if has_served_well && finding.symptom.class == FailureClass::NotReady {
+                return Some(Observation::HealthyAtFirst.about(Cause::Change));
+            }
             let earlier = outage.failing().find(|failing| {
                 failing.impact.has_dated_errors() && !first.precedes(&failing.impact)
             })?;

@@ -21,6 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Callers may fail for this long after a restart.
 const RECONNECT: Seconds = Seconds(10);
+/// Few requests may date an onset too early by this time.
+const ONSET_ERROR: Seconds = Seconds(10);
 /// A sync may end this long after its first write.
 const SYNC: Seconds = Seconds(20);
 
@@ -216,6 +218,11 @@ fn weigh_time(
         // A pod logs before it is ready.
         Some((effect, _))
             if impact.since < effect.from && impact.kind == ImpactKind::ErrorLines => {}
+        Some((effect, _))
+            if impact.since < effect.from && effect.from <= impact.since.plus(ONSET_ERROR) =>
+        {
+            return odds.add_about(SeenLate, &elapsed(impact.since, effect.from).to_string());
+        }
         Some((effect, _)) if impact.since < effect.from => return odds.add(BeforeNewPods),
         Some((effect, not_before)) => {
             odds.add_about(ServedWell, &elapsed(effect.until, not_before).to_string())

@@ -45,6 +45,7 @@ fn only_a_release_that_took_effect_at_the_onset_is_pushed_back() {
     for (times, expected) in [
         ([-20, -5, 10], "api: revert api"),
         ([-90, -70, -60], "api: propose api"),
+        ([-9, 5, 5], "api: propose api"),
         ([-5, 20, 30], "api: page"),
         ([44, 50, 60], "api: page"),
     ] {
