@@ -86,3 +86,5 @@ image apache 2.4 from_debian apache2-bin libapr1 libaprutil1
 image alertmanager 0.25 from_debian prometheus-alertmanager
 image pushgateway 1.5 from_debian prometheus-pushgateway
 image lighttpd 1.4 from_debian lighttpd lighttpd-mod-webdav
+image victoriametrics 1.79 from_debian victoria-metrics
+image webdis 0.1 from_debian webdis libb64-0d libevent-2.1-7 libhiredis0.14 libjansson4

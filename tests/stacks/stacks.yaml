@@ -106,6 +106,18 @@ stacks:
       - [{request: GET /runbooks/disk.txt, expect: steps}]
       - [{request: PUT /runbooks/notes.txt, body: "{text}"}]
     missing: /{number}
+  usage:
+    applications: [victoriametrics, redis, webdis, vmauth]
+    authorization: Basic dGVhbTpvbmx5LWZvci1wbGF5cw==
+    visitsPerSecond: 2
+    visits:
+      - [{request: POST /api/v1/import/prometheus, body: "downloads {number}\n"}]
+      - [{request: "GET /api/v1/query?query=sum(downloads)", expect: success}]
+      - [{request: GET /api/v1/labels, expect: success}]
+      - [{request: GET /INCR/downloads}]
+      - - {request: PUT /SET/notes, body: "{text}", expect: OK}
+        - {request: GET /GET/notes.txt}
+    missing: /{number}
 
 # Everyday commits. Each replaces the end of a line by the other one.
 routines:
@@ -135,6 +147,10 @@ routines:
   - {file: pushgateway/pushgateway.yaml, either: [":1.5", ":1.5-r1"], author: "renovate[bot]"}
   - {file: lighttpd/lighttpd.yaml, either: [":1.4", ":1.4-r1"], author: "renovate[bot]"}
   - {file: lighttpd/lighttpd.conf, either: ["idle = 60", "idle = 90"]}
+  - {file: victoriametrics/victoriametrics.yaml, either: [":1.79", ":1.79-r1"], author: "renovate[bot]"}
+  - {file: vmauth/vmauth.yaml, either: [":1.79", ":1.79-r1"], author: "renovate[bot]"}
+  - {file: webdis/webdis.yaml, either: [":0.1", ":0.1-r1"], author: "renovate[bot]"}
+  - {file: webdis/webdis.json, either: ['"threads": 2,', '"threads": 3,']}
   - {file: traefik/traefik.yaml, either: [":3.7", ":3.7-r1"], author: "renovate[bot]"}
 
 # Failures outside Git: commands in a pod. Without commands, the network drops the packets to that pod.
@@ -170,6 +186,8 @@ accidents:
   - {name: a runbook vanishes, pod: lighttpd, begin: mv /data/runbooks/disk.txt /data/lost, end: mv /data/lost /data/runbooks/disk.txt}
   - {name: the network drops packets to Alertmanager, pod: alertmanager}
   - {name: the network drops packets to the Pushgateway, pod: pushgateway}
+  - {name: the network drops packets to VictoriaMetrics, pod: victoriametrics}
+  - {name: the network drops packets to Webdis, pod: webdis}
   - {name: Redis is full, pod: redis, begin: redis-cli config set maxmemory 1, end: redis-cli config set maxmemory 100mb}
   - {name: Redis turns into a replica, pod: redis, begin: redis-cli replicaof 127.0.0.1 1, end: redis-cli replicaof no one}
   - {name: the network drops packets to PostgreSQL, pod: postgresql}

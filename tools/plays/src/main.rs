@@ -53,11 +53,11 @@ struct Options {
     #[arg(
         long,
         value_delimiter = ',',
-        default_value = "forge,tracking,jobs,images,sensors,library,alerts"
+        default_value = "forge,tracking,jobs,images,sensors,library,alerts,usage"
     )]
     stacks: Vec<String>,
-    /// How many stacks run side by side
-    #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u8).range(2..=30))]
+    /// How many stacks run side by side; each in `--stacks` needs two
+    #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u8).range(2..=30))]
     jobs: u8,
     /// Record nothing: play the folder's harmful seeds again, one for each job, while regraft heals
     #[arg(long)]

@@ -1,0 +1,3 @@
+resources: [vmauth.yaml, ingress.yaml]
+secretGenerator:
+  - {name: vmauth, files: [auth.yml]}

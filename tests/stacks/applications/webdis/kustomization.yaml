@@ -1,0 +1,3 @@
+resources: [webdis.yaml]
+configMapGenerator:
+  - {name: webdis, files: [webdis.json]}
