@@ -20,6 +20,10 @@ const MAX_OTHERS: usize = 256;
 const MAX_NAMESPACES_BYTES: usize = 192;
 /// The 4xx that a crawler seldom gets, unlike 404 and 410. A proxy gives 499 if its client stops waiting.
 const REFUSED: &str = "40[0-35-9]|41[1-9]|4[2-5][0-9]|499";
+/// RQ reports the jobs of each status under one name.
+const WAITING: &str = r#"status!~"started|finished|failed|deferred|scheduled|canceled|stopped","#;
+/// The longest usual time between two scrapes.
+const LONGEST_SCRAPE: Seconds = Seconds(60);
 
 /// Reads the namespaces in focus scrape by scrape, and the others once an interval.
 #[derive(Debug, Default)]
@@ -154,7 +158,7 @@ fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
                 (Count::Succeeded, Some(statuses.served)),
                 (Count::Rejected, statuses.rejected),
                 (Count::Refused, Some(REFUSED)),
-                (Count::Redirected, Some("30[12378]")),
+                (Count::Redirected, statuses.redirected),
                 (Count::Failed, Some(statuses.failed)),
             ];
             for (count, pattern) in sorts
@@ -173,7 +177,7 @@ fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
         .collect()
 }
 
-/// The jobs in all queues of each exporter. Its replicas report the same ones.
+/// The jobs in all queues of each exporter. Its replicas may report the same ones, so the highest number counts.
 fn queues(scope: &Scope<'_>) -> Vec<String> {
     let Scope {
         labels,
@@ -185,9 +189,9 @@ fn queues(scope: &Scope<'_>) -> Vec<String> {
         .names
         .iter()
         .filter(|name| QUEUES.iter().any(|suffix| name.ends_with(suffix)));
-    let query = |name: &String| {
+    let longest = |name: &str, window: Seconds| {
         let lengths = format!(
-            "last_over_time({name}{{{labels}namespace=~\"{namespaces}\"}}[{}s])",
+            "last_over_time({name}{{{labels}{WAITING}namespace=~\"{namespaces}\"}}[{}s])",
             window.0
         );
         let lengths = format!(
@@ -199,6 +203,14 @@ fn queues(scope: &Scope<'_>) -> Vec<String> {
             "max",
         )
     };
+    // The nodes of a broker have different queues, and are scraped at different moments.
+    let query = |name: &String| {
+        format!(
+            "{} and {}",
+            longest(name, LONGEST_SCRAPE.max(*window)),
+            longest(name, *window)
+        )
+    };
     names
         .filter(|name| query::is_plain_name(name))
         .take(query::MAX_BY_SHAPE)
@@ -208,29 +220,30 @@ fn queues(scope: &Scope<'_>) -> Vec<String> {
 
 /// The errors that a proxy answers by itself. Each of its scrapes gives a value.
 fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
-    let (
-        OwnAnswers {
-            heartbeat,
-            only,
-            status,
-            ..
-        },
-        labels,
-    ) = (proxy, scope.labels);
-    let errors = |name| {
+    let OwnAnswers {
+        heartbeat,
+        gateways,
+        status,
+        ..
+    } = proxy;
+    let Scope { labels, window, .. } = scope;
+    let errors = |name: &str, only: &str| {
         increase(
-            &format!("{name}{{{labels}{only}{status}=~\"[45]..\"}}"),
-            scope.window,
+            &format!("{name}{{{labels}{only}{status}=~\"[45](..)?\"}}"),
+            *window,
         )
     };
-    let mut parts = vec![
-        errors(proxy.requests),
-        format!(
-            "0*last_over_time({heartbeat}{{{labels}}}[{}s])",
-            scope.window.0
-        ),
-    ];
-    parts.extend(proxy.routed.map(|name| format!("-{}", errors(name))));
+    let scrapes = format!(
+        "0*last_over_time({heartbeat}{{{labels}{gateways}}}[{}s])",
+        window.0
+    );
+    let mut parts = Vec::from_iter(proxy.only.iter().map(|only| errors(proxy.requests, only)));
+    parts.extend(
+        proxy
+            .routed
+            .map(|name| format!("-{} and on(namespace,pod) {scrapes}", errors(name, ""))),
+    );
+    parts.push(scrapes);
     let all = label_replace(
         &parts.join(" or "),
         OUTCOME,
@@ -243,7 +256,7 @@ fn own_answers(proxy: &OwnAnswers, scope: &Scope<'_>) -> String {
         OUTCOME,
         Count::Blocked.as_str(),
         status,
-        &format!("{REFUSED}|5.."),
+        &format!("{REFUSED}|5(..)?"),
     );
     let by = format!("namespace,pod,{OUTCOME}");
     of_exporter(&format!("max by({by})(sum by({by},job)({all}))"), "sum")

@@ -149,6 +149,11 @@ pub(crate) const SOURCES: &[Source] = &[
         "flask_http_request_duration_seconds_count",
         &[("status", HTTP)],
     ),
+    // Yabeda.
+    Source {
+        histogram: "rails_request_duration_seconds",
+        ..program("rails_requests_total", &[("status", HTTP)])
+    },
     // The interceptors of grpc-ecosystem. The duration of a stream is no latency.
     grpc(Source {
         histogram: "grpc_server_handling_seconds",
@@ -199,6 +204,11 @@ pub(crate) const SOURCES: &[Source] = &[
         ],
         ..proxy("traefik_service_requests_total", &[("code", HTTP)])
     },
+    // The controllers for HAProxy name a backend after a Service and its port.
+    Source {
+        namings: &[encoded("proxy", "([^_]+)_(?:svc_)?([^_]+)_[^_]+")],
+        ..proxy("haproxy_backend_http_responses_total", &[("code", HTTP)])
+    },
     // Envoy Gateway names a rule of an HTTPRoute, Contour a Service and its port.
     Source {
         histogram: "envoy_cluster_upstream_rq_time",
@@ -238,7 +248,7 @@ pub(crate) const CLIENT_WORDS: [&str; 5] =
     ["client", "outbound", "outgoing", "upstream", "external"];
 
 /// The ends of the names of metrics for jobs or messages that wait.
-pub(crate) const QUEUES: [&str; 9] = [
+pub(crate) const QUEUES: [&str; 11] = [
     "_queue_length",
     "_queue_depth",
     "_queue_backlog",
@@ -247,35 +257,55 @@ pub(crate) const QUEUES: [&str; 9] = [
     "_consumer_lag",
     "_records_lag_max",
     "_consumer_num_pending",
+    "_jobs_waiting_count",
     "redis_key_size",
+    "rq_jobs",
 ];
 
 /// How an ingress controller shows the answers that it gives by itself.
 pub(crate) struct OwnAnswers {
-    /// A metric that each of its scrapes has.
+    /// A metric that each of its scrapes has, and the matchers that tell a gateway from a sidecar.
     pub(crate) heartbeat: &'static str,
-    /// The counter with those answers, its matchers, and its label with the status.
+    pub(crate) gateways: &'static str,
+    /// The counter with those answers, the matchers for each sort of them, and its label with the status.
     pub(crate) requests: &'static str,
-    pub(crate) only: &'static str,
+    pub(crate) only: &'static [&'static str],
     pub(crate) status: &'static str,
     /// The counter of its services' answers, if the first one has those too.
     pub(crate) routed: Option<&'static str>,
 }
 
-pub(crate) const PROXIES: [OwnAnswers; 2] = [
+/// The listeners of Envoy Gateway and of Contour.
+const ENVOY_LISTENERS: &str = r#"envoy_http_conn_manager_prefix=~"https?-[0-9]+|ingress_https?","#;
+
+pub(crate) const PROXIES: [OwnAnswers; 3] = [
     OwnAnswers {
         heartbeat: "traefik_config_reloads_total",
+        gateways: "",
         requests: "traefik_entrypoint_requests_total",
-        only: "",
+        only: &[""],
         status: "code",
         routed: Some("traefik_service_requests_total"),
     },
     OwnAnswers {
         heartbeat: "nginx_ingress_controller_build_info",
+        gateways: "",
         requests: "nginx_ingress_controller_requests",
-        only: r#"ingress="","#,
+        // An unknown host, and an unknown path of a known one. A scrape may fill in the Service of its target.
+        only: &[
+            r#"ingress="","#,
+            r#"exported_service="",service=~"|.*-controller-metrics","#,
+        ],
         status: "status",
         routed: None,
+    },
+    OwnAnswers {
+        heartbeat: "envoy_http_downstream_rq_total",
+        gateways: ENVOY_LISTENERS,
+        requests: "envoy_http_downstream_rq_xx",
+        only: &[ENVOY_LISTENERS],
+        status: "envoy_response_code_class",
+        routed: Some("envoy_cluster_upstream_rq_xx"),
     },
 ];
 

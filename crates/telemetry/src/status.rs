@@ -10,6 +10,8 @@ pub(crate) struct Statuses {
     pub(crate) served: &'static str,
     /// Those of them that blame the request; none if the label does not say.
     pub(crate) rejected: Option<&'static str>,
+    /// Those that send the client elsewhere. A whole class also has the 304 of a cache.
+    pub(crate) redirected: Option<&'static str>,
     /// The server failed.
     pub(crate) failed: &'static str,
 }
@@ -18,6 +20,7 @@ pub(crate) struct Statuses {
 pub(crate) const HTTP: Statuses = Statuses {
     served: "1..|2..|3..|4..",
     rejected: Some("4.."),
+    redirected: Some("301|302|303|307|308|3xx"),
     failed: "5..",
 };
 /// For a call without a response, Micrometer writes a word and OpenTelemetry writes no status.
@@ -35,12 +38,14 @@ pub(crate) const ISTIO_HTTP: Statuses = Statuses {
 pub(crate) const HTTP_CLASS: Statuses = Statuses {
     served: "1|2|3|4",
     rejected: Some("4"),
+    redirected: Some("3"),
     failed: "5",
 };
 /// OpenTelemetry takes the same codes for failures of the server. A client that cancels (1) was not rejected.
 pub(crate) const GRPC: Statuses = Statuses {
     served: "0|1|3|5|6|7|8|9|10|11|16",
     rejected: Some("3|5|6|7|8|9|10|11|16"),
+    redirected: None,
     failed: "2|4|12|13|14|15",
 };
 /// The same codes as the specification spells them, then as Go does.
@@ -53,6 +58,7 @@ pub(crate) const GRPC_NAMES: Statuses = Statuses {
          OUT_OF_RANGE|UNAUTHENTICATED|InvalidArgument|NotFound|AlreadyExists|PermissionDenied|ResourceExhausted|\
          FailedPrecondition|Aborted|OutOfRange|Unauthenticated",
     ),
+    redirected: None,
     failed: "UNKNOWN|DEADLINE_EXCEEDED|UNIMPLEMENTED|INTERNAL|UNAVAILABLE|DATA_LOSS|\
              Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss",
 };
@@ -60,6 +66,7 @@ pub(crate) const GRPC_NAMES: Statuses = Statuses {
 pub(crate) const CLASSIFICATION: Statuses = Statuses {
     served: "success",
     rejected: None,
+    redirected: None,
     failed: "failure",
 };
 

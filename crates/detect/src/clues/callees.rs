@@ -56,9 +56,9 @@ fn in_secret(scene: &Scene<'_>, secret: &Object) -> BTreeSet<Callee> {
     found
 }
 
-fn hosts_in(secret: &Object) -> Vec<String> {
+fn hosts_in(secret: &Object) -> BTreeSet<String> {
     static HOST: LazyLock<Regex> = LazyLock::new(|| {
-        let host = r#"(?i)(?:://(?:\S*@)?|@tcp\(|(?:host|hostname|addr|address|server|endpoint)s?["']?\s*[=:]\s*["']?(?:\w+://(?:\S*@)?)?)([a-z0-9.-]+(?::\d+)?)"#;
+        let host = r#"(?i)(?:://(?:[^\s"']*@)?|@tcp\(|(?:host|hostname|addr|address|server|endpoint)s?["']?\s*[=:]\s*["']?(?:\w+://(?:[^\s"']*@)?)?)([a-z0-9.-]+(?::\d+)?)"#;
         Regex::new(host).expect("the tests compile it")
     });
     let entries = |field: &str| secret.0[field].as_object().into_iter().flatten();
@@ -74,8 +74,14 @@ fn hosts_in(secret: &Object) -> Vec<String> {
         .chain(decoded)
         .filter(|(_, value)| value.len() <= MAX_SETTINGS_BYTES);
     let text = String::from_iter(all.map(|(key, value)| format!("{key}={value}\n")));
-    HOST.captures_iter(&text)
-        .map(|found| found[1].to_owned())
+    let has_port = |word: &&str| {
+        word.split_once(':')
+            .is_some_and(|(host, port)| host.chars().all(is_in_name) && port.parse::<u16>().is_ok())
+    };
+    let addresses = text.split(|c: char| c.is_whitespace() || "=,;\"'[]".contains(c));
+    let hosts = HOST.captures_iter(&text).map(|found| found[1].to_owned());
+    hosts
+        .chain(addresses.filter(has_port).map(str::to_owned))
         .collect()
 }
 
@@ -161,6 +167,8 @@ mod tests {
         let plain = serde_json::json!({
             "DB_HOST": "pool",
             "PASSWORD": "redis",
+            "BROKERS": "kafka-a:9092,kafka-b:9092",
+            "json": r#"{"a":"amqp://app:cart@mq/","b":"nats://app:cart@bus"}"#,
             "dsn": "app:cart@tcp(mysql:3306)/shop",
             "url": "postgres://app:p@ss@db.shop:5432/orders?password=cart",
         });
@@ -168,8 +176,8 @@ mod tests {
             .encode(b"[cache]\r\nHOST = redis://:cart@cache:6379/0\r\nKEY = cart");
         let secret = Object(serde_json::json!({"stringData": plain, "data": {"app.ini": encoded}}));
         assert_eq!(
-            hosts_in(&secret),
-            ["pool", "mysql:3306", "db.shop:5432", "cache:6379"]
+            Vec::from_iter(hosts_in(&secret)).join(" "),
+            "bus cache:6379 db.shop:5432 kafka-a:9092 kafka-b:9092 mq mysql:3306 pool"
         );
     }
 }

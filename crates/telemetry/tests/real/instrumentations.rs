@@ -50,6 +50,8 @@ traefik_service_requests_total | service=shop-code-0123456789abcdef0123@kubernet
 traefik_service_requests_total | service=httproute-shop-store-gw-edge-main-ep-web-0-0123456789abcdef0123@kubernetesgateway | code=200 | code=502 | none
 mlflow_http_request_total | namespace=shop,pod=mlflow-1-a | status=200 | status=500 | mlflow_http_request_duration_seconds s
 loki_request_duration_seconds_count | namespace=shop,pod=loki-1-a | status_code=200 | status_code=500 | loki_request_duration_seconds s
+rails_requests_total | namespace=shop,pod=rails-1-a | status=200 | status=500 | rails_request_duration_seconds s
+haproxy_backend_http_responses_total | namespace=edge,pod=haproxy-1-a,proxy=shop_svc_haproxy_http | code=2xx | code=5xx | none
 loki_s3_request_duration_seconds_count | namespace=shop,pod=caller-1-a | status_code=200 | status_code=500 | none
 vault_client_http_requests_total | namespace=shop,pod=caller-1-a | code=200 | code=500 | none
 rpc_server_duration_seconds_count | namespace=shop,pod=beyla-1-a | rpc_grpc_status_code=0 | rpc_grpc_status_code=14 | rpc_server_duration_seconds s
@@ -325,6 +327,7 @@ fn each_instrumentation_gives_requests_errors_and_latency() {
     shop plugin-1: errors 2.00, latency 0.55, requests 20.00
     shop quarkus-1: errors 2.00, latency 0.30, requests 20.00
     shop rack-1: errors 2.00, latency 0.55, requests 20.00
+    shop rails-1: errors 2.00, latency 0.55, requests 20.00
     shop replicated-1: errors 2.00, requests 20.00
     shop rpc-1: errors 2.00, latency 0.55, requests 20.00
     shop service/ambient: errors 2.00, latency 0.55, requests 20.00
@@ -334,6 +337,7 @@ fn each_instrumentation_gives_requests_errors_and_latency() {
     shop service/envoy/rule/0: errors 2.00, latency 0.55, requests 20.00
     shop service/envoy/rule/1: errors 2.00, requests 20.00
     shop service/gated: errors 2.00, latency 0.55, requests 20.00
+    shop service/haproxy: errors 2.00, requests 20.00
     shop service/nginx-honored: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-monitored: errors 2.00, latency 0.55, requests 20.00
     shop service/nginx-pod: errors 2.00, requests 20.00
@@ -494,6 +498,16 @@ http_requests_total | namespace=shop,pod=web-1-a,code=500 | 0.05
 http_requests_total | namespace=shop,pod=web-1-a,code=200,job=pods | 2
 http_requests_total | namespace=shop,pod=web-1-a,code=200,job=endpoints | 2
 http_requests_total | namespace=shop,pod=web-1-a,code=403 | 1
+rabbitmq_queue_messages_ready | namespace=shop,pod=broker-1-a | 2
+rabbitmq_queue_messages_ready | namespace=shop,pod=broker-1-b | 0.1
+rq_jobs | namespace=shop,pod=rq-1-a,status=queued | 1
+rq_jobs | namespace=shop,pod=rq-1-a,status=finished | 9
+envoy_http_downstream_rq_total | namespace=edge,pod=envoy-1-a,envoy_http_conn_manager_prefix=http-10080 | 3
+envoy_http_downstream_rq_xx | namespace=edge,pod=envoy-1-a,envoy_http_conn_manager_prefix=http-10080,envoy_response_code_class=4 | 3
+envoy_cluster_upstream_rq_xx | namespace=edge,pod=envoy-1-a,envoy_cluster_name=shop_cart_80,envoy_response_code_class=4 | 1
+envoy_cluster_upstream_rq_xx | namespace=edge,pod=envoy-1-a,envoy_cluster_name=shop_cart_80,envoy_response_code_class=3 | 2
+envoy_cluster_upstream_rq_xx | namespace=shop,pod=sidecar-1-a,envoy_cluster_name=local,envoy_response_code_class=4 | 1
+nginx_ingress_controller_requests | namespace=edge,pod=nginx-1-a,ingress=web,status=404 | 1
 celery_queue_length | namespace=shop,pod=exporter-1-a | 1
 celery_queue_length | namespace=shop,pod=exporter-1-a,queue=mail | 1
 nginx_ingress_controller_build_info | namespace=edge,pod=nginx-1-a | 0
@@ -505,6 +519,11 @@ traefik_entrypoint_requests_total | namespace=edge,pod=traefik-1-a,code=403 | 1
 traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web-80@kubernetes,code=403 | 1");
     // The counter of errors appears with the last scrape.
     all[0].samples.drain(..MINUTES as usize - 1);
+    // The broker's node with the long queue is not scraped last.
+    all[4]
+        .samples
+        .iter_mut()
+        .for_each(|sample| sample.time_ms -= 30_000);
     store.write(all);
     let (client, namespaces, mut reader) = (store.client(), namespaces(), CountReader::default());
     store.read(&client);
@@ -517,9 +536,13 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
         one.values.reverse();
     }
     insta::assert_snapshot!(lines(&series, |count| (String::new(), count.to_string())), @r"
-    edge nginx-1: unrouted 120.00
+    edge envoy-1: unrouted 120.00
+    edge nginx-1: unrouted 180.00
     edge traefik-1: blocked 180.00, unrouted 60.00
+    shop broker-1: waiting 960.00
     shop exporter-1: waiting 960.00
+    shop rq-1: waiting 480.00
+    shop service/cart: redirected 120.00, rejected 60.00
     shop service/web: refused 60.00
     shop web-1: failed 24.00, refused 60.00, succeeded 120.00
     ");
