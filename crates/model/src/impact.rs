@@ -365,6 +365,14 @@ impl ObjectChange {
         self.precedes(impact) && impact.not_before.is_some_and(overlaps)
     }
 
+    /// The end of its restart, if it stopped a workload's pods before new ones were ready.
+    #[must_use]
+    pub fn restarted_at(&self) -> Option<Timestamp> {
+        let is_release = self.object.workload_kind().is_long_running() && !self.cuts_off;
+        let effect = self.in_effect.filter(|_| is_release)?;
+        (effect.from == self.at).then_some(effect.until)
+    }
+
     /// The revision to go back to, if it is not the verified one.
     #[must_use]
     pub fn replaced(&self) -> Option<&AppliedInputs> {

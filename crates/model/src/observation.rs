@@ -90,6 +90,7 @@ observations! {
     "Failing requests: reasons to ask a person" {
         Rival:                     Doubt(0.3),  "{it} is as likely a cause";
         PossibleFix:               Doubt(0.3),  "{it} changed what fails after it had begun to fail, and may be somebody's fix";
+        HiddenOnset:               Doubt(0.3),  "its slow rollout hides the onset, and no call to its service is seen to fail";
         OneOfMany:                 Doubt(0.3),  "many other services began to fail at the same time, without a change";
         MayMoveTraffic:            Doubt(0.3),  "no request is seen to fail, and the commit may be meant to move the traffic";
         MayRetire:                 Doubt(0.3),  "the commit may be meant to retire {origin}";

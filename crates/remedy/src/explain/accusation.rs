@@ -4,7 +4,7 @@ use super::Outage;
 use super::odds::Odds;
 use super::suspects::Suspect;
 use regraft_model::Observation::*;
-use regraft_model::impact::{ImpactKind, ObjectChange};
+use regraft_model::impact::{Impact, ImpactKind, ObjectChange};
 use regraft_model::{ObjectKey, Ratio, Revision, Seconds, Timestamp};
 use std::collections::BTreeSet;
 
@@ -65,48 +65,19 @@ impl Outage {
     /// The prime suspect, with the changes of its application that nothing tells apart from it.
     pub(super) fn accusation(&self) -> Option<Accusation<'_>> {
         let suspect = self.prime_suspect()?;
-        let is_close = |other: &&Suspect| {
-            let share = if other.odds.has(Coincides) || other.odds.has(DuringRestart) {
-                CLOSE_AT_ONSET
-            } else {
-                CLOSE
-            };
-            other.odds.value() > suspect.odds.value().times(share)
-        };
-        let close = self.suspects.iter().filter(is_close);
-        // One revert goes back to one revision.
-        let (mut own, mut rivals): (Vec<_>, Vec<_>) = close.partition(|other| {
-            other.application == suspect.application && other.restores == suspect.restores
-        });
-        // Git alone proves that such a change does harm.
-        own.retain(|own| own.change.cuts_off || !suspect.change.cuts_off);
-        rivals.retain(|rival| {
-            !rival.odds.has(Verified)
-                && (rival.application != suspect.application
-                    || rival.change.revision != suspect.change.revision)
-        });
-        // The order of these and the onset is unknown, so their low odds clear nothing.
-        rivals.extend(self.possible_suspects().filter(|other| {
-            (other.odds.has(SeenLate) || other.odds.has(DuringRestart))
-                && other.change.revision != suspect.change.revision
-                && !suspect.change.cuts_off
-        }));
-        let changes = Vec::from_iter(own.iter().flat_map(|own| &own.changes));
+        let own = Vec::from_iter(
+            self.suspects
+                .iter()
+                .filter(|other| suspect.takes_along(other)),
+        );
+        let changes = own.iter().flat_map(|own| &own.changes);
         let mut odds = suspect.odds.clone();
-        if let Some(rival) = rivals.first() {
-            odds.add_about(
-                Rival,
-                &format!("{} of {}", rival.named(), rival.application),
-            );
-        }
-        // Rates alone cannot tell any two releases apart, so there they go back together.
-        if let Some(other) =
-            independent(&suspect.change, &changes).filter(|_| self.onset().not_before.is_some())
+        if let Some(rival) = self
+            .suspects
+            .iter()
+            .find_map(|other| self.rival_in(other, suspect))
         {
-            odds.add_about(
-                Rival,
-                &format!("commit {} ({})", other.revision.short(), other.object),
-            );
+            odds.add_about(Rival, &rival);
         }
         if let Some(later) = own.iter().find_map(|own| own.later.as_ref()) {
             odds.add_about(PossibleFix, later.revision.short());
@@ -123,9 +94,37 @@ impl Outage {
         Some(Accusation {
             suspect,
             reasons: Vec::from_iter(reasons).join("; "),
-            objects: changes.iter().map(|change| change.object.clone()).collect(),
+            objects: changes.map(|change| change.object.clone()).collect(),
             odds,
         })
+    }
+
+    /// Names a suspect's change that the evidence does not tell apart from that of the prime one.
+    fn rival_in(&self, other: &Suspect, prime: &Suspect) -> Option<String> {
+        let is_other_commit = |change: &ObjectChange| change.revision != prime.change.revision;
+        if prime.takes_along(other) {
+            // Two cuts go back together. So do any two releases with rates alone, which never tell them apart.
+            self.onset().not_before?;
+            let change = other.changes.iter().find(|change| {
+                is_other_commit(change) && !(change.cuts_off && prime.change.cuts_off)
+            })?;
+            return Some(format!(
+                "commit {} ({})",
+                change.revision.short(),
+                change.object
+            ));
+        }
+        let is_as_likely = prime.is_close_to(other)
+            && !prime.shares_revert_with(other)
+            && !other.odds.has(Verified)
+            && (other.application != prime.application || is_other_commit(&other.change));
+        // Its low odds clear nothing if they only say that it may have come after the onset.
+        let is_unordered = (other.odds.has(SeenLate) || other.odds.has(DuringRestart))
+            && other.odds.value() >= POSSIBLE
+            && is_other_commit(&other.change)
+            && !prime.change.cuts_off;
+        (is_as_likely || is_unordered)
+            .then(|| format!("{} of {}", other.named(), other.application))
     }
 
     fn add_doubts(&self, odds: &mut Odds, suspect: &Suspect) {
@@ -135,7 +134,12 @@ impl Outage {
         let is_only_slow = self
             .failing()
             .all(|failing| failing.impact.kind == ImpactKind::Latency);
+        let is_silent_callee = odds.has(AtCallee) || odds.has(AtDependency);
         let doubts = [
+            (
+                HiddenOnset,
+                is_silent_callee && suspect.has_slow_restart_at_onset(),
+            ),
             (OneOfMany, self.is_one_of_many),
             (MayMoveTraffic, impact.kind == ImpactKind::LostTraffic),
             (MayPauseWork, impact.kind == ImpactKind::StalledWork),
@@ -150,16 +154,28 @@ impl Outage {
     }
 }
 
-/// A change by another commit that could stay: it shares no object with that of `prime`. Of two cuts, neither can.
-fn independent<'a>(prime: &ObjectChange, changes: &[&'a ObjectChange]) -> Option<&'a ObjectChange> {
-    let objects_beside = |one: &ObjectChange| {
-        let same = changes
-            .iter()
-            .filter(|change| change.revision == one.revision);
-        BTreeSet::from_iter(same.map(|change| &change.object))
-    };
-    let own = objects_beside(prime);
-    changes.iter().copied().find(|other| {
-        !(prime.cuts_off && other.cuts_off) && objects_beside(other).is_disjoint(&own)
-    })
+impl Suspect {
+    fn is_close_to(&self, other: &Self) -> bool {
+        let is_at_onset = other.odds.has(Coincides) || other.odds.has(DuringRestart);
+        let share = if is_at_onset { CLOSE_AT_ONSET } else { CLOSE };
+        other.odds.value() > self.odds.value().times(share)
+    }
+
+    /// One revert takes one application back to one revision.
+    fn shares_revert_with(&self, other: &Self) -> bool {
+        other.application == self.application && other.restores == self.restores
+    }
+
+    /// Whether its revert includes another suspect. Git alone proves that a cut does harm, so that takes only other cuts along.
+    fn takes_along(&self, other: &Self) -> bool {
+        self.is_close_to(other)
+            && self.shares_revert_with(other)
+            && (other.change.cuts_off || !self.change.cuts_off)
+    }
+
+    fn has_slow_restart_at_onset(&self) -> bool {
+        let is_slow =
+            |change: &ObjectChange| change.restarted_at() > Some(change.at.plus(Impact::RESTART));
+        self.odds.has(Coincides) && self.changes.iter().any(is_slow)
+    }
 }

@@ -162,19 +162,9 @@ fn end_of_restart(outage: &Outage, graph: &Graph<'_>) -> Option<Timestamp> {
         .flat_map(|status| status.traffic.unverified());
     let restarts = changes.filter(|change| {
         let is_on_path = outage.has(&change.object) || outage.is_below(&change.object);
-        is_on_path
-            && change.object.workload_kind().is_long_running()
-            && !change.cuts_off
-            && change.coincides_with(outage.onset())
+        is_on_path && change.coincides_with(outage.onset())
     });
-    let ends = restarts.filter_map(|change| {
-        Some(
-            change
-                .in_effect
-                .filter(|effect| effect.from == change.at)?
-                .until,
-        )
-    });
+    let ends = restarts.filter_map(ObjectChange::restarted_at);
     ends.max().map(|end| end.plus(RECONNECT))
 }
 

@@ -142,6 +142,36 @@ fn a_cluster_that_was_seen_a_moment_ago_is_waited_for_however_old_the_incident_i
 }
 
 #[test]
+fn new_pods_that_crash_after_a_change_of_their_callees_service_are_only_proposed() {
+    for (changed_s, answer, text) in [
+        (1, Answer::Propose, "first connections"),
+        (3, Answer::Passed, "all clusters"),
+    ] {
+        let mut scenario = Scenario::bad_release();
+        let symptom = &mut scenario.finding("eu-west").symptom;
+        symptom.class = regraft_model::FailureClass::CrashLoopBackOff;
+        let workload = &symptom.workload;
+        let service = regraft_model::ObjectKey {
+            group: String::new(),
+            kind: "Service".to_owned(),
+            name: "db".to_owned(),
+            ..workload.clone()
+        };
+        let traffic = serde_json::json!({
+            "services": [{"workload": workload, "calls": ["shop/db"]}],
+            "changes": [
+                {"object": service, "before": "old", "revision": "one", "at": at(changed_s)},
+                {"object": workload, "before": "old", "revision": "two", "at": at(2)},
+            ],
+        });
+        scenario.status("eu-west", |status| {
+            status.traffic = serde_json::from_value(traffic).unwrap()
+        });
+        Asked(Guard::Evidence).check(&scenario, answer, text);
+    }
+}
+
+#[test]
 fn evidence_for_another_cause_is_proposed_or_escalated() {
     let asked = Asked(Guard::Evidence);
     let mut scenario = Scenario::bad_release();

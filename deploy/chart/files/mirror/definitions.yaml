@@ -28,6 +28,7 @@ spec:
         - { name: Verified, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Verified")].status' }
         - { name: Repository, type: string, priority: 1, jsonPath: .status.repository }
         - { name: Path, type: string, priority: 1, jsonPath: .status.path }
+        - { name: Evidence, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Verified")].reason' }
         - { name: Message, type: string, priority: 1, jsonPath: .status.message }
       schema:
         openAPIV3Schema:

@@ -100,12 +100,12 @@ fn without_an_edge_only_the_sole_change_of_a_cluster_is_proposed() {
 
 #[test]
 fn a_restart_is_not_pushed_back_if_another_change_came_before_its_end() {
-    let restarted = || shop().counted("api").rolled_out("cart", [-5, -5, 60]);
+    let restarted = || shop().counted("api").rolled_out("cart", [-5, -5, 15]);
     restarted()
         .rolled_out("api", [90, 95, 95])
         .check(&["api: revert cart"]);
     restarted()
-        .rolled_out("api", [40, 45, 45])
+        .rolled_out("api", [20, 25, 25])
         .check(&["api: propose cart"]);
 }
 
@@ -203,19 +203,16 @@ fn new_error_lines_are_only_proposed_while_measured_callers_succeed() {
 }
 
 #[test]
-fn two_commits_of_one_application_are_pushed_back_together_only_if_they_share_an_object() {
+fn two_commits_of_one_application_that_fit_the_onset_are_only_proposed() {
     let route = key("traefik.io", "IngressRoute", "edge");
-    for (object, expected) in [
-        (route, "web: propose web"),
-        (DEPLOYMENT.key("shop", "web"), "web: revert web"),
-    ] {
+    for object in [route, DEPLOYMENT.key("shop", "web")] {
         let mut fleet = shop()
             .counted("web")
             .routed("web")
             .rolled_out("web", [-40, -5, -5])
             .changed("eu", "web", object, -3);
         fleet.status("eu", "web").traffic.changes[1].revision = "second".into();
-        fleet.check(&[expected]);
+        fleet.check(&["web: propose web"]);
     }
 }
 
@@ -249,4 +246,14 @@ fn time_alone_does_not_accuse_the_release_of_a_caller() {
         .counted("web api")
         .rolled_out("web", [-9, -5, -5])
         .check(&["api+web: page"]);
+}
+
+#[test]
+fn a_slow_restart_of_a_callee_is_pushed_back_only_if_the_calls_to_it_still_fail() {
+    let mut fleet = shop().counted("api").rolled_out("cart", [-5, -5, 60]);
+    fleet.check(&["api: propose cart"]);
+    fleet
+        .service("eu", "api")
+        .add_failing_call("shop/cart".to_owned());
+    fleet.check(&["api: revert cart"]);
 }

@@ -137,7 +137,14 @@ pub(super) fn answers(points: &[Point]) -> Vec<Harm> {
     };
     // Many usual redirects and 404s would hide a few refusals.
     let refusals = rejected(|point| point.failed + point.refused, true);
-    let mut rejections = rejected(|point| point.failed + point.turned_away(), false);
+    // The success of a form is a redirect, so its failure leaves the first sum as it was.
+    let mut rejections =
+        rejected(|point| point.failed + point.turned_away(), false).or_else(|| {
+            rejected(
+                |point| point.failed + point.rejected + point.unrouted,
+                false,
+            )
+        });
     let loss = loss(points);
     // A crawler may have come first.
     if let Some((harm, loss)) = rejections.as_mut().zip(loss.as_ref())

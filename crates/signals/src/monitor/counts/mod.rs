@@ -347,15 +347,10 @@ impl CountContext<'_> {
 
     /// The time around an onset in which a release had stopped its old pods, and had no new ones yet.
     fn restart_at(&self, harm: &Harm) -> Option<Range<Timestamp>> {
-        let mut restarts =
-            self.releases
-                .iter()
-                .filter_map(|NearbyChange { change, started_at }| {
-                    let stops_first =
-                        change.object.reaches_pods() && change.in_effect?.from == change.at;
-                    Some(change.at..(*started_at)?)
-                        .filter(|restart| stops_first && !restart.is_empty())
-                });
+        let mut restarts = self.releases.iter().filter_map(|release| {
+            let end = release.change.restarted_at().and(release.started_at)?;
+            Some(release.change.at..end).filter(|restart| !restart.is_empty())
+        });
         restarts.find(|restart| {
             restart.start <= harm.since.plus(ObjectChange::SLACK)
                 && harm.not_before <= restart.end.plus(ObjectChange::SLACK)

@@ -309,3 +309,11 @@ fn the_failures_in_a_long_scrape_say_when_they_likely_began() {
         "{harm:?}"
     );
 }
+
+#[test]
+fn a_form_that_is_no_longer_found_counts_although_it_only_redirected() {
+    let rates = from(5, [10.0, 0.1, 0.0, 0.0, 4.0], [10.0, 4.1, 0.0, 0.0, 0.0]);
+    for seed in 0..SEEDS {
+        assert!(confirmed(seed, &release(), &rates).is_some(), "{seed}");
+    }
+}
