@@ -3,6 +3,7 @@
 //! Guarantees: such an alert is one outage, with the suspects of all those workloads. If one of them shows a failure of its own,
 //! the alert belongs to that outage.
 
+use super::siblings::TOGETHER;
 use super::{Outage, began_by};
 use regraft_model::impact::ImpactKind;
 use std::cmp::Reverse;
@@ -35,7 +36,9 @@ fn explains(first: &Outage, other: &Outage) -> bool {
         (is_beside || origin.application == alerted.application)
             && origin.impact.since == alerted.impact.since
     } else {
-        is_beside && began_by(&origin.impact, &alerted.impact)
+        // Counts tell the order better than rates do. A later failure must not get its confirmation from an earlier one.
+        let is_later = origin.impact.not_before > Some(alerted.impact.since.plus(TOGETHER));
+        is_beside && began_by(&origin.impact, &alerted.impact) && !is_later
     }
 }
 

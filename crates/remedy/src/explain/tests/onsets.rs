@@ -257,3 +257,15 @@ fn a_slow_restart_of_a_callee_is_pushed_back_only_if_the_calls_to_it_still_fail(
         .add_failing_call("shop/cart".to_owned());
     fleet.check(&["api: revert cart"]);
 }
+
+#[test]
+fn a_failure_explains_no_work_that_had_stopped_long_before() {
+    for (stopped_s, expected) in [(-20, 1), (-100, 2)] {
+        let mut fleet = Fleet::default()
+            .with("eu", "web>db worker>queue")
+            .counted("web worker");
+        let stall = fleet.service("eu", "worker").impact.as_mut().unwrap();
+        (stall.kind, stall.since) = (ImpactKind::StalledWork, at(stopped_s));
+        assert_eq!(outages(&fleet.0, [].iter()).len(), expected);
+    }
+}
