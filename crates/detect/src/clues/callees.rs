@@ -65,7 +65,8 @@ fn hosts_in(secret: &Object) -> BTreeSet<String> {
     let plain =
         entries("stringData").filter_map(|(key, value)| Some((key, value.as_str()?.to_owned())));
     let decoded = entries("data").filter_map(|(key, value)| {
-        let bytes = data_encoding::BASE64
+        // Kustomize breaks long values into lines.
+        let bytes = data_encoding::BASE64_MIME_PERMISSIVE
             .decode(value.as_str()?.as_bytes())
             .ok()?;
         Some((key, String::from_utf8(bytes).ok()?))
@@ -172,7 +173,7 @@ mod tests {
             "dsn": "app:cart@tcp(mysql:3306)/shop",
             "url": "postgres://app:p@ss@db.shop:5432/orders?password=cart",
         });
-        let encoded = data_encoding::BASE64
+        let encoded = data_encoding::BASE64_MIME
             .encode(b"[cache]\r\nHOST = redis://:cart@cache:6379/0\r\nKEY = cart");
         let secret = Object(serde_json::json!({"stringData": plain, "data": {"app.ini": encoded}}));
         assert_eq!(
