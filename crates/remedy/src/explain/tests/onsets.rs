@@ -269,3 +269,11 @@ fn a_failure_explains_no_work_that_had_stopped_long_before() {
         assert_eq!(outages(&fleet.0, [].iter()).len(), expected);
     }
 }
+
+#[test]
+fn settings_that_reach_the_running_pods_of_a_callee_are_no_slow_restart() {
+    shop()
+        .counted("api")
+        .rolled_out("cart", [-5, -5, 85])
+        .check(&["api: revert cart"]);
+}
