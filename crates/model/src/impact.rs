@@ -365,7 +365,7 @@ impl ObjectChange {
         self.precedes(impact) && impact.not_before.is_some_and(overlaps)
     }
 
-    /// The end of its restart, if it stopped a workload's pods before new ones were ready.
+    /// The end of its restart, if it may have disturbed a workload's pods before new ones were ready.
     #[must_use]
     pub fn restarted_at(&self) -> Option<Timestamp> {
         let is_release = self.object.workload_kind().is_long_running() && !self.cuts_off;
