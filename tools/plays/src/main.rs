@@ -47,7 +47,12 @@ struct Options {
     #[arg(long, default_value_t = 150)]
     count: usize,
     /// The seed of the first play
-    #[arg(long)]
+    #[arg(
+        long,
+        required_unless_present = "hold",
+        default_value_t = 0,
+        hide_default_value = true
+    )]
     seed: u64,
     /// The stacks, which take turns
     #[arg(
@@ -65,6 +70,9 @@ struct Options {
     /// The Policy's `confirmFor` in live plays [default: regraft's]
     #[arg(long, requires = "live")]
     confirm_for: Option<String>,
+    /// Play nothing: keep the cluster for so many minutes, or until the folder's file `env.sh` is removed
+    #[arg(long, value_name = "MINUTES", conflicts_with = "live")]
+    hold: Option<u16>,
     /// Set by this program for itself: the folder to play in
     #[arg(long, hide = true)]
     confined: Option<PathBuf>,
@@ -74,7 +82,10 @@ fn main() -> ExitCode {
     let options = Options::parse();
     let played = match &options.confined {
         Some(dir) if options.live => live::play_all(&options, dir),
-        Some(dir) => play_all(&options, dir),
+        Some(dir) => match options.hold {
+            Some(minutes) => hold(&options, dir, minutes),
+            None => play_all(&options, dir),
+        },
         None => confine(),
     };
     if let Err(error) = played {
@@ -95,6 +106,30 @@ fn confine() -> Result<()> {
         realnode::remove_data(dir.path());
     }
     ensure!(status.success(), "logs are in {}", dir.path().display());
+    Ok(())
+}
+
+/// Keeps the cluster for plays by hand.
+fn hold(options: &Options, dir: &Path, minutes: u16) -> Result<()> {
+    let stage = Stage::start(dir, options.jobs.into())?;
+    let (kubeconfig, url) = (stage.cluster.plane().kubeconfig(), stage.prometheus.url());
+    let file = options.folder.join("env.sh");
+    std::fs::create_dir_all(&options.folder)?;
+    let variables = format!(
+        "export KUBECONFIG='{}' PROMETHEUS={url}\n",
+        kubeconfig.display()
+    );
+    std::fs::write(&file, variables)?;
+    println!(
+        "enter the cluster's network with `nsenter --all -t $(pgrep -nf 'plays.*--confined')`, and run `. {}`",
+        file.display()
+    );
+    let until_ms = unix_time_ms() + i64::from(minutes) * 60_000;
+    while file.exists() && unix_time_ms() < until_ms {
+        wait_until(unix_time_ms() + 1000);
+    }
+    // It may be gone by now.
+    let _ = std::fs::remove_file(file);
     Ok(())
 }
 
