@@ -58,8 +58,11 @@ fn in_secret(scene: &Scene<'_>, secret: &Object) -> BTreeSet<Callee> {
 
 fn hosts_in(secret: &Object) -> BTreeSet<String> {
     static HOST: LazyLock<Regex> = LazyLock::new(|| {
-        let host = r#"(?i)(?:://(?:[^\s"']*@)?|@tcp\(|(?:host|hostname|addr|address|server|endpoint)s?["']?\s*[=:]\s*["']?(?:\w+://(?:[^\s"']*@)?)?)([a-z0-9.-]+(?::\d+)?)"#;
-        Regex::new(host).expect("the tests compile it")
+        // A `'` is part of a password, unless a separator follows it.
+        let url = r#"://(?:(?:[^\s"']|'[^\s",;\])}])*'?@)?"#;
+        let key = r#"(?:host|hostname|addr|address|server|endpoint)s?["']?\s*[=:]\s*["']?"#;
+        let host = format!(r"(?i)(?:{url}|@tcp\(|{key}(?:\w+{url})?)([a-z0-9.-]+(?::\d+)?)");
+        Regex::new(&host).expect("the tests compile it")
     });
     let entries = |field: &str| secret.0[field].as_object().into_iter().flatten();
     let plain =
@@ -170,6 +173,7 @@ mod tests {
             "PASSWORD": "redis",
             "BROKERS": "kafka-a:9092,kafka-b:9092",
             "json": r#"{"a":"amqp://app:cart@mq/","b":"nats://app:cart@bus"}"#,
+            "quoted": "['redis://:it's@jobs/0','redis://:cart'@results/1']",
             "dsn": "app:cart@tcp(mysql:3306)/shop",
             "url": "postgres://app:p@ss@db.shop:5432/orders?password=cart",
         });
@@ -178,7 +182,7 @@ mod tests {
         let secret = Object(serde_json::json!({"stringData": plain, "data": {"app.ini": encoded}}));
         assert_eq!(
             Vec::from_iter(hosts_in(&secret)).join(" "),
-            "bus cache:6379 db.shop:5432 kafka-a:9092 kafka-b:9092 mq mysql:3306 pool"
+            "bus cache:6379 db.shop:5432 jobs kafka-a:9092 kafka-b:9092 mq mysql:3306 pool results"
         );
     }
 }
