@@ -15,6 +15,7 @@ use crate::assess::well_since_for;
 use crate::deployed::has_effect;
 use crate::{Bug, Feature, MemberState, Sources, compat};
 use regraft_model::finding::TargetStatus;
+use regraft_model::impact::{ImpactKind, VerifiedBy};
 use regraft_model::incident::OutcomeKind;
 use regraft_model::measure::SCRAPES;
 use regraft_model::text::counted;
@@ -289,6 +290,9 @@ impl Step<'_> {
             counted(statuses.len(), "cluster"),
         );
         let mut message = format!("{commit} is applied and healthy in {seen} for {verify_for}");
+        if self.sees_only_pods(statuses) {
+            message += " (ready pods only)";
+        }
         if !away.is_empty() {
             let names = Vec::from_iter(away.iter().map(ClusterName::as_str)).join(", ");
             message += &format!(" (regraft cannot see {names}, and judges it there when it can)");
@@ -301,6 +305,17 @@ impl Step<'_> {
         let is_verified =
             matches!(next, Transition::End { outcome, .. } if outcome == OutcomeKind::Verified);
         (is_verified || !is_early).then_some(next)
+    }
+
+    /// Whether nothing but pods shows the recovery: the failure was theirs, and no measured request passes through them.
+    fn sees_only_pods(&self, statuses: &[&TargetStatus]) -> bool {
+        let is_unmeasured = |status: &&TargetStatus| {
+            let mut services = status.traffic.services.iter();
+            status.verified_by == Some(VerifiedBy::ReadyPods)
+                && !services.any(|service| service.watched.contains(&ImpactKind::Errors))
+        };
+        matches!(self.incident.class, Class::Failure(class) if !class.is_measured())
+            && statuses.iter().all(is_unmeasured)
     }
 
     /// Whether a revert has changed nothing for the failing pods of any cluster. The reverted commits are then not their cause.

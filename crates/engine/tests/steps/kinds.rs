@@ -70,10 +70,13 @@ fn check_reverted(shop: &mut Services, class: FailureClass, good: &str) {
 fn check_repair_is_verified(shop: &mut Services) {
     shop.wait(30);
     let incident = shop.newest_incident();
-    let outcome = incident.outcome.map(|outcome| outcome.kind);
+    let is_by_pods = |message: &str| message.contains("(ready pods only)");
+    let outcome = incident
+        .outcome
+        .map(|outcome| (outcome.kind, is_by_pods(&outcome.message)));
     assert_eq!(
         outcome,
-        Some(OutcomeKind::Verified),
+        Some((OutcomeKind::Verified, true)),
         "{:#?}",
         incident.steps
     );

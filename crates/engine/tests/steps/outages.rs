@@ -149,6 +149,8 @@ fn a_wrong_port_that_shows_only_after_its_verification_gets_a_proposal() {
     shop.pass(900);
     assert_eq!(shop.file("payment"), manifest("payment", "1"));
     assert_eq!(shop.stories(), ["payment: Verified"]);
+    let message = shop.newest_incident().outcome.unwrap().message;
+    assert!(!message.contains("ready pods only"), "{message}");
     assert_eq!(shop.pages.len(), 1);
 }
 

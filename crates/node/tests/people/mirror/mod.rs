@@ -96,7 +96,10 @@ impl World {
         assert_has(&table, &expected);
         assert_has(
             &self.kubectl("east", "get regraft -o wide"),
-            &["VERIFIED REPOSITORY PATH", "True fleet shop"],
+            &[
+                "VERIFIED REPOSITORY PATH EVIDENCE",
+                "True fleet shop ReadyPodsOnly",
+            ],
         );
         let explained = self.kubectl("east", "explain incident.status.repair");
         assert_has(&explained, &["howToForbid", "How to forbid it"]);
