@@ -17,11 +17,11 @@ mod collection;
 mod duty;
 mod incident;
 mod notice;
+mod obstacles;
 mod picture;
 #[cfg(test)]
 mod tests;
 mod text;
-mod trouble;
 mod writer;
 mod writers;
 

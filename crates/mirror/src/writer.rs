@@ -5,8 +5,8 @@
 //! stops the others. Nothing is written without a fresh proof, or to a server with another identity.
 
 use super::collection::{Collection, Goal, Write};
+use super::obstacles::{Obstacles, Request, code};
 use super::picture::Picture;
-use super::trouble::{Request, Troubles, code};
 use super::writers::{Count, is_fresh};
 use futures::StreamExt as _;
 use regraft_cluster::{Agents, Error, Mirror, MirrorChange, MirrorKind};
@@ -37,7 +37,7 @@ pub(super) struct Writer {
     pub(super) count: Count,
     pub(super) pictures: watch::Receiver<Arc<Picture>>,
     pub(super) proof: watch::Receiver<Option<Timestamp>>,
-    pub(super) troubles: Arc<Troubles>,
+    pub(super) obstacles: Arc<Obstacles>,
 }
 
 impl Writer {
@@ -136,7 +136,7 @@ impl Writer {
                     Ok(MirrorChange::Gone(object)) => collection.lose(object),
                     Ok(MirrorChange::Listed) => {
                         is_listed = true;
-                        self.troubles.worked(&self.access.name, ("watch", kind.plural()));
+                        self.obstacles.worked(&self.access.name, ("watch", kind.plural()));
                     }
                     Err(error) => return error,
                 },
@@ -218,7 +218,7 @@ impl Writer {
             Ok(false) => return Ok(Duration::ZERO),
             Ok(true) => {
                 (self.count)(cluster, "done");
-                self.troubles.worked(cluster, request);
+                self.obstacles.worked(cluster, request);
                 return Ok(WRITE_PAUSE);
             }
             Err(error) => error,
@@ -239,7 +239,7 @@ impl Writer {
     fn failed(&self, request: Request, error: &Error) {
         let cluster = &self.access.name;
         (self.count)(cluster, "failed");
-        self.troubles.failed(cluster, request, error, clock::now());
+        self.obstacles.failed(cluster, request, error, clock::now());
     }
 }
 

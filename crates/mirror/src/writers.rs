@@ -1,7 +1,7 @@
 //! Keeps one writer for each cluster that this member mirrors.
 
+use super::obstacles::Obstacles;
 use super::picture::Picture;
-use super::trouble::Troubles;
 use super::writer::Writer;
 use regraft_cluster::Agents;
 use regraft_config::ClusterAccess;
@@ -25,7 +25,7 @@ pub struct Writers {
     pictures: BTreeMap<ClusterName, watch::Sender<Arc<Picture>>>,
     tasks: JoinSet<()>,
     /// They outlive a writer, so that a duty that comes back repeats no warning.
-    troubles: BTreeMap<ClusterName, Arc<Troubles>>,
+    obstacles: BTreeMap<ClusterName, Arc<Obstacles>>,
     proof: watch::Sender<Option<Timestamp>>,
 }
 
@@ -43,7 +43,7 @@ impl Writers {
             count,
             pictures: BTreeMap::new(),
             tasks: JoinSet::new(),
-            troubles: BTreeMap::new(),
+            obstacles: BTreeMap::new(),
             proof: watch::Sender::new(None),
         }
     }
@@ -84,7 +84,7 @@ impl Writers {
             count: Arc::clone(&self.count),
             pictures,
             proof: self.proof.subscribe(),
-            troubles: Arc::clone(self.troubles.entry(name.clone()).or_default()),
+            obstacles: Arc::clone(self.obstacles.entry(name.clone()).or_default()),
         };
         self.tasks.spawn(writer.run());
         self.pictures.insert(name, sender);

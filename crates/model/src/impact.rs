@@ -325,6 +325,13 @@ pub struct InEffect {
     pub from: Timestamp,
     /// It reached all by then.
     pub until: Timestamp,
+    /// Whether no new pod showed it: running pods get the settings within [`MOUNT_DELAY`], or removed ones end.
+    #[serde(
+        default,
+        rename = "isInPlace",
+        skip_serializing_if = "std::ops::Not::not"
+    )]
+    pub is_in_place: bool,
 }
 
 words! {
@@ -357,8 +364,9 @@ impl ObjectChange {
         let under_way = InEffect {
             from: self.at,
             until: self.at.plus(Self::MAX_ROLLOUT),
+            is_in_place: false,
         };
-        let InEffect { from, until } = self.in_effect.unwrap_or(under_way);
+        let InEffect { from, until, .. } = self.in_effect.unwrap_or(under_way);
         let overlaps = |not_before| {
             from <= impact.since.plus(Self::SLACK) && not_before <= until.plus(Self::SLACK)
         };

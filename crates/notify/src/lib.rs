@@ -29,7 +29,9 @@ pub use error::Error;
 pub use hours::{Hours, HoursError};
 pub use message::{Links, Message, Words};
 pub use pace::Pacer;
-pub use pages::Fault;
+pub use pages::MemberFault;
+#[doc(hidden)]
+pub use pages::MemberFault as Fault;
 pub use plan::{Due, Planner, Style, Tidying};
 pub use record::{Change, Claim, Record, Status};
 pub use route::{Route, Topic};

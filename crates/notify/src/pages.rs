@@ -23,7 +23,7 @@ const OF_TARGETS: [Kind; 3] = [Kind::ClusterChanged, Kind::HookFailed, Kind::Hel
 /// A page of one member, such as a command that is too large.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Fault {
+pub struct MemberFault {
     /// The same for every member that sees it.
     pub key: String,
     /// Its text.
@@ -32,7 +32,7 @@ pub struct Fault {
     pub seen_at: Timestamp,
 }
 
-impl Fault {
+impl MemberFault {
     /// Nothing shows the end of a fault, so it is over when no member has reported it for this long.
     pub const QUIET: Seconds = Seconds(3600);
 

@@ -8,7 +8,7 @@ use crate::prometheus::{Prometheus, range_path};
 use crate::query::{self, OUTCOME, without_duplicates};
 use crate::source::{OwnAnswers, PROXIES, Protocol, QUEUES};
 use crate::{Error, Range, answer};
-use regraft_model::measure::{Count, Counts, STEPS_AN_INTERVAL, Series};
+use regraft_model::measure::{Count, Counts, LONGEST_SCRAPE, STEPS_AN_INTERVAL, Series};
 use regraft_model::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +22,6 @@ const MAX_NAMESPACES_BYTES: usize = 192;
 const REFUSED: &str = "40[0-35-9]|41[1-9]|4[2-5][0-9]|499";
 /// RQ reports the jobs of each status under one name.
 const WAITING: &str = r#"status!~"started|finished|failed|deferred|scheduled|canceled|stopped","#;
-/// The longest usual time between two scrapes.
-const LONGEST_SCRAPE: Seconds = Seconds(60);
 
 /// Reads the namespaces in focus scrape by scrape, and the others once an interval.
 #[derive(Debug, Default)]

@@ -138,19 +138,23 @@ pub(super) fn note_effect(target: Target<'_>, status: &mut TargetStatus) {
             && (!change.object.holds_settings()
                 || change.before.is_empty()
                 || !is_in_git(&change.object));
-        let (from, until) = match new.clone().min().zip(new.max()) {
+        let (from, until, is_in_place) = match new.clone().min().zip(new.max()) {
             Some((first, last)) if reaches_pods => {
-                (if is_rolling { first } else { change.at }, last)
+                (if is_rolling { first } else { change.at }, last, false)
             }
             // Running pods see new settings, and removed pods end, only after a while.
             _ if (reaches_pods && has_new_settings)
                 || (change.cuts_off && !change.object.is_route()) =>
             {
-                (change.at, change.at.plus(MOUNT_DELAY))
+                (change.at, change.at.plus(MOUNT_DELAY), true)
             }
-            _ => (change.at, well_since),
+            _ => (change.at, well_since, false),
         };
-        change.in_effect = Some(InEffect { from, until });
+        change.in_effect = Some(InEffect {
+            from,
+            until,
+            is_in_place,
+        });
     }
 }
 

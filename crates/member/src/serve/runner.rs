@@ -7,7 +7,7 @@ use super::generated::SeededChart;
 use super::git::{BUSY, Repositories, Work};
 use super::meter::Meter;
 use super::metrics::Metrics;
-use super::notify::Faults;
+use super::notify::MemberFaults;
 use super::propose::Proposer;
 use super::recall::Recall;
 use super::records::Recorder;
@@ -26,7 +26,7 @@ pub(super) struct Runner {
     pub(super) admit: Admit,
     pub(super) recorder: Recorder,
     pub(super) metrics: Metrics,
-    pub(super) faults: Faults,
+    pub(super) faults: MemberFaults,
 }
 
 impl Runner {

@@ -9,7 +9,7 @@ use super::live::Live;
 use super::member::Member;
 use super::meter::Meter;
 use super::metrics::Metrics;
-use super::notify::{self, Faults};
+use super::notify::{self, MemberFaults};
 use super::prepare::{Prepared, prepare};
 use super::propose::{People, Proposer};
 use super::recall::Recall;
@@ -295,7 +295,7 @@ fn build(
     let repositories = Arc::new(git::Repositories::start(&config, shared)?);
     let clusters = Arc::new(Clusters::new(&config.clusters, engine.clone()));
     let proposer = Proposer::start(replica, config.member, boot, &engine, &metrics, stop);
-    let faults = Faults::default();
+    let faults = MemberFaults::default();
     let (admit, dry_runs) = super::admit::channel();
     let runner = Runner {
         admit,

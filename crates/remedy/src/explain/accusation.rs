@@ -4,7 +4,7 @@ use super::Outage;
 use super::odds::Odds;
 use super::suspects::Suspect;
 use regraft_model::Observation::*;
-use regraft_model::impact::{Impact, ImpactKind, MOUNT_DELAY, ObjectChange};
+use regraft_model::impact::{Impact, ImpactKind, ObjectChange};
 use regraft_model::{ObjectKey, Ratio, Revision, Seconds, Timestamp};
 use std::collections::BTreeSet;
 
@@ -175,11 +175,8 @@ impl Suspect {
 
     fn has_slow_restart_at_onset(&self) -> bool {
         let is_slow = |change: &ObjectChange| {
-            // Settings that reach running pods get exactly this time, and stop none.
-            let end = change
-                .restarted_at()
-                .filter(|end| *end != change.at.plus(MOUNT_DELAY));
-            end > Some(change.at.plus(Impact::RESTART))
+            change.in_effect.is_some_and(|effect| !effect.is_in_place)
+                && change.restarted_at() > Some(change.at.plus(Impact::RESTART))
         };
         self.odds.has(Coincides) && self.changes.iter().any(is_slow)
     }

@@ -37,12 +37,12 @@ pub(super) struct Link {
     forge: Arc<Forge>,
     /// The end of a rate limit.
     silent_until: Mutex<Timestamp>,
-    troubles: Mutex<BTreeMap<Work, Trouble>>,
+    failures: Mutex<BTreeMap<Work, ForgeFailure>>,
 }
 
 /// Why something failed, for people.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Trouble {
+pub(super) struct ForgeFailure {
     pub(super) error: String,
     pub(super) next: &'static str,
     /// Whether the forge would refuse this one request again.
@@ -52,7 +52,7 @@ pub(super) struct Trouble {
 /// When something that failed is tried again.
 #[derive(Debug, Default)]
 pub(super) struct Retry {
-    pub(super) trouble: Option<Trouble>,
+    pub(super) failure: Option<ForgeFailure>,
     pause_ms: i64,
     again: Timestamp,
 }
@@ -68,7 +68,7 @@ impl Link {
             forge: Arc::new(settings.client()),
             settings,
             silent_until: Mutex::default(),
-            troubles: Mutex::default(),
+            failures: Mutex::default(),
         })
     }
 
@@ -89,7 +89,7 @@ impl Link {
         &self,
         work: Work,
         call: impl FnOnce(&Forge) -> Result<T, Error> + Send + 'static,
-    ) -> Result<T, Trouble> {
+    ) -> Result<T, ForgeFailure> {
         self.ready().await;
         let forge = Arc::clone(&self.forge);
         let answer = self.on_thread(move || call(&forge)).await?;
@@ -97,7 +97,7 @@ impl Link {
             self.member
                 .metrics
                 .forge_failed(&self.repository.name, work.as_str());
-            let trouble = Trouble {
+            let failure = ForgeFailure {
                 error: failure::chain(&error),
                 next: self.settings.next_action(&error),
                 is_objection: error.is_objection(),
@@ -105,9 +105,9 @@ impl Link {
             if let Some(until) = error.silence_until(clock::now()) {
                 *locked(&self.silent_until) = until;
                 // The loop's next call waits, perhaps before the loop reports.
-                self.report(work, Some(&trouble));
+                self.report(work, Some(&failure));
             }
-            trouble
+            failure
         })
     }
 
@@ -115,10 +115,10 @@ impl Link {
     pub(super) async fn on_thread<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, Trouble> {
+    ) -> Result<T, ForgeFailure> {
         let (reply, answer) = oneshot::channel();
         let name = format!("forge-{}", self.repository.name);
-        let failed = |error: String, next| Trouble {
+        let failed = |error: String, next| ForgeFailure {
             error,
             next,
             is_objection: false,
@@ -135,20 +135,20 @@ impl Link {
             .map_err(|_| failed("a thread ended without an answer".to_owned(), next))
     }
 
-    /// Says how a loop does now. The log gets each trouble once, and its end.
-    pub(super) fn report(&self, work: Work, trouble: Option<&Trouble>) {
+    /// Says how a loop does now. The log gets each failure once, and its end.
+    pub(super) fn report(&self, work: Work, failure: Option<&ForgeFailure>) {
         let repository = &self.repository.name;
         self.member
             .metrics
-            .forge_failing(repository, work.as_str(), trouble.is_some());
-        let mut troubles = locked(&self.troubles);
-        match trouble {
-            Some(trouble) if troubles.get(&work) != Some(trouble) => {
-                let Trouble { error, next, .. } = trouble;
+            .forge_failing(repository, work.as_str(), failure.is_some());
+        let mut failures = locked(&self.failures);
+        match failure {
+            Some(failure) if failures.get(&work) != Some(failure) => {
+                let ForgeFailure { error, next, .. } = failure;
                 tracing::warn!(%repository, %work, error, next, "forge fails");
-                troubles.insert(work, trouble.clone());
+                failures.insert(work, failure.clone());
             }
-            None if troubles.remove(&work).is_some() => {
+            None if failures.remove(&work).is_some() => {
                 tracing::info!(%repository, %work, "forge works again");
             }
             _ => {}
@@ -156,8 +156,8 @@ impl Link {
     }
 
     /// Only the leader knows how a forge does.
-    pub(super) fn forget_troubles(&self) {
-        for (work, _) in std::mem::take(&mut *locked(&self.troubles)) {
+    pub(super) fn forget_failures(&self) {
+        for (work, _) in std::mem::take(&mut *locked(&self.failures)) {
             self.member
                 .metrics
                 .forge_failing(&self.repository.name, work.as_str(), false);
@@ -171,10 +171,10 @@ impl Retry {
         !(1..=self.pause_ms).contains(&self.again.millis_since(clock::now()))
     }
 
-    pub(super) fn failed(&mut self, trouble: Trouble) {
+    pub(super) fn failed(&mut self, failure: ForgeFailure) {
         self.pause_ms = (self.pause_ms * 2).clamp(PAUSE_MS.0, PAUSE_MS.1);
         self.again = Timestamp(clock::now().0 + self.pause_ms);
-        self.trouble = Some(trouble);
+        self.failure = Some(failure);
     }
 
     pub(super) fn succeeded(&mut self) {

@@ -64,7 +64,7 @@ pub(super) async fn run(member: Arc<Member>) {
             _ = futures::future::join_all(loops), if !links.is_empty() => {}
             () = changed(&member, term, &names) => {}
         }
-        links.values().for_each(|(link, _)| link.forget_troubles());
+        links.values().for_each(|(link, _)| link.forget_failures());
     }
 }
 

@@ -3,7 +3,7 @@
 //! Guarantees: a proposal without a pull request goes first, and the others take one step each in turn. The memo
 //! only saves calls and gives others the link: everything but a merge works while it cannot be written.
 
-use super::link::{Link, Retry, Trouble, Work};
+use super::link::{ForgeFailure, Link, Retry, Work};
 use crate::serve::live::Follower;
 use crate::serve::memos::{self, Kept, Unwritten};
 use crate::serve::{documents, state};
@@ -145,11 +145,11 @@ impl Proposals<'_> {
             .entries
             .extract_if(.., |_, it| it.tending.record.is_done);
         self.settled.extend(done.map(|(id, _)| id));
-        let trouble = self
+        let failure = self
             .entries
             .values()
-            .find_map(|it| it.retry.trouble.as_ref());
-        self.link.report(Work::Proposals, trouble);
+            .find_map(|it| it.retry.failure.as_ref());
+        self.link.report(Work::Proposals, failure);
         is_busy
     }
 }
@@ -198,7 +198,7 @@ impl Entry {
     fn is_urgent(&self) -> bool {
         self.incident.phase == Phase::Proposed
             && self.tending.record.number == 0
-            && self.retry.trouble.is_none()
+            && self.retry.failure.is_none()
     }
 
     fn is_due(&self, period: Duration) -> bool {
@@ -219,7 +219,7 @@ impl Entry {
         });
         let (tending, progress) = match stepped.await {
             Ok(stepped) => stepped,
-            Err(trouble) => return self.retry.failed(trouble),
+            Err(failure) => return self.retry.failed(failure),
         };
         let incident = &self.incident.id;
         if tending.record.number != self.tending.record.number {
@@ -236,8 +236,8 @@ impl Entry {
             Progress::Fetch => self.fetch(link).await,
             Progress::Veto(login) => self.veto(link, follower, &login).await,
             Progress::Rest => {
-                if let Err(trouble) = self.merge(link).await {
-                    return self.retry.failed(trouble);
+                if let Err(failure) = self.merge(link).await {
+                    return self.retry.failed(failure);
                 }
             }
         }
@@ -282,7 +282,7 @@ impl Entry {
     }
 
     /// Merges an approved proposal that regraft may not push. The engine reads a refusal from the memo, and pages.
-    async fn merge(&mut self, link: &Link) -> Result<(), Trouble> {
+    async fn merge(&mut self, link: &Link) -> Result<(), ForgeFailure> {
         let (incident, record) = (&self.incident, &self.tending.record);
         let (since, number, base) = (incident.phase_since, record.number, incident.branch.clone());
         let is_paused = record

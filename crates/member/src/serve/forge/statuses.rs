@@ -1,6 +1,6 @@
 //! Shows on the head of the tracked branch how its applications do. `regraft_forge::status` decides what to write.
 
-use super::link::{Link, Retry, Trouble, Work, locked};
+use super::link::{ForgeFailure, Link, Retry, Work, locked};
 use crate::serve::git::Loaded;
 use crate::serve::live::Follower;
 use futures::FutureExt as _;
@@ -54,9 +54,9 @@ pub(super) async fn run(link: &Link, mut follower: Follower, budget: &Mutex<Budg
         match write(link, &mut board, judged, budget).await {
             Ok(Calls::None) => {}
             Ok(Calls::Succeeded) => retry.succeeded(),
-            Err(trouble) => retry.failed(trouble),
+            Err(failure) => retry.failed(failure),
         }
-        link.report(Work::Statuses, retry.trouble.as_ref());
+        link.report(Work::Statuses, retry.failure.as_ref());
     }
 }
 
@@ -71,7 +71,7 @@ async fn write(
     board: &mut Board,
     judged: &Judged,
     budget: &Mutex<Budget>,
-) -> Result<Calls, Trouble> {
+) -> Result<Calls, ForgeFailure> {
     let head = judged.loaded.revision.clone();
     let mut calls = Calls::None;
     if *board.head() != head {
@@ -100,11 +100,11 @@ async fn write(
         match written.await {
             // One status that the forge objects to must not hold up the others. A token without the right fails at the
             // summary, which is retried.
-            Err(trouble) if trouble.is_objection && !is_summary => {
+            Err(failure) if failure.is_objection && !is_summary => {
                 board.written(&next);
-                return Err(trouble);
+                return Err(failure);
             }
-            Err(trouble) => return Err(trouble),
+            Err(failure) => return Err(failure),
             Ok(()) => board.written(&next),
         }
         calls = Calls::Succeeded;

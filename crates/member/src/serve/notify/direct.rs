@@ -3,7 +3,7 @@
 use super::attempt::attempt;
 use regraft_config::MemberConfig;
 use regraft_model::time::Timestamp;
-use regraft_notify::{Due, Fault, Message, Receiver, Record, Topic, Words};
+use regraft_notify::{Due, MemberFault, Message, Receiver, Record, Topic, Words};
 use regraft_outbound::Retry;
 use regraft_process::clock;
 use std::collections::BTreeMap;
@@ -28,18 +28,18 @@ pub(in crate::serve) async fn last_words(config: &MemberConfig, why: &str, next:
         why: why.to_owned(),
         next: format!("someone must {next}"),
     };
-    let fault = Fault::new(&format!("{}/stopped", config.member), &words, clock::now());
+    let fault = MemberFault::new(&format!("{}/stopped", config.member), &words, clock::now());
     let file = config.data_dir.join(PAGED_FILE);
     send_hourly(&file, &config.cluster, &config.notifications, &fault).await;
 }
 
 /// Counts the hour for each receiver: a chat that takes the page must not silence a pager that missed it.
-async fn send_hourly(file: &Path, trio: &str, receivers: &[Receiver], fault: &Fault) {
+async fn send_hourly(file: &Path, trio: &str, receivers: &[Receiver], fault: &MemberFault) {
     let paged = std::fs::read(file)
         .ok()
         .and_then(|it| serde_json::from_slice(&it).ok());
     let mut paged: BTreeMap<String, Timestamp> = paged.unwrap_or_default();
-    paged.retain(|_, at| (*at..at.plus(Fault::QUIET)).contains(&fault.seen_at));
+    paged.retain(|_, at| (*at..at.plus(MemberFault::QUIET)).contains(&fault.seen_at));
     let due = receivers.iter().filter(|it| !paged.contains_key(&it.name));
     let due: Vec<&Receiver> = due.collect();
     let before = paged.len();
@@ -59,7 +59,7 @@ async fn send_hourly(file: &Path, trio: &str, receivers: &[Receiver], fault: &Fa
 pub(super) async fn send(
     trio: &str,
     receivers: Vec<&Receiver>,
-    fault: &Fault,
+    fault: &MemberFault,
 ) -> Vec<(String, bool)> {
     let (subject, now) = (fault.subject(), clock::now());
     let topic = Topic {
@@ -72,7 +72,7 @@ pub(super) async fn send(
         return Vec::new();
     };
     // Nobody sends it to Alertmanager again.
-    message.lasts = Fault::QUIET;
+    message.lasts = MemberFault::QUIET;
     let routed = receivers
         .into_iter()
         .filter(|it| it.routes.iter().any(|route| route.takes(topic)));
@@ -128,7 +128,8 @@ mod tests {
             routes: vec![Route::from_severity(Severity::Critical)],
         });
         for (minute, expected) in [(0, [1, 0]), (1, [1, 1]), (2, [1, 1]), (60, [2, 1])] {
-            let fault = Fault::new("1/stopped", &Words::default(), Timestamp(minute * 60_000));
+            let fault =
+                MemberFault::new("1/stopped", &Words::default(), Timestamp(minute * 60_000));
             send_hourly(&dir.path().join(PAGED_FILE), "prod", &receivers, &fault).await;
             let accepted = |path| {
                 inbox

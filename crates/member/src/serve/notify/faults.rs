@@ -4,7 +4,7 @@ use super::{FAULTS, direct};
 use crate::serve::member::Member;
 use crate::serve::memos::{self, Unwritten};
 use regraft_model::time::Timestamp;
-use regraft_notify::{Fault, Style, Subjects, Words};
+use regraft_notify::{MemberFault, Style, Subjects, Words};
 use regraft_process::clock;
 use regraft_state::store::ReadError;
 use serde::de::IgnoredAny;
@@ -22,9 +22,9 @@ const ROUND_GAP: Duration = Duration::from_secs(5);
 
 /// The faults that wait for [`relay`]. Clones share them.
 #[derive(Clone, Default)]
-pub(in crate::serve) struct Faults(Arc<(Mutex<BTreeMap<String, Fault>>, Notify)>);
+pub(in crate::serve) struct MemberFaults(Arc<(Mutex<BTreeMap<String, MemberFault>>, Notify)>);
 
-impl Faults {
+impl MemberFaults {
     /// Takes a fault of the engine. It never waits.
     pub(in crate::serve) fn report(&self, subject: &str, message: &str) {
         let words = Words {
@@ -33,10 +33,10 @@ impl Faults {
             next: "someone must read \"What pages a person\" in docs/run/troubleshooting.md."
                 .to_owned(),
         };
-        self.keep(Fault::new(subject, &words, clock::now()));
+        self.keep(MemberFault::new(subject, &words, clock::now()));
     }
 
-    fn keep(&self, fault: Fault) {
+    fn keep(&self, fault: MemberFault) {
         let mut waiting = self.waiting();
         if waiting.len() < FAULTS_MAX {
             waiting.entry(fault.key.clone()).or_insert(fault);
@@ -44,7 +44,7 @@ impl Faults {
         self.0.1.notify_one();
     }
 
-    fn waiting(&self) -> MutexGuard<'_, BTreeMap<String, Fault>> {
+    fn waiting(&self) -> MutexGuard<'_, BTreeMap<String, MemberFault>> {
         self.0.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -56,7 +56,7 @@ pub(super) async fn relay(member: Arc<Member>) {
     loop {
         member.faults.0.1.notified().await;
         let faults = std::mem::take(&mut *member.faults.waiting());
-        delivered.retain(|_, at| clock::now() < at.plus(Fault::QUIET));
+        delivered.retain(|_, at| clock::now() < at.plus(MemberFault::QUIET));
         for (key, mut fault) in faults {
             let reported = fault.clone();
             fault.words.why = format!("Member {}: {}", member.config.member, fault.words.why);
@@ -76,7 +76,7 @@ pub(super) async fn relay(member: Arc<Member>) {
                 .into_iter()
                 .filter(|(_, is_delivered)| *is_delivered);
             delivered.extend(reached.map(|(name, _)| ((key.clone(), name), fault.seen_at)));
-            if !is_whole && clock::now() < fault.seen_at.plus(Fault::QUIET) {
+            if !is_whole && clock::now() < fault.seen_at.plus(MemberFault::QUIET) {
                 member.faults.keep(reported);
             }
         }
@@ -100,8 +100,9 @@ fn is_due(delivered_at: Option<&mut Timestamp>, style: Style, seen_at: Timestamp
 pub(super) async fn standing(member: &Member) -> Result<Subjects, ReadError> {
     let mut subjects = Subjects::new();
     for (memo, kept) in memos::list::<serde_json::Value>(member, FAULTS)? {
-        let fault = serde_json::from_value::<Fault>(kept.value).ok();
-        let is_standing = |it: &Fault| clock::now().0 < it.seen_at.plus(Fault::QUIET).0 + RENEW_MS;
+        let fault = serde_json::from_value::<MemberFault>(kept.value).ok();
+        let is_standing =
+            |it: &MemberFault| clock::now().0 < it.seen_at.plus(MemberFault::QUIET).0 + RENEW_MS;
         if let Some(fault) = fault.filter(is_standing) {
             subjects.insert(fault.key.clone(), fault.subject());
         } else if let Err(error) = memos::delete(member, &memo, kept.revision).await {
@@ -111,14 +112,14 @@ pub(super) async fn standing(member: &Member) -> Result<Subjects, ReadError> {
     Ok(subjects)
 }
 
-async fn store(member: &Member, fault: &Fault) -> Result<(), Unwritten> {
+async fn store(member: &Member, fault: &MemberFault) -> Result<(), Unwritten> {
     let unreadable = |error: ReadError| Unwritten::Failed(error.to_string());
     if member.leads() {
         // A leader that cannot read the state notifies nobody.
         member.follow().map_err(unreadable)?;
     }
     let memo = format!("{FAULTS}{}", fault.key);
-    let known = memos::get::<Fault>(member, &memo).map_err(unreadable)?;
+    let known = memos::get::<MemberFault>(member, &memo).map_err(unreadable)?;
     let is_covered = match &known {
         Some(known) => fault.seen_at.millis_since(known.value.seen_at) < RENEW_MS,
         None => {

@@ -16,7 +16,7 @@ mod lane;
 mod ledger;
 
 pub(super) use direct::last_words;
-pub(super) use faults::Faults;
+pub(super) use faults::MemberFaults;
 
 use super::member::Member;
 use super::memos;

@@ -1,7 +1,7 @@
 //! Notifies open pages that something changed. One task does it for all of them.
 
 use super::beat;
-use super::viewers::{Troubles, Viewers};
+use super::viewers::{RepositoryReports, Viewers};
 use crate::serve::live::Follower;
 use crate::serve::member::Member;
 use crate::serve::{admin, documents};
@@ -23,7 +23,7 @@ const BEAT_PERIOD_MS: i64 = 5000;
 /// A lost majority or a new leader shows within this time.
 const LOOK_PERIOD: Duration = Duration::from_millis(250);
 /// How often the engine and the leader are asked about repositories.
-const TROUBLES_PERIOD: Duration = Duration::from_secs(5);
+const REPORTS_PERIOD: Duration = Duration::from_secs(5);
 
 /// Enough of each incident to see that its story went on.
 type Marks = BTreeMap<IncidentId, (Phase, Option<Step>)>;
@@ -39,7 +39,7 @@ pub(super) fn publish(
         tokio::select! {
             () = beats(&member, &viewers) => {}
             () = changes(&viewers, follower, known) => {}
-            () = troubles(&member, &viewers) => {}
+            () = reports(&member, &viewers) => {}
         }
     }
 }
@@ -86,8 +86,8 @@ async fn changes(viewers: &Viewers, mut follower: Follower, mut known: Marks) {
     }
 }
 
-async fn troubles(member: &Member, viewers: &Viewers) {
-    let (mut last_sent, mut ticker) = (None, clock::ticker(TROUBLES_PERIOD));
+async fn reports(member: &Member, viewers: &Viewers) {
+    let (mut last_sent, mut ticker) = (None, clock::ticker(REPORTS_PERIOD));
     loop {
         ticker.tick().await;
         let report = member.engine.report().await;
@@ -97,8 +97,8 @@ async fn troubles(member: &Member, viewers: &Viewers) {
         refused.retain(|it| it.problem.is_some());
         let messages: Vec<String> = refused.iter().map(|it| it.message.clone()).collect();
         let found = (messages, report.problems.clone());
-        let troubles = Arc::new(Troubles { report, refused });
-        viewers.troubles.send_replace(Some(troubles));
+        let reports = Arc::new(RepositoryReports { report, refused });
+        viewers.reports.send_replace(Some(reports));
         if last_sent.replace(found.clone()).unwrap_or_default() != found {
             send(viewers, News::Changed(Arc::default()));
         }

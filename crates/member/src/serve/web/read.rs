@@ -43,7 +43,7 @@ impl Dashboard {
             Question::Targets(filter, window) => {
                 let mut page =
                     viewers.read(rights, |view, board| board.targets(view, &filter, window));
-                let report = &viewers.troubles().await.report;
+                let report = &viewers.reports().await.report;
                 for row in page.items.iter_mut().filter(|_| rights.sees_all()) {
                     row.target.configuration = report.refused(&row.target.repository);
                 }
@@ -110,16 +110,16 @@ impl Dashboard {
     }
 
     async fn overview(&self, viewers: &Viewers, rights: &Rights) -> Value {
-        let (member, troubles) = (&*self.member, viewers.troubles().await);
+        let (member, reports) = (&*self.member, viewers.reports().await);
         let (overview, mut repositories) = viewers.read(rights, |view, board| {
-            let repositories = documents::repositories(view, member, Some(&troubles.report));
+            let repositories = documents::repositories(view, member, Some(&reports.report));
             (board.overview(view), repositories)
         });
         for own in repositories
             .iter_mut()
             .filter(|it| it.problem.is_none() && rights.sees_all())
         {
-            if let Some(refused) = troubles.refused.iter().find(|it| it.name == own.name) {
+            if let Some(refused) = reports.refused.iter().find(|it| it.name == own.name) {
                 own.problem.clone_from(&refused.problem);
                 own.message.clone_from(&refused.message);
             }
@@ -140,7 +140,7 @@ impl Dashboard {
         rights: &Rights,
         name: &ApplicationName,
     ) -> Result<Value, Refusal> {
-        let troubles = viewers.troubles().await;
+        let reports = viewers.reports().await;
         let may = viewers.read_all(|view, _| rights.permissions(view, name));
         let found = viewers.read(rights, |view, board| {
             let retiring = || Some(&view.retiring.get(name)?.application);
@@ -162,7 +162,7 @@ impl Dashboard {
                 suspended: regraft_api::suspended(view, application).map(|it| it.why),
                 suspension: view.suspension_of(name).cloned(),
                 targets: board.targets(view, &targets, TARGETS),
-                problems: troubles
+                problems: reports
                     .report
                     .problems_in(&application.repository, &application.path),
                 incidents: board.incidents(view, &incidents, INCIDENTS).items,

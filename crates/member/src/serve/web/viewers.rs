@@ -29,7 +29,7 @@ pub(super) struct Viewers {
     sorted: Mutex<Sorted>,
     asked_at_ms: AtomicI64,
     pub(super) news: broadcast::Sender<News>,
-    pub(super) troubles: watch::Sender<Option<Arc<Troubles>>>,
+    pub(super) reports: watch::Sender<Option<Arc<RepositoryReports>>>,
     /// With the time at which the members were asked.
     pub(super) clusters: tokio::sync::Mutex<Option<(Timestamp, Vec<ClusterDocument>)>>,
 }
@@ -44,7 +44,7 @@ struct Sorted {
 
 /// What the engine and the leader know of repositories, beyond the state.
 #[derive(Default)]
-pub(super) struct Troubles {
+pub(super) struct RepositoryReports {
     pub(super) report: ReportDocument,
     /// The repositories whose newest commit the leader refuses.
     pub(super) refused: Vec<RepositoryDocument>,
@@ -68,7 +68,7 @@ impl Dashboard {
             }),
             asked_at_ms: AtomicI64::new(now_ms),
             news: broadcast::Sender::new(NEWS_QUEUE),
-            troubles: watch::Sender::new(None),
+            reports: watch::Sender::new(None),
             clusters: tokio::sync::Mutex::default(),
         });
         *known = Arc::downgrade(&viewers);
@@ -118,9 +118,9 @@ impl Viewers {
         read(view, board)
     }
 
-    pub(super) async fn troubles(&self) -> Arc<Troubles> {
-        let mut troubles = self.troubles.subscribe();
-        let known = tokio::time::timeout(REPORT_BOUND, troubles.wait_for(Option::is_some)).await;
+    pub(super) async fn reports(&self) -> Arc<RepositoryReports> {
+        let mut reports = self.reports.subscribe();
+        let known = tokio::time::timeout(REPORT_BOUND, reports.wait_for(Option::is_some)).await;
         let known = known.ok().and_then(Result::ok);
         known.and_then(|it| it.clone()).unwrap_or_default()
     }

@@ -59,7 +59,7 @@ fn every_memo_keeps_its_fields() {
     };
     check_kept::<regraft_notify::Record>(memos("notify/told/"));
     check_kept::<Timestamp>(memos("notify/since/"));
-    check_kept::<regraft_notify::Fault>(memos("notify/faults/"));
+    check_kept::<regraft_notify::MemberFault>(memos("notify/faults/"));
     check_kept::<regraft_forge::proposal::Record>(memos("forge/pull/"));
     check_kept::<regraft_web::Record>(memos("web/session/"));
     check_kept::<regraft_web::Record>(memos("web/link/"));

@@ -22,6 +22,7 @@ impl Fleet {
         self.status("eu", name).traffic.changes[0].in_effect = Some(InEffect {
             from: at(from),
             until: at(until),
+            is_in_place: false,
         });
         self
     }
@@ -230,6 +231,7 @@ fn a_release_that_opens_the_first_connections_to_a_changed_service_is_not_pushed
     change.in_effect = Some(InEffect {
         from: at(-80),
         until: at(-80),
+        is_in_place: false,
     });
     let release = ObjectChange {
         object: DEPLOYMENT.key("shop", "cart"),
@@ -272,8 +274,8 @@ fn a_failure_explains_no_work_that_had_stopped_long_before() {
 
 #[test]
 fn settings_that_reach_the_running_pods_of_a_callee_are_no_slow_restart() {
-    shop()
-        .counted("api")
-        .rolled_out("cart", [-5, -5, 85])
-        .check(&["api: revert cart"]);
+    let mut fleet = shop().counted("api").rolled_out("cart", [-5, -5, 85]);
+    let change = &mut fleet.status("eu", "cart").traffic.changes[0];
+    change.in_effect.as_mut().unwrap().is_in_place = true;
+    fleet.check(&["api: revert cart"]);
 }

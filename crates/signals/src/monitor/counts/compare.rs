@@ -5,7 +5,7 @@
 
 use libm::log;
 use regraft_model::impact::{Impact, ImpactStage};
-use regraft_model::measure::{COUNTER_MEMORY, Count, STEPS_AN_INTERVAL};
+use regraft_model::measure::{COUNTER_MEMORY, Count, LONGEST_SCRAPE, STEPS_AN_INTERVAL};
 use regraft_model::{Seconds, Timestamp};
 use std::mem::discriminant;
 use std::ops::Range;
@@ -13,7 +13,7 @@ use std::ops::Range;
 /// The evidence, in nats, for a change at one given moment, and for its end.
 const CHANGE_NATS: f64 = 7.0;
 const END_NATS: f64 = 4.0;
-/// The least harm: so many answers, and this share of all beyond the usual one.
+/// The least decline: so many answers, and this share of all beyond the usual one.
 const MIN_ANSWERS: f64 = 5.0;
 const MIN_SHARE: f64 = 0.005;
 /// The baseline is at most so long, and at least so long.
@@ -23,12 +23,10 @@ const MIN_BASELINE_S: f64 = 30.0;
 const QUIET_S: f64 = 60.0;
 /// Three bursts that begin within this time of each other are one failure.
 const MAX_PERIOD_S: f64 = 90.0;
-/// The size of a harm is that of this last time.
+/// The size of a decline is that of this last time.
 const RECENT_S: f64 = 120.0;
 /// Most ended failures that a search looks behind.
 const MAX_EPISODES: usize = 4;
-/// The longest usual time between two scrapes.
-const MAX_SCRAPE_S: f64 = 60.0;
 /// Traffic changes by about this share within minutes, beyond chance.
 const DRIFT: f64 = 0.08;
 /// Traffic is lost if less than this share is left, of at least so many expected requests.
@@ -59,7 +57,7 @@ pub(super) struct Point {
 
 /// A change for the worse that goes on.
 #[derive(Clone, Debug)]
-pub(super) struct Harm {
+pub(super) struct Decline {
     pub(super) shape: Shape,
     /// It began between these two.
     pub(super) not_before: Timestamp,
@@ -125,12 +123,12 @@ struct Rise<'a> {
 }
 
 /// All that is wrong with the answers.
-pub(super) fn answers(points: &[Point]) -> Vec<Harm> {
+pub(super) fn answers(points: &[Point]) -> Vec<Decline> {
     let failures = Rise::find(points, |point| point.failed);
     let failures = failures.filter(|rise| rise.now().share() >= 2.0 * rise.before().share());
     let rejected = |bad: Bad, are_refusals| {
         let rise = Rise::find(points, bad).filter(Rise::has_rejections)?;
-        Some(rise.harm(Shape::Rejections {
+        Some(rise.decline(Shape::Rejections {
             nats: rise.replaces_successes(),
             are_refusals,
         }))
@@ -147,35 +145,39 @@ pub(super) fn answers(points: &[Point]) -> Vec<Harm> {
         });
     let loss = loss(points);
     // A crawler may have come first.
-    if let Some((harm, loss)) = rejections.as_mut().zip(loss.as_ref())
-        && harm.since < loss.not_before
+    if let Some((decline, loss)) = rejections.as_mut().zip(loss.as_ref())
+        && decline.since < loss.not_before
     {
-        (harm.not_before, harm.since) = (loss.not_before, loss.since);
+        (decline.not_before, decline.since) = (loss.not_before, loss.since);
     }
-    let failures = failures.map(|rise| rise.harm(Shape::Failures));
+    let failures = failures.map(|rise| rise.decline(Shape::Failures));
     [failures, refusals, rejections, loss]
         .into_iter()
         .flatten()
         .collect()
 }
 
-/// Judges a harm that began in a restart by the other scrapes. The restart's own failures say nothing about its release.
-pub(super) fn without_restart(points: &[Point], harm: Harm, restart: &Range<Timestamp>) -> Harm {
+/// Judges a decline that began in a restart by the other scrapes. The restart's own failures say nothing about its release.
+pub(super) fn without_restart(
+    points: &[Point],
+    decline: Decline,
+    restart: &Range<Timestamp>,
+) -> Decline {
     let (during, others): (Vec<Point>, Vec<Point>) = points
         .iter()
         .partition(|point| point.at > restart.start && point.began() < restart.end);
     let Some(last) = during.last() else {
-        return harm;
+        return decline;
     };
     match answers(&others)
         .into_iter()
-        .find(|other| other.shape.is_like(harm.shape))
+        .find(|other| other.shape.is_like(decline.shape))
     {
         Some(later) if later.not_before > last.at => later,
-        Some(_) => harm,
-        None => Harm {
+        Some(_) => decline,
+        None => Decline {
             is_steady: false,
-            ..harm
+            ..decline
         },
     }
 }
@@ -202,7 +204,7 @@ pub(super) fn continues(points: &[Point], impact: &Impact) -> bool {
 }
 
 /// Successes that have stopped.
-fn loss(points: &[Point]) -> Option<Harm> {
+fn loss(points: &[Point]) -> Option<Decline> {
     let good = |points: &[Point]| Sum::of(points, |_| 0.0);
     let mean = good(points).good_rate();
     let start = 1 + points.iter().rposition(|point| {
@@ -215,7 +217,7 @@ fn loss(points: &[Point]) -> Option<Harm> {
         .reduce(f64::min)?;
     let expected = usual * now.seconds;
     let next = points.get(start)?;
-    (expected >= MIN_LOST && now.good < LEFT * expected).then(|| Harm {
+    (expected >= MIN_LOST && now.good < LEFT * expected).then(|| Decline {
         shape: Shape::Loss,
         not_before: last.began(),
         since: if next.is_unseen {
@@ -237,7 +239,7 @@ fn loss(points: &[Point]) -> Option<Harm> {
 }
 
 /// A steady part of the requests that has not arrived since a moment, as if one of several hosts or paths were lost.
-pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Harm> {
+pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Decline> {
     let (before, after) = points.split_at(points.partition_point(|point| point.at <= since));
     let (before, after) = (baseline(before)?, after.get(1..)?);
     let all = |points: &[Point]| Sum::of(points, |point| point.failed + point.turned_away());
@@ -250,7 +252,7 @@ pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Harm> {
         .reduce(f64::max)?;
     let variance = usual / all(after).seconds.max(1.0) + DRIFT * usual * DRIFT * usual;
     let (until, lost) = (after.last()?.at, usual - now);
-    (lost * lost.abs() > 2.0 * END_NATS * variance).then(|| Harm {
+    (lost * lost.abs() > 2.0 * END_NATS * variance).then(|| Decline {
         shape: Shape::Loss,
         not_before: since,
         since,
@@ -265,7 +267,7 @@ pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Harm> {
 }
 
 /// A queue that has left its usual lengths, and does not drain. A level one holds dead letters, unless it `may_be_full`.
-pub(super) fn backlog(points: &[Point], may_be_full: bool) -> Option<Harm> {
+pub(super) fn backlog(points: &[Point], may_be_full: bool) -> Option<Decline> {
     let peak = |points: &[Point]| {
         points
             .iter()
@@ -282,7 +284,7 @@ pub(super) fn backlog(points: &[Point], may_be_full: bool) -> Option<Harm> {
     let first = points.get(start)?;
     let drains = length < 0.75 * peak(&points[start..])
         || (!may_be_full && last.waiting <= newest(points, RECENT_S)[0].waiting);
-    (length >= 2.0 * usual - f64::from(floor) + MIN_BACKLOG && !drains).then(|| Harm {
+    (length >= 2.0 * usual - f64::from(floor) + MIN_BACKLOG && !drains).then(|| Decline {
         shape: Shape::Backlog,
         not_before: points[start - 1].began(),
         since: first.at,
@@ -415,7 +417,8 @@ impl<'a> Rise<'a> {
         let is_one_target = pairs.all(|pair| {
             pair[0].span_s > 2.0 * step_s && (pair[0].span_s - pair[1].span_s).abs() <= step_s
         });
-        let longest_scrape_s = MAX_SCRAPE_S.min(f64::from(step_s) * STEPS_AN_INTERVAL as f64);
+        let longest_scrape_s =
+            (LONGEST_SCRAPE.0 as f64).min(f64::from(step_s) * STEPS_AN_INTERVAL as f64);
         if is_one_target {
             delay_s
         } else {
@@ -438,7 +441,7 @@ impl<'a> Rise<'a> {
         })
     }
 
-    fn harm(&self, shape: Shape) -> Harm {
+    fn decline(&self, shape: Shape) -> Decline {
         let (before, now, bad) = (self.before(), self.now(), self.bad);
         let (first, rate) = (self.points[0], now.bad / now.seconds);
         // The number of bad answers in the first scrape says for how long they had come.
@@ -446,7 +449,7 @@ impl<'a> Rise<'a> {
         let [least_s, most_s] =
             [-2.0, 2.0].map(|deviations| (count + deviations * (count.sqrt() + 0.5)) / rate);
         let (span_s, step_s) = (f64::from(first.span_s), f64::from(first.step_s));
-        // So does the number of successes: the harm may have been larger at first.
+        // So does the number of successes: the decline may have been larger at first.
         let well_s = f64::from(first.succeeded) / before.good_rate().max(f64::EPSILON);
         let last = *self
             .points
@@ -460,7 +463,7 @@ impl<'a> Rise<'a> {
         } else {
             "are turned away"
         };
-        Harm {
+        Decline {
             shape,
             not_before: earlier(
                 first.at,

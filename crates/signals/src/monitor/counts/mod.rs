@@ -1,11 +1,11 @@
 //! Compares the answers of each service after a moment with those before it, scrape by scrape.
 //!
 //! ```text
-//! Counts ──> points of each workload, by its pods and by its proxy ── compare ──> Harm ── releases nearby ──> Impact
+//! Counts ──> points of each workload, by its pods and by its proxy ── compare ──> Decline ── releases nearby ──> Impact
 //! ```
 //!
 //! Rates over minutes know the seasons, and blur an onset. Counts date it to seconds, and know only the last hour. So they find a
-//! small harm only beside a release, and leave other server errors to the rates.
+//! small decline only beside a release, and leave other server errors to the rates.
 //! Guarantees: the restart of a release is never confirmed. An impact keeps its baseline until it ends, for at most a day.
 
 mod compare;
@@ -13,7 +13,7 @@ mod compare;
 mod tests;
 
 use super::rows::{by_workload, split_hash};
-use compare::{Harm, Point, Shape};
+use compare::{Decline, Point, Shape};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange};
 use regraft_model::measure::{Count, Counts, Series};
 use regraft_model::{ObjectKey, Seconds, Timestamp};
@@ -52,7 +52,7 @@ pub struct Counters {
     proxies: BTreeSet<String>,
 }
 
-/// What decides whether the harm of a workload counts.
+/// What decides whether the decline of a workload counts.
 pub struct CountContext<'a> {
     /// How long an impact must last.
     pub confirm_for: Seconds,
@@ -260,7 +260,7 @@ impl Track {
         context: &CountContext<'_>,
         proxies: Option<&BTreeSet<String>>,
     ) {
-        let mut harms = match view {
+        let mut declines = match view {
             View::Queue => {
                 let may_be_full = self.impact.iter().any(|known| {
                     known.stage == ImpactStage::Confirmed
@@ -271,9 +271,9 @@ impl Track {
                 Vec::from_iter(compare::backlog(&self.points, may_be_full))
             }
             View::Pods | View::Proxy => {
-                let dated = |harm| match context.restart_at(&harm) {
-                    Some(restart) => compare::without_restart(&self.points, harm, &restart),
-                    None => harm,
+                let dated = |decline| match context.restart_at(&decline) {
+                    Some(restart) => compare::without_restart(&self.points, decline, &restart),
+                    None => decline,
                 };
                 compare::answers(&self.points)
                     .into_iter()
@@ -289,13 +289,14 @@ impl Track {
                 .map(|known| (known.since, f64::from(known.size)))
                 .chain(context.rerouted_at().map(|at| (at, 0.0)));
             // A smaller loss after a repair is the evening's.
-            harms.extend(onsets.find_map(|(since, size)| {
-                compare::partial_loss(&self.points, since).filter(|harm| harm.share >= 0.75 * size)
+            declines.extend(onsets.find_map(|(since, size)| {
+                compare::partial_loss(&self.points, since)
+                    .filter(|decline| decline.share >= 0.75 * size)
             }));
         }
-        let impacts = harms.iter().filter_map(|harm| {
-            let mut impact = context.impact_of(harm, self.impact.as_ref())?;
-            impact.is_unrouted = harm.is_unrouted && proxies.is_some_and(|all| !all.is_empty());
+        let impacts = declines.iter().filter_map(|decline| {
+            let mut impact = context.impact_of(decline, self.impact.as_ref())?;
+            impact.is_unrouted = decline.is_unrouted && proxies.is_some_and(|all| !all.is_empty());
             impact.proxies = proxies.cloned().unwrap_or_default();
             Some(impact)
         });
@@ -346,22 +347,22 @@ impl CountContext<'_> {
     }
 
     /// The time around an onset in which a release had stopped its old pods, and had no new ones yet.
-    fn restart_at(&self, harm: &Harm) -> Option<Range<Timestamp>> {
+    fn restart_at(&self, decline: &Decline) -> Option<Range<Timestamp>> {
         let mut restarts = self.releases.iter().filter_map(|release| {
             let end = release.change.restarted_at().and(release.started_at)?;
             Some(release.change.at..end).filter(|restart| !restart.is_empty())
         });
         restarts.find(|restart| {
-            restart.start <= harm.since.plus(ObjectChange::SLACK)
-                && harm.not_before <= restart.end.plus(ObjectChange::SLACK)
+            restart.start <= decline.since.plus(ObjectChange::SLACK)
+                && decline.not_before <= restart.end.plus(ObjectChange::SLACK)
         })
     }
 
     /// A later restart may continue the failures of an earlier one. In a busy cluster, that doubt must end.
-    fn outlasts_restarts(&self, harm: &Harm, impact: &Impact) -> bool {
-        let due = harm.since.plus(self.confirm_for);
+    fn outlasts_restarts(&self, decline: &Decline, impact: &Impact) -> bool {
+        let due = decline.since.plus(self.confirm_for);
         let matters = |change: &ObjectChange| {
-            change.precedes(impact) || (change.at < due && harm.until < due.plus(LATER_RESTART))
+            change.precedes(impact) || (change.at < due && decline.until < due.plus(LATER_RESTART))
         };
         let mut releases = self
             .releases
@@ -370,34 +371,34 @@ impl CountContext<'_> {
         releases.all(|release| {
             release
                 .started_at
-                .is_some_and(|at| harm.until >= at.plus(START_UP))
+                .is_some_and(|at| decline.until >= at.plus(START_UP))
         })
     }
 
-    fn impact_of(&self, harm: &Harm, known: Option<&Impact>) -> Option<Impact> {
-        let kind = match harm.shape {
+    fn impact_of(&self, decline: &Decline, known: Option<&Impact>) -> Option<Impact> {
+        let kind = match decline.shape {
             Shape::Failures | Shape::Rejections { .. } => ImpactKind::Errors,
             Shape::Loss => ImpactKind::LostTraffic,
             Shape::Backlog => ImpactKind::StalledWork,
         };
         let mut impact = Impact {
-            size: harm.share.into(),
-            not_before: Some(harm.not_before),
-            likely_since: harm
+            size: decline.share.into(),
+            not_before: Some(decline.not_before),
+            likely_since: decline
                 .likely_since
-                .filter(|likely| likely.plus(Impact::RESTART) < harm.since),
+                .filter(|likely| likely.plus(Impact::RESTART) < decline.since),
             ..Impact::new(
                 kind,
                 ImpactStage::Beginning,
-                harm.since,
-                harm.evidence.clone(),
+                decline.since,
+                decline.evidence.clone(),
             )
         };
         let coincides = self
             .releases
             .iter()
             .any(|release| release.change.coincides_with(&impact));
-        if let Shape::Rejections { nats, are_refusals } = harm.shape {
+        if let Shape::Rejections { nats, are_refusals } = decline.shape {
             let was_certain = known.is_some_and(|known| {
                 known.has_dated_errors() && known.stage == ImpactStage::Confirmed
             });
@@ -406,7 +407,7 @@ impl CountContext<'_> {
             } else {
                 CERTAIN
             };
-            impact.is_uncertain = nats < needed || harm.is_redirected;
+            impact.is_uncertain = nats < needed || decline.is_redirected;
         }
         // A revert ends the change, and must not end the impact with it.
         let was_confirmed = known.is_some_and(|known| {
@@ -416,15 +417,15 @@ impl CountContext<'_> {
         });
         let has_release = was_confirmed || coincides;
         let is_watched = was_confirmed || self.is_failing || !self.releases.is_empty();
-        let is_notable = harm.share >= NOTABLE_SHARE;
-        let counts = match harm.shape {
+        let is_notable = decline.share >= NOTABLE_SHARE;
+        let counts = match decline.shape {
             Shape::Failures => {
                 has_release || self.has_just_released(&impact) || (is_watched && is_notable)
             }
             Shape::Rejections { nats, .. } => {
                 // The proxy's own answers may be meant for any of its services. A change of pods does not point to this one.
                 let is_own =
-                    !harm.is_unrouted || was_confirmed || self.has_changed_more_than_pods();
+                    !decline.is_unrouted || was_confirmed || self.has_changed_more_than_pods();
                 let needed = if is_watched && is_own {
                     REFUTED
                 } else {
@@ -438,12 +439,15 @@ impl CountContext<'_> {
             }
         };
         // The first reading may be a coarse one. It brings the workload into focus.
-        let has_lasted =
-            known.is_some() && harm.until >= harm.since.plus(self.confirm_for) && harm.is_steady;
-        let is_likely = !matches!(harm.shape, Shape::Rejections { nats, .. } if nats < LIKELY);
-        let goes_on = was_confirmed && known.is_some_and(|known| harm.not_before <= known.since);
+        let has_lasted = known.is_some()
+            && decline.until >= decline.since.plus(self.confirm_for)
+            && decline.is_steady;
+        let is_likely = !matches!(decline.shape, Shape::Rejections { nats, .. } if nats < LIKELY);
+        let goes_on = was_confirmed && known.is_some_and(|known| decline.not_before <= known.since);
         if goes_on
-            || (has_lasted && self.outlasts_restarts(harm, &impact) && (has_release || is_likely))
+            || (has_lasted
+                && self.outlasts_restarts(decline, &impact)
+                && (has_release || is_likely))
         {
             impact.stage = ImpactStage::Confirmed;
         }

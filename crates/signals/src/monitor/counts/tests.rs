@@ -22,6 +22,7 @@ fn release() -> [NearbyChange; 1] {
         in_effect: Some(InEffect {
             from: at(0),
             until: at(10),
+            is_in_place: false,
         }),
     };
     [NearbyChange {
@@ -302,11 +303,11 @@ fn the_failures_in_a_long_scrape_say_when_they_likely_began() {
         point.add(Count::Failed, failed);
         points.push(point.following(&points));
     }
-    let harm = &compare::answers(&points)[0];
-    assert!(harm.since > at(590), "{harm:?}");
+    let decline = &compare::answers(&points)[0];
+    assert!(decline.since > at(590), "{decline:?}");
     assert!(
-        (at(540)..at(555)).contains(&harm.likely_since.unwrap()),
-        "{harm:?}"
+        (at(540)..at(555)).contains(&decline.likely_since.unwrap()),
+        "{decline:?}"
     );
 }
 

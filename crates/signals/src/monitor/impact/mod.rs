@@ -1,16 +1,16 @@
 //! Detects an impact: errors, latency or lost traffic beyond a workload's baseline, by enough to matter to users.
 //!
 //! ```text
-//! row ──> a Track for each symptom ── beyond the floor? ── more than noise? ── not normal at this time? ──> Episode ──> Impact
-//!                                     symptom.rs           track.rs            Watch, usual.rs              stage.rs
+//! row ──> a Track for each indicator ── beyond the floor? ── more than noise? ── not normal at this time? ──> Episode ──> Impact
+//!                                     indicator.rs           track.rs            Watch, usual.rs              stage.rs
 //! ```
 //!
 //! Guarantees: a blip of less than one interval is never confirmed. An impact stays out of the baselines for a day, in history
 //! too. Stale metrics and load tests give no impact, and leave its kind unwatched. Assumptions: live rates span at most
 //! [`SCRAPES`] intervals.
 
+mod indicator;
 mod stage;
-mod symptom;
 mod track;
 mod usual;
 
@@ -19,12 +19,12 @@ pub(super) use usual::Recurring;
 use super::rows::{Pods, Row};
 use super::{Moment, Monitor, Service, WATCHED, Workload, is_fresh};
 use crate::metrics::{Band, Learning, Verdict};
+use indicator::Indicator;
 use regraft_model::ObjectKey;
 use regraft_model::impact::{Contrast, Impact, ImpactKind};
 use regraft_model::measure::{Metric, SCRAPES, Series};
 use regraft_model::time::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
-use symptom::Symptom;
 use track::{NORMAL_AFTER, Observation, Sample, Track};
 
 /// History has a sample for each span of this length, and its rates cover the span.
@@ -156,9 +156,9 @@ impl Monitor {
 impl ImpactTracker {
     pub(super) fn new([errors, latency, traffic]: [Recurring; 3]) -> Self {
         Self {
-            errors: Track::new(Symptom::Errors, errors),
-            latency: Track::new(Symptom::Latency, latency),
-            traffic: Track::new(Symptom::LostTraffic, traffic),
+            errors: Track::new(Indicator::Errors, errors),
+            latency: Track::new(Indicator::Latency, latency),
+            traffic: Track::new(Indicator::LostTraffic, traffic),
             rollout: None,
             requests_at: None,
             judged_at: None,
@@ -200,11 +200,11 @@ impl ImpactTracker {
         [&mut self.errors, &mut self.latency, &mut self.traffic]
     }
 
-    fn track_mut(&mut self, symptom: Symptom) -> &mut Track {
-        match symptom {
-            Symptom::Errors => &mut self.errors,
-            Symptom::Latency => &mut self.latency,
-            Symptom::LostTraffic => &mut self.traffic,
+    fn track_mut(&mut self, indicator: Indicator) -> &mut Track {
+        match indicator {
+            Indicator::Errors => &mut self.errors,
+            Indicator::Latency => &mut self.latency,
+            Indicator::LostTraffic => &mut self.traffic,
         }
     }
 
@@ -217,10 +217,10 @@ impl ImpactTracker {
             return;
         };
         for track in [&mut self.errors, &mut self.latency] {
-            let value = track.symptom.value(&older);
+            let value = track.indicator.value(&older);
             if let Some((episode, value)) = track.episode.as_mut().zip(value)
                 && *rolled_out_at <= episode.since.plus(context.window())
-                && episode.is_shared_by(track.symptom, value)
+                && episode.is_shared_by(track.indicator, value)
             {
                 episode.contrast = Contrast::OldPodsToo;
             }
@@ -242,11 +242,11 @@ impl Service {
         };
         let context = &workload.impact;
         self.impact.is_overloaded = self.is_overloaded(row);
-        for symptom in Symptom::ALL {
-            if let Some(value) = symptom.value(row) {
+        for indicator in Indicator::ALL {
+            if let Some(value) = indicator.value(row) {
                 let sample = sample(at, (value, requests), moment, context);
-                let observation = self.observation(symptom, sample, workload);
-                self.impact.track_mut(symptom).judge(&observation);
+                let observation = self.observation(indicator, sample, workload);
+                self.impact.track_mut(indicator).judge(&observation);
             }
         }
         self.impact.compare_versions(pods, context);
@@ -286,7 +286,7 @@ impl Service {
                 is_normal: false,
                 ..sample(at, (0.0, 0.0), moment, context)
             };
-            let observation = self.observation(Symptom::LostTraffic, sample, workload);
+            let observation = self.observation(Indicator::LostTraffic, sample, workload);
             self.impact.traffic.judge(&observation);
         }
         if self.impact.traffic.has_impact_at(at) {
@@ -297,7 +297,7 @@ impl Service {
     /// A sample with all that the other detectors know about it.
     fn observation<'a>(
         &self,
-        symptom: Symptom,
+        indicator: Indicator,
         sample: Sample,
         workload: &'a Workload,
     ) -> Observation<'a> {
@@ -309,12 +309,12 @@ impl Service {
             sample,
             context,
             latency_ratio: workload.thresholds.latency.into(),
-            expected: match symptom {
-                Symptom::Errors => seasonal(Metric::Errors).and_then(|errors| {
+            expected: match indicator {
+                Indicator::Errors => seasonal(Metric::Errors).and_then(|errors| {
                     let requests = self.watch.band(index_of(Metric::Requests), at)?.middle;
                     (requests > 0.0).then(|| errors / requests)
                 }),
-                Symptom::Latency => [
+                Indicator::Latency => [
                     seasonal(Metric::Latency),
                     self.regression.warm_up_latency(at),
                     self.latency_at_load(sample.requests),
@@ -322,9 +322,9 @@ impl Service {
                 .into_iter()
                 .flatten()
                 .reduce(f64::max),
-                Symptom::LostTraffic => seasonal(Metric::Requests),
+                Indicator::LostTraffic => seasonal(Metric::Requests),
             },
-            is_anomalous: self.is_anomalous(symptom, &sample),
+            is_anomalous: self.is_anomalous(indicator, &sample),
             has_incident: workload.learning == Learning::Frozen,
             warming_up_since: rolled_out_at
                 .filter(|since| at < since.plus(warm_up) && !self.impact.is_overloaded),
@@ -341,16 +341,18 @@ impl Service {
     }
 
     /// Whether the policy's detector finds the workload anomalous, and this value outside its band; none without a verdict.
-    fn is_anomalous(&self, symptom: Symptom, sample: &Sample) -> Option<bool> {
+    fn is_anomalous(&self, indicator: Indicator, sample: &Sample) -> Option<bool> {
         let band = |metric| self.watch.band(index_of(metric), sample.at);
         let is_above = |band: Band, value: f64| value > band.high;
         match &self.last.as_ref()?.2 {
             Verdict::Unknown(_) => None,
             Verdict::Usual { .. } => Some(false),
-            Verdict::Strange(_) => Some(match symptom {
-                Symptom::Errors => is_above(band(Metric::Errors)?, sample.value * sample.requests),
-                Symptom::Latency => is_above(band(Metric::Latency)?, sample.value),
-                Symptom::LostTraffic => sample.value < band(Metric::Requests)?.low,
+            Verdict::Strange(_) => Some(match indicator {
+                Indicator::Errors => {
+                    is_above(band(Metric::Errors)?, sample.value * sample.requests)
+                }
+                Indicator::Latency => is_above(band(Metric::Latency)?, sample.value),
+                Indicator::LostTraffic => sample.value < band(Metric::Requests)?.low,
             }),
         }
     }

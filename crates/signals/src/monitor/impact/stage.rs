@@ -9,7 +9,7 @@
 //! ```
 
 use super::ImpactContext;
-use super::symptom::Symptom;
+use super::indicator::Indicator;
 use regraft_model::impact::ImpactStage;
 use regraft_model::measure::SCRAPES;
 use regraft_model::time::Seconds;
@@ -36,11 +36,11 @@ pub(super) struct Shape(pub(super) [f64; SHAPE_SAMPLES]);
 
 impl Shape {
     /// Whether it falls as it does after an end.
-    pub(super) fn falls(self, symptom: Symptom) -> bool {
+    pub(super) fn falls(self, indicator: Indicator) -> bool {
         let [.., before, newest] = self.0;
-        let fall = match symptom {
-            Symptom::Latency => LATENCY_FALL,
-            Symptom::Errors | Symptom::LostTraffic => FALL,
+        let fall = match indicator {
+            Indicator::Latency => LATENCY_FALL,
+            Indicator::Errors | Indicator::LostTraffic => FALL,
         };
         newest < fall * before
     }
@@ -76,7 +76,7 @@ impl Shape {
     /// The stage that this shape proves, `age_ms` after the first bad sample.
     pub(super) fn proves(
         self,
-        symptom: Symptom,
+        indicator: Indicator,
         age_ms: i64,
         context: &ImpactContext,
     ) -> ImpactStage {
@@ -91,11 +91,11 @@ impl Shape {
             .saturating_sub(due_ms);
         let is_overdue = |intervals: i64| overdue_ms >= interval_ms.saturating_mul(intervals);
         let opens_early = is_overdue(-1) && context.interval >= LONG_INTERVAL;
-        match symptom {
+        match indicator {
             // A percentile shows a blip at its full height in all four samples.
-            Symptom::Latency if is_overdue(2) => ImpactStage::Confirmed,
-            Symptom::Latency if is_overdue(0) => ImpactStage::Lasting,
-            Symptom::Latency => ImpactStage::Beginning,
+            Indicator::Latency if is_overdue(2) => ImpactStage::Confirmed,
+            Indicator::Latency if is_overdue(0) => ImpactStage::Lasting,
+            Indicator::Latency => ImpactStage::Beginning,
             _ if is_overdue(1) && self.holds() => ImpactStage::Confirmed,
             _ if is_overdue(0) && (self.rises() || self.holds()) => ImpactStage::Lasting,
             _ if opens_early && self.grows() => ImpactStage::Lasting,

@@ -1,7 +1,7 @@
-//! Follows one symptom of one workload: decides when an impact begins, and when it ends.
+//! Follows one indicator of one workload: decides when an impact begins, and when it ends.
 
+use super::indicator::Indicator;
 use super::stage::{RISE, SHAPE_SAMPLES, Shape};
-use super::symptom::Symptom;
 use super::usual::{Hours, Recurring};
 use super::{ImpactContext, OVERLOAD_RATIO};
 use crate::metrics::Learning;
@@ -41,7 +41,7 @@ const NEVER_NORMAL_ERRORS: f64 = 0.25;
 /// Older pods share an impact from this part of its harm on.
 const SHARED_HARM: f64 = 0.5;
 
-/// The value of a symptom at one time.
+/// The value of an indicator at one time.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sample {
     pub(super) at: Timestamp,
@@ -77,10 +77,10 @@ pub(super) struct Observation<'a> {
     pub(super) warming_up_since: Option<Timestamp>,
 }
 
-/// One symptom of one workload.
+/// One indicator of one workload.
 #[derive(Clone, Debug)]
 pub(super) struct Track {
-    pub(super) symptom: Symptom,
+    pub(super) indicator: Indicator,
     /// The newest samples, oldest first.
     samples: VecDeque<Sample>,
     pub(super) hours: Hours,
@@ -109,8 +109,8 @@ pub(super) struct Episode {
 
 impl Episode {
     /// Whether pods with this value have the impact too.
-    pub(super) fn is_shared_by(&self, symptom: Symptom, value: f64) -> bool {
-        self.falling == 0 && symptom.harm(value, self.usual) >= SHARED_HARM * self.harm
+    pub(super) fn is_shared_by(&self, indicator: Indicator, value: f64) -> bool {
+        self.falling == 0 && indicator.harm(value, self.usual) >= SHARED_HARM * self.harm
     }
 
     /// Rates show an end within a few samples. Harm that falls for longer only shrinks.
@@ -124,9 +124,9 @@ impl Episode {
 }
 
 impl Track {
-    pub(super) fn new(symptom: Symptom, recurring: Recurring) -> Self {
+    pub(super) fn new(indicator: Indicator, recurring: Recurring) -> Self {
         Self {
-            symptom,
+            indicator,
             samples: VecDeque::new(),
             hours: Hours::default(),
             recurring,
@@ -139,13 +139,13 @@ impl Track {
         let episode = self.episode.filter(|episode| !episode.may_be_gap)?;
         let Sample { at, value, .. } = *self.samples.back()?;
         let usual = self.last_hour().map(|_| episode.usual);
-        let evidence = self.symptom.evidence(value, usual);
+        let evidence = self.indicator.evidence(value, usual);
         let impact = Impact {
-            size: self.symptom.size(value, episode.usual).into(),
+            size: self.indicator.size(value, episode.usual).into(),
             peak: episode.peak_size.into(),
             contrast: episode.contrast,
             ..Impact::new(
-                self.symptom.kind(),
+                self.indicator.kind(),
                 episode.stage(),
                 episode.since,
                 evidence,
@@ -157,10 +157,10 @@ impl Track {
     /// Its kind, if an impact would show.
     pub(super) fn watched(&self, now: Timestamp) -> Option<ImpactKind> {
         let newest = self.samples.back();
-        let is_watched = match self.symptom {
-            Symptom::Errors => true,
-            Symptom::Latency => newest.is_some_and(|sample| now <= sample.at.plus(GAP)),
-            Symptom::LostTraffic => {
+        let is_watched = match self.indicator {
+            Indicator::Errors => true,
+            Indicator::Latency => newest.is_some_and(|sample| now <= sample.at.plus(GAP)),
+            Indicator::LostTraffic => {
                 let is_busy = |(requests, sample): (f64, &Sample)| {
                     requests * f64::from(sample.window_s) >= WATCHED_REQUESTS_MIN
                 };
@@ -169,14 +169,14 @@ impl Track {
                     && !self.is_intermittent(now)
             }
         };
-        is_watched.then(|| self.symptom.kind())
+        is_watched.then(|| self.indicator.kind())
     }
 
     /// The worst normal value of the last hour or two.
     pub(super) fn last_hour(&self) -> Option<f64> {
         let normal = self.samples.iter().filter(|sample| sample.is_normal);
         let unsettled = || normal.map(|sample| sample.value).reduce(f64::max);
-        self.hours.worst(self.symptom).or_else(unsettled)
+        self.hours.worst(self.indicator).or_else(unsettled)
     }
 
     pub(super) fn has_impact_at(&self, at: Timestamp) -> bool {
@@ -230,14 +230,14 @@ impl Track {
     }
 
     fn learn_sample(&mut self, sample: Sample) {
-        let weight = match self.symptom {
-            Symptom::LostTraffic => 1.0,
+        let weight = match self.indicator {
+            Indicator::LostTraffic => 1.0,
             // Windows overlap.
-            Symptom::Errors | Symptom::Latency => sample.request_count() / SCRAPES as f64,
+            Indicator::Errors | Indicator::Latency => sample.request_count() / SCRAPES as f64,
         };
         if weight.is_normal() {
             self.hours
-                .learn(self.symptom, sample.at, sample.value, weight);
+                .learn(self.indicator, sample.at, sample.value, weight);
         }
     }
 
@@ -245,7 +245,7 @@ impl Track {
     fn is_interrupted(&self, last: &Sample, seen: &Observation<'_>) -> bool {
         let (at, context) = (seen.sample.at, seen.context);
         // Rates start low after a gap in the scrapes.
-        let may_start_low = self.symptom == Symptom::LostTraffic
+        let may_start_low = self.indicator == Indicator::LostTraffic
             && last.is_live
             && context.has_missed_reading(last.at, at);
         match self.episode {
@@ -257,15 +257,15 @@ impl Track {
 
     /// The episode that the newest sample begins.
     fn begin(&mut self, seen: &Observation<'_>) -> Option<Episode> {
-        let (symptom, Sample { at, value, .. }) = (self.symptom, seen.sample);
+        let (indicator, Sample { at, value, .. }) = (self.indicator, seen.sample);
         let before = self.usual(seen)?;
         let usual = self.or_expected(before, seen);
         let (harm, floor) = (
-            symptom.harm(value, usual),
-            symptom.floor(usual, seen.latency_ratio),
+            indicator.harm(value, usual),
+            indicator.floor(usual, seen.latency_ratio),
         );
         // A quiet service gets no request for minutes by chance.
-        let is_quiet = symptom == Symptom::LostTraffic
+        let is_quiet = indicator == Indicator::LostTraffic
             && usual * f64::from(seen.sample.window_s) < WATCHED_REQUESTS_MIN;
         if is_quiet || harm <= 0.0 || self.reach(usual, seen) < floor {
             return None;
@@ -274,7 +274,7 @@ impl Track {
         if self.is_noise(since, usual, seen) || !self.is_anomalous(usual, seen) {
             return None;
         }
-        let is_lost = symptom == Symptom::LostTraffic;
+        let is_lost = indicator == Indicator::LostTraffic;
         let recurs = harm <= RECURRING_RATIO * self.recurring.expects(at);
         if is_lost && (recurs || self.is_intermittent(since)) {
             self.recurring.record(since, harm);
@@ -303,19 +303,19 @@ impl Track {
 
     /// The episode after the newest sample; none if it is over.
     fn follow(&mut self, mut episode: Episode, seen: &Observation<'_>) -> Option<Episode> {
-        let (symptom, context, Sample { at, value, .. }) =
-            (self.symptom, seen.context, seen.sample);
+        let (indicator, context, Sample { at, value, .. }) =
+            (self.indicator, seen.context, seen.sample);
         let usual = self.or_expected(episode.before, seen);
         let is_large =
-            self.reach(usual, seen) >= HYSTERESIS * symptom.floor(usual, seen.latency_ratio);
+            self.reach(usual, seen) >= HYSTERESIS * indicator.floor(usual, seen.latency_ratio);
         // One good sample of a few requests is no end.
         if !is_large && episode.stage() != ImpactStage::Confirmed {
             return None;
         }
         let shape = self.shape(usual, seen);
-        (episode.usual, episode.harm) = (usual, symptom.harm(value, usual));
-        episode.peak_size = episode.peak_size.max(symptom.size(value, usual));
-        episode.falling = match (is_large, shape.falls(symptom)) {
+        (episode.usual, episode.harm) = (usual, indicator.harm(value, usual));
+        episode.peak_size = episode.peak_size.max(indicator.size(value, usual));
+        episode.falling = match (is_large, shape.falls(indicator)) {
             (false, _) => 1,
             (true, true) => episode.falling.saturating_add(1),
             (true, false) => 0,
@@ -324,13 +324,13 @@ impl Track {
             return Some(episode);
         }
         // The comparison of versions judges pods that warm up.
-        let may_warm_up = symptom == Symptom::Latency
+        let may_warm_up = indicator == Indicator::Latency
             && episode.contrast != Contrast::OldPodsToo
             && seen
                 .warming_up_since
                 .is_some_and(|since| since <= episode.since);
         let age_ms = at.millis_since(episode.since);
-        let stage = shape.proves(symptom, age_ms, context);
+        let stage = shape.proves(indicator, age_ms, context);
         // A gap in the scrapes lowers the rates of at most four samples.
         let outlasts_gap = episode.proven == ImpactStage::Confirmed && stage == episode.proven;
         let is_explained = context.is_unreachable || context.was_applied_before(episode.since);
@@ -342,7 +342,7 @@ impl Track {
             episode.proven = stage;
         }
         if shape.holds() && !episode.may_be_gap {
-            let is_lost = symptom == Symptom::LostTraffic;
+            let is_lost = indicator == Indicator::LostTraffic;
             self.recurring
                 .record(if is_lost { episode.since } else { at }, episode.harm);
         }
@@ -351,7 +351,7 @@ impl Track {
 
     /// The usual value by this track's own samples.
     fn usual(&self, seen: &Observation<'_>) -> Option<f64> {
-        if self.symptom == Symptom::LostTraffic {
+        if self.indicator == Indicator::LostTraffic {
             // The end of a surge loses nothing.
             let before = self.traffic_before(seen)?;
             let busiest = self.hours.peak();
@@ -366,7 +366,7 @@ impl Track {
                 .map(|sample| sample.value)
                 .reduce(f64::min)?;
             // The workload or this member may have started in the middle of an outage.
-            let is_outage = self.symptom == Symptom::Errors
+            let is_outage = self.indicator == Indicator::Errors
                 && (lowest >= NEVER_NORMAL_ERRORS || seen.has_incident);
             Some(if is_outage { 0.0 } else { lowest })
         })
@@ -393,21 +393,23 @@ impl Track {
     /// A usual value, or a worse one that the detector expects at this time.
     fn or_expected(&self, usual: f64, seen: &Observation<'_>) -> f64 {
         let expected = seen.expected.unwrap_or(usual);
-        self.symptom.worse(usual, expected).max(0.0)
+        self.indicator.worse(usual, expected).max(0.0)
     }
 
     fn shape(&self, usual: f64, seen: &Observation<'_>) -> Shape {
         Shape(std::array::from_fn(|index| {
             let value = self.value_before(SHAPE_SAMPLES - 1 - index, seen);
-            value.map_or(0.0, |value| self.symptom.harm(value, usual))
+            value.map_or(0.0, |value| self.indicator.harm(value, usual))
         }))
     }
 
     /// The harm to compare with the floor. A rate of errors is still diluted while it rises.
     fn reach(&self, usual: f64, seen: &Observation<'_>) -> f64 {
-        match self.symptom {
-            Symptom::Errors => self.shape(usual, seen).projected(),
-            Symptom::Latency | Symptom::LostTraffic => self.symptom.harm(seen.sample.value, usual),
+        match self.indicator {
+            Indicator::Errors => self.shape(usual, seen).projected(),
+            Indicator::Latency | Indicator::LostTraffic => {
+                self.indicator.harm(seen.sample.value, usual)
+            }
         }
     }
 
@@ -415,9 +417,9 @@ impl Track {
     fn first_bad(&self, usual: f64, floor: f64) -> Timestamp {
         let (mut since, mut next, mut is_ramp) = (Timestamp::default(), f64::INFINITY, false);
         for sample in self.samples.iter().rev() {
-            let harm = self.symptom.harm(sample.value, usual);
+            let harm = self.indicator.harm(sample.value, usual);
             is_ramp |= harm < HYSTERESIS * floor;
-            let rises = harm >= self.symptom.onset(usual) && RISE * harm <= next;
+            let rises = harm >= self.indicator.onset(usual) && RISE * harm <= next;
             if is_ramp && !rises && next.is_finite() {
                 break;
             }
@@ -438,19 +440,19 @@ impl Track {
         {
             // Overlapping windows hold the same requests.
             if counted_at.is_none_or(|later| later.millis_since(sample.at) >= apart_ms) {
-                let count = match self.symptom {
-                    Symptom::LostTraffic => usual * f64::from(sample.window_s),
-                    Symptom::Errors | Symptom::Latency => sample.request_count(),
+                let count = match self.indicator {
+                    Indicator::LostTraffic => usual * f64::from(sample.window_s),
+                    Indicator::Errors | Indicator::Latency => sample.request_count(),
                 };
                 requests += count;
-                harmed += count * self.symptom.harm(sample.value, usual);
+                harmed += count * self.indicator.harm(sample.value, usual);
                 counted_at = Some(sample.at);
             }
         }
-        let expected = match self.symptom {
-            Symptom::Latency => return requests < LATENCY_REQUESTS_MIN,
-            Symptom::LostTraffic => requests,
-            Symptom::Errors => {
+        let expected = match self.indicator {
+            Indicator::Latency => return requests < LATENCY_REQUESTS_MIN,
+            Indicator::LostTraffic => requests,
+            Indicator::Errors => {
                 let oldest = self.samples.front().map_or(0.0, Sample::request_count);
                 requests * (usual + UNSEEN_ERRORS / (self.hours.weight() + oldest))
             }
@@ -461,21 +463,21 @@ impl Track {
     /// Whether the newest value is beyond the workload's normal variation. The detector decides, except far from the baseline:
     /// it has no scale for a constant metric, and a forest answers only every five minutes.
     fn is_anomalous(&self, usual: f64, seen: &Observation<'_>) -> bool {
-        let (symptom, value) = (self.symptom, seen.sample.value);
-        let is_clear = match symptom {
-            Symptom::Errors => value >= CLEAR_ERRORS_RATIO * usual,
-            Symptom::Latency => value >= seen.latency_ratio * self.hours.peak().unwrap_or(usual),
-            Symptom::LostTraffic => {
+        let (indicator, value) = (self.indicator, seen.sample.value);
+        let is_clear = match indicator {
+            Indicator::Errors => value >= CLEAR_ERRORS_RATIO * usual,
+            Indicator::Latency => value >= seen.latency_ratio * self.hours.peak().unwrap_or(usual),
+            Indicator::LostTraffic => {
                 let lately = self.hours.lately().filter(|lately| *lately > 0.0);
-                symptom.harm(value, lately.unwrap_or(usual).min(usual)) >= CLEAR_LOST
+                indicator.harm(value, lately.unwrap_or(usual).min(usual)) >= CLEAR_LOST
             }
         };
         let is_beyond_last_hour = || {
             self.hours
-                .worst(symptom)
-                .is_some_and(|worst| match symptom {
-                    Symptom::Errors | Symptom::Latency => value >= ANOMALOUS_RATIO * worst,
-                    Symptom::LostTraffic => ANOMALOUS_RATIO * value <= worst,
+                .worst(indicator)
+                .is_some_and(|worst| match indicator {
+                    Indicator::Errors | Indicator::Latency => value >= ANOMALOUS_RATIO * worst,
+                    Indicator::LostTraffic => ANOMALOUS_RATIO * value <= worst,
                 })
         };
         is_clear || seen.is_anomalous.unwrap_or_else(is_beyond_last_hour)

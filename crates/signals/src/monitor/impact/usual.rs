@@ -1,6 +1,6 @@
-//! The usual values of one symptom: those of the last day, and harm that returns at the same time.
+//! The usual values of one indicator: those of the last day, and harm that returns at the same time.
 
-use super::symptom::Symptom;
+use super::indicator::Indicator;
 use regraft_model::time::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
@@ -37,12 +37,12 @@ pub(in super::super) struct Recurring(BTreeMap<i64, f32>);
 
 impl Hours {
     /// Learns a value with a weight above zero.
-    pub(super) fn learn(&mut self, symptom: Symptom, at: Timestamp, value: f64, weight: f64) {
+    pub(super) fn learn(&mut self, indicator: Indicator, at: Timestamp, value: f64, weight: f64) {
         let number = at.0.div_euclid(HOUR_MS);
         if let Some(hour) = self.0.back_mut().filter(|hour| hour.number >= number) {
             hour.weight += weight;
             hour.mean += (value - hour.mean) * weight / hour.weight;
-            hour.worst = symptom.worse(hour.worst, value);
+            hour.worst = indicator.worse(hour.worst, value);
             return;
         }
         if self.0.len() == HOURS {
@@ -79,9 +79,9 @@ impl Hours {
     }
 
     /// The worst value of the last two hours.
-    pub(super) fn worst(&self, symptom: Symptom) -> Option<f64> {
+    pub(super) fn worst(&self, indicator: Indicator) -> Option<f64> {
         let values = self.last().map(|hour| hour.worst);
-        values.reduce(|one, other| symptom.worse(one, other))
+        values.reduce(|one, other| indicator.worse(one, other))
     }
 
     /// The sum of all weights.

@@ -11,7 +11,7 @@ mod files;
 #[cfg(test)]
 mod tests;
 
-use super::link::{Link, Retry, Trouble, Work, locked};
+use super::link::{ForgeFailure, Link, Retry, Work, locked};
 use crate::serve::git;
 use crate::serve::live::Follower;
 use regraft_forge::Pull;
@@ -62,11 +62,11 @@ pub(super) async fn run(link: &Link, follower: Follower) {
                     listing.succeeded();
                     review_some(link, &follower, &pulls, &mut reviewed).await;
                 }
-                Err(trouble) => listing.failed(trouble),
+                Err(failure) => listing.failed(failure),
             }
             let mut retries =
                 std::iter::once(&listing).chain(reviewed.values().map(|it| &it.retry));
-            link.report(Work::DryRuns, retries.find_map(|it| it.trouble.as_ref()));
+            link.report(Work::DryRuns, retries.find_map(|it| it.failure.as_ref()));
         }
         clock::pause(PERIOD).await;
     }
@@ -100,12 +100,12 @@ async fn review_some(
                 known.interrupted_at = (coverage == Coverage::Interrupted).then(clock::instant);
                 known.retry.succeeded();
             }
-            Err(trouble) => known.retry.failed(trouble),
+            Err(failure) => known.retry.failed(failure),
         }
     }
 }
 
-async fn review(link: &Link, follower: &Follower, pull: &Pull) -> Result<Coverage, Trouble> {
+async fn review(link: &Link, follower: &Follower, pull: &Pull) -> Result<Coverage, ForgeFailure> {
     let (config, branch, number) = (link.repository.clone(), pull.branch.clone(), pull.number);
     let folder = link.member.config.data_dir.join(git::REVIEW_CLONES);
     let (builds, clone) = (
@@ -118,7 +118,7 @@ async fn review(link: &Link, follower: &Follower, pull: &Pull) -> Result<Coverag
         repository.replace_credentials(regraft_repo::Credentials::load(&config.credentials)?)?;
         files::examine(&mut repository, &builds, &branch)
     });
-    let examined = examined.await?.map_err(|error| Trouble {
+    let examined = examined.await?.map_err(|error| ForgeFailure {
         error: format!(
             "cannot review pull request {number}: {}",
             failure::chain(&error)

@@ -1,4 +1,4 @@
-//! The three symptoms that request metrics show, each with its floor and its words.
+//! The three indicators that request metrics show, each with its floor and its words.
 
 use super::super::rows::Row;
 use crate::metrics::figure;
@@ -17,7 +17,7 @@ const LOST_ONSET: f64 = 0.15;
 
 /// How a workload fails its users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Symptom {
+pub(super) enum Indicator {
     /// The value is the share of requests that fail.
     Errors,
     /// The value is the 95th percentile, in seconds.
@@ -26,7 +26,7 @@ pub(super) enum Symptom {
     LostTraffic,
 }
 
-impl Symptom {
+impl Indicator {
     pub(super) const ALL: [Self; 3] = [Self::Errors, Self::Latency, Self::LostTraffic];
 
     pub(super) fn kind(self) -> ImpactKind {

@@ -23,7 +23,7 @@ const LOOK: &str = "check the cluster's admission webhooks and quotas, and apply
 pub(super) type Request = (&'static str, &'static str);
 
 #[derive(Default)]
-pub(super) struct Troubles(Mutex<Known>);
+pub(super) struct Obstacles(Mutex<Known>);
 
 #[derive(Default)]
 struct Known {
@@ -35,7 +35,7 @@ struct Known {
     has_warned: bool,
 }
 
-impl Troubles {
+impl Obstacles {
     pub(super) fn failed(
         &self,
         cluster: &ClusterName,
