@@ -153,6 +153,7 @@ impl Engine {
         for (status, application) in own {
             workloads.extend(status.traffic.services.iter().map(|service| {
                 let context = CountContext {
+                    namespace: &service.workload.namespace,
                     confirm_for: application.policy.confirm_for,
                     releases: measured.nearby.changes(&service.workload.namespace),
                     blamed: blamed.get(&service.workload).copied(),

@@ -13,6 +13,7 @@ use regraft_model::{
     ApplicationName, ClusterName, Guard, GuardResult, Incident, Mode, ObjectKey, Phase, Ratio,
     Revision, TargetKey,
 };
+use std::cmp::Reverse;
 
 /// From these odds on, a suspect explains the outage better than a commit that somebody has just reverted.
 const STRONG: Ratio = Ratio::percent(2000);
@@ -34,7 +35,8 @@ pub(super) fn gate(case: &Case<'_>, results: &[GuardResult]) -> Gate {
     let mut confirmed = own.iter().copied().filter(|outage| outage.is_confirmed());
     let accusing = confirmed
         .clone()
-        .find(|outage| outage.accuses(&incident.application));
+        .filter(|outage| outage.accuses(&incident.application))
+        .min_by_key(|outage| Reverse(outage.prime_suspect().map(|suspect| suspect.odds.value())));
     if let Some(outage) = accusing {
         return with_suspect(case, outage, results);
     }

@@ -13,6 +13,8 @@ use std::ops::Range;
 /// The evidence, in nats, for a change at one given moment, and for its end.
 const CHANGE_NATS: f64 = 7.0;
 const END_NATS: f64 = 4.0;
+/// The evidence that successes fell later than rejections rose. Chance reaches it once in 150 times.
+const LATER_FALL_NATS: f64 = 5.0;
 /// The least decline: so many answers, and this share of all beyond the usual one.
 const MIN_ANSWERS: f64 = 5.0;
 const MIN_SHARE: f64 = 0.005;
@@ -71,8 +73,8 @@ pub(super) struct Decline {
     pub(super) is_steady: bool,
     /// Whether most of the missing answers never passed the proxy.
     pub(super) is_unrouted: bool,
-    /// Whether most of them are redirects, which may lead to the right answer.
-    pub(super) is_redirected: bool,
+    /// Whether most of them are redirects, which may lead to the right answer, or may be other people's.
+    pub(super) is_doubtful: bool,
     pub(super) evidence: String,
 }
 
@@ -126,12 +128,17 @@ struct Rise<'a> {
 pub(super) fn answers(points: &[Point]) -> Vec<Decline> {
     let failures = Rise::find(points, |point| point.failed);
     let failures = failures.filter(|rise| rise.now().share() >= 2.0 * rise.before().share());
+    let loss = loss(points);
     let rejected = |bad: Bad, are_refusals| {
-        let rise = Rise::find(points, bad).filter(Rise::has_rejections)?;
-        Some(rise.decline(Shape::Rejections {
+        let mut rise = Rise::find(points, bad).filter(Rise::has_rejections)?;
+        let fall = rise.later_fall().filter(|_| loss.is_none());
+        rise.points = &rise.points[fall.unwrap_or(0)..];
+        let mut decline = rise.decline(Shape::Rejections {
             nats: rise.replaces_successes(),
             are_refusals,
-        }))
+        });
+        decline.is_doubtful |= fall.is_some();
+        Some(decline)
     };
     // Many usual redirects and 404s would hide a few refusals.
     let refusals = rejected(|point| point.failed + point.refused, true);
@@ -143,7 +150,6 @@ pub(super) fn answers(points: &[Point]) -> Vec<Decline> {
                 false,
             )
         });
-    let loss = loss(points);
     // A crawler may have come first.
     if let Some((decline, loss)) = rejections.as_mut().zip(loss.as_ref())
         && decline.since < loss.not_before
@@ -230,7 +236,7 @@ fn loss(points: &[Point]) -> Option<Decline> {
         share: 1.0 - now.good / expected,
         is_steady: true,
         is_unrouted: true,
-        is_redirected: false,
+        is_doubtful: false,
         evidence: format!(
             "{:.1} requests a second succeed, usually {usual:.1}",
             now.good_rate()
@@ -242,7 +248,12 @@ fn loss(points: &[Point]) -> Option<Decline> {
 pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Decline> {
     let (before, after) = points.split_at(points.partition_point(|point| point.at <= since));
     let (before, after) = (baseline(before)?, after.get(1..)?);
-    let all = |points: &[Point]| Sum::of(points, |point| point.failed + point.turned_away());
+    // The proxy's own answers may be meant for any of its services.
+    let all = |points: &[Point]| {
+        Sum::of(points, |point| {
+            point.failed + point.rejected + point.redirected
+        })
+    };
     let rate =
         |points: &[Point]| (all(points).good + all(points).bad) / all(points).seconds.max(1.0);
     let usual = thirds(before).map(rate).reduce(f64::min)?;
@@ -261,7 +272,7 @@ pub(super) fn partial_loss(points: &[Point], since: Timestamp) -> Option<Decline
         share: lost / usual,
         is_steady: true,
         is_unrouted: true,
-        is_redirected: false,
+        is_doubtful: false,
         evidence: format!("{now:.1} requests a second arrive, usually {usual:.1}"),
     })
 }
@@ -295,7 +306,7 @@ pub(super) fn backlog(points: &[Point], may_be_full: bool) -> Option<Decline> {
             .map(peak)
             .is_sorted_by(|earlier, later| earlier < later),
         is_unrouted: false,
-        is_redirected: false,
+        is_doubtful: false,
         evidence: format!("{length:.0} jobs wait in its queues, usually at most {usual:.0}"),
     })
 }
@@ -397,6 +408,30 @@ impl<'a> Rise<'a> {
         all - self.added(|point| point.failed) > 0.1 * all.abs()
     }
 
+    /// The first point with fewer successes, if they outlasted the first bad answers. Those were a crawler's, or the proxy's
+    /// answers for another service.
+    fn later_fall(&self) -> Option<usize> {
+        let (usual, whole) = (self.before().good_rate(), self.now());
+        let nats_for_fall = |sum: Sum| {
+            let rate = sum.good_rate().clamp(f64::EPSILON, usual.max(f64::EPSILON));
+            sum.good * log(rate / usual.max(rate)) + (usual - rate) * sum.seconds
+        };
+        let mut first = Sum::default();
+        let splits = self.points.iter().enumerate().filter_map(|(index, point)| {
+            first = first.plus(point, self.bad);
+            // Only the service's own scrapes end a period.
+            point.has_successes().then_some((index + 1, first))
+        });
+        let weighed = splits.map(|(at, first)| (nats_for_fall(whole.minus(first)), at, first));
+        let (nats, at, first) = weighed.max_by(|one, other| one.0.total_cmp(&other.0))?;
+        let rest = whole.minus(first);
+        (nats >= nats_for_fall(whole) + LATER_FALL_NATS
+            && usual - first.good_rate() < self.added(self.bad).min(usual) / 2.0
+            && rest.good_rate() < (1.0 - 2.0 * DRIFT) * usual
+            && rest.bad >= MIN_ANSWERS)
+            .then_some(at)
+    }
+
     /// The log-likelihood ratio of "successes fell by the added answers" to "they stayed".
     fn replaces_successes(&self) -> f64 {
         let (before, now) = (self.before(), self.now());
@@ -480,7 +515,7 @@ impl<'a> Rise<'a> {
             share: (share - before.share()).max(0.0),
             is_steady: thirds(self.points)
                 .all(|third| Sum::of(third, bad).share() >= before.share() + MIN_SHARE / 2.0),
-            is_redirected: 2.0 * self.added(|point| point.redirected) > self.added(bad),
+            is_doubtful: 2.0 * self.added(|point| point.redirected) > self.added(bad),
             is_unrouted: 2.0 * self.added(|point| point.unrouted) > self.added(bad),
             evidence: format!(
                 "{:.1}% of requests {verb}, usually {:.1}%",

@@ -54,6 +54,8 @@ pub struct Counters {
 
 /// What decides whether the decline of a workload counts.
 pub struct CountContext<'a> {
+    /// The workload's namespace.
+    pub namespace: &'a str,
     /// How long an impact must last.
     pub confirm_for: Seconds,
     /// The recent changes near the workload.
@@ -341,9 +343,20 @@ impl CountContext<'_> {
             .map(|change| change.at)
     }
 
-    fn has_changed_more_than_pods(&self) -> bool {
-        let mut objects = self.releases.iter().map(|release| &release.change.object);
-        objects.any(|object| !object.reaches_pods())
+    /// The evidence that a proxy's own answers need, since they may be meant for any of its services. A change of pods does not
+    /// point to this one, and a change in another namespace hardly does.
+    fn nats_for_unrouted(&self) -> f64 {
+        let objects = self.releases.iter().map(|release| &release.change.object);
+        let needed = objects.filter(|object| !object.reaches_pods());
+        needed
+            .map(|object| {
+                if object.namespace == self.namespace {
+                    REFUTED
+                } else {
+                    LIKELY
+                }
+            })
+            .fold(PROVEN, f64::min)
     }
 
     /// The time around an onset in which a release had stopped its old pods, and had no new ones yet.
@@ -407,7 +420,7 @@ impl CountContext<'_> {
             } else {
                 CERTAIN
             };
-            impact.is_uncertain = nats < needed || decline.is_redirected;
+            impact.is_uncertain = nats < needed || decline.is_doubtful;
         }
         // A revert ends the change, and must not end the impact with it.
         let was_confirmed = known.is_some_and(|known| {
@@ -423,10 +436,9 @@ impl CountContext<'_> {
                 has_release || self.has_just_released(&impact) || (is_watched && is_notable)
             }
             Shape::Rejections { nats, .. } => {
-                // The proxy's own answers may be meant for any of its services. A change of pods does not point to this one.
-                let is_own =
-                    !decline.is_unrouted || was_confirmed || self.has_changed_more_than_pods();
-                let needed = if is_watched && is_own {
+                let needed = if decline.is_unrouted && !was_confirmed {
+                    self.nats_for_unrouted()
+                } else if is_watched {
                     REFUTED
                 } else {
                     PROVEN

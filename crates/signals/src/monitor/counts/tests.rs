@@ -46,6 +46,7 @@ fn confirmed<const N: usize>(
             Count::Failed,
             Count::Refused,
             Count::Redirected,
+            Count::Unrouted,
         ]
         .into_iter()
         .take(N)
@@ -76,6 +77,7 @@ fn confirmed<const N: usize>(
         };
         let releases = if now_s < 0 { &[] } else { releases };
         let context = CountContext {
+            namespace: "shop",
             confirm_for: Seconds(120),
             releases,
             is_failing: false,
@@ -317,4 +319,38 @@ fn a_form_that_is_no_longer_found_counts_although_it_only_redirected() {
     for seed in 0..SEEDS {
         assert!(confirmed(seed, &release(), &rates).is_some(), "{seed}");
     }
+}
+
+/// The change of a route in a namespace.
+fn rerouted(namespace: &str) -> [NearbyChange; 1] {
+    let mut route = release();
+    let object = &mut route[0].change.object;
+    (object.kind, object.namespace) = ("Ingress".to_owned(), namespace.to_owned());
+    route
+}
+
+/// So many requests succeed, and the proxy turns so many away by itself.
+fn behind_proxy(succeeded: f64, unrouted: f64) -> [f64; 6] {
+    [succeeded, 0.0, 0.0, 0.0, 0.0, unrouted]
+}
+
+#[test]
+fn earlier_answers_of_a_proxy_for_another_service_date_no_onset() {
+    let rates = |second| match second {
+        ..-90 => behind_proxy(10.0, 0.0),
+        -90..5 => behind_proxy(10.0, 1.0),
+        _ => behind_proxy(6.5, 4.5),
+    };
+    let is_dated = |impact: &Impact| rerouted("shop")[0].change.coincides_with(impact);
+    assert!(found_in_time(&rerouted("shop"), rates, is_dated) >= 18);
+}
+
+#[test]
+fn answers_of_a_proxy_for_another_service_hide_no_loss_and_are_no_impact() {
+    let usual = behind_proxy(4.0, 0.0);
+    let found =
+        |namespace, after| found_in_time(&rerouted(namespace), from(5, usual, after), |_| true);
+    assert_eq!(found("shop", behind_proxy(1.5, 30.0)), 20);
+    assert!(found("blog", behind_proxy(4.0, 1.0)) <= 1);
+    assert_eq!(found("blog", behind_proxy(2.0, 2.0)), 20);
 }
