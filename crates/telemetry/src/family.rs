@@ -3,7 +3,7 @@
 use crate::attribution::{Scope, TARGET, label_replace};
 use crate::query::{MAX_BY_SHAPE, is_plain_name};
 use crate::source::{
-    CALL_SOURCES, CLIENT_WORDS, Library, Naming, PREFIXED, RESOURCE, SOURCES, Source,
+    CALL_SOURCES, CLIENT_WORDS, Library, Naming, PREFIXED, RESOURCE, SERVER_WORDS, SOURCES, Source,
 };
 use regraft_model::Seconds;
 use regraft_model::measure::COUNTER_MEMORY;
@@ -59,7 +59,12 @@ impl Family {
 
     /// Those that count the requests that workloads serve, the best first.
     pub(crate) fn of_servers(names: &BTreeSet<String>) -> impl Iterator<Item = Self> {
-        let prefixed = names.iter().filter_map(|name| Self::with_prefix(name));
+        // The names with `http` come first, so that others cannot use up their room.
+        let prefixed = PREFIXED.iter().flat_map(|source| {
+            names
+                .iter()
+                .filter_map(move |name| Self::with_prefix(source, name))
+        });
         SOURCES
             .iter()
             .flat_map(Self::spellings)
@@ -67,13 +72,15 @@ impl Family {
     }
 
     /// Many programs put their own name before a usual one, as in `mlflow_http_request_total`.
-    fn with_prefix(name: &str) -> Option<Self> {
-        let (source, prefix) = PREFIXED
-            .iter()
-            .find_map(|source| Some((source, name.strip_suffix(source.requests)?)))?;
+    fn with_prefix(source: &'static Source, name: &str) -> Option<Self> {
+        let prefix = name.strip_suffix(source.requests)?;
         // Without `http` in the name, a second word mostly names a callee, as in `loki_s3_`.
-        let is_about_calls = prefix.split('_').any(|word| CLIENT_WORDS.contains(&word))
-            || (prefix.contains('_') && !source.requests.contains("http"));
+        let names_callee = !source.requests.contains("http")
+            && prefix
+                .split_once('_')
+                .is_some_and(|(_, rest)| !SERVER_WORDS.contains(&rest));
+        let is_about_calls =
+            names_callee || prefix.split('_').any(|word| CLIENT_WORDS.contains(&word));
         let is_known = SOURCES.iter().any(|known| known.requests == name);
         (is_plain_name(name) && !is_about_calls && !is_known).then(|| Self {
             source,

@@ -242,7 +242,13 @@ pub(crate) const PREFIXED: &[Source] = &[
         only: r#"status_code=~"[1-5]..","#,
         ..program("_request_duration_seconds_count", STATUS_LABELS)
     },
+    // Only its status tells such a counter from one of other requests.
+    with_status(r#"code=~"[1-5]..","#),
+    with_status(r#"status=~"[1-5]..","#),
+    with_status(r#"status_code=~"[1-5]..","#),
 ];
+/// After a program's name, one of these words still means its own requests.
+pub(crate) const SERVER_WORDS: [&str; 4] = ["api", "app", "server", "web"];
 /// A prefix with one of these words counts a program's calls to others.
 pub(crate) const CLIENT_WORDS: [&str; 5] =
     ["client", "outbound", "outgoing", "upstream", "external"];
@@ -456,6 +462,14 @@ const fn program(requests: &'static str, outcomes: Outcomes) -> Source {
         relayed: Some(r#"exported_job!="","#),
         protocol: Protocol::Http,
         ..proxy(requests, outcomes)
+    }
+}
+
+const fn with_status(only: &'static str) -> Source {
+    Source {
+        histogram: "_request_duration_seconds",
+        only,
+        ..program("_requests_total", STATUS_LABELS)
     }
 }
 
