@@ -107,6 +107,8 @@ static LOGFMT_PAIR: LazyLock<Regex> =
 /// The path of a URL, or one that stands alone.
 static PATH: LazyLock<Regex> =
     LazyLock::new(|| pattern(r#"(://[^/ "]*|^|[ "'(=])/[A-Za-z][^ "]*"#));
+/// The query of a URL, which may hold a token. A `?` before an `@` is part of a password.
+static QUERY: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(://[^ "]*)\?[^ "@]*([ "]|$)"#));
 
 /// How bad a line is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -134,7 +136,8 @@ impl Line {
             Some(fields) => level_and_message(&fields),
             None => (plain_level(text), text.to_owned()),
         };
-        let message = PATH.replace_all(&message, "${1}/…").into_owned();
+        let message = PATH.replace_all(&message, "${1}/…");
+        let message = QUERY.replace_all(&message, "${1}?…${2}").into_owned();
         let by_words = severity_of_words(&message.to_lowercase());
         let severity = match level {
             // The program knows best, but its words may still name a failing call.

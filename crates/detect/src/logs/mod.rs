@@ -11,6 +11,7 @@
 
 mod callees;
 mod history;
+mod level;
 mod line;
 mod new_errors;
 mod sample;
@@ -29,6 +30,7 @@ pub(crate) use line::template;
 pub(crate) use tail::LastWords;
 
 use crate::WorkloadView;
+use crate::clues::Scene;
 use history::{ContainerLog, Errors};
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
@@ -137,13 +139,14 @@ impl Logs {
 
     /// Whether a workload prints its usual lines; none if it has none, or they were not read lately.
     #[must_use]
-    pub fn activity(&self, view: &WorkloadView<'_>, now: Timestamp) -> Option<Activity> {
+    pub fn activity(&self, scene: &Scene<'_>) -> Option<Activity> {
+        let Scene { view, now, .. } = *scene;
         let usual = &self.workloads.get(&view.workload.key())?.usual;
         let created = view
             .live_pods()
             .filter_map(|pod| Timestamp::parse_rfc3339(pod.text("/metadata/creationTimestamp")));
         usual
-            .activity(created.max()?)
+            .activity(created.max()?, || level::is_quiet(scene))
             .filter(|_| now <= usual.read_at.plus(FRESH_FOR))
     }
 

@@ -66,7 +66,9 @@ fn a_template_has_no_numbers_paths_secrets_or_formats() {
     let text = r#"2026/01/31 12:00:00 job 4f2a failed after 1.5s: Get "http://pay:80/users/ada?x=1": status 503
 ts=2026-01-31T12:00:00Z level=error msg="job \"a\" failed" err="dial tcp 10.0.0.1:80: i/o timeout" user=ada
 {"level":"error","msg":"job 7 failed","err":{"message":"no route","stack":"at x"},"host":"pay","user":"ada"}
-login failed: password=swordfish"#;
+login failed: password=swordfish
+cannot reach redis://app:sword?fish@store:6379/0?sig=swordfish
+cannot reach redis://app:sword?fish@store"#;
     let all = templates(text);
     assert_eq!(
         all[..3],
@@ -76,7 +78,8 @@ login failed: password=swordfish"#;
             "job # failed: no route host=pay",
         ]
     );
-    assert!(!all[3].contains("swordfish"), "{}", all[3]);
+    assert_eq!(all.len(), 6);
+    assert!(!all.concat().contains("fish"), "{all:?}");
 }
 
 #[test]
@@ -201,6 +204,7 @@ proptest::proptest! {
 #[test]
 fn usual_lines_have_stopped_unless_they_are_reworded_or_hidden() {
     let has_stopped = |start: &str, each_job: &[&str]| {
+        let is_quiet = || start.contains("log level");
         let mut usual = usual::UsualLines::default();
         let before = Vec::from_iter((0..100).map(|second| (second, "[INFO] Task 7 succeeded")));
         usual.record(&tail(&before), NOON.plus(Seconds(100)));
@@ -209,9 +213,10 @@ fn usual_lines_have_stopped_unless_they_are_reworded_or_hidden() {
             &tail(&Vec::from_iter([(105, start)].into_iter().chain(jobs))),
             NOON.plus(Seconds(200)),
         );
-        usual.activity(NOON.plus(Seconds(100))).unwrap() != Activity::Usual
+        usual.activity(NOON.plus(Seconds(100)), is_quiet).unwrap() != Activity::Usual
     };
     assert!(has_stopped("[INFO] ready", &[]));
+    assert!(has_stopped("worker started", &[]));
     assert!(has_stopped(
         "[INFO] ready",
         &["[ERROR] cannot decode", "body: b'x'"]

@@ -1,6 +1,6 @@
 //! The lines that a worker prints for each job, and whether they have stopped. It keeps checksums of templates, and no text.
 //!
-//! Guarantees: reworded lines have not stopped, and neither have those that a higher log level hides.
+//! Guarantees: reworded lines have not stopped, and neither have those that a log level in the settings hides.
 
 use super::tail::Tail;
 use regraft_model::{Seconds, Timestamp};
@@ -73,8 +73,12 @@ impl UsualLines {
         }
     }
 
-    /// None without usual lines. `started_at` is when the newest pod was created.
-    pub(super) fn activity(&self, started_at: Timestamp) -> Option<Activity> {
+    /// None without usual lines. `started_at` is when the newest pod was created. `is_quiet` reads its settings.
+    pub(super) fn activity(
+        &self,
+        started_at: Timestamp,
+        is_quiet: impl Fn() -> bool,
+    ) -> Option<Activity> {
         let usual = self.templates.values().filter(|printed| {
             printed.lines >= USUAL_LINES && printed.last >= printed.first.plus(USUAL_FOR)
         });
@@ -90,11 +94,11 @@ impl UsualLines {
                 && printed.last.plus(MIN_SILENCE) >= self.read_at
                 && i64::from(printed.lines) * 4 >= expected
         };
-        let is_hidden = self.informed_at.is_some_and(|at| at < started_at);
+        let is_hidden = || self.informed_at.is_some_and(|at| at < started_at) && is_quiet();
         let has_stopped = silent_ms
             >= (PAUSES * busiest.longest_pause_ms).max(MIN_SILENCE.as_millis())
-            && !is_hidden
-            && !self.templates.values().any(is_successor);
+            && !self.templates.values().any(is_successor)
+            && !is_hidden();
         let due = Timestamp(busiest.last.0 + busiest.longest_pause_ms)
             .max(started_at.min(busiest.last.plus(MIN_SILENCE)));
         Some(if has_stopped {

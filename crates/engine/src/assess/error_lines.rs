@@ -3,8 +3,10 @@
 //! Guarantees: nothing here holds the text of a log. Request metrics know better than logs whether users suffer.
 
 use super::traffic::lag;
+use crate::cache::clue_scene;
 use crate::logs::is_worker;
 use crate::{Feature, Target};
+use regraft_detect::clues::Suspect;
 use regraft_detect::logs::{Activity, NewErrors, Verdict, compare_versions, failing_callees};
 use regraft_model::impact::{
     Contrast, Impact, ImpactKind, ImpactStage, ObjectChange, ServiceStatus,
@@ -45,9 +47,17 @@ pub(super) fn observe(target: Target<'_>, service: &mut ServiceStatus) {
             ..impact(errors)
         });
     }
-    let activity = census.logs.activity(&view, target.now);
-    if let Some(activity) =
-        activity.filter(|_| is_worker(target, service) && target.state.supports(Feature::Onsets))
+    if is_worker(target, service)
+        && target.state.supports(Feature::Onsets)
+        && let Some(rendered) = target.rendered()
+        && let scene = clue_scene(
+            (observed, rendered),
+            &view,
+            Suspect::Nobody,
+            target.now,
+            target.now,
+        )
+        && let Some(activity) = census.logs.activity(&scene)
     {
         observe_work(target, activity, application.policy.confirm_for, service);
     }

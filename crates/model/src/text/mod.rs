@@ -254,9 +254,22 @@ impl<'t> Redactor<'t> {
 
     fn url(&mut self, word: &str) {
         let authority_start = word.find("://").map_or(0, |at| at + 3);
-        let authority_end = word[authority_start..]
-            .find(URL_ENDS)
-            .map_or(word.len(), |at| authority_start + at);
+        let end_after = |from: usize| {
+            word[from..]
+                .find(URL_ENDS)
+                .map_or(word.len(), |at| from + at)
+        };
+        let mut authority_end = end_after(authority_start);
+        // A password with an unescaped `/` or `?` looks like a port that is no number.
+        let first = &word[authority_start..authority_end];
+        let port = first
+            .split_once(':')
+            .filter(|_| !first.contains(['@', '[']));
+        if port.is_some_and(|(_, port)| port.parse::<u16>().is_err())
+            && let Some(at) = word[authority_end..].rfind('@')
+        {
+            authority_end = end_after(authority_end + at);
+        }
         let authority = &word[authority_start..authority_end];
         self.out.push_str(&word[..authority_start]);
         match authority.rsplit_once('@') {

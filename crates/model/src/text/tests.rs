@@ -50,6 +50,8 @@ fn credentials_in_headers_and_urls_are_redacted() {
         "postgres://shop:hunter2@db:5432/shop",
         "postgres://[redacted]@db:5432/shop",
     );
+    check("amqp://shop:a/b?c@mq/jobs", "amqp://[redacted]@mq/jobs");
+    check("https://hub:5000/web@v1", "https://hub:5000/web@v1");
     check(
         "https://ghp_x@github.com/a/b.git",
         "https://[redacted]@github.com/a/b.git",
