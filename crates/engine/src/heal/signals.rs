@@ -5,7 +5,9 @@ use crate::deployed::{DeployPhase, Deployed};
 use crate::{Facts, Intent, MemberState, Outbox};
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
-use regraft_model::{Class, Incident, Revision, Signal, SignalClass, TargetKey, Timestamp};
+use regraft_model::{
+    Class, ClusterName, Incident, Revision, Signal, SignalClass, TargetKey, Timestamp,
+};
 use regraft_remedy::{before_leak, bottleneck, is_due};
 use regraft_state::command::{Command, Fault, Transition};
 
@@ -136,11 +138,21 @@ fn is_symptom(state: &MemberState, status: &TargetStatus, signal: &Signal) -> bo
     let cluster = &status.key.cluster;
     let outages = state.outages.iter();
     let outages = Vec::from_iter(outages.filter(|outage| outage.cluster == *cluster));
+    let mut explaining = outages.iter();
     let is_explained = signal.class == SignalClass::Slow
-        && outages
-            .iter()
-            .any(|outage| outage.explains_strain_of(&signal.workload));
+        && (explaining.any(|outage| outage.explains_strain_of(&signal.workload))
+            || is_being_reverted(state, cluster, signal));
     is_explained || (!outages.is_empty() && bottleneck(&state.statuses, cluster, signal).is_some())
+}
+
+/// A revert ends its suspect at once, and the slow answers only later. Its own incident judges them.
+fn is_being_reverted(state: &MemberState, cluster: &ClusterName, signal: &Signal) -> bool {
+    let all = state.incidents.values();
+    let mut repairs = all.filter(|incident| incident.is_open() && incident.committed.is_some());
+    repairs.any(|incident| {
+        let mut outages = incident.outages();
+        outages.any(|(other, blame)| other == cluster && blame.origin == signal.workload)
+    })
 }
 
 /// Whether a signal asks for fewer pods while another cluster is suspended, or still needs those of this workload: all share the

@@ -70,13 +70,10 @@ fn check_reverted(shop: &mut Services, class: FailureClass, good: &str) {
 fn check_repair_is_verified(shop: &mut Services) {
     shop.wait(30);
     let incident = shop.newest_incident();
-    let is_by_pods = |message: &str| message.contains("(ready pods only)");
-    let outcome = incident
-        .outcome
-        .map(|outcome| (outcome.kind, is_by_pods(&outcome.message)));
+    let outcome = incident.outcome.map(|outcome| outcome.kind);
     assert_eq!(
         outcome,
-        Some((OutcomeKind::Verified, true)),
+        Some(OutcomeKind::Verified),
         "{:#?}",
         incident.steps
     );
@@ -124,6 +121,8 @@ fn a_rollout_without_a_ready_pod_is_reverted_after_confirm_for() {
     shop.wait(20);
     shop.settle("web");
     check_repair_is_verified(&mut shop);
+    let message = shop.newest_incident().outcome.unwrap().message;
+    assert!(message.ends_with("(ready pods only)"), "{message}");
 }
 
 #[test]

@@ -396,6 +396,17 @@ fn slowness_that_came_with_a_release_gets_no_pods() {
 }
 
 #[test]
+fn slow_answers_that_outlast_their_revert_for_a_while_open_no_second_incident() {
+    let mut shop = learned(MANIFEST, "");
+    shop.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
+    shop.play(25, |now| {
+        let is_slow = now.text.contains("web:2.0") || now.age < 4.0;
+        if is_slow { slow(0.5) } else { WELL }
+    });
+    assert_eq!(shop.stories(), ["HighLatency, change: Verified"]);
+}
+
+#[test]
 fn load_that_shows_after_its_latency_is_not_blamed_on_a_recent_release() {
     let mut shop = learned(MANIFEST, "");
     shop.push(&MANIFEST.replace("web:1", "web:2.0"), "Release 2.0\n");
