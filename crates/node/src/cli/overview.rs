@@ -308,20 +308,14 @@ fn one_target(out: &mut Page, target: &ApplicationDocument, look: Look) {
     if !target.message.is_empty() {
         out.field("Message", listing::message(target));
     }
-    let when = |at: Option<Timestamp>| match at {
-        Some(at) => format!(", {} ago", age(at, look.now)),
+    let when = |verb: &str, at: Option<Timestamp>| match at {
+        Some(at) => format!(", {verb}{} ago", age(at, look.now)),
         None => String::new(),
     };
-    for (label, revision, at) in [
-        (
-            "Applied",
-            listing::short(target.revision.as_ref()),
-            target.applied_at,
-        ),
-        ("Verified", listing::verified(target), target.verified_at),
-    ] {
-        out.field(label, format!("{revision}{}", when(at)));
-    }
+    let applied = listing::short(target.revision.as_ref());
+    out.field("Applied", applied + &when("", target.applied_at));
+    let verified = listing::verified(target);
+    out.field("Verified", verified + &when("applied ", target.verified_at));
     out.field("Handled by", member);
     for failure in &target.failures {
         out.line(&format!("  ! {failure}"));

@@ -140,9 +140,8 @@ impl<'a> Path<'a> {
         let (origin, namespace) = (&self.outage.origin, &change.object.namespace);
         self.outage.onset().not_before?;
         let is_proxy = |key: &ObjectKey| origin.impact.proxies.contains(&key.qualified_name());
-        let read = format!("{}/{}", change.object.kind, change.object.name);
         let is_read =
-            |service: &ServiceStatus| is_proxy(&service.workload) && service.reads.contains(&read);
+            |service: &ServiceStatus| is_proxy(&service.workload) && reads(service, &change.object);
         if is_proxy(&change.object) || status.traffic.services.iter().any(is_read) {
             let place = match (origin.impact.is_unrouted, change.cuts_off) {
                 (true, true) => CutsOffOrigin,
@@ -156,12 +155,12 @@ impl<'a> Path<'a> {
             origin.impact.kind == ImpactKind::StalledWork
                 && callees.any(|callee| callee == self.origin || self.below.contains_key(&callee))
         };
-        let mut own = status
-            .traffic
-            .services
-            .iter()
-            .map(|service| service.workload.qualified_name());
-        if let Some(user) = own.find(uses_queue) {
+        let own = status.traffic.services.iter();
+        let users = own
+            .map(|service| service.workload.qualified_name())
+            .filter(uses_queue);
+        let changed = change.object.qualified_name();
+        if let Some(user) = users.min_by_key(|user| (*user != changed, *user == self.origin)) {
             return Some(self.odds(AtQueueUser, &user));
         }
         let is_beside = self.outage.failing().any(|failing| {
@@ -183,9 +182,9 @@ impl<'a> Path<'a> {
         let (namespace, _) = service.split_once('/')?;
         let name = object.qualified_name();
         let is_own = node.is_some_and(|node| node.status.key == status.key);
-        let is_read = || {
-            let read = format!("{}/{}", object.kind, object.name);
-            node.is_some_and(|node| node.service.reads.contains(&read))
+        let is_read_by = |name: &str| {
+            let node = self.graph.nodes.get(name);
+            node.is_some_and(|node| reads(node.service, object))
         };
         let refuses = |clue: &Clue| clue.cause == Cause::Quota && clue.subject == name;
         match (object.group.as_str(), object.kind.as_str()) {
@@ -203,7 +202,11 @@ impl<'a> Path<'a> {
             }
             _ if object.is_scale() => (name == service).then_some(Tie::Address),
             _ if object.workload_kind().is_long_running() => (name == service).then_some(Tie::Pods),
-            _ if is_read() => Some(Tie::Pods),
+            _ if is_read_by(service) => Some(Tie::Pods),
+            // A wrong password of the caller is no change of its callee.
+            _ if is_read_by(&self.origin) && self.outage.origin.impact.kind != ImpactKind::Pods => {
+                None
+            }
             _ if governs_namespace(object) => Some(Tie::Namespace),
             // An operator names its workload and its Service after its own object.
             _ => (is_own || (node.is_none() && name == service)).then_some(Tie::Application),
@@ -323,6 +326,12 @@ impl<'a> Path<'a> {
     fn odds(&self, place: Observation, subject: &str) -> Odds {
         Odds::of(&self.origin, place, subject)
     }
+}
+
+fn reads(service: &ServiceStatus, object: &ObjectKey) -> bool {
+    service
+        .reads
+        .contains(&format!("{}/{}", object.kind, object.name))
 }
 
 /// Whether an object decides about the traffic, the rights or the resources of other objects in its namespace.

@@ -273,6 +273,18 @@ fn a_failure_explains_no_work_that_had_stopped_long_before() {
 }
 
 #[test]
+fn a_secret_that_the_origin_reads_is_no_change_of_its_callee() {
+    let secret = key("", "Secret", "shop");
+    let mut fleet = shop().counted("api").changed("eu", "cart", secret, -5);
+    let api = fleet.service("eu", "api");
+    api.reads.insert("Secret/x".to_owned());
+    api.add_failing_call("shop/cart".to_owned());
+    let all = outages(&fleet.0, [].iter());
+    let reasons = all[0].accusation().unwrap().reasons;
+    assert!(reasons.starts_with("it changed shop/api"), "{reasons}");
+}
+
+#[test]
 fn settings_that_reach_the_running_pods_of_a_callee_are_no_slow_restart() {
     let mut fleet = shop().counted("api").rolled_out("cart", [-5, -5, 85]);
     let change = &mut fleet.status("eu", "cart").traffic.changes[0];
