@@ -15,6 +15,9 @@ const CHANGE_NATS: f64 = 7.0;
 const END_NATS: f64 = 4.0;
 /// The evidence that successes fell later than rejections rose. Chance reaches it once in 150 times.
 const LATER_FALL_NATS: f64 = 5.0;
+/// A fall is so much likelier within this time of a change of the service's route.
+const REROUTED_NATS: f64 = 2.5;
+const REROUTED_WITHIN: Seconds = Seconds(20);
 /// The least decline: so many answers, and this share of all beyond the usual one.
 const MIN_ANSWERS: f64 = 5.0;
 const MIN_SHARE: f64 = 0.005;
@@ -124,14 +127,14 @@ struct Rise<'a> {
     bad: Bad,
 }
 
-/// All that is wrong with the answers.
-pub(super) fn answers(points: &[Point]) -> Vec<Decline> {
+/// All that is wrong with the answers. `rerouted` has the times at which the service's routes may have changed.
+pub(super) fn answers(points: &[Point], rerouted: &[Timestamp]) -> Vec<Decline> {
     let failures = Rise::find(points, |point| point.failed);
     let failures = failures.filter(|rise| rise.now().share() >= 2.0 * rise.before().share());
     let loss = loss(points);
     let rejected = |bad: Bad, are_refusals| {
         let mut rise = Rise::find(points, bad).filter(Rise::has_rejections)?;
-        let fall = rise.later_fall().filter(|_| loss.is_none());
+        let fall = rise.later_fall(rerouted).filter(|_| loss.is_none());
         rise.points = &rise.points[fall.unwrap_or(0)..];
         let mut decline = rise.decline(Shape::Rejections {
             nats: rise.replaces_successes(),
@@ -175,7 +178,7 @@ pub(super) fn without_restart(
     let Some(last) = during.last() else {
         return decline;
     };
-    match answers(&others)
+    match answers(&others, &[])
         .into_iter()
         .find(|other| other.shape.is_like(decline.shape))
     {
@@ -410,7 +413,7 @@ impl<'a> Rise<'a> {
 
     /// The first point with fewer successes, if they outlasted the first bad answers. Those were a crawler's, or the proxy's
     /// answers for another service.
-    fn later_fall(&self) -> Option<usize> {
+    fn later_fall(&self, rerouted: &[Timestamp]) -> Option<usize> {
         let (usual, whole) = (self.before().good_rate(), self.now());
         let nats_for_fall = |sum: Sum| {
             let rate = sum.good_rate().clamp(f64::EPSILON, usual.max(f64::EPSILON));
@@ -422,7 +425,15 @@ impl<'a> Rise<'a> {
             // Only the service's own scrapes end a period.
             point.has_successes().then_some((index + 1, first))
         });
-        let weighed = splits.map(|(at, first)| (nats_for_fall(whole.minus(first)), at, first));
+        let weighed = splits.map(|(at, first)| {
+            let mut gaps_ms = rerouted
+                .iter()
+                .map(|time| self.points[at - 1].at.millis_since(*time));
+            let is_rerouted =
+                gaps_ms.any(|gap_ms| (-REROUTED_WITHIN.as_millis()..=0).contains(&gap_ms));
+            let prior = if is_rerouted { REROUTED_NATS } else { 0.0 };
+            (nats_for_fall(whole.minus(first)) + prior, at, first)
+        });
         let (nats, at, first) = weighed.max_by(|one, other| one.0.total_cmp(&other.0))?;
         let rest = whole.minus(first);
         (nats >= nats_for_fall(whole) + LATER_FALL_NATS

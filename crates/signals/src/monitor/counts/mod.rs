@@ -277,7 +277,10 @@ impl Track {
                     Some(restart) => compare::without_restart(&self.points, decline, &restart),
                     None => decline,
                 };
-                compare::answers(&self.points)
+                let own = context
+                    .reroutings()
+                    .filter(|change| change.object.namespace == context.namespace);
+                compare::answers(&self.points, &Vec::from_iter(own.map(|change| change.at)))
                     .into_iter()
                     .map(dated)
                     .collect()
@@ -289,7 +292,7 @@ impl Track {
             });
             let mut onsets = known
                 .map(|known| (known.since, f64::from(known.size)))
-                .chain(context.rerouted_at().map(|at| (at, 0.0)));
+                .chain(context.reroutings().map(|change| (change.at, 0.0)));
             // A smaller loss after a repair is the evening's.
             declines.extend(onsets.find_map(|(since, size)| {
                 compare::partial_loss(&self.points, since)
@@ -336,11 +339,10 @@ impl CountContext<'_> {
         changes.filter(|change| change.verification.is_none())
     }
 
-    /// The times of the changes that may keep requests from arriving.
-    fn rerouted_at(&self) -> impl Iterator<Item = Timestamp> {
+    /// The changes that may keep requests from arriving.
+    fn reroutings(&self) -> impl Iterator<Item = &ObjectChange> {
         self.unverified()
             .filter(|change| change.object.is_route() || change.object.may_be_part_of_route())
-            .map(|change| change.at)
     }
 
     /// The evidence that a proxy's own answers need, since they may be meant for any of its services. A change of pods does not

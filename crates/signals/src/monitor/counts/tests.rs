@@ -305,7 +305,7 @@ fn the_failures_in_a_long_scrape_say_when_they_likely_began() {
         point.add(Count::Failed, failed);
         points.push(point.following(&points));
     }
-    let decline = &compare::answers(&points)[0];
+    let decline = &compare::answers(&points, &[])[0];
     assert!(decline.since > at(590), "{decline:?}");
     assert!(
         (at(540)..at(555)).contains(&decline.likely_since.unwrap()),
@@ -353,4 +353,20 @@ fn answers_of_a_proxy_for_another_service_hide_no_loss_and_are_no_impact() {
     assert_eq!(found("shop", behind_proxy(1.5, 30.0)), 20);
     assert!(found("blog", behind_proxy(4.0, 1.0)) <= 1);
     assert_eq!(found("blog", behind_proxy(2.0, 2.0)), 20);
+}
+
+#[test]
+fn the_change_of_its_route_dates_a_small_fall_amid_other_answers() {
+    let mut all = points(|second| {
+        let (succeeded, unrouted) = match second {
+            ..=600.0 => (60.0, 0.0),
+            ..=645.0 => (60.0, 12.0),
+            _ => (45.0, 27.0),
+        };
+        vec![(Count::Succeeded, succeeded), (Count::Unrouted, unrouted)]
+    });
+    all.truncate(49);
+    let since = |rerouted: &[Timestamp]| compare::answers(&all, rerouted)[0].since;
+    assert!(since(&[]) < at(630));
+    assert!(since(&[at(646)]) >= at(645));
 }
