@@ -25,8 +25,8 @@ pub struct Tail {
     pub(crate) errors: Vec<ErrorLine>,
     /// The other lines, each as a checksum of its first words.
     pub(super) ordinary: Vec<(Timestamp, u64)>,
-    /// The last line that names a level below warning.
-    pub(super) informed_at: Option<Timestamp>,
+    /// Whether a line names a level below warning.
+    pub(super) has_info: bool,
     pub(super) last_words: LastWords,
 }
 
@@ -77,15 +77,14 @@ impl Tail {
             line.level.is_some()
                 || error_at.is_none_or(|error_at| at.millis_since(error_at) > SAME_WRITE_MS)
         });
-        let informed = statements
-            .iter()
-            .rfind(|(_, line)| line.level == Some(Severity::Info));
         Some(Self {
             begins: Some(*begins),
             ordinary: ordinary
                 .map(|(at, line)| (*at, checksum(&line.message)))
                 .collect(),
-            informed_at: informed.map(|(at, _)| *at),
+            has_info: statements
+                .iter()
+                .any(|(_, line)| line.level == Some(Severity::Info)),
             errors: errors.map(redacted).collect(),
             last_words: LastWords {
                 lines: last

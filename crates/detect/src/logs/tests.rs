@@ -206,8 +206,8 @@ fn usual_lines_have_stopped_unless_they_are_reworded_or_hidden() {
     let has_stopped = |start: &str, each_job: &[&str]| {
         let is_quiet = || start.contains("log level");
         let mut usual = usual::UsualLines::default();
-        let before = Vec::from_iter((0..100).map(|second| (second, "[INFO] Task 7 succeeded")));
-        usual.record(&tail(&before), NOON.plus(Seconds(100)));
+        let before = Vec::from_iter((0..103).map(|second| (second, "[INFO] Task 7 succeeded")));
+        usual.record(&tail(&before), NOON.plus(Seconds(103)));
         let jobs = (110..200).flat_map(|second| each_job.iter().map(move |line| (second, *line)));
         usual.record(
             &tail(&Vec::from_iter([(105, start)].into_iter().chain(jobs))),

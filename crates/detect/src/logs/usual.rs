@@ -18,7 +18,7 @@ const MIN_SILENCE: Seconds = Seconds(30);
 #[derive(Debug, Default)]
 pub(super) struct UsualLines {
     templates: BTreeMap<u64, Printed>,
-    /// The newest line that names a level below warning.
+    /// The start of the newest tail that names a level below warning. An old pod may print such lines after a new one has started.
     informed_at: Option<Timestamp>,
     pub(super) read_at: Timestamp,
 }
@@ -47,7 +47,8 @@ pub enum Activity {
 
 impl UsualLines {
     pub(super) fn record(&mut self, tail: &Tail, now: Timestamp) {
-        (self.read_at, self.informed_at) = (now, self.informed_at.max(tail.informed_at));
+        let informed_at = tail.begins.filter(|_| tail.has_info);
+        (self.read_at, self.informed_at) = (now, self.informed_at.max(informed_at));
         for &(at, template) in &tail.ordinary {
             if self.templates.len() >= MAX_TEMPLATES {
                 self.templates.retain(|_, printed| printed.lines > 1);
