@@ -100,7 +100,7 @@ impl<'a> Path<'a> {
     ) -> Option<(String, Tie, Odds)> {
         let services = self.below.keys().chain(&self.callers).chain([&self.origin]);
         let weighed = services.filter_map(|service| {
-            let tie = self.tie(status, &change.object, service)?;
+            let tie = self.tie(status, change, service)?;
             let mut odds = self.place(service, tie, change)?;
             match tie {
                 Tie::Namespace => odds.add(WholeNamespace),
@@ -177,15 +177,11 @@ impl<'a> Path<'a> {
         Some(odds)
     }
 
-    fn tie(&self, status: &TargetStatus, object: &ObjectKey, service: &str) -> Option<Tie> {
-        let node = self.graph.nodes.get(service);
+    fn tie(&self, status: &TargetStatus, change: &ObjectChange, service: &str) -> Option<Tie> {
+        let (object, node) = (&change.object, self.graph.nodes.get(service));
         let (namespace, _) = service.split_once('/')?;
         let name = object.qualified_name();
         let is_own = node.is_some_and(|node| node.status.key == status.key);
-        let is_read_by = |name: &str| {
-            let node = self.graph.nodes.get(name);
-            node.is_some_and(|node| reads(node.service, object))
-        };
         let refuses = |clue: &Clue| clue.cause == Cause::Quota && clue.subject == name;
         match (object.group.as_str(), object.kind.as_str()) {
             _ if self.graph.routes_to(object, service) => Some(Tie::Route),
@@ -202,15 +198,24 @@ impl<'a> Path<'a> {
             }
             _ if object.is_scale() => (name == service).then_some(Tie::Address),
             _ if object.workload_kind().is_long_running() => (name == service).then_some(Tie::Pods),
-            _ if is_read_by(service) => Some(Tie::Pods),
-            // A wrong password of the caller is no change of its callee.
-            _ if is_read_by(&self.origin) && self.outage.origin.impact.kind != ImpactKind::Pods => {
-                None
-            }
+            _ if node.is_some_and(|node| reads(node.service, object)) => Some(Tie::Pods),
             _ if governs_namespace(object) => Some(Tie::Namespace),
+            // A wrong password of the caller is no change of its callee.
+            _ if service != self.origin && self.changes_settings_of_origin(status, change) => None,
             // An operator names its workload and its Service after its own object.
             _ => (is_own || (node.is_none() && name == service)).then_some(Tie::Application),
         }
+    }
+
+    /// Whether the commit of a change has changed something that the origin's running pods read.
+    fn changes_settings_of_origin(&self, status: &TargetStatus, change: &ObjectChange) -> bool {
+        let origin = self.graph.nodes.get(&self.origin);
+        let origin = origin.filter(|_| self.outage.origin.impact.kind != ImpactKind::Pods);
+        status.traffic.changes.iter().any(|other| {
+            other.revision == change.revision
+                && other.object.namespace == self.outage.origin.workload.namespace
+                && origin.is_some_and(|node| reads(node.service, &other.object))
+        })
     }
 
     /// The weight of a change by the place of its service.

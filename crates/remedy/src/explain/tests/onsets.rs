@@ -276,6 +276,9 @@ fn a_failure_explains_no_work_that_had_stopped_long_before() {
 fn a_secret_that_the_origin_reads_is_no_change_of_its_callee() {
     let secret = key("", "Secret", "shop");
     let mut fleet = shop().counted("api").changed("eu", "cart", secret, -5);
+    let changes = &mut fleet.status("eu", "cart").traffic.changes;
+    changes.push(changes[0].clone());
+    changes[1].object.name = "unused".to_owned();
     let api = fleet.service("eu", "api");
     api.reads.insert("Secret/x".to_owned());
     api.add_failing_call("shop/cart".to_owned());
