@@ -13,7 +13,7 @@ use std::ops::Range;
 /// The evidence, in nats, for a change at one given moment, and for its end.
 const CHANGE_NATS: f64 = 7.0;
 const END_NATS: f64 = 4.0;
-/// The evidence that successes fell later than rejections rose. Chance reaches it once in 150 times.
+/// The evidence that successes fell later than rejections rose.
 const LATER_FALL_NATS: f64 = 5.0;
 /// A fall is so much likelier within this time of a change of the service's route.
 const REROUTED_NATS: f64 = 2.5;
@@ -76,7 +76,7 @@ pub(super) struct Decline {
     pub(super) is_steady: bool,
     /// Whether most of the missing answers never passed the proxy.
     pub(super) is_unrouted: bool,
-    /// Whether most of them are redirects, which may lead to the right answer, or may be other people's.
+    /// Whether the bad answers may be harmless: most are redirects, or they began before the successes fell.
     pub(super) is_doubtful: bool,
     pub(super) evidence: String,
 }
