@@ -2,6 +2,7 @@
 
 use crate::clues::is_in_name;
 use regex::Regex;
+use regraft_model::text::redact;
 use serde_json::Value;
 use std::sync::LazyLock;
 
@@ -124,7 +125,7 @@ pub(super) struct Line {
     pub(super) severity: Severity,
     /// The level that the line names itself.
     pub(super) level: Option<Severity>,
-    /// Not redacted yet.
+    /// It may still hold secrets.
     pub(super) message: String,
 }
 
@@ -132,10 +133,14 @@ type Fields = Vec<(String, String)>;
 
 impl Line {
     pub(super) fn parse(text: &str) -> Self {
-        let (level, message) = match json_fields(text).or_else(|| logfmt_fields(text)) {
+        let (level, mut message) = match json_fields(text).or_else(|| logfmt_fields(text)) {
             Some(fields) => level_and_message(&fields),
             None => (plain_level(text), text.to_owned()),
         };
+        // A `/` in a URL's password would pass for a path, and leave the password's start behind.
+        if message.contains("://") && message.contains('@') {
+            message = redact(&message);
+        }
         let message = PATH.replace_all(&message, "${1}/…");
         let message = QUERY.replace_all(&message, "${1}?…${2}").into_owned();
         let by_words = severity_of_words(&message.to_lowercase());

@@ -68,6 +68,7 @@ ts=2026-01-31T12:00:00Z level=error msg="job \"a\" failed" err="dial tcp 10.0.0.
 {"level":"error","msg":"job 7 failed","err":{"message":"no route","stack":"at x"},"host":"pay","user":"ada"}
 login failed: password=swordfish
 cannot reach redis://app:sword?fish@store:6379/0?sig=swordfish
+cannot reach redis://app:fish/sword@store
 cannot reach redis://app:sword?fish@store"#;
     let all = templates(text);
     assert_eq!(
@@ -78,7 +79,7 @@ cannot reach redis://app:sword?fish@store"#;
             "job # failed: no route host=pay",
         ]
     );
-    assert_eq!(all.len(), 6);
+    assert_eq!(all.len(), 7);
     assert!(!all.concat().contains("fish"), "{all:?}");
 }
 
