@@ -117,6 +117,15 @@ words! {
     }
 }
 
+/// The metric of a series of raw counts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Counted {
+    /// What it counts.
+    pub count: Count,
+    /// The ingress controller that passed the requests on, as `namespace/controller`; empty for any other source.
+    pub proxy: String,
+}
+
 /// The steps in one interval of counts that are read scrape by scrape.
 pub const STEPS_AN_INTERVAL: u64 = 12;
 /// A counter that was not scraped for so long counts from zero.
@@ -134,7 +143,7 @@ pub struct Counts {
     /// A value comes at most this long after its scrape.
     pub step: crate::Seconds,
     /// With those of proxies in any namespace.
-    pub series: Vec<Series<Count>>,
+    pub series: Vec<Series<Counted>>,
 }
 
 /// One value of a gauge.

@@ -4,7 +4,7 @@ use crate::error::Error;
 use crate::query::{Gives, Query};
 use crate::source::Protocol;
 use regraft_model::Timestamp;
-use regraft_model::measure::{Call, Count, Gauge, Metric, Sample, Series};
+use regraft_model::measure::{Call, Count, Counted, Gauge, Metric, Sample, Series};
 use serde::Deserialize;
 use serde::de::{Deserializer, SeqAccess, Visitor};
 use std::borrow::Cow;
@@ -133,16 +133,20 @@ pub(crate) fn calls(
 }
 
 /// The raw counts of each controller.
-pub(crate) fn counts(place: &str, body: &[u8]) -> Result<Vec<Series<Count>>, Error> {
+pub(crate) fn counts(place: &str, body: &[u8]) -> Result<Vec<Series<Counted>>, Error> {
     let rows = matrix(place, body)?
         .result
         .into_iter()
         .filter(Row::is_named);
     let series = rows.filter_map(|row| {
+        let count = *Count::ALL
+            .iter()
+            .find(|count| count.as_str() == row.metric.outcome)?;
         Some(Series {
-            metric: *Count::ALL
-                .iter()
-                .find(|count| count.as_str() == row.metric.outcome)?,
+            metric: Counted {
+                count,
+                proxy: row.metric.proxy.into_owned(),
+            },
             namespace: row.metric.namespace.into_owned(),
             controller: row.metric.controller.into_owned(),
             values: row.values.0,
@@ -229,6 +233,8 @@ struct Labels<'a> {
     controller: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_outcome")]
     outcome: Cow<'a, str>,
+    #[serde(borrow, default, rename = "regraft_proxy")]
+    proxy: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_callee")]
     callee: Cow<'a, str>,
     #[serde(borrow, default, rename = "regraft_callee_namespace")]

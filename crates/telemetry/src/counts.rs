@@ -8,10 +8,12 @@ use crate::prometheus::{Prometheus, range_path};
 use crate::query::{self, OUTCOME, without_duplicates};
 use crate::source::{OwnAnswers, PROXIES, Protocol, QUEUES};
 use crate::{Error, Range, answer};
-use regraft_model::measure::{Count, Counts, LONGEST_SCRAPE, STEPS_AN_INTERVAL, Series};
+use regraft_model::measure::{Count, Counted, Counts, LONGEST_SCRAPE, STEPS_AN_INTERVAL, Series};
 use regraft_model::{Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The label for [`Counted::proxy`].
+const PROXY: &str = "regraft_proxy";
 /// The intervals that a namespace's first close reading goes back.
 const HISTORY_INTERVALS: i64 = 30;
 /// Most namespaces of one reading beside those in focus, which wait for them. The rest take turns.
@@ -99,7 +101,7 @@ impl Prometheus {
         &self,
         namespaces: &BTreeSet<String>,
         range: Range,
-    ) -> Result<Vec<Series<Count>>, Error> {
+    ) -> Result<Vec<Series<Counted>>, Error> {
         let names = self.known_names();
         let scope = |namespaces| Scope {
             counts_raw: true,
@@ -117,7 +119,7 @@ impl Prometheus {
                 for query in answers(family, &scope(group)) {
                     let (mut found, protocol) =
                         (self.counted(&query, range).await?, family.source.protocol);
-                    let key = |series: &Series<Count>| {
+                    let key = |series: &Series<Counted>| {
                         (series.namespace.clone(), series.controller.clone())
                     };
                     // The first source that measures a controller knows best.
@@ -144,12 +146,15 @@ impl Prometheus {
         Ok(all)
     }
 
-    async fn counted(&self, query: &str, range: Range) -> Result<Vec<Series<Count>>, Error> {
+    async fn counted(&self, query: &str, range: Range) -> Result<Vec<Series<Counted>>, Error> {
         answer::counts(&self.place, &self.get(range_path(query, range)).await?)
     }
 }
 
 fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
+    let is_ingress = PROXIES
+        .iter()
+        .any(|proxy| proxy.routed.unwrap_or(proxy.requests) == family.requests);
     let classify = |mut counts: String| {
         for (label, statuses) in family.source.outcomes {
             let sorts = [
@@ -166,7 +171,14 @@ fn answers(family: &Family, scope: &Scope<'_>) -> Vec<String> {
                 counts = label_replace(&counts, OUTCOME, count.as_str(), label, pattern);
             }
         }
-        without_duplicates(&format!("{NAMESPACE},{CONTROLLER},{OUTCOME}"), &counts)
+        if is_ingress {
+            let by_pod = format!(r#"label_join({counts},"{PROXY}","/","namespace","pod")"#);
+            counts = label_replace(&by_pod, PROXY, "$1", PROXY, "(.+/.+)-[^-]+|.*");
+        }
+        without_duplicates(
+            &format!("{NAMESPACE},{CONTROLLER},{OUTCOME},{PROXY}"),
+            &counts,
+        )
     };
     family
         .request_rates(scope, &[])

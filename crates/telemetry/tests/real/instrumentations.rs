@@ -539,7 +539,7 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
         one.values.retain(|(_, value)| *value > 0.0);
         one.values.reverse();
     }
-    insta::assert_snapshot!(lines(&series, |count| (String::new(), count.to_string())), @r"
+    insta::assert_snapshot!(lines(&series, |counted| (String::new(), counted.count.to_string())), @r"
     edge envoy-1: unrouted 120.00
     edge nginx-1: unrouted 180.00
     edge traefik-1: blocked 180.00, unrouted 60.00
@@ -550,4 +550,12 @@ traefik_service_requests_total | namespace=edge,pod=traefik-1-a,service=shop-web
     shop service/web: refused 60.00
     shop web-1: failed 24.00, refused 60.00, succeeded 120.00
     ");
+    let proxy_of = |name: &str| {
+        let found = series.iter().find(|one| one.controller == name);
+        found.unwrap().metric.proxy.as_str()
+    };
+    assert_eq!(
+        ["service/web", "web-1"].map(proxy_of),
+        ["edge/traefik-1", ""]
+    );
 }

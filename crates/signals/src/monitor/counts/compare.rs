@@ -140,7 +140,14 @@ pub(super) fn answers(points: &[Point], rerouted: &[Timestamp]) -> Vec<Decline> 
             nats: rise.replaces_successes(),
             are_refusals,
         });
-        decline.is_doubtful |= fall.is_some();
+        if fall.is_some() {
+            // Some of the bad answers are meant for others, so only the successes give the size.
+            let (now, usual) = (rise.now().good_rate(), rise.before().good_rate());
+            decline.share = decline.share.min(1.0 - now / usual);
+            decline.evidence =
+                format!("requests are turned away: {now:.1} a second succeed, usually {usual:.1}");
+            decline.is_doubtful = true;
+        }
         Some(decline)
     };
     // Many usual redirects and 404s would hide a few refusals.
@@ -310,7 +317,7 @@ pub(super) fn backlog(points: &[Point], may_be_full: bool) -> Option<Decline> {
             .is_sorted_by(|earlier, later| earlier < later),
         is_unrouted: false,
         is_doubtful: false,
-        evidence: format!("{length:.0} jobs wait in its queues, usually at most {usual:.0}"),
+        evidence: format!("it reports {length:.0} waiting jobs, usually at most {usual:.0}"),
     })
 }
 

@@ -15,7 +15,7 @@ mod tests;
 use super::rows::{by_workload, split_hash};
 use compare::{Decline, Point, Shape};
 use regraft_model::impact::{Impact, ImpactKind, ImpactStage, ObjectChange};
-use regraft_model::measure::{Count, Counts, Series};
+use regraft_model::measure::{Count, Counted, Counts, Series};
 use regraft_model::{ObjectKey, Seconds, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -91,20 +91,24 @@ const VIEWS: [View; 3] = [View::Pods, View::Proxy, View::Queue];
 struct Track {
     points: Vec<Point>,
     impact: Option<Impact>,
+    /// The known proxies that have passed its requests on. They stay, because a proxy drops the series of a broken route.
+    proxies: BTreeSet<String>,
 }
 
 impl Counters {
     /// Replaces the known counts from the start of these on, and judges them. It forgets all workloads but these.
     pub fn take(&mut self, counts: &Counts, workloads: &BTreeMap<&ObjectKey, CountContext<'_>>) {
         self.tracks.retain(|key, _| workloads.contains_key(key));
-        let all = counts.series.iter();
-        let unrouted = Vec::from_iter(all.filter(|series| View::of(series).is_none()));
-
-        self.proxies.extend(unrouted.iter().map(|series| {
-            let name =
-                split_hash(&series.controller).map_or(series.controller.as_str(), |(name, _)| name);
-            format!("{}/{name}", series.namespace)
-        }));
+        let mut own_answers: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        for series in counts
+            .series
+            .iter()
+            .filter(|series| View::of(series).is_none())
+        {
+            let proxy = format!("{}/{}", series.namespace, without_hash(&series.controller));
+            own_answers.entry(proxy).or_default().push(series);
+        }
+        self.proxies.extend(own_answers.keys().cloned());
         let found = by_workload(&counts.series, workloads.keys().copied());
         for key in found.keys() {
             self.tracks.entry(ObjectKey::clone(key)).or_default();
@@ -131,14 +135,22 @@ impl Counters {
                     *track = Track::default();
                     continue;
                 }
-                // A proxy drops the series of a broken route. Its own answers show that it is still scraped.
-                own.extend(unrouted.iter().filter(|_| view == View::Proxy));
+                let proxies = match view {
+                    View::Proxy => track.learn_proxies(&own, &self.proxies),
+                    View::Pods | View::Queue => BTreeSet::new(),
+                };
+                // Without the series of a route, a proxy's own answers show that it is still scraped.
+                own.extend(
+                    proxies
+                        .iter()
+                        .filter_map(|proxy| own_answers.get(proxy))
+                        .flatten(),
+                );
                 track.replace(counts, &own);
-                let proxies = Some(&self.proxies).filter(|_| view == View::Proxy);
-                if view == View::Proxy && context.has_removed_any_of(&self.proxies) {
+                if context.has_removed_any_of(&proxies) {
                     track.fill_silence(counts);
                 }
-                track.judge(view, context, proxies);
+                track.judge(view, context, &proxies);
             }
         }
     }
@@ -205,9 +217,13 @@ impl Counters {
     }
 }
 
+fn without_hash(controller: &str) -> &str {
+    split_hash(controller).map_or(controller, |(name, _)| name)
+}
+
 impl View {
-    fn of(series: &Series<Count>) -> Option<Self> {
-        match series.metric {
+    fn of(series: &Series<Counted>) -> Option<Self> {
+        match series.metric.count {
             Count::Unrouted | Count::Blocked => None,
             Count::Waiting => Some(Self::Queue),
             _ if series.service().is_some() => Some(Self::Proxy),
@@ -217,14 +233,31 @@ impl View {
 }
 
 impl Track {
-    fn replace(&mut self, counts: &Counts, series: &[&Series<Count>]) {
+    /// The proxies in front of its workload; all known ones, until a series names one of them.
+    fn learn_proxies(
+        &mut self,
+        series: &[&Series<Counted>],
+        known: &BTreeSet<String>,
+    ) -> BTreeSet<String> {
+        let named = series
+            .iter()
+            .filter_map(|series| known.get(without_hash(&series.metric.proxy)));
+        self.proxies.extend(named.cloned());
+        if self.proxies.is_empty() {
+            known.clone()
+        } else {
+            self.proxies.clone()
+        }
+    }
+
+    fn replace(&mut self, counts: &Counts, series: &[&Series<Counted>]) {
         let mut new: BTreeMap<Timestamp, Point> = BTreeMap::new();
         for series in series {
             for &(at, value) in &series.values {
                 let point = new
                     .entry(at)
                     .or_insert_with(|| Point::empty(at, counts.step));
-                point.add(series.metric, value);
+                point.add(series.metric.count, value);
             }
         }
         let keep = if self.impact.is_some() {
@@ -256,12 +289,7 @@ impl Track {
         }
     }
 
-    fn judge(
-        &mut self,
-        view: View,
-        context: &CountContext<'_>,
-        proxies: Option<&BTreeSet<String>>,
-    ) {
+    fn judge(&mut self, view: View, context: &CountContext<'_>, proxies: &BTreeSet<String>) {
         let mut declines = match view {
             View::Queue => {
                 let may_be_full = self.impact.iter().any(|known| {
@@ -301,8 +329,8 @@ impl Track {
         }
         let impacts = declines.iter().filter_map(|decline| {
             let mut impact = context.impact_of(decline, self.impact.as_ref())?;
-            impact.is_unrouted = decline.is_unrouted && proxies.is_some_and(|all| !all.is_empty());
-            impact.proxies = proxies.cloned().unwrap_or_default();
+            impact.is_unrouted = decline.is_unrouted && !proxies.is_empty();
+            impact.proxies.clone_from(proxies);
             Some(impact)
         });
         // Of two equals the first counts: a server's error says more than a rejection.

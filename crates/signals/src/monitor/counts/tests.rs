@@ -37,6 +37,16 @@ fn confirmed<const N: usize>(
     releases: &[NearbyChange],
     rates: impl Fn(i64) -> [f64; N],
 ) -> Option<(i64, Impact)> {
+    confirmed_behind("", seed, releases, rates)
+}
+
+/// The same for a service whose series name a proxy. The proxy `public` lacks routes, and `internal` blocks.
+fn confirmed_behind<const N: usize>(
+    proxy: &str,
+    seed: u64,
+    releases: &[NearbyChange],
+    rates: impl Fn(i64) -> [f64; N],
+) -> Option<(i64, Impact)> {
     let (mut random, mut counters) = (Noise::new(seed), Counters::default());
     let key = DEPLOYMENT.key("shop", "web");
     (-RELEASE_S..900).step_by(15).find_map(|now_s| {
@@ -47,11 +57,12 @@ fn confirmed<const N: usize>(
             Count::Refused,
             Count::Redirected,
             Count::Unrouted,
+            Count::Blocked,
         ]
         .into_iter()
         .take(N)
         .enumerate();
-        let series = sorts.map(|(sort, metric)| {
+        let series = sorts.map(|(sort, count)| {
             let mut left: f64 = (now_s - 15..now_s).map(|second| rates(second)[sort]).sum();
             let arrivals = std::iter::repeat_with(|| {
                 left += libm::log(random.even());
@@ -61,10 +72,18 @@ fn confirmed<const N: usize>(
                 at(now_s),
                 arrivals.take_while(|left| *left > 0.0).count() as f64,
             )];
+            let (controller, proxy) = match count {
+                Count::Unrouted => ("public-5d4f9bc7d8", ""),
+                Count::Blocked => ("internal-5d4f9bc7d8", ""),
+                _ => ("service/web", proxy),
+            };
             Series {
                 namespace: "shop".into(),
-                controller: "service/web".into(),
-                metric,
+                controller: controller.into(),
+                metric: Counted {
+                    count,
+                    proxy: proxy.into(),
+                },
                 values,
             }
         });
@@ -369,4 +388,27 @@ fn the_change_of_its_route_dates_a_small_fall_amid_other_answers() {
     let since = |rerouted: &[Timestamp]| compare::answers(&all, rerouted)[0].since;
     assert!(since(&[]) < at(630));
     assert!(since(&[at(646)]) >= at(645));
+    let share = compare::answers(&all, &[at(646)])[0].share;
+    assert!((0.2..0.3).contains(&share), "{share}");
+}
+
+#[test]
+fn only_the_proxy_of_a_service_answers_for_it() {
+    let rates = |second| match second {
+        ..-90 => [20.0, 0.0, 0.0, 0.0, 0.0, 0.0, 0.0],
+        -90..5 => [20.0, 0.0, 0.0, 0.0, 0.0, 0.0, 30.0],
+        _ => [13.0, 0.0, 0.0, 0.0, 0.0, 7.0, 30.0],
+    };
+    let route = rerouted("shop");
+    for seed in 0..SEEDS {
+        let (_, impact) = confirmed_behind("shop/public-5d4f9bc7d8", seed, &route, rates).unwrap();
+        assert_eq!(impact.proxies, ["shop/public".to_owned()].into());
+        assert!((0.3..0.4).contains(&f64::from(impact.size)), "{impact:?}");
+        assert!(
+            route[0].change.coincides_with(&impact) && !impact.is_uncertain,
+            "{impact:?}"
+        );
+        let (_, unnamed) = confirmed(seed, &route, rates).unwrap();
+        assert_eq!(unnamed.proxies.len(), 2);
+    }
 }
