@@ -318,7 +318,7 @@ fn page(case: &Case<'_>, outage: &Outage, results: &[GuardResult]) -> Decision {
     let next = outage
         .broken_callees
         .is_empty()
-        .then(|| format!("; start with the logs of {}", origin.qualified_name()));
+        .then(|| format!("; start with the logs of {}", outage.first_to_check()));
     let reason = if case.incident.attempts.is_empty() {
         "NoCommitToBlame"
     } else {

@@ -75,6 +75,21 @@ impl Outage {
         }
     }
 
+    /// The workloads whose logs a person should read first.
+    pub(super) fn first_to_check(&self) -> String {
+        let origin = self.origin.workload.qualified_name();
+        let impact = &self.origin.impact;
+        if impact.is_unrouted && !impact.proxies.is_empty() {
+            let proxies = some_of(impact.proxies.iter().cloned().collect(), MAX_NAMED);
+            return format!("{proxies}: most of these requests never reach {origin}");
+        }
+        let others = self.queue_users.iter().filter(|name| **name != origin);
+        match some_of(others.cloned().collect(), MAX_NAMED).as_str() {
+            "" => origin,
+            others => format!("{origin}, and of the queue's other users: {others}"),
+        }
+    }
+
     fn clues_without_suspect(&self) -> Vec<Clue> {
         let origin = self.origin.workload.qualified_name();
         let broken = self.broken_callees.iter().take(MAX_NAMED);
@@ -108,13 +123,20 @@ impl Outage {
                 some_of(victims, MAX_NAMED)
             ));
         }
-        if self.broken_callees.is_empty() && !self.callees.is_empty() {
-            parts.push(format!(
-                "{origin} depends on {}",
-                some_of(self.callees.iter().cloned().collect(), MAX_NAMED)
-            ));
+        let (dependant, dependencies) = if self.broken_callees.is_empty() {
+            (origin.as_str(), &self.callees)
+        } else {
+            ("the failing path", &self.beyond_broken)
+        };
+        if !dependencies.is_empty() {
+            let names = some_of(dependencies.iter().cloned().collect(), MAX_NAMED);
+            parts.push(format!("{dependant} depends on {names}"));
         }
-        parts.push(match self.suspects.first() {
+        // In a busy cluster, some commit is always close to the onset.
+        let nearest = self.suspects.iter().find(|suspect| {
+            !suspect.odds.has(Observation::InCluster) || suspect.odds.has(Observation::OnlyChange)
+        });
+        parts.push(match nearest {
             Some(suspect) => {
                 let before = elapsed(suspect.change.at, self.origin.impact.since);
                 let against = suspect.odds.evidence_against().next();

@@ -320,6 +320,8 @@ impl<'a> Graph<'a> {
             let path = broken_callees.iter().map(String::as_str).chain([origin]);
             let path = path.filter_map(|name| self.nodes.get(name));
             let unhealthy = path.filter(|node| node.has_unhealthy_pods());
+            let callees = self.reach(origin, |_| true).into_keys().collect();
+            let beyond = broken_callees.iter().flat_map(|name| self.callees(name));
             Some(Outage {
                 cluster: cluster.clone(),
                 origin: self.failing(origin)?,
@@ -329,7 +331,11 @@ impl<'a> Graph<'a> {
                 unhealthy: unhealthy
                     .map(|node| node.service.workload.clone())
                     .collect(),
-                callees: self.reach(origin, |_| true).into_keys().collect(),
+                beyond_broken: beyond
+                    .filter(|name| name != origin && !broken_callees.contains(name))
+                    .collect(),
+                queue_users: self.queue_users(origin, &callees),
+                callees,
                 broken_callees,
                 is_one_of_many: false,
                 suspects: Vec::new(),
@@ -341,6 +347,16 @@ impl<'a> Graph<'a> {
             .filter(is_origin)
             .filter_map(outage)
             .collect()
+    }
+
+    fn queue_users(&self, origin: &str, below: &BTreeSet<String>) -> BTreeSet<String> {
+        if self.failure(origin).map(|impact| impact.kind) != Some(ImpactKind::StalledWork) {
+            return BTreeSet::new();
+        }
+        let calls = self.calls().filter(|(caller, callee)| {
+            caller != callee && (callee == origin || below.contains(callee))
+        });
+        calls.map(|(caller, _)| caller).collect()
     }
 
     /// All failing services below one that explain its failure.

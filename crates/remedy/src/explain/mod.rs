@@ -75,6 +75,10 @@ pub struct Outage {
     broken_callees: BTreeSet<String>,
     /// All services that the origin calls, directly or through others.
     callees: BTreeSet<String>,
+    /// The services that the broken callees call in turn.
+    beyond_broken: BTreeSet<String>,
+    /// For stalled work, the workloads that call the origin or its callees. The origin may only be the queue's exporter.
+    queue_users: BTreeSet<String>,
     /// The origin and the broken callees, if their pods are unhealthy. An incident about those pods may follow.
     unhealthy: BTreeSet<ObjectKey>,
     /// Whether many other services began to fail with it, without a suspect.

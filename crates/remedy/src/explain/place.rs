@@ -150,15 +150,10 @@ impl<'a> Path<'a> {
             };
             return Some(self.odds(place, ""));
         }
-        let uses_queue = |name: &String| {
-            let mut callees = self.graph.reach(name, |_| false).into_keys();
-            origin.impact.kind == ImpactKind::StalledWork
-                && callees.any(|callee| callee == self.origin || self.below.contains_key(&callee))
-        };
         let own = status.traffic.services.iter();
         let users = own
             .map(|service| service.workload.qualified_name())
-            .filter(uses_queue);
+            .filter(|name| self.outage.queue_users.contains(name));
         let changed = change.object.qualified_name();
         if let Some(user) = users.min_by_key(|user| (*user != changed, *user == self.origin)) {
             return Some(self.odds(AtQueueUser, &user));

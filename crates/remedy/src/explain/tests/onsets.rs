@@ -294,3 +294,56 @@ fn settings_that_reach_the_running_pods_of_a_callee_are_no_slow_restart() {
     change.in_effect.as_mut().unwrap().is_in_place = true;
     fleet.check(&["api: revert cart"]);
 }
+
+#[test]
+fn a_growing_queue_leads_from_its_exporter_to_its_workers() {
+    let mut fleet = Fleet::default()
+        .with("eu", "exporter>queue worker>queue web>db")
+        .counted("exporter");
+    assert_eq!(fleet.outage().first_to_check(), "shop/exporter");
+    fleet
+        .service("eu", "exporter")
+        .impact
+        .as_mut()
+        .unwrap()
+        .kind = ImpactKind::StalledWork;
+    assert_eq!(
+        fleet.outage().first_to_check(),
+        "shop/exporter, and of the queue's other users: shop/worker"
+    );
+    let outage = fleet.rolled_out("worker", [-9, -5, -5]).outage();
+    let reasons = outage.accusation().unwrap().reasons;
+    assert!(
+        reasons.starts_with("it changed shop/worker, which shares a queue"),
+        "{reasons}"
+    );
+}
+
+#[test]
+fn a_page_names_the_database_behind_a_callee_that_shows_no_impact() {
+    let mut fleet = shop().with("eu", "cart>redis").counted("api");
+    fleet
+        .service("eu", "api")
+        .add_failing_call("shop/cart".to_owned());
+    let page = fleet.outage().describe();
+    assert!(
+        page.contains("the failing path depends on shop/redis;"),
+        "{page}"
+    );
+}
+
+#[test]
+fn a_page_for_the_answers_of_a_proxy_names_the_proxy_and_no_unrelated_commit() {
+    let mut fleet = shop()
+        .counted("web")
+        .changed("eu", "pool", key("", "ConfigMap", "data"), -2)
+        .changed("eu", "blog", key("", "ConfigMap", "blog"), -900);
+    let impact = fleet.service("eu", "web").impact.as_mut().unwrap();
+    (impact.is_unrouted, impact.proxies) = (true, ["edge/traefik".to_owned()].into());
+    let outage = fleet.outage();
+    assert!(outage.describe().ends_with("no recent commit explains it"));
+    assert_eq!(
+        outage.first_to_check(),
+        "edge/traefik: most of these requests never reach shop/web"
+    );
+}
