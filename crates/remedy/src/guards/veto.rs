@@ -54,7 +54,8 @@ pub(super) fn of_revert(
         return refused(Guard::Veto, why);
     }
     if repeated.is_none()
-        && let Some(incident) = earlier_repair_of_inputs(case, revert)
+        && let Some(incident) =
+            earlier_repair_of_inputs(case, revert).or_else(|| undone_for_other_reader(case, revert))
     {
         return refused(
             Guard::Veto,
@@ -325,6 +326,29 @@ fn earlier_repair_of_inputs<'a>(case: &Case<'a>, revert: &Revert<'_>) -> Option<
         let is_same = !failing.is_empty() && plan.undoes().suspect_inputs == failing;
         (is_other && is_settled && is_same).then_some(&incident.id)
     })
+}
+
+/// Another application's rollback that made the same edit to a shared file. Nobody records its veto while that application's files
+/// cannot be read.
+fn undone_for_other_reader<'a>(case: &Case<'a>, revert: &Revert<'_>) -> Option<&'a IncidentId> {
+    let is_repeated = |made: &Edit| {
+        revert.edits.iter().any(|edit| {
+            (&edit.path, &edit.before, &edit.after) == (&made.path, &made.before, &made.after)
+        })
+    };
+    let committed = case
+        .incidents
+        .iter()
+        .filter(|incident| incident.committed.is_some());
+    let undone = committed.filter_map(|incident| incident.plan.as_ref()).find(|plan| {
+        plan.application != case.application.name
+            && (&plan.repository, &plan.branch) == (&case.application.repository, &case.incident.branch)
+            && matches!(plan.action, Action::Rollback(_))
+            // Heads only advance, so any other head comes after its commit.
+            && plan.parent != case.history.to
+            && plan.edits.iter().any(is_repeated)
+    });
+    undone.map(|plan| &plan.incident)
 }
 
 /// Whether an incident's repair is on the branch, or may be: the result of its push can be lost.

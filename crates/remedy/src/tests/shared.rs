@@ -255,6 +255,26 @@ fn the_veto_of_one_applications_repair_holds_for_the_others() {
 }
 
 #[test]
+fn an_undone_repair_of_another_reader_is_a_veto_before_anybody_records_it() {
+    let mut repository = bad_base();
+    let mut scenario = repository.failing(&OTHERS);
+    let mut plan = repository.plan(&mut scenario);
+    plan.application = "outlet".into();
+    let mut earlier = incident("outlet-6", "outlet");
+    (earlier.phase, earlier.plan) = (Phase::Ended, Some(plan));
+    earlier.committed = Some("repair".into());
+    scenario.others.push(earlier);
+    // The head does not show the repair yet.
+    let decision = repository.decide(&mut scenario);
+    assert!(
+        !matches!(decision, Decision::Escalate { .. }),
+        "{decision:?}"
+    );
+    scenario.others[0].plan.as_mut().unwrap().parent = "older".into();
+    assert!(repository.escalation(&mut scenario).starts_with("Veto"));
+}
+
+#[test]
 fn a_repair_that_breaks_the_build_of_a_reader_is_refused() {
     let mut repository = bad_base();
     let account = "{apiVersion: v1, kind: ServiceAccount, metadata: {name: api}}";
