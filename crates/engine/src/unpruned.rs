@@ -6,6 +6,7 @@ use crate::Target;
 use regraft_alongside::Unit;
 use regraft_model::config::Prune;
 use regraft_model::finding::Holdup;
+use regraft_model::object::APPLICATION_LABEL;
 use regraft_model::{Finding, ObjectKey, Phase};
 use std::collections::BTreeMap;
 
@@ -45,6 +46,15 @@ fn holdup(
     }
     // A plan of format 2 names no restored inputs, so each of its workloads would seem deleted.
     if unit.is_none() && target.rendered()?.inputs.contains_key(key) {
+        return None;
+    }
+    // The same commit may have moved it to another application.
+    let owner = target
+        .observed?
+        .live
+        .get(key)
+        .and_then(|live| live.label(APPLICATION_LABEL));
+    if unit.is_none() && owner.is_some_and(|name| name != target.key.application.as_str()) {
         return None;
     }
     let prunes = unit.map_or(target.application()?.prune == Prune::Delete, Unit::prunes);

@@ -224,7 +224,12 @@ impl World {
         let approved_at = incident.approval.as_ref().map(|approval| approval.at);
         let lasts =
             approved_at.is_some_and(|at| self.clock(member).millis_since(at) < APPROVAL_LASTS_MS);
-        let promise = if incident.is_approved() && lasts {
+        let is_rewritten = self
+            .remote
+            .tip()
+            .zip(incident.plan.as_ref())
+            .is_some_and(|(tip, plan)| !self.remote.store.descends(tip, &plan.parent));
+        let promise = if incident.is_approved() && lasts && !is_rewritten {
             APPROVALS
         } else if self
             .teams

@@ -9,7 +9,7 @@ use crate::deployed::Deployed;
 use crate::{Bug, Feature, MemberState, Sources, compat, planted};
 use regraft_model::details::Detail;
 use regraft_model::finding::{AppliedInputs, Change, TargetStatus};
-use regraft_model::git::History;
+use regraft_model::git::{History, HistoryError};
 use regraft_model::impact::Contrast;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::plan::Delivery;
@@ -45,8 +45,9 @@ impl Remediation {
             // A restart needs no history.
             self.reader.is_too_long = true;
         }
-        if let Some(message) = self.reader.error.take() {
-            if is_approval_pending(incident) {
+        if let Some((error, message)) = self.reader.error.take() {
+            // A merge of the proposal would bring back the commits that a person has removed.
+            if is_approval_pending(incident) && error != HistoryError::Rewritten {
                 return keep_approval(step, &message, vec![]);
             }
             return Some(end(OutcomeKind::Escalated, message, incident.blamed()));

@@ -11,8 +11,8 @@ pub(super) struct HistoryReader {
     pub(super) history: Option<History>,
     pub(super) request: Option<(Revision, Revision)>,
     retry_at: Timestamp,
-    /// Why the history can never be read. The incident escalates.
-    pub(super) error: Option<String>,
+    /// Why the history can never be read, also in words. The incident escalates.
+    pub(super) error: Option<(HistoryError, String)>,
     /// The revision before a leak is too far back in the history.
     pub(super) is_too_long: bool,
     /// Plans without a recorded commit, each with a head up to which nobody reverted one.
@@ -65,14 +65,14 @@ impl Remediation {
             Err(HistoryError::Unreadable(_)) => self.reader.retry_at = Timestamp(now.0 + RETRY_MS),
             Err(HistoryError::Rewritten) => {
                 let message = format!("{} does not descend from {}", to.short(), from.short());
-                self.reader.error = Some(message);
+                self.reader.error = Some((HistoryError::Rewritten, message));
             }
-            Err(HistoryError::TooLong { limit }) => {
+            Err(error @ HistoryError::TooLong { limit }) => {
                 let message = format!(
                     "more than {limit} commits changed it since {}",
                     from.short()
                 );
-                self.reader.error = Some(message);
+                self.reader.error = Some((error, message));
             }
         }
         out.queue.resync = true;

@@ -1,5 +1,6 @@
 //! The life of a repair: it never makes things worse, and never waits in silence.
 
+mod ends;
 mod extent;
 mod harm;
 mod pages;

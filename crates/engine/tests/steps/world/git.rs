@@ -26,6 +26,8 @@ pub(crate) struct Git {
     pub(crate) remote: Remote,
     /// Whether requests for a history get no answer.
     pub(crate) loses_histories: bool,
+    /// Whether no revision descends from another any more.
+    pub(crate) is_rewritten: bool,
     /// The tracked branch, oldest first.
     pub(crate) commits: Vec<Commit>,
     /// Every commit that the engine has asked for, repeats included.
@@ -127,6 +129,9 @@ impl Git {
         folder: &str,
         now: Timestamp,
     ) -> Result<History, HistoryError> {
+        if self.is_rewritten {
+            return Err(HistoryError::Rewritten);
+        }
         let span = self.position(from).zip(self.position(to));
         let (first, last) = span.ok_or(HistoryError::TooLong { limit: 1 })?;
         let commits = self.commits[first..=last].windows(2).filter_map(|pair| {
