@@ -253,6 +253,7 @@ impl World {
             advertised: self.remote.branches.get(&request.push_to).cloned(),
             request,
             fence_was_live,
+            sent_at: self.now,
         };
         let delay = self.rng.range(5, 120);
         self.after(

@@ -328,7 +328,11 @@ impl World {
             }
             false => {
                 self.checks.tally.scaled_down += 1;
-                !goes_on
+                // A surge may begin while the network holds the push.
+                let (_, had_begun) =
+                    self.traffic
+                        .surges(&self.clusters, &scale.workload, push.sent_at);
+                !(had_begun && goes_on)
             }
         };
         if !is_right {

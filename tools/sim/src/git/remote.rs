@@ -31,6 +31,8 @@ pub(crate) struct Push {
     pub(crate) advertised: Option<Revision>,
     /// Whether the lock was live in the trio's state when the runner began: ground truth for the checker.
     pub(crate) fence_was_live: bool,
+    /// When it left the member, which cannot call it back.
+    pub(crate) sent_at: i64,
 }
 
 /// What became of a push at the remote.
