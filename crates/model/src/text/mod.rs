@@ -60,6 +60,7 @@ pub fn redact(text: &str) -> String {
         rest: text,
         out: String::with_capacity(text.len()),
         expects: Expects::Nothing,
+        false_port: String::new(),
     };
     while !redactor.rest.is_empty() {
         redactor.step();
@@ -116,6 +117,8 @@ struct Redactor<'t> {
     rest: &'t str,
     out: String,
     expects: Expects,
+    /// The start of the last URL's password, if parsers take it for the port. Their errors quote it.
+    false_port: String,
 }
 
 impl<'t> Redactor<'t> {
@@ -219,6 +222,10 @@ impl<'t> Redactor<'t> {
             self.url(word);
             return Expects::Nothing;
         }
+        if !self.false_port.is_empty() && word.trim_matches([':', '\\']) == self.false_port {
+            self.out.push_str(REDACTED);
+            return Expects::Nothing;
+        }
         self.plain(word)
     }
 
@@ -265,10 +272,11 @@ impl<'t> Redactor<'t> {
         let port = first
             .split_once(':')
             .filter(|_| !first.contains(['@', '[']));
-        if port.is_some_and(|(_, port)| port.parse::<u16>().is_err())
+        if let Some((_, port)) = port.filter(|(_, port)| port.parse::<u16>().is_err())
             && let Some(at) = word[authority_end..].rfind('@')
         {
             authority_end = end_after(authority_end + at);
+            port.clone_into(&mut self.false_port);
         }
         let authority = &word[authority_start..authority_end];
         self.out.push_str(&word[..authority_start]);

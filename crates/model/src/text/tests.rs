@@ -140,3 +140,15 @@ proptest! {
         prop_assert!(text.starts_with(cut.trim_end_matches('…')) || text == cut);
     }
 }
+
+#[test]
+fn the_start_of_a_password_is_hidden_where_a_parser_quotes_it_as_the_port() {
+    for line in [
+        "cannot reach redis://:sword/fish@store:6379/0: Port could not be cast to integer value as 'sword'",
+        r#"parse "postgres://app:sword?fish@store": invalid port ":sword" after host"#,
+    ] {
+        let text = redact(line);
+        assert!(text.contains("@store") && !text.contains("sword"), "{text}");
+        assert_eq!(redact(&text), text);
+    }
+}
