@@ -260,7 +260,7 @@ fn in_words(impact: &Impact, size: Ratio, [fail, answers, gets, fires, logs]: [&
         ImpactKind::Alert => format!("An alert {fires} for it."),
         ImpactKind::ErrorLines => format!("It {logs} new errors."),
         ImpactKind::Pods => format!("Its pods {fail}."),
-        ImpactKind::StalledWork => format!("It {gets} too little work done."),
+        ImpactKind::StalledWork => format!("It shows that too little work {gets} done."),
     }
 }
 

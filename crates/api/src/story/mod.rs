@@ -272,7 +272,7 @@ impl Story {
             severity: severity(incident, mode).at_least(least_severity),
             title: sentences::title(incident, &clusters),
             headline: sentences::headline(document) + &sentences::since_the_end(document),
-            why: sentences::why(&seen, &suspects, causes, incident.plan.as_ref()),
+            why: sentences::why(&seen, &suspects, causes, incident),
             detail: outcome.map_or_else(|| sentences::waits(incident), |it| quoted(&it.message)),
             since: seen
                 .iter()

@@ -7,6 +7,7 @@ use crate::score::is_verified;
 use crate::unresolved::Unresolved;
 use crate::words::waiting;
 use regraft_model::Cause;
+use regraft_model::FailureClass;
 use regraft_model::id::ClusterName;
 use regraft_model::incident::{Approval, Class, Incident, OutcomeKind, Phase};
 use regraft_model::plan::{Answer, Guard};
@@ -150,8 +151,9 @@ pub(super) fn why(
     seen: &[Observation],
     suspects: &[CommitDocument],
     causes: Option<&Causes>,
-    plan: Option<&Plan>,
+    incident: &Incident,
 ) -> String {
+    let plan = incident.plan.as_ref();
     let fault = seen.first().map(|first| {
         let alike = || seen.iter().filter(|it| it.class == first.class);
         let workloads: BTreeSet<_> = alike().map(|it| it.workload.name.clone()).collect();
@@ -177,6 +179,12 @@ pub(super) fn why(
                     first.workload.name, first.cluster
                 )
             }
+            // The workload may only be the queue's exporter.
+            (Class::Failure(FailureClass::StalledWork), _) => format!(
+                "{} showed stalled work in {}.",
+                listed(workloads.into_iter()),
+                listed(clusters.into_iter())
+            ),
             (class, _) => format!(
                 "{} failed with {class} in {}.",
                 listed(workloads.into_iter()),
@@ -201,10 +209,12 @@ pub(super) fn why(
     let held =
         guards.find(|result| result.guard != Guard::Mode && result.answer == Answer::Propose);
     let held = held.map(|result| {
-        let need = if result.guard.is_limit() {
-            "waits for its turn, or for an approval"
-        } else {
-            "needs a person"
+        let is_pending = incident.is_open() && incident.committed.is_none();
+        let need = match (result.guard.is_limit(), is_pending) {
+            (true, true) => "waits for its turn, or for an approval",
+            (true, false) => "had to wait",
+            (false, true) => "needs a person",
+            (false, false) => "needed a person",
         };
         format!("The repair {need}: {}.", result.message)
     });
@@ -238,9 +248,6 @@ pub(super) fn waits(incident: &Incident) -> String {
 pub(super) fn decided_by(document: &IncidentDocument, plan: &Plan) -> String {
     let incident = &document.incident;
     let pull = document.pull_request.as_ref();
-    let merger = pull
-        .and_then(|it| it.merged_by.as_deref())
-        .map_or_else(|| "A person".to_owned(), quoted);
     match (&incident.approval, plan.delivery, &incident.committed) {
         (Some(approval), ..)
             if incident
@@ -264,7 +271,11 @@ pub(super) fn decided_by(document: &IncidentDocument, plan: &Plan) -> String {
                 ),
             }
         }
-        (_, Delivery::Propose, Some(_)) => format!("{merger} merged the proposal."),
+        (_, Delivery::Propose, Some(_)) => match pull.and_then(|pull| pull.merged_by.as_deref()) {
+            Some(merger) => format!("{} merged the proposal.", quoted(merger)),
+            // The files cannot tell a squashed proposal from somebody's own fix.
+            None => "A person merged the proposal, or committed the same change.".to_owned(),
+        },
         (_, Delivery::Propose, None) => "regraft left the decision to a person.".to_owned(),
         (_, Delivery::Observe, _) => "regraft commits nothing in the mode `observe`.".to_owned(),
         (_, Delivery::Push, _) => format!(

@@ -85,7 +85,7 @@ fn a_rollback_says_why_who_decided_and_how_to_forbid_it() {
     ]);
     assert_eq!(
         merged.repair.unwrap().decided_by,
-        "A person merged the proposal."
+        "A person merged the proposal, or committed the same change."
     );
     let unread = story(&[("suspects", json!([]))]);
     assert!(unread.why.ends_with("The suspect is commit bbbbbbbb."));

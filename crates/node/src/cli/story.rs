@@ -100,7 +100,7 @@ fn impact(out: &mut Page, situation: &Situation, look: Look) {
     }
     for call in situation.calls.iter().filter(|call| call.is_failing) {
         out.line(&format!(
-            "  {} is affected, because it calls {}.",
+            "  {} is affected in its calls to {}.",
             call.from, call.to
         ));
     }

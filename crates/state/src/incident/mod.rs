@@ -285,7 +285,7 @@ fn apply_transition(
         }
         Transition::Adopt { revision, deadline } => {
             let message = match incident.phase {
-                Phase::Proposed => merged(incident, &revision, transaction.now),
+                Phase::Proposed => merged(transaction, incident, &revision)?,
                 _ => format!("found our commit {revision} on the branch"),
             };
             committed(transaction, incident, revision, deadline, message)?;
@@ -334,12 +334,21 @@ fn replanned(
 }
 
 /// A person who merges a proposal has approved its diff.
-fn merged(incident: &mut Incident, revision: &Revision, now: Timestamp) -> String {
+fn merged(
+    transaction: &Transaction<'_>,
+    incident: &mut Incident,
+    revision: &Revision,
+) -> Result<String, Halt> {
     let diff_hash = incident.plan.as_ref().map(|plan| plan.diff_hash.clone());
     if let (Some(diff_hash), false) = (diff_hash, incident.is_approved()) {
-        incident.approval = Some(Approval::by_merge(revision, diff_hash, now));
+        incident.approval = Some(Approval::by_merge(revision, diff_hash, transaction.now));
     }
-    format!("the proposal was merged as {revision}")
+    // The files cannot tell a merge from somebody's own fix. Older members must store the same text.
+    Ok(if transaction.supports(Feature::Onsets)? {
+        format!("the proposal was merged, or the same change committed, as {revision}")
+    } else {
+        format!("the proposal was merged as {revision}")
+    })
 }
 
 fn committed(
