@@ -1,32 +1,17 @@
 //! From `regraft up` to a proposal, with read rights and the command that regraft suggests.
 
 use super::{Newcomer, until};
-use regraft_testbed::alongside::{self, Folder, GIT_PASSWORD, GIT_USER, User, deployment};
+use regraft_testbed::alongside::{
+    self, Folder, GIT_PASSWORD, GIT_USER, Repository, User, deployment,
+};
 use regraft_testbed::fleet::list;
 use regraft_testbed::{AuditMark, Binary, Process, Program};
 use serde_json::Value;
 
 pub(super) fn play(person: &Newcomer) {
     let (site, home) = (&person.site, person.home.path());
-    let repository = site.add_repository("blog").unwrap();
-    let release = |tag: &str| {
-        repository
-            .person
-            .write("blog/web.yaml", &deployment("web", tag))
-            .unwrap();
-        repository.publish(&format!("Release {tag}")).unwrap()
-    };
-    let good = release("1");
-    site.client().create_namespace("blog").unwrap();
-    let folder = Folder {
-        name: "blog",
-        path: "blog",
-        namespace: "blog",
-    };
-    site.client()
-        .deploy(folder, &repository.url, repository.person.path())
-        .unwrap();
-    until("the blog runs", || site.runs("blog", "web", "1"));
+    let (repository, good) = deploy(person, "blog");
+    let (wiki, good_wiki) = deploy(person, "wiki");
 
     person.check(home, "up --mode propose", 2, &["NoGit", "give --git http"]);
     person.check(
@@ -81,12 +66,28 @@ pub(super) fn play(person: &Newcomer) {
     );
     assert_eq!(std::fs::read_to_string(person.config()).unwrap(), edited);
 
-    let _member = start(person, &second, "second.log");
-    wait_for(person, "applications blog", |row| row["verified"] == good);
-    release("crash");
-    let incident = wait_for(person, "incidents", |row| {
-        row["application"] == "blog" && row["phase"] == "Proposed"
+    // The wiki is verified without Git, and breaks before regraft first reads its repository.
+    let mut member = start(person, "up", "without-git.log");
+    wait_for(person, "applications wiki", |row| {
+        row["verified"] == good_wiki
     });
+    assert!(member.stop().unwrap().success());
+    release(&wiki, "wiki", "crash");
+    until("the wiki has its bad release", || {
+        let pods = site
+            .plane
+            .api()
+            .get("/api/v1/namespaces/wiki/pods")
+            .unwrap()
+            .to_string();
+        pods.contains(":crash").then_some(()).ok_or(pods)
+    });
+
+    let _member = start(person, &second, "second.log");
+    wait_for_proposal(person, "wiki");
+    wait_for(person, "applications blog", |row| row["verified"] == good);
+    release(&repository, "blog", "crash");
+    let incident = wait_for_proposal(person, "blog");
     person.check(
         home,
         &format!("describe incident {}", incident["id"].as_str().unwrap()),
@@ -97,6 +98,39 @@ pub(super) fn play(person: &Newcomer) {
         alongside::forbidden_writes(&site.plane, AuditMark::default()).unwrap(),
         [""; 0]
     );
+}
+
+/// An application that runs, with its repository and its commit.
+fn deploy(person: &Newcomer, name: &str) -> (Repository, String) {
+    let site = &person.site;
+    let repository = site.add_repository(name).unwrap();
+    let good = release(&repository, name, "1");
+    site.client().create_namespace(name).unwrap();
+    let folder = Folder {
+        name,
+        path: name,
+        namespace: name,
+    };
+    site.client()
+        .deploy(folder, &repository.url, repository.person.path())
+        .unwrap();
+    until(&format!("the {name} runs"), || site.runs(name, "web", "1"));
+    (repository, good)
+}
+
+fn release(repository: &Repository, folder: &str, tag: &str) -> String {
+    let file = format!("{folder}/web.yaml");
+    repository
+        .person
+        .write(&file, &deployment("web", tag))
+        .unwrap();
+    repository.publish(&format!("Release {tag}")).unwrap()
+}
+
+fn wait_for_proposal(person: &Newcomer, application: &str) -> Value {
+    wait_for(person, "incidents", |row| {
+        row["application"] == application && row["phase"] == "Proposed"
+    })
 }
 
 fn commands_name_the_deployer(person: &Newcomer) {
