@@ -142,6 +142,7 @@ impl Assessor {
             self.well_since = None;
             self.unhealthy.interrupt();
         }
+        self.follow_first_reading(target, before, &mut status);
         status.answered_sync = answered_sync(target, &status.sync, before.answered_sync);
         let token = |status: &TargetStatus| Some(status.pending_deletion.as_ref()?.token.clone());
         if status.pending_deletion.is_some() && token(before) != token(&status) {
@@ -169,6 +170,32 @@ impl Assessor {
         crate::compat::downgrade_status(target.state, &mut status);
         self.verify_and_schedule(target, &mut status, well_before, out);
         Some(status)
+    }
+
+    /// The first reading of Git gives a running revision other digests. That is no release, so its failures need not show anew.
+    fn follow_first_reading(
+        &mut self,
+        target: Target<'_>,
+        before: &TargetStatus,
+        status: &mut TargetStatus,
+    ) {
+        let is_read = |status: &TargetStatus| Some(status.deployer.as_ref()?.repository.is_some());
+        let (Some(false), Some(true), Some(rendered)) =
+            (is_read(before), is_read(status), target.rendered())
+        else {
+            return;
+        };
+        self.workloads.interrupt();
+        let troubles = self.troubles.as_mut().unwrap_or(&mut status.troubles);
+        for (key, inputs) in rendered.inputs.iter() {
+            if let Some(trouble) = troubles.get_mut(&key.to_string())
+                && let Some(applied) = &mut trouble.applied
+                && applied.revision == rendered.revision
+            {
+                applied.tree.clone_from(&rendered.tree);
+                trouble.inputs.clone_from(inputs);
+            }
+        }
     }
 
     /// Completes a status with its notices and claims, and proposes it if it has changed.

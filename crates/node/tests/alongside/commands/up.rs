@@ -73,14 +73,17 @@ pub(super) fn play(person: &Newcomer) {
     });
     assert!(member.stop().unwrap().success());
     release(&wiki, "wiki", "crash");
-    until("the wiki has its bad release", || {
+    // A simulated pod stays in its back-off after six restarts, so regraft sees no further crash.
+    until("the wiki has crashed for the last time", || {
         let pods = site
             .plane
             .api()
             .get("/api/v1/namespaces/wiki/pods")
             .unwrap()
             .to_string();
-        pods.contains(":crash").then_some(()).ok_or(pods)
+        pods.contains(r#""restartCount":6"#)
+            .then_some(())
+            .ok_or(pods)
     });
 
     let _member = start(person, &second, "second.log");
