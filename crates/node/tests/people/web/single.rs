@@ -51,7 +51,9 @@ fn a_new_user_looks_at_once_and_acts_after_one_command() {
     let link = String::from_utf8(regraft(&dir, &["dashboard"]).stdout).unwrap();
     assert_eq!(visitor.open_link(&link).unwrap().json()["role"], "admin");
     assert_eq!(visitor.post(&suspend, &reason).unwrap().status, 200);
-    let audit = visitor.get(&format!("{url}/api/audit?limit=1")).unwrap();
+    let audit = visitor
+        .get(&format!("{url}/api/audit?limit=1&bookkeeping=false"))
+        .unwrap();
     let name = Command::new("id").arg("-un").output().unwrap().stdout;
     let user = format!("unix/{}", String::from_utf8(name).unwrap().trim());
     assert_eq!(audit.json()["items"][0]["actor"], user);
