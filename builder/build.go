@@ -99,11 +99,16 @@ func (p *pass) objects() ([]object, []problem) {
 		return p.manifest(p.asked.Path)
 	case toolHelm:
 		objects, problems := p.helm()
-		if len(objects) == 0 || p.asked.Kustomize.isEmpty() {
-			return objects, problems
+		for _, options := range append(p.asked.Deployer.PostRenderers, p.asked.Kustomize) {
+			if len(objects) > 0 && !options.isEmpty() && !p.asked.Deployer.ShowsValues {
+				var wrong []problem
+				objects, wrong = p.postRender(objects, options)
+				problems = append(problems, wrong...)
+			}
 		}
-		objects, wrong := p.postRender(objects)
-		return objects, append(problems, wrong...)
+		return objects, problems
+	case toolSet:
+		return p.newSet().objects()
 	}
 	panic(fmt.Sprintf("there is no tool `%s`", p.asked.Tool))
 }

@@ -94,6 +94,9 @@ func (h *helmBuild) run() ([]object, []problem) {
 	if len(problems) > 0 {
 		return nil, problems
 	}
+	if p.asked.Deployer.ShowsValues {
+		return []object{{Object: record{"values": values["Values"]}.encoded()}}, nil
+	}
 	random := newRandom(p.seed+p.seedSuffix, h.chart.Name(), options.Release, options.Namespace)
 	h.random, random.firstAlias, random.prefix = random, h.firstAlias, h.drawPrefix
 	random.isProbe = p.isProbe
@@ -180,7 +183,7 @@ func (h *helmBuild) prepare() (common.Values, []problem) {
 	release := common.ReleaseOptions{
 		Name: h.options.Release, Namespace: h.options.Namespace, Revision: max(1, h.options.Context.Release.Revision),
 	}
-	all, err := util.ToRenderValues(loaded, values, release, capabilities)
+	all, err := util.ToRenderValuesWithSchemaValidation(loaded, values, release, capabilities, h.pass.asked.Deployer.SkipsSchema)
 	if err != nil {
 		return nil, []problem{{
 			Place:   place{File: below(h.folder, valuesFile)},
@@ -214,11 +217,7 @@ func (h *helmBuild) missingDependencies() []problem {
 // values merges the values files, `valuesFrom` and the inline values.
 func (h *helmBuild) values() (map[string]any, []problem) {
 	merged := map[string]any{}
-	for _, written := range h.options.ValuesFiles {
-		at := below(h.folder, written)
-		if strings.HasPrefix(written, "/") {
-			at = fromRoot(written)
-		}
+	for _, at := range h.valuesPaths() {
 		found := h.files.look(at)
 		if !found.isFile() {
 			return nil, []problem{{
@@ -239,7 +238,10 @@ func (h *helmBuild) values() (map[string]any, []problem) {
 		merged = loader.MergeMaps(merged, values)
 	}
 	values, problems := h.pass.referencedValues()
-	return loader.MergeMaps(merged, values), problems
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	return h.mergeValues(merged, values)
 }
 
 // openValues decrypts and checks a values file.

@@ -213,7 +213,8 @@ func (o *overlay) decrypted(at string, content []byte, uses map[string]reference
 
 // changed puts the options into the kustomization that the build begins with.
 func (o *overlay) changed(content []byte) ([]byte, error) {
-	if o.options.isEmpty() && !o.withOrigins {
+	deployer := o.pass.asked.Deployer
+	if o.options.isEmpty() && !o.withOrigins && deployer.Kustomization == nil {
 		return content, nil
 	}
 	var k types.Kustomization
@@ -228,7 +229,14 @@ func (o *overlay) changed(content []byte) ([]byte, error) {
 		isSame := func(it types.Image) bool { return it.Name == image.Name }
 		k.Images = append(slices.DeleteFunc(k.Images, isSame), image)
 	}
-	k.Components = append(k.Components, o.options.Components...)
+	for _, component := range o.options.Components {
+		if !deployer.IgnoresMissing || isRemote(component) || o.files.look(below(o.folder, component)).isFolder() {
+			k.Components = append(k.Components, component)
+		}
+	}
+	if deployer.Kustomization != nil {
+		edit(&k, deployer.Kustomization)
+	}
 	k.Patches = append(k.Patches, o.options.Patches...)
 	k.BuildMetadata = append(k.BuildMetadata, o.options.BuildMetadata...)
 	if o.withOrigins {

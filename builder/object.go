@@ -28,6 +28,15 @@ func (r record) at(name string) record {
 	return inner
 }
 
+func (r record) records(name string) (all []record) {
+	items, _ := r[name].([]any)
+	for _, item := range items {
+		fields, _ := item.(map[string]any)
+		all = append(all, fields)
+	}
+	return all
+}
+
 func (r record) text(name string) string {
 	value, _ := r[name].(string)
 	return value

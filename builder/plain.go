@@ -87,7 +87,7 @@ func (p *pass) manifestsBelow(root, inner string, seen map[string]bool) []string
 }
 
 // postRender applies the kustomize options to the objects of a chart, as Flux's `postRenderers` do.
-func (p *pass) postRender(objects []object) ([]object, []problem) {
+func (p *pass) postRender(objects []object, options kustomizeOptions) ([]object, []problem) {
 	var resources []string
 	added, origins := map[string]string{}, map[string]place{}
 	for i, it := range withoutLists(objects) {
@@ -95,7 +95,7 @@ func (p *pass) postRender(objects []object) ([]object, []problem) {
 		resources = append(resources, name)
 		added[below(p.asked.Path, name)], origins[below(p.asked.Path, name)] = string(it.Object), it.Origin
 	}
-	objects, problems := p.withKustomization(p.asked.Path, resources, added, p.asked.Kustomize)
+	objects, problems := p.withKustomization(p.asked.Path, resources, added, options)
 	for i, it := range objects {
 		if origin, isRendered := origins[it.Origin.File]; isRendered {
 			objects[i].Origin = origin

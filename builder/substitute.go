@@ -46,15 +46,18 @@ type substitution struct {
 	problems []problem
 	// warned holds the names that a warning has named, by file.
 	warned map[[2]string]bool
+	// isPartial keeps each `${NAME}` without a value: the deployer may have one.
+	isPartial bool
 }
 
 // substitute returns the objects with their variables filled in. Without variables it changes nothing, like Flux, unless
 // a strict build expected some from `substituteFrom`.
 func (p *pass) substitute(objects []object, options substituteOptions) ([]object, []problem) {
-	if len(options.Variables) == 0 && len(options.From) == 0 {
+	if len(options.Variables) == 0 && len(options.From) == 0 && !p.asked.Deployer.LacksVariables {
 		return objects, nil
 	}
 	s := &substitution{values: options.Variables, secret: options.secret, strict: options.Strict, files: p.files, warned: map[[2]string]bool{}}
+	s.isPartial = p.asked.Deployer.LacksVariables
 	for name := range options.Variables {
 		if !variableName.MatchString(name) {
 			return nil, []problem{{
@@ -87,7 +90,7 @@ func (p *pass) substitute(objects []object, options substituteOptions) ([]object
 }
 
 // isIdle reports whether every `${NAME}` stays, because `substituteFrom` found no variable.
-func (s *substitution) isIdle() bool { return len(s.values) == 0 && !s.strict }
+func (s *substitution) isIdle() bool { return len(s.values) == 0 && !s.strict && !s.isPartial }
 
 func isSwitchedOff(fields record) bool {
 	metadata := fields.at("metadata")
@@ -123,6 +126,9 @@ func (s *substitution) expand(template string) string {
 	}
 	filled, err := envsubst.Eval(template, func(name string) (string, bool) {
 		_, isSet := s.values[name]
+		if written := "${" + name + "}"; s.isPartial && !isSet && strings.Contains(template, written) {
+			return written, true
+		}
 		s.used = append(s.used, name)
 		return s.valueIn(template, name), isSet || !s.strict
 	})

@@ -68,6 +68,7 @@ type request struct {
 	Helm       helmOptions       `json:"helm"`
 	Kustomize  kustomizeOptions  `json:"kustomize"`
 	Substitute substituteOptions `json:"substitute"`
+	Deployer   deployerOptions   `json:"deployer"`
 	// Existing asks for the objects with the generated values of one cluster.
 	Existing *existing `json:"existing,omitempty"`
 }
@@ -79,6 +80,8 @@ const (
 	toolHelm      tool = "helm"
 	// toolSOPS reads one manifest: the path is a file.
 	toolSOPS tool = "sops"
+	// toolSet fills the templates of an ApplicationSet or a ResourceSet.
+	toolSet tool = "set"
 )
 
 type built struct {
