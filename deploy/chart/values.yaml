@@ -72,6 +72,8 @@ alongside:
   admissionPolicy: true
   # Grants `rbac.apply` without `repositories` too, for an agent that also serves regraft's own applications.
   keepApplyRights: false
+  # API groups of the operators that run pods for the applications. regraft may list and watch all of their kinds.
+  operatorGroups: [monitoring.coreos.com, postgresql.cnpg.io, kafka.strimzi.io, serving.knative.dev]
 
 # The cluster that the pods run in.
 inCluster:

@@ -1,9 +1,10 @@
-//! Flux's Kustomizations and HelmReleases.
+//! Flux's Kustomizations and HelmReleases, and Flux Operator's ResourceSets.
 
-use crate::kinds::{self, FLUX_SOURCES, HELM_RELEASE, KUSTOMIZATION};
-use crate::unit::{Phase, Source, Spec, Status, named, obstacle, quoted};
-use crate::{first_of, items, resolved, text, typed};
-use regraft_model::build_options::{Helm, Options, Variables};
+use crate::kinds::{self, FLUX_SOURCES, HELM_RELEASE, KUSTOMIZATION, RESOURCE_SET};
+use crate::unit::{
+    Hook, MAX_HISTORY, Phase, Source, Spec, Status, commit_in, named, obstacle, quoted,
+};
+use crate::{first_of, items, resolved, text};
 use regraft_model::deployer::{Folder, Obstacle, ObstacleKind};
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
 use serde_json::Value;
@@ -12,37 +13,42 @@ use serde_json::Value;
 const TIMEOUT_MARGIN: Seconds = Seconds(30);
 /// The reasons of a unit that waits for another object.
 const WAITS: [&str; 3] = ["DependencyNotReady", "SourceNotReady", "ArtifactFailed"];
+/// The fields with which a Kustomization changes its build.
+const OPTIONS: [&str; 7] = [
+    "targetNamespace",
+    "images",
+    "components",
+    "patches",
+    "postBuild",
+    "namePrefix",
+    "nameSuffix",
+];
 /// The default timeout of a HelmRelease.
 const HELM_TIMEOUT: Seconds = Seconds(300);
 
-/// The HelmRelease or Kustomization that applied an object. Controllers copy these labels to their children.
+/// The unit of Flux that applied an object. Controllers copy these labels to their children.
 #[must_use]
 pub fn labelled_owner(object: &Object) -> Option<ObjectKey> {
     if object.controller().is_some() || object.annotation("helm.sh/hook").is_some() {
         return None;
     }
-    [HELM_RELEASE, KUSTOMIZATION].iter().find_map(|kind| {
-        let label = |name| object.label(&format!("{}/{name}", kind.group));
+    [
+        ("", HELM_RELEASE),
+        ("resourceset.", RESOURCE_SET),
+        ("", KUSTOMIZATION),
+    ]
+    .iter()
+    .find_map(|(prefix, kind)| {
+        let label = |name| object.label(&format!("{prefix}{}/{name}", kind.group));
         Some(kind.key(label("namespace")?, label("name")?))
     })
 }
 
 pub(crate) fn kustomization(object: &Object) -> (Spec, Status) {
     let spec = &object.0["spec"];
-    let options = Options {
-        kustomize: typed(spec),
-        variables: Variables {
-            values: typed(&spec["postBuild"]["substitute"]),
-            ..Variables::default()
-        },
-        ..Options::default()
-    };
     let folder = Folder {
         paths: vec![resolved("", text(&spec["path"]))],
         namespace: first_of([text(&spec["targetNamespace"]), object.namespace()]).to_owned(),
-        is_flat: false,
-        options: (!options.is_nothing()).then(|| Box::new(options)),
-        unbuildable: unsupported(spec, &["namePrefix", "nameSuffix"]),
         needs_new_version: false,
     };
     (
@@ -89,6 +95,8 @@ fn kustomization_status(object: &Object) -> Status {
         delay: wait.or_else(|| dependency(object)),
         terminable: None,
         unpruned: None,
+        hook: None,
+        history: history(object),
     }
 }
 
@@ -98,30 +106,97 @@ pub(crate) fn release(object: &Object) -> (Spec, Status) {
     let files = items(&chart["valuesFiles"])
         .iter()
         .map(|file| resolved("", text(file)));
-    let prefixed = format!("{target}-{}", object.name());
-    let helm = Helm {
-        release: first_of([text(&spec["releaseName"]), prefixed.trim_start_matches('-')])
-            .to_owned(),
-        values_files: files.clone().map(|file| format!("/{file}")).collect(),
-        values: typed(&spec["values"]),
-        ..Helm::default()
-    };
     let folder = Folder {
         paths: [resolved("", text(&chart["chart"]))]
             .into_iter()
             .chain(files)
             .collect(),
         namespace: first_of([target, object.namespace()]).to_owned(),
-        is_flat: false,
-        options: Some(Box::new(Options {
-            helm,
-            ..Options::default()
-        })),
-        unbuildable: unsupported(spec, &["postRenderers"]),
         needs_new_version: chart.is_object() && chart["reconcileStrategy"] != "Revision",
     };
     let source = spec.get("chartRef").unwrap_or(&chart["sourceRef"]);
-    (spec_of(object, source, folder), release_status(object))
+    let (mut spec, status) = (spec_of(object, source, folder), release_status(object));
+    let is_published = source["kind"] != kinds::GIT_REPOSITORY.kind;
+    if is_published && !status.version.is_empty() && chart["version"] != status.version {
+        // It has one chart, whose name may be in another object.
+        spec.versions.push((String::new(), status.version.clone()));
+    }
+    (spec, status)
+}
+
+/// It has no source: its objects come from its own spec.
+pub(crate) fn resource_set(object: &Object) -> (Spec, Status) {
+    let folder = Folder {
+        namespace: object.namespace().to_owned(),
+        ..Folder::default()
+    };
+    let spec = Spec {
+        source: Source::Pinned,
+        providers: object.0["spec"]["inputsFrom"].clone(),
+        is_suspended: object.annotation("fluxcd.controlplane.io/reconcile") == Some("disabled"),
+        ..spec_of(object, &Value::Null, folder)
+    };
+    let ready = condition(object, "Ready");
+    let phase = match text(&ready["status"]) {
+        _ if ready["observedGeneration"] != object.0["metadata"]["generation"]
+            || dependency(object).is_some() =>
+        {
+            Phase::Pending
+        }
+        "True" => Phase::Applied,
+        "False" => Phase::Failed(quoted(text(&ready["message"]))),
+        _ => Phase::Applying,
+    };
+    let status = Status {
+        phase,
+        // A provider changes its objects, but not its generation.
+        attempt: attempt(
+            object.text("/status/history/0/digest"),
+            &[&ready["observedGeneration"]],
+        ),
+        applied_at: applied_at(object, "firstReconciled"),
+        delay: dependency(object),
+        ..Status::default()
+    };
+    (spec, status)
+}
+
+fn history(object: &Object) -> Vec<regraft_model::Revision> {
+    let entries = object
+        .list("/status/history")
+        .iter()
+        .map(|entry| &entry["metadata"]);
+    let revisions =
+        entries.map(|entry| first_of([text(&entry["originRevision"]), text(&entry["revision"])]));
+    revisions
+        .chain([object.text("/status/lastAppliedRevision")])
+        .filter_map(commit_in)
+        .take(MAX_HISTORY)
+        .collect()
+}
+
+/// Helm names a failed hook only in its message.
+fn failed_hook(object: &Object, phase: &Phase) -> Option<Box<Hook>> {
+    let (Phase::Failed(message) | Phase::RolledBack(message)) = phase else {
+        return None;
+    };
+    let phrases = [
+        "hooks failed",
+        "failed pre-install",
+        "failed post-install",
+        "Helm test failed",
+    ];
+    phrases
+        .iter()
+        .any(|phrase| message.contains(phrase))
+        .then(|| {
+            Box::new(Hook {
+                key: object.key(),
+                failure: Some(message.clone()),
+                is_current: true,
+                is_alone: true,
+            })
+        })
 }
 
 fn release_status(object: &Object) -> Status {
@@ -151,6 +226,7 @@ fn release_status(object: &Object) -> Status {
     let wait =
         (ready["status"] == "Unknown").then(|| health_wait(object, ready, helm_timeout(object)));
     Status {
+        hook: failed_hook(object, &phase),
         phase,
         version: version.split('+').next().unwrap_or_default().to_owned(),
         attempt: attempt(
@@ -205,6 +281,12 @@ fn spec_of(object: &Object, source: &Value, folder: Folder) -> Spec {
     let inventory = entries.filter_map(|entry| inventory_key(text(&entry["id"])));
     let (children, mut inventory): (Vec<_>, Vec<_>) =
         inventory.partition(|key| kinds::contains(&key.group, &key.kind));
+    let custom = inventory
+        .iter()
+        .filter(|key| kinds::is_custom(key))
+        .cloned()
+        .collect();
+    let is_kustomization = object.kind() == KUSTOMIZATION.kind;
     // A Job may delete itself. Its labels find it while it exists.
     inventory.retain(|key| kinds::is_deployed(key) && !key.workload_kind().runs_once());
     inventory.shrink_to_fit();
@@ -216,7 +298,13 @@ fn spec_of(object: &Object, source: &Value, folder: Folder) -> Spec {
         source: Source::Flux(source_key(source, object.namespace())),
         folder,
         owner: labelled_owner(object),
-        prunes: object.kind() == HELM_RELEASE.kind || object.0["spec"]["prune"] == true,
+        text: crate::lineage::text_of(object),
+        custom,
+        has_values: !is_kustomization
+            || OPTIONS
+                .iter()
+                .any(|field| !object.0["spec"][field].is_null()),
+        prunes: !is_kustomization || object.0["spec"]["prune"] == true,
         is_suspended: object.0["spec"]["suspend"] == true,
         inventory,
         children,
@@ -250,17 +338,18 @@ pub(crate) fn condition<'a>(object: &'a Object, name: &str) -> &'a Value {
         .unwrap_or(&Value::Null)
 }
 
-fn unsupported(spec: &Value, fields: &[&str]) -> Option<String> {
-    let field = fields.iter().find(|field| !spec[**field].is_null())?;
-    Some(format!("it uses `{field}`"))
-}
-
 fn health_wait(object: &Object, began: &Value, timeout: Seconds) -> Obstacle {
     let began = Timestamp::parse_rfc3339(text(&began["lastTransitionTime"]));
+    // An older controller exits if it gets an unknown gate.
+    let needs = if object.kind() == HELM_RELEASE.kind {
+        "helm-controller 1.5"
+    } else {
+        "kustomize-controller 1.7"
+    };
     Obstacle {
         kind: ObstacleKind::Delay,
         message: format!(
-            "{} waits up to {timeout} for healthy pods before it takes a newer commit; Flux's feature gate CancelHealthCheckOnNewRevision ends such waits",
+            "{} waits up to {timeout} for healthy pods before it takes a newer commit; Flux's feature gate CancelHealthCheckOnNewRevision ends such waits, and needs {needs} or later",
             named(&object.key())
         ),
         until: began.map(|began| began.plus(timeout)),

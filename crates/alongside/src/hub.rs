@@ -1,6 +1,6 @@
 //! The objects of Flux, Argo CD and Kargo in one cluster.
 
-use crate::kinds::{self, APPLICATION_SET};
+use crate::kinds::{self, APPLICATION_SET, HELM_CHART, HELM_REPOSITORY};
 use crate::{Unit, labelled_owner};
 use regraft_model::apply::{ClusterEvent, KindVersion};
 use regraft_model::{Object, ObjectKey};
@@ -12,6 +12,8 @@ pub struct Hub {
     units: BTreeMap<ObjectKey, Box<Unit>>,
     /// Sources, ApplicationSets, projects and stages.
     pub(crate) others: BTreeMap<ObjectKey, Object>,
+    /// The same as texts for recipes, and also Helm's repositories and charts.
+    pub(crate) texts: BTreeMap<ObjectKey, std::sync::Arc<str>>,
     /// The unit that lists each of these objects in its status.
     listed_by: BTreeMap<ObjectKey, ObjectKey>,
     /// The kinds whose watch has reported, each with the reason why it fails.
@@ -46,11 +48,12 @@ impl Hub {
         let has_changed = match event {
             ClusterEvent::Seen(object) => match Unit::of(&object) {
                 Some(unit) => return self.insert(unit),
-                None => self.others.insert(object.key(), object.clone()) != Some(object),
+                None => self.insert_other(object),
             },
             ClusterEvent::Gone { key, .. } => {
                 self.remove(&key);
                 self.others.remove(&key);
+                self.texts.remove(&key);
                 return News {
                     reconfigures: true,
                     units: vec![key],
@@ -65,6 +68,7 @@ impl Hub {
                 let known = self.units.len() + self.others.len();
                 self.units.retain(|key, _| key.kind != kind.kind);
                 self.others.retain(|key, _| key.kind != kind.kind);
+                self.texts.retain(|key, _| key.kind != kind.kind);
                 // During an upgrade of the deployer, the same objects come back in another version.
                 let gap = served_otherwise.then(|| "its version has changed".to_owned());
                 self.set_watch(kind, gap) || known != self.units.len() + self.others.len()
@@ -129,6 +133,19 @@ impl Hub {
         };
         let parent = self.unit(labelled.as_ref().or(self.listed_by.get(&child))?)?;
         (parent.key != unit.key && parent.spec.destination.is_empty()).then_some(parent)
+    }
+
+    /// Returns whether it has changed.
+    fn insert_other(&mut self, object: Object) -> bool {
+        let (key, text) = (object.key(), crate::lineage::text_of(&object));
+        let has_new_text = self.texts.get(&key) != Some(&text);
+        if has_new_text {
+            self.texts.insert(key.clone(), text);
+        }
+        if HELM_CHART.has(&key) || HELM_REPOSITORY.has(&key) {
+            return has_new_text;
+        }
+        self.others.insert(key, object.clone()) != Some(object)
     }
 
     fn insert(&mut self, unit: Unit) -> News {

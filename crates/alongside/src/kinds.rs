@@ -14,11 +14,13 @@ pub struct Kind {
 }
 
 /// All kinds.
-pub const ALL: [&Kind; 12] = [
+pub const ALL: [&Kind; 14] = [
     &KUSTOMIZATION,
     &HELM_RELEASE,
     &GIT_REPOSITORY,
     &OCI_REPOSITORY,
+    &HELM_REPOSITORY,
+    &HELM_CHART,
     &EXTERNAL_ARTIFACT,
     &ARTIFACT_GENERATOR,
     &APPLICATION,
@@ -35,6 +37,8 @@ pub(crate) const KUSTOMIZATION: Kind =
 pub(crate) const HELM_RELEASE: Kind = row("helm.toolkit.fluxcd.io", "HelmRelease", FLUX_UNIT);
 pub(crate) const GIT_REPOSITORY: Kind = row(FLUX_SOURCES, "GitRepository", FLUX_SOURCE);
 pub(crate) const OCI_REPOSITORY: Kind = row(FLUX_SOURCES, "OCIRepository", FLUX_SOURCE);
+pub(crate) const HELM_REPOSITORY: Kind = row(FLUX_SOURCES, "HelmRepository", &["spec.url"]);
+pub(crate) const HELM_CHART: Kind = row(FLUX_SOURCES, "HelmChart", &["spec"]);
 pub(crate) const EXTERNAL_ARTIFACT: Kind = row(FLUX_SOURCES, "ExternalArtifact", FLUX_SOURCE);
 pub(crate) const ARTIFACT_GENERATOR: Kind = row(
     "source.extensions.fluxcd.io",
@@ -45,12 +49,7 @@ pub(crate) const APPLICATION: Kind = row("argoproj.io", "Application", ARGO_APPL
 pub(crate) const APPLICATION_SET: Kind = row(
     "argoproj.io",
     "ApplicationSet",
-    &[
-        "metadata.labels",
-        "metadata.lastWriter",
-        "spec.generators",
-        "spec.strategy.type",
-    ],
+    &["metadata.labels", "metadata.lastWriter", "spec"],
 );
 pub(crate) const APP_PROJECT: Kind = row(
     "argoproj.io",
@@ -62,11 +61,11 @@ pub(crate) const APP_PROJECT: Kind = row(
     ],
 );
 pub(crate) const STAGE: Kind = row("kargo.akuity.io", "Stage", &["status.freightHistory.items"]);
-pub(crate) const RESOURCE_SET: Kind = row(FLUX_OPERATOR, "ResourceSet", &["spec.inputsFrom"]);
+pub(crate) const RESOURCE_SET: Kind = row(FLUX_OPERATOR, "ResourceSet", FLUX_UNIT);
 pub(crate) const INPUT_PROVIDER: Kind = row(
     FLUX_OPERATOR,
     "ResourceSetInputProvider",
-    &["metadata.labels", "spec.type"],
+    &["metadata.labels", "spec.type", "status.exportedInputs"],
 );
 
 /// The group of ResourceSets and their providers.
@@ -78,8 +77,10 @@ const FLUX_UNIT: &[&str] = &[
     "metadata.lastWriter",
     "spec",
     "status.conditions",
+    "status.history.digest",
     "status.history.firstReconciled",
     "status.history.lastDeployed",
+    "status.history.metadata",
     "status.inventory",
     "status.lastAppliedRevision",
     "status.lastAttemptedRevision",
@@ -101,6 +102,8 @@ const ARGO_APPLICATION: &[&str] = &[
     "metadata.lastWriter",
     "spec",
     "status.conditions",
+    "status.history.revision",
+    "status.history.revisions",
     "status.operationState",
     "status.resources",
     "status.sourceHydrator",
@@ -135,6 +138,15 @@ impl Kind {
 #[must_use]
 pub fn contains(group: &str, kind: &str) -> bool {
     ALL.iter().any(|row| row.kind == kind && row.group == group)
+}
+
+/// Whether an object is a custom resource, for which an operator may run pods.
+#[must_use]
+pub fn is_custom(key: &ObjectKey) -> bool {
+    key.may_have_operator()
+        && !key.group.ends_with(".k8s.io")
+        && !contains(&key.group, &key.kind)
+        && (key.group.as_str(), key.kind.as_str()) != regraft_model::owner::CANARY
 }
 
 /// Whether regraft watches an object in other tools' applications.

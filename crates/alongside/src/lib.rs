@@ -6,7 +6,7 @@
 //! sources, projects, sets, stages ─────────────────┘     └─ nudges: refresh, terminate
 //! ```
 //!
-//! A **unit** is one Kustomization, HelmRelease or Application. A **hub** is a cluster that has units. This crate never reads a
+//! A **unit** is one Kustomization, HelmRelease, ResourceSet or Application. A **hub** is a cluster that has units. This crate never reads a
 //! cluster or a repository itself.
 
 mod argocd;
@@ -14,6 +14,7 @@ pub mod definition;
 mod flux;
 mod hub;
 pub mod kinds;
+mod lineage;
 mod names;
 mod nudges;
 mod obstacles;
@@ -25,7 +26,6 @@ mod settings;
 mod tests;
 mod unit;
 pub mod url;
-mod values;
 
 pub use flux::labelled_owner;
 pub use hub::{Hub, News};
@@ -33,7 +33,7 @@ pub use names::application_name;
 pub use obstacles::Signing;
 pub use places::Place;
 pub use settings::{Allowed, GitAccess, Rule, Settings};
-pub use unit::{Origin, Phase, Running, Unit, is_deployer};
+pub use unit::{Hook, Origin, Phase, Running, Unit, is_deployer};
 
 use regraft_model::source::links::resolved;
 use regraft_model::{Object, ObjectKey};
@@ -59,9 +59,10 @@ pub fn matches(pattern: &str, text: &str) -> bool {
 /// An object with nothing but its name.
 #[must_use]
 pub fn named_object(key: &ObjectKey) -> Object {
-    let kind = regraft_model::deployer::deployed_kinds().find(|kind| kind.kind == key.kind);
+    let kind = regraft_model::deployer::deployed_kinds()
+        .find(|kind| kind.kind == key.kind && kind.group() == key.group);
     let (version, metadata) = (
-        kind.map(|kind| kind.api_version),
+        kind.map_or_else(|| format!("{}/v1", key.group), |kind| kind.api_version),
         json!({"namespace": key.namespace, "name": key.name}),
     );
     Object(json!({"apiVersion": version, "kind": key.kind, "metadata": metadata}))

@@ -1,6 +1,7 @@
 //! The writes that bring a repair to its cluster sooner. None of them changes a spec.
 
 use crate::kinds::HELM_RELEASE;
+use crate::lineage::file_generators;
 use crate::{Hub, Unit};
 use regraft_model::deployer::{Nudge, Obstacle, Tool};
 use regraft_model::{ObjectKey, Timestamp};
@@ -38,7 +39,10 @@ impl Hub {
                 }
                 continue;
             }
-            if let Some(set) = self.set_of(unit).filter(|_| unit.spec.has_values) {
+            if let Some(set) = self
+                .set_of(unit)
+                .filter(|set| unit.spec.has_values || file_generators(set).next().is_some())
+            {
                 annotate(
                     set.key(),
                     json!({"argocd.argoproj.io/application-set-refresh": "true"}),
@@ -58,12 +62,19 @@ impl Unit {
     /// Whether [`Self::terminate`] removes an obstacle.
     #[must_use]
     pub fn can_terminate(&self, obstacle: &Obstacle) -> bool {
-        self.status.terminable.is_some() && self.status.delay.as_ref() == Some(obstacle)
+        self.terminate().is_some() && self.status.delay.as_ref() == Some(obstacle)
     }
 
     /// Ends exactly the sync that runs now; none if there is none, or if it runs a hook.
     #[must_use]
     pub fn terminate(&self) -> Option<Nudge> {
+        self.terminate_with_hook()
+            .filter(|_| self.hook().is_none_or(|hook| hook.failure.is_some()))
+    }
+
+    /// The same, but Argo CD deletes a running hook.
+    #[must_use]
+    pub fn terminate_with_hook(&self) -> Option<Nudge> {
         Some(Nudge {
             object: self.key.clone(),
             expected: vec![

@@ -25,10 +25,7 @@ impl Hub {
     #[must_use]
     pub fn obstacle(&self, unit: &Unit, signing: Signing, now: Timestamp) -> Option<Obstacle> {
         let mut chain = self.chain(unit);
-        let has_options = unit.spec.has_values
-            || (unit.tool == regraft_model::deployer::Tool::Flux
-                && unit.spec.folder.options.is_some());
-        if !has_options && self.source(unit).is_some() {
+        if !unit.spec.has_values && self.source(unit).is_some() {
             chain.truncate(1);
         }
         let all = chain.into_iter().flat_map(|unit| {

@@ -1,13 +1,13 @@
 //! Follows a unit through its sources and parents to the files in Git.
 
-use crate::definition::generators;
 use crate::flux::source_key;
 use crate::kinds::{
     ARTIFACT_GENERATOR, EXTERNAL_ARTIFACT, GIT_REPOSITORY, HELM_RELEASE, OCI_REPOSITORY,
 };
+use crate::lineage::{file_generators, generator_origin};
 use crate::unit::{Origin, Running, Source, commit_in};
 use crate::{Hub, Phase, Unit, first_of, items, resolved, text};
-use regraft_model::deployer::{Folder, Recipe, Side};
+use regraft_model::deployer::{Recipe, Side};
 use regraft_model::{Object, Timestamp};
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub(crate) const MAX_PARENTS: usize = 4;
 pub struct Place {
     /// The repository.
     pub origin: Origin,
-    /// Its files, without the workloads.
+    /// Its folders. [`Hub::recipe`] gives the rest.
     pub recipe: Recipe,
     /// The commit that has reached the unit.
     pub running: Running,
@@ -54,7 +54,9 @@ impl Hub {
     /// Since when a unit and its parents have applied nothing new; none if new values may be on their way to it.
     #[must_use]
     pub fn unchanged_since(&self, unit: &Unit) -> Option<Timestamp> {
-        let Some(definition) = self.definition(unit) else {
+        let only_chooses_folder =
+            self.set_of(unit).is_some() && !unit.spec.has_values && !names_version(unit);
+        let Some(definition) = self.definition(unit).filter(|_| !only_chooses_folder) else {
             return applied_at(unit);
         };
         let is_parent_behind = self.source(unit).is_some_and(|source| {
@@ -77,7 +79,7 @@ impl Hub {
         let source = self.others.get(key)?;
         if EXTERNAL_ARTIFACT.has(key) {
             return self
-                .generated_from(source)
+                .generated_from(source, "")
                 .map(|(repository, _)| repository);
         }
         Some(source)
@@ -104,13 +106,12 @@ impl Hub {
             Source::Git(origin) => (origin.clone(), None),
             Source::Flux(key) => {
                 let fetcher = self.fetcher(unit)?;
-                if let Some((_, paths)) = self.generated_from(self.others.get(key)?) {
+                if let Some((_, paths)) =
+                    self.generated_from(self.others.get(key)?, folder.paths.first()?)
+                {
                     folder.paths = paths;
                 }
                 let is_artifact = !GIT_REPOSITORY.has(key);
-                if is_artifact {
-                    folder.unbuildable = Some("it comes from an artifact".to_owned());
-                }
                 let (origin, revision) = followed_by(fetcher)?;
                 (
                     origin,
@@ -134,67 +135,41 @@ impl Hub {
     }
 
     fn definition(&self, unit: &Unit) -> Option<Place> {
-        let set = self.set_of(unit);
-        // Such a set only chooses the folder, which can then be built.
-        if set.is_some() && !unit.spec.has_values && !names_version(unit) {
-            return None;
-        }
-        let mut place = self.in_parent(unit);
-        let git = set
-            .map(|set| generators(&set.0["spec"], "git"))
-            .unwrap_or_default();
-        if let Some(generator) = git
-            .into_iter()
-            .find(|generator| !items(&generator["files"]).is_empty())
-        {
-            let origin = Origin::new(text(&generator["repoURL"]), text(&generator["revision"]));
+        let chain = self.chain(unit);
+        let mut place = chain[1..]
+            .last()
+            .and_then(|parent| self.source(parent))
+            .map(|parent| Place {
+                recipe: Recipe {
+                    parent: parent.recipe.source,
+                    ..Recipe::default()
+                },
+                ..parent
+            });
+        let defined = &chain[..chain.len() - usize::from(place.is_some())];
+        let mut generators = defined
+            .iter()
+            .filter_map(|unit| self.set_of(unit))
+            .flat_map(file_generators);
+        if let Some(origin) = generators.find_map(|generator| {
+            generator_origin(generator).or_else(|| Some(self.source(unit)?.origin))
+        }) {
             let parent = place.filter(|parent| parent.origin.is_same(&origin));
-            let files = items(&generator["files"])
-                .iter()
-                .filter(|file| file["exclude"] != true);
-            let recipe = Recipe {
-                generator_files: files
-                    .map(|file| resolved("", text(&file["path"])))
-                    .collect(),
-                ..parent.map(|parent| parent.recipe).unwrap_or_default()
-            };
             place = Some(Place {
                 origin,
-                recipe,
+                recipe: parent.map(|parent| parent.recipe).unwrap_or_default(),
                 running: Running::Head,
                 attempt: None,
             });
         }
-        let mut place = place?;
-        place.attempt = Some(unit.status.attempt.clone());
-        place.recipe.source = Folder {
-            unbuildable: Some("its chart or its manifests are not on this branch".to_owned()),
-            ..Folder::default()
-        };
-        Some(place)
+        Some(Place {
+            attempt: Some(unit.status.attempt.clone()),
+            ..place?
+        })
     }
 
-    fn in_parent(&self, unit: &Unit) -> Option<Place> {
-        let [.., child, parent] = self.chain(unit)[..] else {
-            return None;
-        };
-        let place = self.source(parent)?;
-        let defined = self
-            .set_of(child)
-            .map_or_else(|| child.key.clone(), Object::key);
-        let pin = self
-            .fetcher(child)
-            .filter(|source| followed_by(source).is_none());
-        let recipe = Recipe {
-            parent: place.recipe.source,
-            definitions: [defined].into_iter().chain(pin.map(Object::key)).collect(),
-            ..Recipe::default()
-        };
-        Some(Place { recipe, ..place })
-    }
-
-    /// The source of an ExternalArtifact, and the paths that its generator copies from there.
-    fn generated_from(&self, artifact: &Object) -> Option<(&Object, Vec<String>)> {
+    /// The source of an ExternalArtifact, and the paths that its generator copies from there. The first is the origin of `folder`.
+    fn generated_from(&self, artifact: &Object, folder: &str) -> Option<(&Object, Vec<String>)> {
         let reference = source_key(&artifact.0["spec"]["sourceRef"], artifact.namespace());
         let generator = self
             .others
@@ -205,10 +180,20 @@ impl Hub {
             .find(|made| made["name"] == artifact.name())?;
         generator.list("/spec/sources").iter().find_map(|source| {
             let alias = format!("@{}/", text(&source["alias"]));
-            let copied = items(&made["copy"])
-                .iter()
-                .filter_map(|copy| text(&copy["from"]).strip_prefix(&alias));
-            let paths = Vec::from_iter(copied.map(crate::before_wildcard));
+            let copied = items(&made["copy"]).iter().filter_map(|copy| {
+                let to = resolved("", text(&copy["to"]).trim_start_matches("@artifact"));
+                Some((
+                    crate::before_wildcard(text(&copy["from"]).strip_prefix(&alias)?),
+                    to,
+                ))
+            });
+            let built = copied
+                .clone()
+                .find(|(_, to)| regraft_model::source::links::is_within(folder, to));
+            let built =
+                built.map(|(from, to)| resolved(&from, folder[to.len()..].trim_start_matches('/')));
+            let mut paths = Vec::from_iter(built.into_iter().chain(copied.map(|(from, _)| from)));
+            paths.dedup();
             let repository = self
                 .others
                 .get(&source_key(source, generator.namespace()))?;
@@ -234,7 +219,7 @@ fn is_version(name: &str) -> bool {
 }
 
 /// The branch that a Flux source follows, and its fetched revision; none if it is pinned.
-fn followed_by(source: &Object) -> Option<(Origin, &str)> {
+pub(crate) fn followed_by(source: &Object) -> Option<(Origin, &str)> {
     let (reference, artifact) = (&source.0["spec"]["ref"], &source.0["status"]["artifact"]);
     if source.kind() == OCI_REPOSITORY.kind {
         let [url, revision] = ["source", "revision"]

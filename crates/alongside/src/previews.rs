@@ -1,7 +1,7 @@
 //! Recognises the previews of pull requests. Their branches belong to developers, and nobody is on call for them.
 
 use crate::definition::generators;
-use crate::kinds::{INPUT_PROVIDER, RESOURCE_SET};
+use crate::kinds::INPUT_PROVIDER;
 use crate::places::MAX_PARENTS;
 use crate::{Hub, Unit};
 use regraft_model::{Object, selector};
@@ -15,25 +15,21 @@ impl Hub {
         lineage.take(1 + MAX_PARENTS).any(|unit| {
             let set = self.set_of(unit);
             set.is_some_and(|set| !generators(&set.0["spec"], "pullRequest").is_empty())
-                || self.pull_request_provider(unit).is_some()
+                // Such as `GitHubPullRequest` and `GitLabMergeRequest`.
+|| self.providers(unit).any(|provider| provider.text("/spec/type").ends_with("Request"))
         })
     }
 
-    /// Flux Operator labels the objects of a ResourceSet, whose inputs come from providers in its namespace.
-    fn pull_request_provider(&self, unit: &Unit) -> Option<&Object> {
-        let label = |name: &str| {
-            unit.labels
-                .get(&format!("resourceset.{}/{name}", RESOURCE_SET.group))
-        };
-        let key = RESOURCE_SET.key(label("namespace")?, label("name")?);
-        let inputs = self.others.get(&key)?.list("/spec/inputsFrom");
+    /// The providers of a ResourceSet's inputs. They are in its namespace.
+    pub(crate) fn providers<'a>(&'a self, unit: &'a Unit) -> impl Iterator<Item = &'a Object> {
+        let (inputs, namespace) = (crate::items(&unit.spec.providers), &unit.key.namespace);
         self.others
-            .range(INPUT_PROVIDER.key(&key.namespace, "")..)
-            .take_while(|(other, _)| INPUT_PROVIDER.has(other) && other.namespace == key.namespace)
+            .range(INPUT_PROVIDER.key(namespace, "")..)
+            .take_while(move |(other, _)| {
+                !inputs.is_empty() && INPUT_PROVIDER.has(other) && other.namespace == *namespace
+            })
             .map(|(_, provider)| provider)
-            // Such as `GitHubPullRequest` and `GitLabMergeRequest`.
-            .filter(|provider| provider.text("/spec/type").ends_with("Request"))
-            .find(|provider| inputs.iter().any(|input| selects(input, provider)))
+            .filter(move |provider| inputs.iter().any(|input| selects(input, provider)))
     }
 }
 

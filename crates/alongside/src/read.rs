@@ -1,6 +1,6 @@
 //! Reads a unit from the object of either tool.
 
-use crate::kinds::{APPLICATION, HELM_RELEASE, KUSTOMIZATION};
+use crate::kinds::{APPLICATION, HELM_RELEASE, KUSTOMIZATION, RESOURCE_SET};
 use crate::{Unit, argocd, flux, text, typed};
 use regraft_model::Object;
 use regraft_model::deployer::{LAST_WRITER, Tool};
@@ -13,6 +13,7 @@ impl Unit {
         let (tool, (spec, status)) = match &key {
             key if KUSTOMIZATION.has(key) => (Tool::Flux, flux::kustomization(object)),
             key if HELM_RELEASE.has(key) => (Tool::Flux, flux::release(object)),
+            key if RESOURCE_SET.has(key) => (Tool::Flux, flux::resource_set(object)),
             key if APPLICATION.has(key) => (Tool::ArgoCd, argocd::application(object)),
             _ => return None,
         };

@@ -86,10 +86,11 @@ fn a_pinned_tag_is_reverted_in_the_parent() {
     let found = place(&objects, Side::Definition).unwrap();
     assert_eq!(found.origin.reference, "master");
     assert_eq!(found.recipe.parent.paths, ["root"]);
-    assert_eq!(
-        found.recipe.definitions,
-        [objects[0].key(), objects[1].key()]
-    );
+    let (hub, unit) = hub(&objects);
+    let recipe = hub.recipe(&unit, Side::Definition).unwrap();
+    assert!(recipe.is_defined_in_git());
+    let definition = crate::definition::Definition::live(&recipe.lineage[0], &recipe.origin);
+    assert_eq!(definition.references(), [objects[1].key()]);
 }
 
 #[test]
@@ -159,7 +160,6 @@ fn a_packaged_chart_follows_the_repository_of_its_values() {
     .unwrap();
     assert_eq!(found.running, Running::At(A.into()));
     assert_eq!(found.recipe.source.paths, ["web/prod.yaml"]);
-    assert!(found.recipe.source.unbuildable.is_some());
 }
 
 #[test]

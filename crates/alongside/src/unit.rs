@@ -8,8 +8,11 @@ use std::collections::BTreeMap;
 
 /// Longest message of a deployer that a status repeats, in bytes.
 const MAX_MESSAGE_BYTES: usize = 400;
+/// Most earlier releases that are kept of a unit.
+pub(crate) const MAX_HISTORY: usize = 5;
 /// The field managers that apply Git. Argo CD's server and Image Updater act for somebody else.
-const MANAGERS: [&str; 6] = [
+const MANAGERS: [&str; 7] = [
+    "flux-operator",
     "kustomize-controller",
     "helm-controller",
     "argocd",
@@ -18,7 +21,7 @@ const MANAGERS: [&str; 6] = [
     "argocd-applicationset-controller",
 ];
 
-/// One Kustomization, HelmRelease or Application.
+/// One Kustomization, HelmRelease, ResourceSet or Application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unit {
     /// Its object.
@@ -37,6 +40,12 @@ pub struct Unit {
 /// The part of a unit that makes its application.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Spec {
+    /// The fields that decide a build, as JSON.
+    pub(crate) text: std::sync::Arc<str>,
+    /// See [`regraft_model::deployer::Link::versions`].
+    pub(crate) versions: Vec<(String, String)>,
+    /// The `inputsFrom` of a ResourceSet.
+    pub(crate) providers: serde_json::Value,
     /// Empty for the hub itself.
     pub(crate) destination: String,
     pub(crate) source: Source,
@@ -53,6 +62,8 @@ pub(crate) struct Spec {
     pub(crate) has_values: bool,
     /// Its objects of the kinds that regraft watches.
     pub(crate) inventory: Vec<ObjectKey>,
+    /// Its custom resources.
+    pub(crate) custom: Vec<ObjectKey>,
     /// The objects of Flux and Argo CD that it applies.
     pub(crate) children: Vec<ObjectKey>,
 }
@@ -79,9 +90,25 @@ pub(crate) struct Status {
     /// The controller has applied nothing new since then.
     pub(crate) applied_at: Option<Timestamp>,
     pub(crate) delay: Option<Obstacle>,
-    /// When the running sync began, if ending it deletes no hook.
+    /// When the running sync began.
     pub(crate) terminable: Option<String>,
     pub(crate) unpruned: Option<Vec<ObjectKey>>,
+    pub(crate) hook: Option<Box<Hook>>,
+    /// The commits that it has applied, the newest first.
+    pub(crate) history: Vec<Revision>,
+}
+
+/// A hook that has not succeeded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hook {
+    /// Its object. Flux names it only in the failure, so this is the HelmRelease.
+    pub key: ObjectKey,
+    /// The deployer's words; none while it runs.
+    pub failure: Option<String>,
+    /// Whether it belongs to the revision that the unit reports.
+    pub is_current: bool,
+    /// Whether no other hook runs beside it.
+    pub is_alone: bool,
 }
 
 /// A Git repository as a deployer names it.
@@ -133,6 +160,17 @@ impl Unit {
         &self.status.version
     }
 
+    /// The version of a chart that it has chosen from a range.
+    #[must_use]
+    pub fn chosen_version(&self) -> Option<&str> {
+        let mut versions = self
+            .spec
+            .versions
+            .iter()
+            .map(|(_, version)| version.as_str());
+        versions.find(|version| !is_commit_id(version))
+    }
+
     /// The commit that its own status names.
     #[must_use]
     pub fn commit(&self) -> Option<Revision> {
@@ -161,6 +199,35 @@ impl Unit {
     #[must_use]
     pub fn inventory(&self) -> &[ObjectKey] {
         &self.spec.inventory
+    }
+
+    /// Its custom resources.
+    #[must_use]
+    pub fn custom_resources(&self) -> &[ObjectKey] {
+        &self.spec.custom
+    }
+
+    /// The hook of its last sync that runs or has failed.
+    #[must_use]
+    pub fn hook(&self) -> Option<&Hook> {
+        self.status.hook.as_deref()
+    }
+
+    /// Whether it is a ResourceSet.
+    #[must_use]
+    pub fn is_resource_set(&self) -> bool {
+        crate::kinds::RESOURCE_SET.has(&self.key)
+    }
+}
+
+impl std::fmt::Display for Origin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "{} of {}",
+            self.reference,
+            crate::url::identity(&self.url)
+        )
     }
 }
 

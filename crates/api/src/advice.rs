@@ -7,11 +7,28 @@ use regraft_model::{Remedy, SignalClass};
 
 /// After a repair that stays.
 pub(crate) fn verified(incident: &Incident) -> String {
+    if let Some(advice) = for_bot(incident) {
+        return advice;
+    }
     let action = incident.plan.as_ref().map(|it| &it.action);
     match action.map_or(Some(Remedy::RollbackDeployment), Action::remedy) {
         Some(remedy) => regraft_remedy::advice(remedy, incident),
         None => "nothing.".to_owned(),
     }
+}
+
+/// The step that keeps a bot from pushing a reverted release again.
+fn for_bot(incident: &Incident) -> Option<String> {
+    Some(format!(
+        "someone must {}.",
+        incident
+            .plan
+            .as_ref()?
+            .action
+            .bot_release()?
+            .advice
+            .as_ref()?
+    ))
 }
 
 /// What to do about a push that a veto may not have stopped.
@@ -37,7 +54,14 @@ pub(crate) fn left_to_people(incident: &Incident) -> String {
     if is_changed_outside_git(incident) {
         return "someone must undo that change where it was made.".to_owned();
     }
+    if incident.ended_for(regraft_remedy::HOOK_FAILED) {
+        return "someone must read the hook's logs, and then mend it or revert the release."
+            .to_owned();
+    }
     if incident.ended_for(regraft_remedy::BOT_REPEATS) {
+        if let Some(advice) = for_bot(incident) {
+            return format!("{advice} regraft will not revert it again.");
+        }
         return "someone must make the bot skip this version. regraft will not revert it again."
             .to_owned();
     }

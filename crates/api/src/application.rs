@@ -62,6 +62,9 @@ pub struct ApplicationDocument {
     /// What regraft saw of it. Absent if an earlier version verified it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified_by: Option<VerifiedBy>,
+    /// What regraft would notice and do. Absent until a member has reported on it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<crate::Coverage>,
     /// How many it has.
     pub workloads: u32,
     /// Confirmed failures.
@@ -339,6 +342,7 @@ pub(crate) fn target(
         _ => status.sync.message,
     };
     ApplicationDocument {
+        coverage: reported.map(|status| crate::Coverage::in_view(view, application, status)),
         name: key.application.clone(),
         cluster: key.cluster.clone(),
         repository: application.repository.clone(),

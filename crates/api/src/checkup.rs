@@ -18,7 +18,7 @@ words! {
 /// One thing that was tried.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Check {
-    /// The kind of thing: `cluster`, `rights`, `metrics`, `applications`, `git`, `forge` or `receiver`.
+    /// The kind of thing: `cluster`, `rights`, `metrics`, `applications`, `git`, `forge`, `receiver`, `source` or `coverage`.
     pub area: String,
     /// Its name.
     pub subject: String,
@@ -26,7 +26,7 @@ pub struct Check {
     pub result: CheckResult,
     /// What was found.
     pub message: String,
-    /// What to do about it; empty if it works.
+    /// What to do about it; empty if nothing would help.
     pub next: String,
 }
 

@@ -103,10 +103,10 @@ pub struct CommitDocument {
 
 impl From<Commit> for CommitDocument {
     fn from(commit: Commit) -> Self {
-        let quoted = |text| truncate(&redact(&one_line(text)), QUOTE_BYTES_MAX);
+        let quoted = |text: &str| truncate(&redact(&one_line(text)), QUOTE_BYTES_MAX);
         Self {
             author: quoted(&commit.author),
-            subject: quoted(commit.subject()),
+            subject: quoted(&commit.short_subject()),
             at: commit.committed_at,
             revision: commit.revision,
         }

@@ -19,6 +19,7 @@ mod baseline;
 mod board;
 mod checkup;
 mod cluster;
+mod coverage;
 mod diff;
 mod incident;
 mod live;
@@ -59,6 +60,7 @@ pub use checkup::{Check, CheckResult};
 pub use cluster::{
     ClusterDocument, ClusterStory, ConnectionState, MetricsSource, Standing, clusters,
 };
+pub use coverage::{Coverage, RepairLevel};
 pub use diff::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
 pub use incident::{
     CommitDocument, HASH_CHARS_MIN, HASH_CHARS_SHOWN, IncidentDocument, ListedIncident,

@@ -145,6 +145,8 @@ pub enum Tool {
     Helm,
     /// The path is one encrypted manifest, not a folder.
     Sops,
+    /// The options hold an ApplicationSet or a ResourceSet.
+    Set,
 }
 
 /// The files by which a folder asks for a tool, in the order in which they count.
@@ -163,6 +165,7 @@ impl Tool {
             Self::Kustomize => "kustomize",
             Self::Helm => "Helm",
             Self::Sops => "SOPS",
+            Self::Set => "the generator",
         }
     }
 }

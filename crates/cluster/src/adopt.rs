@@ -12,27 +12,9 @@ use crate::predecessor;
 use regraft_model::config::Conflicts;
 use regraft_model::field::{FieldPath, Step};
 use regraft_model::object::{DIGEST_ANNOTATION, FIELD_MANAGER, MARKS_DOMAIN, RESTARTED_AT};
+pub(crate) use regraft_model::ownership::is_client;
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
-
-/// How the field managers of people's clients begin. A client that names none is known by its user agent: browsers in
-/// front of dashboards say `Mozilla`.
-const CLIENTS: &[&str] = &[
-    "kubectl",
-    "before-first-apply",
-    "helm",
-    "oc",
-    "k9s",
-    "Mozilla",
-    "curl",
-];
-/// Those that begin like one, and are something else: notes for other tools, and Flux's controller.
-const OTHERS: &[&str] = &[
-    "kubectl-label",
-    "kubectl-annotate",
-    "helm-controller",
-    "helm-operator",
-];
 
 /// Whether the fields of a manager are looked at. An unknown one may turn out to be one of them.
 pub(crate) fn is_read(manager: &str) -> bool {
@@ -46,16 +28,6 @@ pub(crate) fn is_read(manager: &str) -> bool {
 pub(crate) fn is_complete(entries: &[Entry]) -> bool {
     let is_kept = |entry: &Entry| entry.is_ours() || !is_read(&entry.manager);
     entries.iter().any(Entry::is_ours) && entries.iter().all(is_kept)
-}
-
-pub(crate) fn is_client(manager: &str) -> bool {
-    let begins = |name: &str| {
-        let rest = manager
-            .get(..name.len())
-            .filter(|it| it.eq_ignore_ascii_case(name));
-        rest.is_some() && !manager[name.len()..].starts_with(|c: char| c.is_alphanumeric())
-    };
-    CLIENTS.iter().any(|name| begins(name)) && !OTHERS.iter().any(|name| begins(name))
 }
 
 /// The application's say in an adoption.

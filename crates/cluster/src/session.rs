@@ -202,10 +202,6 @@ impl Session {
             self.follow_foreign(connection, &wanted, &mut foreign, tasks)
                 .await?;
             let is_alongside = wanted.remove(&KindVersion::deployers());
-            let is_shared = |kind: &KindVersion| {
-                is_alongside
-                    && regraft_model::deployer::deployed_kinds().any(|deployed| deployed == *kind)
-            };
             watched.retain(|kind, task| {
                 let keep = wanted.contains(kind);
                 if !keep {
@@ -215,7 +211,7 @@ impl Session {
             });
             for kind in wanted {
                 if !kind.is_always_watched() && !watched.contains_key(&kind) {
-                    let selection = if is_shared(&kind) {
+                    let selection = if is_alongside && kind.is_shared() {
                         Selection::All
                     } else {
                         Selection::Ours

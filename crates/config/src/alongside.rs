@@ -105,6 +105,14 @@ pub struct Alongside {
 }
 
 impl Alongside {
+    /// The entries of `alongside.git` that have a forge.
+    pub fn forges(&self) -> impl Iterator<Item = &Repository> {
+        let entries = self.entries.iter().zip(&self.settings.git);
+        entries
+            .filter(|(entry, access)| entry.forge.is_some() && access.configured.is_none())
+            .map(|(entry, _)| entry)
+    }
+
     /// The configuration of a branch that a deployer follows; none if no entry covers its URL.
     #[must_use]
     pub fn repository(&self, remote: &Remote) -> Option<Repository> {

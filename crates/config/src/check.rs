@@ -25,7 +25,7 @@ const NAME_BYTES_MAX: usize = 63;
 pub(super) struct Check<'a> {
     pub(super) file: &'a str,
     pub(super) folder: &'a Path,
-    purpose: Purpose,
+    pub(super) purpose: Purpose,
     pub(super) problems: Vec<Problem>,
     pub(super) warnings: Vec<Problem>,
 }
@@ -168,7 +168,7 @@ impl Check<'_> {
 
     /// Whether the machine has to have what the file names. A question leaves all of it alone.
     pub(super) fn looks_at_machine(&self) -> bool {
-        self.purpose == Purpose::Run
+        self.purpose != Purpose::Ask
     }
 
     /// How many problems were found so far.

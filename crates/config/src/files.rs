@@ -103,7 +103,7 @@ impl Check<'_> {
                 "the data folder has no name",
                 "name a folder that only this member uses",
             );
-        } else if self.whole_path(text, &text.value) && self.looks_at_machine() {
+        } else if self.whole_path(text, &text.value) && self.purpose == crate::Purpose::Run {
             self.make_data_dir(text, &path);
         }
         path

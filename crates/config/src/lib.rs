@@ -61,6 +61,8 @@ pub enum Purpose {
     Run,
     /// Its member is asked something: only the file is read, and nothing is changed.
     Ask,
+    /// As for a run, but nothing is made.
+    Check,
 }
 
 /// A valid configuration.

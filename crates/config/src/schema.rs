@@ -52,7 +52,7 @@ pub(super) struct File {
     /// Kafka topics with [alerts as CloudEvents](../integrate/notifications.md#alerts-as-cloudevents). Example: `[]`.
     #[serde(default)]
     pub(super) alert_topics: Vec<AlertTopic>,
-    /// Credentials for charts and for other Git repositories. Example: `[]`.
+    /// Credentials for charts and for other Git repositories. Beside Flux and Argo CD, regraft downloads only from these URLs. Example: `[]`.
     #[serde(default)]
     pub(super) sources: Vec<Source>,
     /// Private keys for files that SOPS encrypted. Example: `[]`.

@@ -51,6 +51,10 @@ pub(crate) fn is_rolled_out(workload: &Object) -> bool {
     match workload.workload_kind().status {
         Status::Deployment => condition(workload, "Progressing")
             .is_some_and(|progressing| progressing["reason"] == "NewReplicaSetAvailable"),
+        // With `OnDelete`, older versions of Kubernetes never move `currentRevision`.
+        Status::StatefulSet if workload.text("/spec/updateStrategy/type") == "OnDelete" => {
+            number("/status/updatedReplicas") >= workload.desired_pods()
+        }
         Status::StatefulSet => {
             workload.text("/status/currentRevision") == workload.text("/status/updateRevision")
         }
@@ -79,4 +83,20 @@ pub(crate) fn has_lost_readiness(pod: &Object) -> bool {
             let started = time(&container["state"]["running"]["startedAt"]);
             matches!((started, lost_at), (Some(started), Some(lost)) if lost > started)
         })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn with_on_delete_the_updated_replicas_end_a_rollout() {
+        let set = |updated: u32| {
+            Object(serde_json::json!({
+                "apiVersion": "apps/v1", "kind": "StatefulSet", "spec": {"replicas": 3, "updateStrategy": {"type": "OnDelete"}},
+                "status": {"currentRevision": "a", "updateRevision": "b", "updatedReplicas": updated},
+            }))
+        };
+        assert!(is_rolled_out(&set(3)) && !is_rolled_out(&set(2)));
+    }
 }

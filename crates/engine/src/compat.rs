@@ -101,6 +101,21 @@ pub(crate) fn downgrade_policy(state: &MemberState, policy: &mut Policy) {
 }
 
 pub(crate) fn downgrade_status(state: &MemberState, status: &mut TargetStatus) {
+    if let Some(deployer) = status
+        .deployer
+        .as_mut()
+        .filter(|_| !state.supports(Feature::Coverage))
+    {
+        (
+            deployer.not_built,
+            deployer.mismatch,
+            deployer.unseen,
+            deployer.hook,
+        ) = Default::default();
+        for change in deployer.changes.values_mut() {
+            (change.is_untraced, change.images) = Default::default();
+        }
+    }
     if !state.supports(Feature::Serving) {
         (status.holdups, status.was_well, status.held_by) = Default::default();
         for finding in &mut status.findings {

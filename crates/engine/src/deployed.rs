@@ -64,6 +64,28 @@ pub(crate) struct Rollout<'a> {
     pub(crate) is_applying: bool,
     /// When and why Helm went back to the previous release.
     pub(crate) rolled_back: Option<&'a (Timestamp, String)>,
+    pub(crate) hook: Option<&'a StuckHook>,
+    /// regraft is looking for a release to go back to.
+    pub(crate) awaits_history: bool,
+}
+
+/// A hook of another tool's release that has not succeeded.
+#[derive(Debug)]
+pub(crate) struct StuckHook {
+    /// As Git names it.
+    pub(crate) key: ObjectKey,
+    pub(crate) live: ObjectKey,
+    pub(crate) state: HookState,
+    /// Empty while it runs.
+    pub(crate) cause: String,
+    pub(crate) since: Timestamp,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum HookState {
+    Running,
+    CannotStart,
+    Failed,
 }
 
 /// The deployed state of one target.

@@ -58,6 +58,8 @@ pub enum LogError {
 pub(crate) struct LogReader {
     /// Boxed: a node of the map has room for eleven.
     watches: BTreeMap<ObjectKey, Box<Watch>>,
+    /// Whether the cluster refused the last read.
+    pub(crate) is_forbidden: bool,
 }
 
 #[derive(Debug, Default)]
@@ -351,10 +353,13 @@ impl Engine {
         let LogRequest {
             target, workload, ..
         } = request;
-        let watch = self
-            .targets
-            .get_mut(target)
-            .and_then(|parts| parts.logs.watches.get_mut(workload));
+        let is_forbidden = tails
+            .iter()
+            .any(|tail| matches!(tail, Err(LogError::Forbidden)));
+        let watch = self.targets.get_mut(target).and_then(|parts| {
+            parts.logs.is_forbidden = is_forbidden;
+            parts.logs.watches.get_mut(workload)
+        });
         let (Some(watch), Some(observed)) = (watch, self.cache.observed.get_mut(&target.cluster))
         else {
             return;
@@ -367,10 +372,7 @@ impl Engine {
             Seconds(application.policy.confirm_for.0 / 3)
         });
         watch.due = now.plus(period.clamp(MIN_PERIOD, MAX_PERIOD));
-        if tails
-            .iter()
-            .any(|tail| matches!(tail, Err(LogError::Forbidden)))
-        {
+        if is_forbidden {
             watch.due = now.plus(FORBIDDEN_PERIOD);
             if !std::mem::replace(&mut observed.are_logs_forbidden, true) {
                 let message = format!(

@@ -48,16 +48,17 @@ impl TargetParts {
         out: &mut Outbox,
     ) -> Option<TargetStatus> {
         let before = target.reported().cloned().unwrap_or_default();
-        let mut rollout = self.sync.rollout();
-        rollout.rolled_back = self
-            .follower
-            .as_ref()
-            .and_then(|follower| follower.rolled_back());
+        let rollout = match &self.follower {
+            Some(follower) => follower.rollout(self.sync.rollout()),
+            None => self.sync.rollout(),
+        };
         let mut status = self.assess.assess(target, &before, result, rollout, out)?;
         // Logs may change what is to blame for a failure.
         if target.reads_logs && self.logs.follow(target, &status, rollout, out) {
             return None;
         }
+        status.lacks_logs =
+            self.logs.is_forbidden && target.state.supports(crate::Feature::Coverage);
         self.operate.operate(target, &before, &mut status, out);
         self.assess.update_status(target, &before, &mut status, out);
         Some(status)

@@ -82,7 +82,11 @@ impl Reader<'_> {
         to: &Revision,
         application: &Application,
     ) -> Result<History, HistoryError> {
-        let history = self.read_history(from, to, application)?;
+        let mut history = self.read_history(from, to, application)?;
+        history.tip.chart_values = self
+            .builds
+            .chart_values(self.repository, to, application)
+            .unwrap_or_default();
         Ok(self.with_bot_files(history, application))
     }
 

@@ -23,6 +23,9 @@ pub struct Options {
     /// The chart's live objects in one cluster, for the build right before a write. Never part of a configuration.
     #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
     pub existing: Option<Existing>,
+    /// Options that only Flux and Argo CD have, as the helper's `deployerOptions`. Never part of a configuration.
+    #[serde(skip_serializing_if = "Option::is_none", skip_deserializing)]
+    pub deployer: Option<Box<Value>>,
 }
 
 /// Reason of the warning that names a `${NAME}` without a value.

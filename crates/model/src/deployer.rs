@@ -1,7 +1,6 @@
 //! Applications that Flux or Argo CD deploys. All of this is recorded since format 4.
 
 use crate::apply::KindVersion;
-use crate::build_options::Options;
 use crate::source::links::is_within;
 use crate::workload::{KINDS, REPLICA_SET};
 use crate::{BranchName, ClusterName, ObjectKey, RepositoryName, Revision, SourceTree, Timestamp};
@@ -13,6 +12,8 @@ use std::sync::Arc;
 
 /// Reason of the warning that marks a stand-in: objects that hold only a digest of the files that regraft cannot build.
 pub const NOT_BUILT: &str = "NotBuilt";
+/// Reason of a stand-in's second warning: a download has failed, and a later one may succeed.
+pub const NOT_DOWNLOADED: &str = "NotDownloaded";
 /// Key in the cached `metadata` of a deployer's object: the field manager that changed its spec last.
 pub const LAST_WRITER: &str = "lastWriter";
 
@@ -83,12 +84,39 @@ pub struct Recipe {
     pub source: Folder,
     /// The files that the parent applies; empty if this repository does not hold the definition.
     pub parent: Folder,
-    /// The parent's objects that define it: first its own or its ApplicationSet, then a source with a pinned version.
-    pub definitions: Vec<ObjectKey>,
-    /// Patterns of the files that its ApplicationSet reads.
-    pub generator_files: Vec<String>,
+    /// First its own object, then each one that generates or applies the one before. Git defines all but the last.
+    #[serde(skip)]
+    pub lineage: Vec<Link>,
+    /// The URL and the branch, as the deployer names them.
+    pub origin: (String, String),
+    /// The version of Kubernetes in its cluster; empty until this member knows it.
+    pub kube_version: String,
     /// Its workloads and Services in the cluster.
     pub workloads: Vec<ObjectKey>,
+}
+
+/// One live object of a deployer. Its texts are JSON, and all recipes share them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Link {
+    /// Its name and the fields that decide a build.
+    pub object: Arc<str>,
+    /// The sources and input providers that it names.
+    pub sources: Vec<Arc<str>>,
+    /// Its files and folders in this repository.
+    pub paths: Vec<String>,
+    /// The version that runs for a chart's name, and the commit for another repository's branch.
+    pub versions: Vec<(String, String)>,
+    /// Whether it sets values or a version itself.
+    pub has_values: bool,
+}
+
+/// The values of a chart that another tool deploys.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ChartValues {
+    /// All of them, with the defaults of the chart and its subcharts.
+    pub merged: Value,
+    /// The values files in the repository. Later ones win.
+    pub files: Vec<String>,
 }
 
 /// Files that a deployer builds.
@@ -99,12 +127,6 @@ pub struct Folder {
     pub paths: Vec<String>,
     /// Namespace of the objects that name none.
     pub namespace: String,
-    /// Whether plain manifests in subfolders are left out.
-    pub is_flat: bool,
-    /// Options for Helm and kustomize; absent if there are none.
-    pub options: Option<Box<Options>>,
-    /// Why regraft cannot build it.
-    pub unbuildable: Option<String>,
     /// Whether Flux ignores edits of these files until the chart's version changes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_new_version: bool,
@@ -131,6 +153,30 @@ pub struct DeployerStatus {
     /// Asks the leader to follow this side, which has changed the application since this revision.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub changed_side: Option<(Side, Revision)>,
+    /// Why regraft cannot build the files that run. This field and those below exist since format 5.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_built: Option<String>,
+    /// How the build differs from the live objects. It then proves nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mismatch: Option<String>,
+    /// Why regraft cannot see an operator's objects, with the next action.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unseen: Option<String>,
+    /// The hook that stops the release, and a sentence about it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hook: Option<Box<(ObjectKey, String)>>,
+    /// The release before the failing one, while regraft has verified none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub previous: Option<PreviousRelease>,
+}
+
+/// A release in a deployer's history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PreviousRelease {
+    /// Its commit.
+    pub revision: Revision,
+    /// The digests of the failing workloads in it, by their keys as text.
+    pub inputs: BTreeMap<String, String>,
 }
 
 /// Keeps a commit from a cluster.
@@ -168,6 +214,12 @@ pub struct LiveChange {
     /// Who made it, if no commit did.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub author: Option<String>,
+    /// Whether a commit that regraft does not read may have made it; since format 5.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_untraced: bool,
+    /// The new images; since format 5.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub images: Vec<String>,
 }
 
 /// Asks a deployer to hurry. These are regraft's only writes to its objects.
@@ -200,6 +252,12 @@ impl crate::Application {
 }
 
 impl Recipe {
+    /// Whether a parent or a generator in this repository defines the application.
+    #[must_use]
+    pub fn is_defined_in_git(&self) -> bool {
+        self.lineage.len() > 1
+    }
+
     /// Whether an edit of this file reaches the cluster only with a new version of the chart.
     #[must_use]
     pub fn needs_new_version(&self, file: &str) -> bool {
@@ -240,6 +298,13 @@ impl KindVersion {
     #[must_use]
     pub fn deployers() -> Self {
         Self::new(crate::config::CONFIG_API_VERSION, "Deployer")
+    }
+
+    /// Whether regraft watches all objects of this kind beside a deployer, and not only its own.
+    #[must_use]
+    pub fn is_shared(&self) -> bool {
+        let is_custom = self.group().contains('.') && !self.group().ends_with(".k8s.io");
+        is_custom || deployed_kinds().any(|deployed| deployed == *self)
     }
 }
 

@@ -318,6 +318,9 @@ pub struct TargetStatus {
     /// Set while it is unseen, if it was well with `applied` when regraft last saw it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_well: bool,
+    /// Whether the cluster refused the last read of its logs; since format 5.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_logs: bool,
     /// The other installations that have its objects; since format 5.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub held_by: BTreeSet<String>,

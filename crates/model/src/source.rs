@@ -106,6 +106,8 @@ pub struct SourceTree {
     pub definition: Option<Arc<Definition>>,
     /// The Application as it was built, if its chart has a seed. The edge builds it again before a write.
     pub seeded_chart: Option<Arc<Application>>,
+    /// The values of each chart that another tool deploys from these files; only at the tip of a history.
+    pub chart_values: Vec<crate::deployer::ChartValues>,
 }
 
 /// The document in `.regraft/` that holds an application's build options.
@@ -236,6 +238,16 @@ impl Commit {
     /// First line of the message.
     pub fn subject(&self) -> &str {
         self.message.lines().next().unwrap_or_default()
+    }
+
+    /// The same with short commit ids. Redaction would take a full one for a token.
+    #[must_use]
+    pub fn short_subject(&self) -> String {
+        let words = self.subject().split(|c: char| !c.is_ascii_alphanumeric());
+        let ids = words.filter(|word| crate::sources::is_commit_id(word));
+        ids.fold(self.subject().to_owned(), |text, id| {
+            text.replace(id, Revision::from(id).short())
+        })
     }
 
     /// The value of the first trailer with this key. Keys are case-insensitive, as in Git.

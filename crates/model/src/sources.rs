@@ -14,6 +14,8 @@ pub const MAIN: &str = "source";
 pub const FETCHING: &str = "Fetching";
 /// Reason of a problem: the download of a source failed.
 pub const UNAVAILABLE: &str = "SourceUnavailable";
+/// Reason of a problem: no entry of `sources` covers the source of another tool's application.
+pub const NOT_ALLOWED: &str = "SourceNotAllowed";
 
 /// The sources of one application.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -100,7 +100,9 @@ pub(crate) fn spare_other_workloads(
         .plan
         .as_ref()
         .map(|plan| diff_hash(&plan.edits));
-    if others.is_empty() || planned == Some(diff_hash(edits)) {
+    let has_lock =
+        case.application.deployer.is_some() && edits.iter().any(|edit| is_locked(edit, edits));
+    if others.is_empty() || has_lock || planned == Some(diff_hash(edits)) {
         return Ok(None);
     }
     let statuses = case.statuses.values();
@@ -143,6 +145,9 @@ pub(crate) fn spare_other_applications(
         |tried: &[Edit]| Ok::<_, Stop>(!tried.is_empty() && case.after(tried)?.id == wanted);
     let mut budget = MAX_TRIED_HUNKS;
     for index in (0..edits.len()).rev() {
+        if is_locked(&edits[index], &edits) {
+            continue;
+        }
         let mut tried = edits.clone();
         let edit = tried.remove(index);
         if is_enough(&tried)? {
@@ -166,6 +171,16 @@ pub(crate) fn spare_other_applications(
         }
     }
     Ok(edits)
+}
+
+/// Whether an edit is one of a chart's dependencies and their lock. Helm compares their digest, so both go back whole.
+fn is_locked(edit: &Edit, all: &[Edit]) -> bool {
+    let stem = edit
+        .path
+        .trim_end_matches(".yaml")
+        .trim_end_matches(".lock");
+    matches!(stem.rsplit('/').next(), Some("Chart" | "requirements"))
+        && all.iter().any(|other| other.path == format!("{stem}.lock"))
 }
 
 /// The largest part of a revert that no cluster has refused; the revert itself if none refuses it, or if no part is left. The

@@ -432,7 +432,7 @@ fn conflict_with(commit: &Commit, path: &str) -> Stop {
     let message = format!(
         "{path} was also changed by {} ({}), which is no suspect and would be lost; repair it by hand",
         commit.revision.short(),
-        truncate(&one_line(commit.subject()), 80),
+        truncate(&one_line(&commit.short_subject()), 80),
     );
     Stop::escalate("Conflict", message)
 }

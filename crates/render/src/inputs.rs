@@ -23,6 +23,17 @@ pub fn inputs_of(workload: &Object, objects: &[&Object]) -> String {
     if workload.kind() == "Service" {
         feed_labels(&mut hasher, workload, objects);
     }
+    // Strimzi's pools own the brokers, and their `Kafka` has the version and the settings.
+    if let Some(name) = workload
+        .label("strimzi.io/cluster")
+        .filter(|_| workload.kind() == "KafkaNodePool")
+    {
+        let clusters = objects.iter().filter(|object| {
+            (object.kind(), object.namespace(), object.name())
+                == ("Kafka", workload.namespace(), name)
+        });
+        clusters.for_each(|cluster| feed(&mut hasher, &cluster.0["spec"]["kafka"]));
+    }
     let wanted = references(workload);
     // Most objects name nothing, and an application may have thousands.
     let candidates = if wanted.is_empty() { &[] } else { objects };
@@ -229,5 +240,27 @@ mod tests {
             check(|_, objects| objects[index] = data(kind, name, "2"), false);
         }
         check(|_, objects| drop(objects.remove(0)), false);
+    }
+
+    #[test]
+    fn a_pool_of_brokers_runs_on_its_own_kafka() {
+        let object = |kind: &str, name: &str, version: &str| {
+            let metadata =
+                serde_json::json!({"name": name, "labels": {"strimzi.io/cluster": "events"}});
+            Object(
+                serde_json::json!({"apiVersion": "kafka.strimzi.io/v1", "kind": kind, "metadata": metadata, "spec": {"kafka": {"version": version}}}),
+            )
+        };
+        let inputs = |own, other| {
+            inputs_of(
+                &object("KafkaNodePool", "brokers", ""),
+                &[
+                    &object("Kafka", "events", own),
+                    &object("Kafka", "logs", other),
+                ],
+            )
+        };
+        assert_ne!(inputs("4.0", "4.0"), inputs("4.1", "4.0"));
+        assert_eq!(inputs("4.0", "4.0"), inputs("4.0", "4.1"));
     }
 }

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 pub(crate) fn options(reader: &mut Reader<'_>, fields: Fields<'_>) -> Options {
     Options {
+        deployer: None,
         helm: helm(reader, fields).unwrap_or_default(),
         kustomize: kustomize(reader, fields).unwrap_or_default(),
         variables: variables(reader, fields).unwrap_or_default(),

@@ -26,6 +26,7 @@ pub(crate) fn policy(
     read_counts(reader, spec, &mut policy);
     let ahead = reader.duration(spec, "scaleAhead", Seconds(0)..=AHEAD_MAX);
     policy.scaling.ahead = ahead.filter(|span| span.0 > 0);
+    policy.scaling.schedules = crate::schedule::schedules(reader, spec);
     policy.partial_failure = reader.word(spec, "partialFailure").unwrap_or_default();
     policy.downgrades = reader.word(spec, "downgrades").unwrap_or_default();
     policy.detector = reader.word(spec, "detector").unwrap_or_default();

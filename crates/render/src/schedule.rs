@@ -81,7 +81,7 @@ pub(crate) fn zone_named(name: &str) -> Option<TimeZone> {
     TimeZone::tzif(name, data).ok()
 }
 
-/// Reads the schedules of an Application.
+/// Reads the schedules of an Application or a Policy.
 pub(crate) fn schedules(reader: &mut Reader<'_>, application: Fields<'_>) -> Vec<ScaleSchedule> {
     let Some(node) = application.get("scaleSchedule") else {
         return Vec::new();

@@ -26,11 +26,13 @@ pub(crate) struct Download {
 }
 
 /// The form of pinned content.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     Commit,
     Chart,
     File,
+    /// The pin itself, for an application without a lock file.
+    Pin(crate::upstream::Upstream),
 }
 
 #[derive(Default)]

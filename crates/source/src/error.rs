@@ -1,6 +1,6 @@
 //! Why a source is not at hand, and the next action.
 
-use regraft_model::sources::{FETCHING, UNAVAILABLE};
+use regraft_model::sources::{FETCHING, NOT_ALLOWED, UNAVAILABLE};
 use regraft_model::text::{one_line, truncate};
 use regraft_model::{Location, Problem, Severity};
 use regraft_repo::Failure;
@@ -14,6 +14,8 @@ const MAX_MESSAGE_BYTES: usize = 600;
 pub(crate) enum Error {
     #[error("the download has not ended yet")]
     Fetching,
+    #[error("regraft may not download it")]
+    NotAllowed,
     #[error("{0}")]
     Unreachable(String),
     #[error("{0}")]
@@ -41,6 +43,7 @@ impl Error {
     pub(crate) fn of(&self, source: impl Display, location: Location) -> Problem {
         let action = match self {
             Self::Fetching => "wait",
+            Self::NotAllowed => "add that URL to `sources` in regraft.yaml",
             Self::Unreachable(_) => {
                 "check that this machine reaches the server, also through its proxy, and trusts its certificate"
             }
@@ -65,6 +68,7 @@ impl Error {
         };
         let reason = match self {
             Self::Fetching => FETCHING,
+            Self::NotAllowed => NOT_ALLOWED,
             _ => UNAVAILABLE,
         };
         problem(location, reason, &format!("{source}: {self}"), action)

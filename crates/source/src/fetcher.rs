@@ -4,6 +4,7 @@ use crate::access::{Access, server_of, verifying};
 use crate::chart::{self, archive::unpack, digest_of};
 use crate::downloads::{Download, Downloads, Kind, Worker};
 use crate::error::Error;
+use crate::resolver::Resolver;
 use crate::store::Store;
 use crate::{git, locked};
 use regraft_model::{RepositoryName, Timestamp};
@@ -154,7 +155,11 @@ impl Fetcher {
         }
     }
 
-    fn get<T>(&self, download: &Download, stored: impl Fn() -> Option<T>) -> Result<T, Error> {
+    pub(crate) fn get<T>(
+        &self,
+        download: &Download,
+        stored: impl Fn() -> Option<T>,
+    ) -> Result<T, Error> {
         if let Some(found) = stored() {
             return Ok(found);
         }
@@ -167,7 +172,7 @@ impl Fetcher {
                 Err(error)
             }
             ((_, Worker::Needed), Waiting::ForDownloads) => {
-                self.work(server, |it| self.download(it));
+                self.download_all(server);
                 stored().ok_or_else(|| ask().0)
             }
         }
@@ -176,7 +181,7 @@ impl Fetcher {
     fn start_worker(&self, server: &str) {
         let (this, name) = (self.clone(), server.to_owned());
         let thread = std::thread::Builder::new().name("download".to_owned());
-        if let Err(error) = thread.spawn(move || this.work(&name, |it| this.download(it))) {
+        if let Err(error) = thread.spawn(move || this.download_all(&name)) {
             self.work(server, |_| {
                 Err(Error::Unreachable(format!(
                     "cannot start a thread: {error}"
@@ -185,8 +190,35 @@ impl Fetcher {
         }
     }
 
+    /// The pins of one queue share the index of their repository.
+    fn download_all(&self, server: &str) {
+        let mut resolver = Resolver::new(self);
+        self.work(server, |download| match &download.kind {
+            Kind::Pin(source) => {
+                // The index may be older than the version.
+                let pin = resolver
+                    .pin(source)
+                    .inspect_err(|_| resolver = Resolver::new(self))?;
+                if !pin.commit.is_empty()
+                    && self
+                        .store()
+                        .find(&self.entry(&download.url, &pin.commit))
+                        .is_none()
+                {
+                    self.download(&Download {
+                        url: download.url.clone(),
+                        id: pin.commit.clone(),
+                        kind: Kind::Commit,
+                    })?;
+                }
+                self.store_pin(&download.id, &pin)
+            }
+            _ => self.download(download),
+        });
+    }
+
     /// Empties the queue of a server.
-    fn work(&self, server: &str, perform: impl Fn(&Download) -> Result<(), Error>) {
+    fn work(&self, server: &str, mut perform: impl FnMut(&Download) -> Result<(), Error>) {
         let next = || locked(&self.0.downloads).next(server);
         while let Some(download) = next() {
             let outcome = perform(&download);
@@ -207,7 +239,7 @@ impl Fetcher {
         self.store().add_archive(id, &bytes)
     }
 
-    fn now(&self) -> Timestamp {
+    pub(crate) fn now(&self) -> Timestamp {
         (self.config().clock)()
     }
 }

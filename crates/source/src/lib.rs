@@ -6,9 +6,9 @@
 //!  registry, Helm repository, Git ──> downloads ──> store ─┴─> Mounted: the Files of one build
 //! ```
 //!
-//! Expected flow: one [`Fetcher`] for the process, and [`Fetcher::mount`] before each build. Only `regraft lock` uses a
-//! [`Resolver`].
-//! Guarantees: a build sees only content that its revision pins. With [`Waiting::Never`], no build waits for a server.
+//! Expected flow: one [`Fetcher`] for the process, and [`Fetcher::mount`] before each build. `regraft lock` uses a
+//! [`Resolver`]. For the applications of Flux and Argo CD, members keep the pins themselves.
+//! Guarantees: regraft applies only content that its revision pins. With [`Waiting::Never`], no build waits for a server.
 //! Credentials go only to the URL that they are configured for. Nothing of an archive is unpacked to the disk.
 //! Errors: a missing pin or source is a problem with the file and line that ask for it.
 
@@ -28,6 +28,7 @@ mod resolver;
 mod revision;
 mod store;
 mod submodules;
+mod unlocked;
 mod upstream;
 mod wanted;
 
@@ -36,6 +37,7 @@ pub use fetcher::{Config, Fetcher, Waiting};
 pub use mount::Mounted;
 pub use resolver::{Locked, Pins, Resolver};
 pub use revision::Revision;
+pub use unlocked::running_version;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -6,7 +6,7 @@ use crate::upstream::Upstream;
 use regraft_model::sources::{Source, is_commit_id};
 use regraft_model::{Location, Problem};
 use regraft_render::text_of;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ const HEADING: &str =
 pub(crate) struct Lock(pub(crate) BTreeMap<String, Pin>);
 
 /// The content that a source had when somebody locked it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Pin {
     /// For people: the version, tag or branch.

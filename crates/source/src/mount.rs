@@ -12,7 +12,6 @@
 //! never leads out of that source.
 
 use crate::chart::folder::{Folder, Packed};
-use crate::chart::oci;
 use crate::downloads::{Download, Kind};
 use crate::error::{Error, problem, unreadable};
 use crate::fetcher::Fetcher;
@@ -81,6 +80,11 @@ impl Fetcher {
         let mut mounted = Mounted::new(self, tracked, application);
         let (file, lock) = (lock_file(&application.name), OnceCell::new());
         mounted.mount_all(&mut |source, asker| {
+            if application.deployer.is_some() {
+                return self
+                    .unlocked_pin(source)
+                    .map_err(|error| error.of(source, mounted.location(asker)));
+            }
             let lock = lock.get_or_init(|| mounted.read_lock());
             let pin = lock.as_ref().map_err(Problem::clone)?.pin(source);
             pin.cloned().ok_or_else(|| {
@@ -344,12 +348,11 @@ impl<'a> Mounted<'a> {
     fn open<'m>(&self, mount: &'m Mount) -> Option<&'m dyn Files> {
         let open = || -> Result<Box<dyn Files>, Error> {
             // The pin may name another server than the source does. The fetcher sees only the pin.
-            if let Upstream::Source(Source::Chart { url, name, .. }) = &mount.source {
-                let named = match url.starts_with(oci::SCHEME) {
-                    true => format!("{url}/{name}"),
-                    false => url.clone(),
-                };
-                self.fetcher.refuse_unverifiable(&named)?;
+            if let Upstream::Source(Source::Chart { .. }) = &mount.source {
+                self.fetcher.refuse_unverifiable(&mount.source.url())?;
+            }
+            if self.application.deployer.is_some() {
+                self.fetcher.check_allowed(&mount.source)?;
             }
             let chart = || Folder::open(self.fetcher, &mount.download);
             Ok(match (&mount.source, &mount.asker) {
@@ -494,8 +497,7 @@ impl Files for Mounted<'_> {
     }
 }
 
-/// A source at a commit pins itself, except in a kustomization: an application of Flux or Argo CD has no lock file, and must
-/// start no download.
+/// A source at a commit pins itself, except in a kustomization: the lock file lists all of its addresses.
 fn download(source: &Upstream, asker: &Asker, pin: &mut Pinning<'_>) -> Result<Download, Problem> {
     let (url, id, kind) = match source {
         Upstream::Source(Source::Git {

@@ -142,8 +142,9 @@ impl Remote {
 /// The folders and addresses that a build gives to kustomize.
 fn entry_points(files: &dyn Files, application: &Application) -> Vec<Result<Named, Problem>> {
     let Application { path, build, .. } = application;
-    let has_options =
-        build.kustomize != Kustomize::default() || build.variables != Variables::default();
+    let has_options = build.deployer.is_some()
+        || build.kustomize != Kustomize::default()
+        || build.variables != Variables::default();
     let is_built = !build.sources.is_nothing() || (has_options && build.helm == Helm::default());
     let tool = tool_of(files, path).ok().flatten();
     let folders = match tool.filter(|(_, file)| !leaves_out(application, file)) {

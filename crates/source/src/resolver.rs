@@ -82,7 +82,7 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    fn pin(&mut self, source: &Upstream) -> Result<Pin, Error> {
+    pub(crate) fn pin(&mut self, source: &Upstream) -> Result<Pin, Error> {
         if let Some(known) = self.resolved.get(source) {
             return known.clone();
         }

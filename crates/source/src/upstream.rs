@@ -12,6 +12,22 @@ pub(crate) enum Upstream {
     File(String),
 }
 
+impl Upstream {
+    /// The URL that an entry of `sources` has to cover.
+    pub(crate) fn url(&self) -> String {
+        match self {
+            Self::Source(Source::Chart { url, name, .. })
+                if url.starts_with(crate::chart::oci::SCHEME) =>
+            {
+                format!("{url}/{name}")
+            }
+            Self::Source(Source::Chart { url, .. } | Source::Git { url, .. }) | Self::File(url) => {
+                url.clone()
+            }
+        }
+    }
+}
+
 /// Lock files hold this text.
 impl fmt::Display for Upstream {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

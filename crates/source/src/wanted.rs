@@ -29,7 +29,7 @@ pub(crate) fn wanted(files: &dyn Files, chart: &str) -> Result<Vec<Wanted>, Prob
             continue;
         };
         let locked = listed(files, &at, ["Chart.lock", "requirements.lock"])?;
-        for it in listed(files, &at, ["Chart.yaml", "requirements.yaml"])? {
+        for mut it in listed(files, &at, ["Chart.yaml", "requirements.yaml"])? {
             count += 1;
             if count > MAX_DEPENDENCIES {
                 let message = format!("the chart has more than {MAX_DEPENDENCIES} dependencies");
@@ -37,6 +37,14 @@ pub(crate) fn wanted(files: &dyn Files, chart: &str) -> Result<Vec<Wanted>, Prob
             }
             if !is_plain_name(&it.name) || is_committed(files, &at, &it.name)? {
                 continue;
+            }
+            // Only the lock has the URL behind the name of a repository.
+            let is_alias = it.repository.starts_with('@') || it.repository.starts_with("alias:");
+            if let Some(entry) = locked
+                .iter()
+                .find(|entry| is_alias && entry.name == it.name)
+            {
+                it.repository.clone_from(&entry.repository);
             }
             match it.repository.split_once("://") {
                 Some(("file", path)) => waiting.push(join(&folder, path)),

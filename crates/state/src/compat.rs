@@ -60,6 +60,8 @@ pub enum Feature {
     Consent,
     /// Statuses have routes, dated onsets, stalled work, and the evidence of a verification.
     Onsets,
+    /// A report on a deployer has its hooks, its history, and the limits of a build. ResourceSets are applications.
+    Coverage,
 }
 
 impl Feature {
@@ -72,7 +74,7 @@ impl Feature {
             | TakeOver | DetailedAudit => TROUBLE_FORMAT,
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
-            Serving | Details | Consent | Onsets => EFFECT_FORMAT,
+            Serving | Details | Consent | Onsets | Coverage => EFFECT_FORMAT,
         }
     }
 }

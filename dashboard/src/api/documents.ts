@@ -22,6 +22,7 @@ export type AnyDocument =
   | ConnectionState
   | Contact
   | ContainerDocument
+  | Coverage
   | Delivery
   | DeployerDocument
   | Deployment
@@ -91,6 +92,7 @@ export type AnyDocument =
   | Rejected
   | Remedy
   | Repair
+  | RepairLevel
   | RepositoryDocument
   | RepositoryName
   | RequestClass
@@ -204,6 +206,7 @@ export type Subject =
       repository: RepositoryName;
     };
 export type Fence = number;
+export type RepairLevel = "observe" | "page" | "propose" | "push";
 export type Tool = "Flux" | "Argo CD";
 export type Health = "Healthy" | "Suspended" | "Progressing" | "Missing" | "Degraded" | "Unknown";
 export type MemberId = number;
@@ -411,6 +414,7 @@ export interface TargetRow {
   appliedAt: Timestamp | null;
   cluster: ClusterName;
   configuration: string | null;
+  coverage?: Coverage | null;
   deployer?: DeployerDocument | null;
   failures: string[];
   head: Revision | null;
@@ -436,6 +440,12 @@ export interface TargetRow {
   verifiedAt: Timestamp | null;
   verifiedBy?: VerifiedBy | null;
   workloads: number;
+}
+export interface Coverage {
+  adjusts: RepairLevel;
+  next: string;
+  notices: string[];
+  reverts: RepairLevel;
 }
 export interface DeployerDocument {
   cluster: ClusterName;

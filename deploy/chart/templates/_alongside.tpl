@@ -66,7 +66,7 @@
   resources: [helmreleases]
   verbs: [list, watch]
 - apiGroups: [source.toolkit.fluxcd.io]
-  resources: [externalartifacts, gitrepositories, ocirepositories]
+  resources: [externalartifacts, gitrepositories, helmcharts, helmrepositories, ocirepositories]
   verbs: [list, watch]
 - apiGroups: [source.extensions.fluxcd.io]
   resources: [artifactgenerators]
@@ -77,6 +77,11 @@
 - apiGroups: [kargo.akuity.io]
   resources: [stages]
   verbs: [list, watch]
+{{- with .Values.alongside.operatorGroups }}
+- apiGroups: {{ toJson . }}
+  resources: ["*"]
+  verbs: [list, watch]
+{{- end }}
 {{- end -}}
 
 {{/* The resources that `allow` lets regraft patch, by API group, each with the annotations that it may change. */}}

@@ -8,7 +8,6 @@ use regraft_engine::logs::{LogError, LogPart, LogRead, LogRequest, Tail};
 use regraft_model::apply::{
     ApplyOutcome, ApplyRequest, ClusterEvent, KindScope, KindVersion, Written,
 };
-use regraft_model::deployer::deployed_kinds;
 use regraft_model::object::{APPLICATION_LABEL, DIGEST_ANNOTATION, INSTALLATION_ANNOTATION};
 use regraft_model::{Object, ObjectKey, Seconds, Timestamp};
 use regraft_plays::{CLUSTER, Log, WatchEvent};
@@ -120,10 +119,7 @@ impl<'a> Cluster<'a> {
             _ if self.watched.is_empty() => return Vec::new(),
             "Event" => object.text("/type") == "Warning",
             _ if kind.is_always_watched() || object.label(APPLICATION_LABEL).is_some() => true,
-            _ => {
-                self.watched.contains(&KindVersion::deployers())
-                    && deployed_kinds().any(|deployed| deployed == kind)
-            }
+            _ => self.watched.contains(&KindVersion::deployers()) && kind.is_shared(),
         };
         let own = Some(object).filter(|_| is_selected && self.watched.contains(&kind));
         let foreign = recorded::as_foreign(&self.watched, object).map(&report);

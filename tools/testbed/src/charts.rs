@@ -12,6 +12,7 @@ use std::time::Duration;
 
 /// A client that sends no request for this long is broken.
 const PATIENCE: Duration = Duration::from_secs(30);
+const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 
 /// Serves until it is dropped.
 pub struct ChartServer {
@@ -49,6 +50,8 @@ struct State {
     charts: BTreeMap<String, BTreeMap<String, String>>,
     rule: Option<Rule>,
     requests: Vec<Request>,
+    /// The paths that regraft has asked for.
+    of_regraft: Vec<String>,
     silent: Vec<TcpStream>,
     is_stopped: bool,
 }
@@ -106,6 +109,11 @@ impl ChartServer {
         Ok(())
     }
 
+    /// Adds a packaged chart.
+    pub fn publish_archive(&self, name: &str, version: &str, archive: Vec<u8>) {
+        locked(&self.state).add(name, version, archive);
+    }
+
     /// Stores files below the folder `name` as the artifact `name:latest`, as `flux push artifact` does.
     ///
     /// # Errors
@@ -149,6 +157,19 @@ impl ChartServer {
         state.silent.clear();
     }
 
+    /// Serves a text below [`Self::http_url`].
+    pub fn serve_file(&self, path: &str, text: &str) {
+        locked(&self.state)
+            .files
+            .insert(format!("/charts/{path}"), text.into());
+    }
+
+    /// All paths that regraft has asked for.
+    #[must_use]
+    pub fn requests_of_regraft(&self) -> Vec<String> {
+        locked(&self.state).of_regraft.clone()
+    }
+
     /// The requests since the last call.
     #[must_use]
     pub fn requests(&self) -> Vec<Request> {
@@ -181,12 +202,21 @@ impl State {
                 index += &format!("  - {entry}\n");
             }
         }
-        let manifest = json!({"schemaVersion": 2, "layers": [{
+        let address = |text: &str| format!("sha256:{}", HEXLOWER.encode(&Sha256::digest(text)));
+        let config = json!({"mediaType": "application/vnd.cncf.helm.config.v1+json", "digest": address("{}"), "size": 2});
+        let manifest = json!({"schemaVersion": 2, "mediaType": MANIFEST, "config": config, "layers": [{
             "mediaType": "application/vnd.cncf.helm.chart.content.v1.tar+gzip",
+            "size": archive.len(),
             "digest": format!("sha256:{digest}"),
         }]});
         let (registry, tag) = (format!("/v2/charts/{name}"), version.replace('+', "_"));
         self.files.extend([
+            ("/v2/".to_owned(), Vec::new()),
+            (format!("{registry}/blobs/{}", address("{}")), "{}".into()),
+            (
+                format!("{registry}/manifests/{}", address(&manifest.to_string())),
+                manifest.to_string().into(),
+            ),
             ("/charts/index.yaml".to_owned(), index.into_bytes()),
             (format!("/charts/{name}-{version}.tgz"), archive.clone()),
             (format!("{registry}/blobs/sha256:{digest}"), archive),
@@ -229,8 +259,23 @@ fn serve(mut stream: TcpStream, state: &Mutex<State>) -> io::Result<()> {
     let file = request.path.split('?').next().unwrap_or_default();
     let ruled = state.rule.as_ref().and_then(|rule| rule(&request));
     let answer = ruled.or_else(|| state.files.get(file).cloned().map(Answer::Body));
+    if lines
+        .iter()
+        .any(|line| line.to_lowercase().starts_with("user-agent: regraft"))
+    {
+        state.of_regraft.push(request.path.clone());
+    }
+    let is_manifest = request.path.contains("/manifests/");
     state.requests.push(request);
     let (status, header, body) = match answer {
+        Some(Answer::Body(body)) if is_manifest => {
+            let digest = HEXLOWER.encode(&Sha256::digest(&body));
+            (
+                200,
+                format!("Content-Type: {MANIFEST}\r\nDocker-Content-Digest: sha256:{digest}\r\n"),
+                body,
+            )
+        }
         Some(Answer::Body(body)) => (200, String::new(), body),
         Some(Answer::Full(status, header, body)) => (status, header + "\r\n", body),
         Some(Answer::Never) => {

@@ -37,6 +37,7 @@ const FLUX_CONTROLLERS: [&str; 3] = [
     "github.com/fluxcd/kustomize-controller",
     "github.com/fluxcd/helm-controller",
 ];
+const FLUX_OPERATOR: &str = "github.com/controlplaneio-fluxcd/flux-operator";
 /// The compiler optimises as in Flux's releases, because `bench peers` measures these programs.
 const FLUX_FLAGS: &str = "-ldflags=-s -w";
 const FLUX_BUILD_TIME: Duration = Duration::from_secs(12 * 60);
@@ -119,20 +120,58 @@ fn build_flux(workspace: &Workspace, folder: &Path) -> Result<()> {
     let temporary = folder.with_file_name("new");
     cache::fresh(&temporary)?;
     let mut compile = go::go(&module);
+    let operator = format!("{FLUX_OPERATOR}/cmd/operator");
     compile
         .args(["build", "-mod=readonly", FLUX_FLAGS, "-o"])
         .arg(&temporary)
-        .args(FLUX_CONTROLLERS);
+        .arg("-modfile")
+        .arg(with_operator_page(
+            &module,
+            &folder.with_file_name("operator"),
+        )?)
+        .args(FLUX_CONTROLLERS)
+        .arg(operator);
     let log = workspace.cache.join("logs/flux.log");
     run::watched(&mut compile, &log, &mut progress, || None)?;
-    let list = ["list", "-f", "{{.Dir}}/config/crd/bases/."];
+    let list = [
+        "list",
+        "-m",
+        "-f",
+        "{{.Dir}}/config/crd/bases/.",
+        FLUX_OPERATOR,
+    ];
     for definitions in run::captured(go::go(&module).args(list).args(FLUX_CONTROLLERS))?.lines() {
-        let mut copy = Command::new("cp");
-        copy.args(["--recursive", "--no-preserve=mode", definitions]);
-        run::captured(copy.arg(temporary.join("crds")))?;
+        copy(definitions, &temporary.join("crds"))?;
     }
     std::fs::rename(&temporary, folder)
         .with_context(|| format!("put {} in place", folder.display()))?;
     progress.finish();
     Ok(())
+}
+
+/// Flux Operator embeds a web page that its module lacks. Gives a `go.mod` that names a copy with an empty page.
+fn with_operator_page(module: &Path, scratch: &Path) -> Result<PathBuf> {
+    cache::fresh(scratch)?;
+    run::captured(go::go(module).args(["mod", "download", FLUX_OPERATOR]))?;
+    let list = ["list", "-m", "-f", "{{.Dir}}/.", FLUX_OPERATOR];
+    let (sources, file) = (scratch.join("sources"), scratch.join("go.mod"));
+    copy(run::captured(go::go(module).args(list))?.trim(), &sources)?;
+    std::fs::create_dir(sources.join("web/dist"))?;
+    std::fs::write(sources.join("web/dist/index.html"), "")?;
+    std::fs::copy(module.join("go.sum"), scratch.join("go.sum"))?;
+    let required = std::fs::read_to_string(module.join("go.mod"))?;
+    std::fs::write(
+        &file,
+        format!("{required}replace {FLUX_OPERATOR} => {sources:?}\n"),
+    )?;
+    Ok(file)
+}
+
+fn copy(folder: &str, to: &Path) -> Result<()> {
+    let mut copy = Command::new("cp");
+    run::captured(
+        copy.args(["--recursive", "--no-preserve=mode", folder])
+            .arg(to),
+    )
+    .map(drop)
 }

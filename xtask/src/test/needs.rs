@@ -145,6 +145,7 @@ pub(super) const STARTS_REGRAFT: &str = "accept/lib";
 pub(super) const FULL_ONLY: &[&str] = &[
     "engine/steps::month",
     "node/alongside::argocd::bad_releases",
+    "node/alongside::argocd::published_charts",
     "node/alongside::delivery",
     "node/alongside::flux",
     "node/chart::cluster",

@@ -3,7 +3,9 @@
 mod folder;
 
 use crate::kinds::{self, APPLICATION_SET, STAGE};
-use crate::unit::{Origin, Phase, Source, Spec, Status, obstacle, quoted};
+use crate::unit::{
+    Hook, MAX_HISTORY, Origin, Phase, Source, Spec, Status, commit_in, obstacle, quoted,
+};
 use crate::{digest, first_of, items, text};
 use regraft_model::deployer::{Obstacle, ObstacleKind};
 use regraft_model::sources::is_commit_id;
@@ -38,7 +40,11 @@ pub(crate) fn application(object: &Object) -> (Spec, Status) {
         .annotation("kargo.akuity.io/authorized-stage")
         .and_then(|stage| stage.split_once(':'));
     let automated = &spec["syncPolicy"]["automated"];
+    let (status, versions) = status(object, index.unwrap_or_default());
     let read = Spec {
+        text: crate::lineage::text_of(object),
+        versions,
+        providers: Value::Null,
         destination: if IN_CLUSTER.contains(&destination) {
             ""
         } else {
@@ -58,11 +64,12 @@ pub(crate) fn application(object: &Object) -> (Spec, Status) {
         is_hydrated: !spec["sourceHydrator"].is_null(),
         has_values: sources.iter().any(folder::has_values),
         inventory: resources.clone().filter(kinds::is_deployed).collect(),
+        custom: resources.clone().filter(kinds::is_custom).collect(),
         children: resources
             .filter(|key| kinds::contains(&key.group, &key.kind))
             .collect(),
     };
-    (read, status(object, index.unwrap_or_default()))
+    (read, status)
 }
 
 /// The sources of a spec, of a comparison or of a sync.
@@ -77,7 +84,7 @@ pub(crate) fn sources(holder: &Value) -> &[Value] {
 }
 
 /// The repository of a source that may follow a branch.
-fn origin(source: &Value) -> Option<Origin> {
+pub(crate) fn origin(source: &Value) -> Option<Origin> {
     let (url, revision) = (text(&source["repoURL"]), text(&source["targetRevision"]));
     let follows =
         text(&source["chart"]).is_empty() && !url.starts_with("oci://") && !is_commit_id(revision);
@@ -96,7 +103,7 @@ fn key_of(resource: &Value) -> ObjectKey {
 }
 
 /// `status.sync.revision` is only what Argo CD compared with. Unless all is in sync, the last operation says what runs.
-fn status(object: &Object, index: usize) -> Status {
+fn status(object: &Object, index: usize) -> (Status, Vec<(String, String)>) {
     let (sync, operation) = (
         &object.0["status"]["sync"],
         &object.0["status"]["operationState"],
@@ -133,13 +140,20 @@ fn status(object: &Object, index: usize) -> Status {
     } else {
         (&operation["syncResult"], sources(&operation["syncResult"]))
     };
-    let revision = first_of([
-        text(&applied["revisions"][index]),
-        text(&applied["revision"]),
-    ]);
+    let revision = revision_of(applied, index);
     let versions = used.iter().map(|source| text(&source["targetRevision"]));
-    let hook = running_hook(operation);
-    Status {
+    let hook = unfinished_hook(operation, applied, used);
+    let running = hook
+        .as_ref()
+        .filter(|hook| hook.failure.is_none())
+        .map(|hook| hook.key.name.clone());
+    let history = object.list("/status/history").iter().rev();
+    let status = Status {
+        hook,
+        history: history
+            .filter_map(|entry| commit_in(dry_revision(object, revision_of(entry, index))))
+            .take(MAX_HISTORY)
+            .collect(),
         phase,
         revision: dry_revision(object, revision).to_owned(),
         is_outdated: !is_synced && !items(&operation["operation"]["sync"]["resources"]).is_empty(),
@@ -151,15 +165,42 @@ fn status(object: &Object, index: usize) -> Status {
         },
         applied_at: Timestamp::parse_rfc3339(text(&operation["finishedAt"])),
         delay: if is_running {
-            Some(running_sync(operation, hook))
+            Some(running_sync(operation, running.as_deref()))
         } else {
             stalled(object, operation)
         },
         unpruned: Some(unpruned.into_iter().map(key_of).collect()),
         // A sync without a revision has only just begun, and may be that of the repair.
-        terminable: (operation["phase"] == "Running" && hook.is_none() && !revision.is_empty())
+        terminable: (operation["phase"] == "Running" && !revision.is_empty())
             .then(|| text(&operation["startedAt"]).to_owned()),
-    }
+    };
+    (status, resolved_versions(applied, used, index))
+}
+
+fn revision_of(holder: &Value, index: usize) -> &str {
+    first_of([text(&holder["revisions"][index]), text(&holder["revision"])])
+}
+
+/// What the ranges and the other repositories' branches stood for in a sync. `main` is the source that regraft follows.
+fn resolved_versions(applied: &Value, used: &[Value], main: usize) -> Vec<(String, String)> {
+    let followed = used.get(main).and_then(origin);
+    let resolve = |(index, source): (usize, &Value)| {
+        let revision = revision_of(applied, index);
+        let name = match origin(source) {
+            Some(origin)
+                if followed
+                    .as_ref()
+                    .is_some_and(|followed| followed.is_same(&origin)) =>
+            {
+                return None;
+            }
+            Some(origin) => origin.to_string(),
+            None => source["chart"].as_str()?.rsplit('/').next()?.to_owned(),
+        };
+        (!revision.is_empty() && source["targetRevision"] != revision)
+            .then(|| (name, revision.to_owned()))
+    };
+    used.iter().enumerate().filter_map(resolve).collect()
 }
 
 /// The commit that a hydrated one was made from; empty if the status no longer says.
@@ -179,11 +220,31 @@ fn refusal(operation: &Value) -> Option<String> {
     Some(quoted(text(&refused["message"])))
 }
 
-fn running_hook(operation: &Value) -> Option<&str> {
-    let mut resources = items(&operation["syncResult"]["resources"]).iter();
-    let hook = resources
-        .find(|resource| !resource["hookType"].is_null() && resource["hookPhase"] == "Running")?;
-    Some(text(&hook["name"]))
+/// The hook of the last sync that still runs, or else the one that failed.
+fn unfinished_hook(operation: &Value, applied: &Value, used: &[Value]) -> Option<Box<Hook>> {
+    let result = &operation["syncResult"];
+    let hooks = items(&result["resources"])
+        .iter()
+        .filter(|resource| !resource["hookType"].is_null());
+    let running = hooks
+        .clone()
+        .find(|hook| hook["hookPhase"] == "Running" && operation["phase"] == "Running");
+    let hook = running.or_else(|| {
+        hooks
+            .clone()
+            .find(|hook| matches!(text(&hook["hookPhase"]), "Failed" | "Error"))
+    })?;
+    // A person or regraft has ended such a sync, and its hooks with it.
+    (operation["message"] != "Operation terminated").then(|| {
+        Box::new(Hook {
+            key: key_of(hook),
+            is_alone: hooks.filter(|hook| hook["hookPhase"] == "Running").count() <= 1,
+            failure: running.is_none().then(|| quoted(text(&hook["message"]))),
+            is_current: sources(result) == used
+                && (0..used.len())
+                    .all(|index| revision_of(result, index) == revision_of(applied, index)),
+        })
+    })
 }
 
 fn running_sync(operation: &Value, hook: Option<&str>) -> Obstacle {

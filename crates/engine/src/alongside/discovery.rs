@@ -225,7 +225,13 @@ impl Survey<'_> {
             unit,
             destination.map_or_else(|name| name, ClusterName::as_str),
         );
-        if rule.is_some_and(|rule| rule.is_ignored) {
+        // Most ResourceSets only define other units.
+        let has_pods = !unit.inventory().is_empty()
+            || !unit.custom_resources().is_empty()
+            || state.application(&name).is_some();
+        let is_only_parent =
+            unit.is_resource_set() && !(has_pods && state.supports(Feature::Coverage));
+        if is_only_parent || rule.is_some_and(|rule| rule.is_ignored) {
             return None;
         }
         let destination = destination.inspect_err(|unknown| {
@@ -346,7 +352,10 @@ fn recipe(
     deployer.remote()?;
     let hub = listed_hub(cache, &deployer.cluster)?;
     let unit = hub.unit(&deployer.object)?;
-    let mut recipe = hub.places(unit).remove(&deployer.side)?.recipe;
+    let mut recipe = hub.recipe(unit, deployer.side)?;
+    if let Some(observed) = cache.observed.get(destination) {
+        recipe.kube_version.clone_from(&observed.deployed.version);
+    }
     recipe.workloads = inventory(unit, cache.observed.get(destination))
         .into_iter()
         .filter(is_blamable)
@@ -360,6 +369,7 @@ fn recipe(
             .paths
             .iter_mut()
             .chain(&mut recipe.parent.paths)
+            .chain(recipe.lineage.iter_mut().flat_map(|link| &mut link.paths))
         {
             *path = resolved(root, path);
         }

@@ -1,32 +1,28 @@
 //! Takes the place of a sync for a target that another tool deploys.
-//!
-//! Expected flow: the deployer writes a workload, reports its revision, and regraft reads that revision, in any order. Until all
-//! three agree, the target is **unsettled** and is not assessed: a new failure would count against the old files.
-//! Guarantees: a target is unsettled for [`MAX_UNSETTLED`] at most. After that, its changes count as having no commit.
 
 use super::nudges::Nudger;
 use super::other_side::OtherSide;
 use super::past;
-use super::release::{REPORT_LAG, Release};
+use super::previous::PreviousSearch;
+use super::release::{Progress, Release};
 use super::rendering::{of_cluster, of_files};
 use super::revision::{Reading, RevisionReader, at_head, has_had_time};
 use super::scene::Scene;
+use super::settling::{Disagreement, Settling};
 use super::stuck_pods::unblock;
-use super::templates::{Cause, Templates};
+use super::templates::{Cause, Templates, Unexplained};
 use super::verified_files::VerifiedFiles;
-use crate::deployed::{Observed, SyncResult};
+use crate::deployed::{Observed, Rollout, SyncResult};
 use crate::fleet::Rendered;
 use crate::preconditions::{check_cluster_identity, suspended};
 use crate::{BuildRequest, Facts, Outbox, Target};
 use regraft_alongside::{Phase, url};
-use regraft_model::deployer::{DeployerStatus, ObstacleKind, Side, Tool};
+use regraft_model::deployer::{DeployerStatus, ObstacleKind, Recipe, Tool};
 use regraft_model::finding::SyncState;
 use regraft_model::{
     ObjectKey, RepositoryName, Revision, Seconds, SourceTree, SyncReason, Timestamp,
 };
 
-/// The longest wait for a busy deployer, or for Git.
-const MAX_UNSETTLED: Seconds = Seconds(60);
 /// How often a target that waits is looked at.
 const RECHECK_AFTER: Seconds = Seconds(1);
 
@@ -42,9 +38,10 @@ pub(crate) struct Follower {
     nudger: Nudger,
     /// The earliest time for the next deletion of a pod.
     delete_at: Timestamp,
-    unsettled_since: Option<Timestamp>,
-    /// The side that the leader was asked to follow.
-    changed_side: Option<(Side, Revision)>,
+    settling: Settling,
+    previous: PreviousSearch,
+    /// The version from a range with which the deployer last changed a workload.
+    chosen_version: String,
     release: Release,
 }
 
@@ -80,16 +77,21 @@ impl Follower {
         self.enter_repository(&scene);
         self.other_side.observe(&scene);
         let (mut rendering, is_unread) = self.read_files(&scene, out);
-        if self.is_unsettled(&scene, is_unread) {
+        let since = self.settling.since().unwrap_or(target.now);
+        self.settling
+            .advance(self.disagreement(&scene, is_unread), target.now);
+        if self.settling.is_unsettled() {
             out.queue.add_at(target.key, target.now.plus(RECHECK_AFTER));
             return Some(self.while_unsettled(&scene, rendering));
         }
-        let written = self.templates.settle(
-            &scene,
-            self.unexplained_author(&scene, is_unread).as_deref(),
-        );
-        self.release.has_written |= !written.is_empty();
         let known = rendering.as_deref().or(target.rendered());
+        let written =
+            self.templates
+                .settle(&scene, known, self.unexplained(&scene, is_unread).as_ref());
+        if !written.is_empty() {
+            self.release.progress = self.release.progress.max(Progress::Written);
+            self.note_version(&scene);
+        }
         let is_stale = !written.is_empty()
             || known.is_none_or(|known| !known.watched.iter().flatten().eq(&scene.inventory));
         match known.filter(|_| self.revision.current.is_some()) {
@@ -100,7 +102,7 @@ impl Follower {
                 }) =>
             {
                 let live = of_cluster(&scene);
-                self.begin_release(target, &live, None);
+                self.begin_release(target, &live, None, since);
                 rendering = Some(Box::new(live));
             }
             _ => {}
@@ -108,13 +110,14 @@ impl Follower {
         if let Some(rendered) = &rendering {
             self.templates.keep_only(&scene, rendered);
         }
-        self.unsettled_since = self.unsettled_since.filter(|_| is_unread);
         let running = rendering.as_deref().or(target.rendered())?;
         let mut result = self.result(&scene, running, out);
-        if self.release.has_written || self.release.is_complete {
+        if self.release.progress != Progress::Unwritten {
             unblock(&scene, running, &mut self.delete_at, &mut result, out);
         }
-        if self.release.is_behind
+        let lacks_values =
+            *scene.unit.phase() == Phase::Applied && self.awaits_parent(&scene, running);
+        if (self.release.is_behind || lacks_values)
             && !is_unread
             && target
                 .state
@@ -138,16 +141,21 @@ impl Follower {
         request: &BuildRequest,
         outcome: Result<SourceTree, String>,
     ) {
-        if self.verified_files.has_sent(request) {
-            self.verified_files.built(request, outcome.ok());
-        } else {
-            self.revision.built(now, &request.application, outcome);
+        let old = [&mut self.verified_files.build, &mut self.previous.build];
+        match old.into_iter().find(|build| build.has_sent(request)) {
+            Some(build) => build.built(now, request, outcome.ok()),
+            None => self.revision.built(now, &request.application, outcome),
         }
     }
 
-    /// When and why Helm gave up the files that run.
-    pub(crate) fn rolled_back(&self) -> Option<&(Timestamp, String)> {
-        self.release.rolled_back.as_ref()
+    /// Adds the deployer's verdicts on the files that run.
+    pub(crate) fn rollout<'a>(&'a self, rollout: Rollout<'a>) -> Rollout<'a> {
+        Rollout {
+            rolled_back: self.release.rolled_back.as_ref(),
+            hook: self.release.hook.as_deref(),
+            awaits_history: self.previous.is_running,
+            ..rollout
+        }
     }
 
     fn enter_repository(&mut self, scene: &Scene<'_>) {
@@ -160,12 +168,21 @@ impl Follower {
                     .target
                     .reported()
                     .and_then(|status| status.deployer.as_ref());
-                self.templates.settle(scene, None);
+                self.templates.settle(scene, None, None);
+                self.note_version(scene);
                 self.templates.changes = reported
                     .map(|known| known.changes.clone())
                     .unwrap_or_default();
             }
         }
+    }
+
+    fn note_version(&mut self, scene: &Scene<'_>) {
+        scene
+            .unit
+            .chosen_version()
+            .unwrap_or_default()
+            .clone_into(&mut self.chosen_version);
     }
 
     /// The files that run, if they are new, and whether they have still to be read.
@@ -176,10 +193,7 @@ impl Follower {
             reading => return (None, matches!(reading, Reading::Unread)),
         };
         let known = scene.target.rendered();
-        let has_turned = self
-            .changed_side
-            .take_if(|(side, _)| *side == scene.deployer.side)
-            .is_some();
+        let has_turned = self.settling.arrive(scene.deployer.side);
         let has_moved = before.is_some() && before != self.revision.current;
         let is_committed =
             has_turned || (has_moved && known.is_some_and(|known| !has_other_spec(known, &files)));
@@ -189,46 +203,69 @@ impl Follower {
             Some(_) => Cause::Other,
         };
         self.templates.expect(known, &files, cause);
-        self.begin_release(scene.target, &files, before);
+        let applied = scene.target.reported().and_then(|status| {
+            let repository = status.deployer.as_ref()?.repository.as_ref()?;
+            status
+                .applied
+                .as_ref()
+                .filter(|_| *repository == scene.application.repository)
+        });
+        self.verified_files.is_outdated |= applied
+            .is_some_and(|applied| applied.tree != files.tree)
+            && (cause == Cause::FirstReading
+                || known.is_some_and(|known| known.is_stand_in() && !files.is_stand_in()));
+        self.begin_release(
+            scene.target,
+            &files,
+            before,
+            self.settling.since().unwrap_or(scene.target.now),
+        );
         if cause == Cause::FirstReading {
             // The wait for Git must not use up the wait for the deployer's report.
-            self.unsettled_since = None;
+            self.settling = Settling::Settled;
         }
         (Some(files), false)
     }
 
-    fn begin_release(&mut self, target: Target<'_>, files: &Rendered, before: Option<Revision>) {
+    fn begin_release(
+        &mut self,
+        target: Target<'_>,
+        files: &Rendered,
+        before: Option<Revision>,
+        at: Timestamp,
+    ) {
         let known = target.rendered().map(|known| known.tree.clone());
         if known.as_ref() != Some(&files.tree) {
             self.release = Release {
-                at: self.unsettled_since.unwrap_or(target.now),
+                at,
                 replaced: before.zip(known),
                 ..Release::default()
             };
         }
     }
 
-    fn is_unsettled(&mut self, scene: &Scene<'_>, is_unread: bool) -> bool {
-        let now = scene.target.now;
-        if !is_unread && self.changed_side.is_none() && !self.templates.has_surprise(scene) {
-            return false;
+    fn disagreement(&self, scene: &Scene<'_>, is_unread: bool) -> Disagreement {
+        if is_unread {
+            return Disagreement::Unread;
         }
-        // The clock may have been set back.
-        let since = *self
-            .unsettled_since
-            .insert(self.unsettled_since.unwrap_or(now).min(now));
-        if now >= since.plus(MAX_UNSETTLED) {
-            self.changed_side = None;
-            return false;
+        if !self.templates.has_surprise(scene) {
+            return Disagreement::None;
         }
-        if now < since.plus(REPORT_LAG) || is_unread || self.changed_side.is_some() {
-            return true;
+        let is_applying = *scene.unit.phase() == Phase::Applying;
+        match self.other_side.suspect(scene) {
+            _ if is_applying
+                && self.revision.current.is_some()
+                && self.templates.has_unknown_object(scene) =>
+            {
+                Disagreement::Applying
+            }
+            _ if self.revision.current.is_none() || !self.templates.has_unknown_values(scene) => {
+                Disagreement::Surprise
+            }
+            Some(side) => Disagreement::OtherSide(side),
+            None if is_applying => Disagreement::Applying,
+            None => Disagreement::Surprise,
         }
-        if self.revision.current.is_none() || !self.templates.has_unknown_values(scene) {
-            return false;
-        }
-        self.changed_side = self.other_side.suspect(scene);
-        self.changed_side.is_some() || *scene.unit.phase() == Phase::Applying
     }
 
     /// Reports only a request for the other side, and the health of a target that has no revision yet.
@@ -237,12 +274,12 @@ impl Follower {
         let reading =
             |state| SyncResult::of(state, SyncReason::NotReadYet, "its files are being read");
         let reported = target.reported().filter(|status| status.applied.is_some());
-        if let Some((known, side)) = reported
-            .and_then(|status| status.deployer.as_deref())
-            .zip(self.changed_side.clone())
-        {
+        if let (Some(known), Settling::Turning(_, side)) = (
+            reported.and_then(|status| status.deployer.as_deref()),
+            &self.settling,
+        ) {
             let status = DeployerStatus {
-                changed_side: Some(side),
+                changed_side: Some(side.clone()),
                 ..known.clone()
             };
             let observed = Some(Observed {
@@ -271,24 +308,35 @@ impl Follower {
     }
 
     /// Who made a change by the deployer for which regraft knows no commit; none if regraft cannot know any.
-    fn unexplained_author(&self, scene: &Scene<'_>, is_unread: bool) -> Option<String> {
+    fn unexplained(&self, scene: &Scene<'_>, is_unread: bool) -> Option<Unexplained> {
         let (unit, tool) = (scene.unit, scene.unit.tool);
         self.revision.current.as_ref()?;
-        if let Some((writer, object)) = scene.hub.edited_by(unit).filter(|_| !is_unread) {
-            return Some(format!("{writer}, through {object}"));
-        }
-        Some(match unit.version() {
-            _ if is_unread => format!(
-                "{tool} with a commit that regraft cannot read ({})",
-                self.why_unread(scene)
-            ),
-
-            version if scene.deployer.side == Side::Definition && !version.is_empty() => {
+        let (author, is_untraced) = match scene.hub.edited_by(unit) {
+            _ if is_unread => (
                 format!(
-                    "{tool} with version {version}, from a range of versions or from values outside Git"
-                )
-            }
-            _ => format!("{tool}, from another repository or from values outside Git"),
+                    "{tool} with a commit that regraft cannot read ({})",
+                    self.why_unread(scene)
+                ),
+                true,
+            ),
+            Some((writer, object)) => (format!("{writer}, through {object}"), false),
+            None => match unit
+                .chosen_version()
+                .filter(|version| *version != self.chosen_version)
+            {
+                Some(version) => (
+                    format!("{tool} with version {version}, from a range of versions"),
+                    false,
+                ),
+                None => (
+                    format!("{tool}, from files or values that regraft does not read"),
+                    true,
+                ),
+            },
+        };
+        Some(Unexplained {
+            author,
+            is_untraced,
         })
     }
 
@@ -320,29 +368,47 @@ impl Follower {
         }
     }
 
-    fn result(&mut self, scene: &Scene<'_>, rendered: &Rendered, out: &mut Outbox) -> SyncResult {
-        let (release, is_read) = (&mut self.release, self.revision.current.is_some());
-        // Argo CD reports a commit as synced before a parent or an ApplicationSet has handed its values on.
-        let inherits = scene.application.recipe().is_some_and(|recipe| {
-            !recipe.definitions.is_empty() || !recipe.generator_files.is_empty()
-        });
-        let awaits_parent = inherits
-            && scene.unit.tool == Tool::ArgoCd
+    /// A deployer reports a commit as applied before a parent or a set has handed its values on.
+    fn awaits_parent(&self, scene: &Scene<'_>, rendered: &Rendered) -> bool {
+        let may_wait = scene
+            .application
+            .recipe()
+            .is_some_and(Recipe::is_defined_in_git)
             && self.templates.expects_change()
-            && !release.has_written
-            && !has_had_time(scene, release.at);
+            && self.release.progress == Progress::Unwritten;
+        may_wait
+            && match scene.unit.tool {
+                Tool::ArgoCd => !has_had_time(scene, self.release.at),
+                // A Kustomization reads the variables of a ConfigMap only at its next run.
+                Tool::Flux => {
+                    let known = scene
+                        .target
+                        .reported()
+                        .and_then(|status| status.deployer.as_ref());
+                    scene.place().is_some_and(|place| place.attempt.is_none())
+                        && known.is_some_and(|known| known.mismatch.is_none())
+                        && super::values::mismatch(scene, rendered).is_some()
+                }
+            }
+    }
+
+    fn result(&mut self, scene: &Scene<'_>, rendered: &Rendered, out: &mut Outbox) -> SyncResult {
+        let awaits_parent = self.awaits_parent(scene, rendered);
+        let (release, is_read) = (&mut self.release, self.revision.current.is_some());
         if !awaits_parent || *scene.unit.phase() != Phase::Applied {
             release.follow(scene.unit.phase(), scene.target.now);
         }
         if let Some(head) = at_head(scene).filter(|_| is_read) {
             release.is_behind = head.tree != rendered.tree;
         }
+        release.follow_hook(scene, rendered, out);
         let obstacle = scene.obstacle().filter(|obstacle| {
-            obstacle.kind != ObstacleKind::Delay || release.is_behind || !release.is_complete
+            obstacle.kind != ObstacleKind::Delay || release.is_behind || !release.is_complete()
         });
         // The first revision stays on record until the objects change, so it must not be empty.
         let is_applying = *scene.unit.phase() != Phase::Pending && !rendered.revision.0.is_empty();
-        let has_begun = release.is_complete || is_applying || is_read;
+        let has_begun = release.is_complete() || is_applying || is_read;
+        let mismatch = release.mismatch(scene, rendered).filter(|_| is_read);
         let status = DeployerStatus {
             repository: is_read.then(|| scene.application.repository.clone()),
             unread: if is_read {
@@ -350,7 +416,7 @@ impl Follower {
             } else {
                 self.why_unread(scene)
             },
-            version: if rendered.is_stand_in() {
+            version: if rendered.is_stand_in() || mismatch.is_some() {
                 scene.unit.version()
             } else {
                 ""
@@ -359,6 +425,13 @@ impl Follower {
             obstacle,
             changes: self.templates.changes.clone(),
             changed_side: None,
+            not_built: rendered.why_not_built().map(str::to_owned),
+            mismatch,
+            unseen: scene.unseen(),
+            hook: None,
+            previous: is_read
+                .then(|| self.previous.find(scene, rendered, out))
+                .flatten(),
         };
         let sync = suspended(scene.target, scene.application)
             .unwrap_or_else(|| self.release.sync_status(scene, &status));
@@ -399,9 +472,10 @@ fn has_other_spec(before: &Rendered, now: &Rendered) -> bool {
         files
             .application
             .recipe()
-            .filter(|recipe| recipe.definitions.is_empty() && !files.is_stand_in())
+            .filter(|recipe| !recipe.is_defined_in_git() && !files.is_stand_in())
     });
-    before
-        .zip(now)
-        .is_some_and(|(before, now)| before.source != now.source)
+    before.zip(now).is_some_and(|(before, now)| {
+        before.lineage.first().map(|link| &link.object)
+            != now.lineage.first().map(|link| &link.object)
+    })
 }

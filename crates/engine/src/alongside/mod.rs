@@ -9,16 +9,21 @@
 
 mod discovery;
 mod follower;
+mod hooks;
 mod nudges;
+mod old_build;
 mod other_side;
 mod past;
+mod previous;
 mod release;
 mod remotes;
 mod rendering;
 mod revision;
 mod scene;
+mod settling;
 mod stuck_pods;
 mod templates;
+mod values;
 mod verified_files;
 
 pub(crate) use discovery::Discovery;

@@ -24,7 +24,7 @@ pub(super) struct Nudger {
 }
 
 impl Nudger {
-    /// The caller has seen that the cluster runs other files than the head has.
+    /// The caller has seen that the cluster runs other files than the head has, or waits for the values of a parent.
     pub(super) fn hurry(&mut self, scene: &Scene<'_>, running: &Rendered, out: &mut Outbox) {
         let (target, allowed) = (scene.target, &scene.settings.allowed);
         let Some(commit) = committed_repair(scene, running) else {
@@ -52,12 +52,14 @@ impl Nudger {
             return;
         };
         (self.rounds, self.next_at) = (self.rounds + 1, Timestamp(target.now.0 + pause_ms));
-        let mut nudges = Vec::from_iter(
+        let termination = scene.unit.terminate().or_else(|| {
             scene
                 .unit
-                .terminate()
-                .filter(|_| allowed.contains(&Allowed::Terminate)),
-        );
+                .terminate_with_hook()
+                .filter(|_| super::hooks::is_idle(scene))
+        });
+        let mut nudges =
+            Vec::from_iter(termination.filter(|_| allowed.contains(&Allowed::Terminate)));
         if allowed.contains(&Allowed::Refresh) {
             nudges.extend(scene.hub.refresh(scene.unit, target.now));
         }
@@ -80,10 +82,9 @@ fn committed_repair<'a>(scene: &Scene<'a>, running: &Rendered) -> Option<&'a Rev
         .revision;
     let own = target.open_incidents().find(|incident| {
         incident.phase == Phase::Committed
-            && incident
-                .plan
-                .as_ref()
-                .is_some_and(|plan| plan.parent != *head && !has_effect(plan, running))
+            && incident.plan.as_ref().is_some_and(|plan| {
+                plan.parent != *head && (!has_effect(plan, running) || files.tree == running.tree)
+            })
     });
     own.or_else(|| {
         Some(

@@ -61,7 +61,7 @@ fn of_objects(
 ) -> Rendered {
     let judged = objects
         .iter()
-        .filter(|object| Rendered::has_inputs(object))
+        .filter(|object| Rendered::has_inputs(object) || object.key().may_have_operator())
         .map(Object::key);
     let inputs = judged
         .filter(|key| scene.inventory.contains(key))

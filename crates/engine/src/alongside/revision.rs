@@ -24,6 +24,8 @@ pub(super) struct RevisionReader {
     pub(super) current: Option<Revision>,
     /// The deployer's attempt with those files; absent until it has made one.
     attempt: Option<String>,
+    /// Whether the workloads had those files before the deployer reported its attempt. Its next one is then theirs.
+    is_attempt_late: bool,
     /// Since when newer files wait for another attempt.
     gated_since: Option<Timestamp>,
     request_at: Option<Timestamp>,
@@ -65,9 +67,21 @@ impl RevisionReader {
         if self.attempt.is_none() && *scene.unit.phase() != Phase::Pending {
             self.attempt = place.attempt.clone().filter(|attempt| !attempt.is_empty());
         }
+        if self.is_attempt_late && !self.awaits_attempt(place) {
+            (self.attempt, self.is_attempt_late) = (place.attempt.clone(), false);
+        }
         let known = target.rendered().filter(|_| self.current.is_some());
         let is_current = |files: &&Rendered| *files.application == *application;
-        if self.current.as_ref() == Some(&revision) && known.filter(is_current).is_some() {
+        let (is_same_revision, of_head) = (
+            self.current.as_ref() == Some(&revision),
+            at_head(scene).filter(|_| head == Some(&revision)),
+        );
+        // A download may give the same revision other objects.
+        if is_same_revision
+            && known
+                .filter(is_current)
+                .is_some_and(|known| of_head.is_none_or(|head| head.tree == known.tree))
+        {
             return Reading::Same;
         }
         let built = self
@@ -75,7 +89,7 @@ impl RevisionReader {
             .as_deref()
             .filter(is_current)
             .filter(|built| built.revision == revision);
-        let Some(files) = at_head(scene).filter(|_| head == Some(&revision)).or(built) else {
+        let Some(files) = of_head.or(built) else {
             if head != Some(&revision) {
                 self.request(scene, revision, out);
             }
@@ -84,6 +98,7 @@ impl RevisionReader {
         self.request_at = None;
         let is_new = known.is_none_or(|known| known.tree != files.tree);
         if is_new
+            && !is_same_revision
             && known.is_some()
             && !templates.has_unknown_values(scene)
             && self.awaits_attempt(place)
@@ -100,11 +115,17 @@ impl RevisionReader {
         };
         // The attempt may already be the one for the next revision, whose report comes a moment later.
         let is_attempted = (is_new && known.is_some())
-            || (self.current.as_ref() != Some(&revision)
+            || (!is_same_revision
                 && head == Some(&revision)
                 && *scene.unit.phase() == Phase::Applied);
         *self = Self {
             current: Some(revision),
+            is_attempt_late: self.is_attempt_late
+                || (is_new
+                    && !is_same_revision
+                    && known.is_some()
+                    && self.awaits_attempt(place)
+                    && templates.has_unknown_values(scene)),
             attempt: if is_attempted {
                 place.attempt.clone()
             } else {

@@ -66,7 +66,8 @@ impl<'a> Scene<'a> {
         let unit = hub
             .unit(object)
             .ok_or_else(|| unknown("Leaving", format!("{object} is gone")))?;
-        let inventory = inventory(unit, Some(observed));
+        let mut inventory = inventory(unit, Some(observed));
+        inventory.retain(|key| observed.sees_operated(key).is_none_or(|seen| seen.is_ok()));
         if let Some(gap) = observed.deployed_cache_gap(&inventory) {
             return Err(unknown(
                 gap.reason,
@@ -83,6 +84,17 @@ impl<'a> Scene<'a> {
             unit,
             places: hub.places(unit),
             inventory,
+        })
+    }
+
+    /// Why regraft cannot see one of its custom resources that has pods.
+    pub(super) fn unseen(&self) -> Option<String> {
+        self.unit.custom_resources().iter().find_map(|key| {
+            let gap = self.observed.sees_operated(key)?.err()?;
+            Some(format!(
+                "regraft verifies nothing while it cannot see the pods of {key}: {}",
+                gap.message
+            ))
         })
     }
 
@@ -116,10 +128,19 @@ pub(super) fn inventory(unit: &Unit, destination: Option<&ObservedCluster>) -> B
     let labelled = destination
         .into_iter()
         .flat_map(|observed| observed.deployed.labelled_for(&unit.key));
-    unit.inventory().iter().chain(labelled).cloned().collect()
+    let custom = unit.custom_resources().iter();
+    let operated = custom.filter(|key| {
+        destination.is_some_and(|observed| observed.deployed.operated_kind(key).is_some())
+    });
+    unit.inventory()
+        .iter()
+        .chain(labelled)
+        .chain(operated)
+        .cloned()
+        .collect()
 }
 
 /// Whether a commit that changes this object can be blamed for its failure.
 pub(super) fn is_blamable(key: &ObjectKey) -> bool {
-    key.workload_kind().is_healed || crate::assess::is_service(key)
+    key.workload_kind().is_healed || key.may_have_operator() || crate::assess::is_service(key)
 }

@@ -3,19 +3,20 @@
 //! Assumptions: a member sees no change from before it began to follow the target.
 
 use super::scene::{Scene, is_blamable};
+use super::values::{hash, hashes, lost_value, template, values};
 use crate::fleet::Rendered;
 use crate::small_map::SmallMap;
 use regraft_alongside::is_deployer;
 use regraft_model::deployer::{LAST_WRITER, LiveChange, word_marks};
+use regraft_model::ownership::is_client;
 use regraft_model::text::{one_line, redact, truncate};
-use regraft_model::workload::ROLLOUT;
-use regraft_model::{Object, ObjectKey, quantity};
-use serde_json::Value;
+use regraft_model::{Object, ObjectKey};
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Most words of one change that a status holds. A larger change is only ever proposed.
 const MAX_MARKS: usize = 48;
+/// Most images of one change that a status holds.
+const MAX_IMAGES: usize = 4;
 /// Longest text of a change, in bytes.
 const MAX_TEXT_BYTES: usize = 300;
 
@@ -38,6 +39,8 @@ struct Known {
     in_git: u64,
     /// Whether a commit has changed that, and the live object has not followed yet.
     expects_change: bool,
+    /// Whether a commit gave it the inputs that run.
+    has_committed_inputs: bool,
     /// The hash of each value in Git, while a change is expected. After the first reading, of those that the object lacked.
     expected: Vec<u64>,
 }
@@ -50,6 +53,44 @@ impl Known {
                 .iter()
                 .any(|value| self.expected.contains(value))
     }
+
+    /// Whether a controller or a webhook has only added to a commit that is not verified yet.
+    fn follows_commit(
+        &self,
+        scene: &Scene<'_>,
+        files: &Rendered,
+        live: &Object,
+        before: &[u64],
+    ) -> bool {
+        let key = live.key();
+        let verified = scene
+            .target
+            .reported()
+            .and_then(|status| status.verified_inputs.get(&key.to_string()));
+        if !self.has_committed_inputs
+            || is_client(writer(live))
+            || verified == files.digests.get(&key)
+        {
+            return false;
+        }
+        let built = files
+            .objects
+            .iter()
+            .find(|object| !files.is_stand_in() && object.key() == key);
+        let known = [before, &built.map(hashes).unwrap_or_default()].concat();
+        let has_other_image = values(live)
+            .iter()
+            .any(|value| value.0.ends_with("/image") && !known.contains(&hash(value)));
+        built.is_none_or(|built| lost_value(built, live).is_none())
+            && (self.expects_change || !has_other_image)
+    }
+}
+
+/// The author of a deployer's change for which regraft knows no commit.
+pub(super) struct Unexplained {
+    pub(super) author: String,
+    /// Whether a commit that regraft does not read may have made it.
+    pub(super) is_untraced: bool,
 }
 
 /// Where a target's new files came from.
@@ -68,15 +109,14 @@ impl Templates {
         for object in files
             .objects
             .iter()
-            .filter(|object| Rendered::has_inputs(object))
+            .filter(|object| Rendered::has_inputs(object) || object.key().may_have_operator())
         {
             let key = object.key();
             let Some(inputs) = files.digests.get(&key) else {
                 continue;
             };
-            if cause == Cause::Commit
-                && before.and_then(|before| before.digests.get(&key)) != Some(inputs)
-            {
+            let is_new = before.and_then(|before| before.digests.get(&key)) != Some(inputs);
+            if cause == Cause::Commit && is_new {
                 self.changes.remove(&key.to_string());
             }
             let in_git = if files.is_stand_in() {
@@ -85,6 +125,9 @@ impl Templates {
                 hash(&template(object))
             };
             let known = self.known.get_or_insert_with(key, Known::default);
+            if is_new {
+                known.has_committed_inputs = cause == Cause::Commit;
+            }
             known.expects_change |=
                 std::mem::replace(&mut known.in_git, in_git) != in_git && cause == Cause::Commit;
             if files.is_stand_in() {
@@ -108,6 +151,12 @@ impl Templates {
         })
     }
 
+    /// Whether the deployer has created an object that no known commit has.
+    pub(super) fn has_unknown_object(&self, scene: &Scene<'_>) -> bool {
+        self.changed(scene)
+            .any(|(key, _)| self.known.get(key).is_none())
+    }
+
     /// Whether a commit has changed a template that the cluster does not show yet.
     pub(super) fn expects_change(&self) -> bool {
         self.known
@@ -127,12 +176,12 @@ impl Templates {
         })
     }
 
-    /// Accepts the live objects as they are, and returns the changed ones. `unexplained` names the author of the deployer's
-    /// changes that no commit accounts for.
+    /// Accepts the live objects as they are, and returns the changed ones.
     pub(super) fn settle(
         &mut self,
         scene: &Scene<'_>,
-        unexplained: Option<&str>,
+        files: Option<&Rendered>,
+        unexplained: Option<&Unexplained>,
     ) -> Vec<ObjectKey> {
         let changed = Vec::from_iter(self.changed(scene));
         for (key, live) in &changed {
@@ -151,8 +200,14 @@ impl Templates {
                 .filter(|value| !before.contains(value))
                 .peekable();
             let is_in_git = new.peek().is_some() && new.all(|value| known.expected.contains(value));
-            let person =
-                Some(writer(live)).filter(|writer| !is_deployer(writer) && !is_first && !is_in_git);
+            let is_certain =
+                is_deployer(writer(live)) && unexplained.is_some_and(|change| !change.is_untraced);
+            let follows_commit = !is_certain
+                && before != known.values
+                && files.is_some_and(|files| known.follows_commit(scene, files, live, &before));
+            let person = Some(writer(live)).filter(|writer| {
+                !is_deployer(writer) && !is_first && !is_in_git && !follows_commit
+            });
             let is_expected = person.is_none() && known.expects(live);
             if is_expected {
                 (known.expects_change, known.expected) = (false, Vec::new());
@@ -165,13 +220,21 @@ impl Templates {
                     .retain(|name, change| *name != key.to_string() || change.author.is_none());
                 continue;
             }
-            let author = person.or(unexplained.filter(|_| !is_expected && !is_first));
+            let unexplained = unexplained
+                .filter(|_| person.is_none() && !is_expected && !is_first && !follows_commit);
+            let author = person.or(unexplained.map(|change| change.author.as_str()));
             if author.is_none() {
                 known.committed = [values, known.committed[0]];
             }
             if !is_first {
-                self.changes
-                    .insert(key.to_string(), describe(live, &before, author));
+                let is_untraced = unexplained.is_some_and(|change| change.is_untraced);
+                self.changes.insert(
+                    key.to_string(),
+                    LiveChange {
+                        is_untraced,
+                        ..describe(live, &before, author)
+                    },
+                );
             }
         }
         changed.into_iter().map(|(key, _)| key.clone()).collect()
@@ -203,11 +266,8 @@ fn describe(live: &Object, before: &[u64], author: Option<&str>) -> LiveChange {
     let words = new
         .iter()
         .flat_map(|(path, value)| word_marks(value).chain(word_marks(path)));
-    let summary = match new
-        .iter()
-        .find(|(path, _)| path.ends_with("/image"))
-        .or(new.first())
-    {
+    let images = new.iter().filter(|(path, _)| path.ends_with("/image"));
+    let summary = match images.clone().next().or(new.first()) {
         Some((path, image)) if path.ends_with("/image") => format!("got the image {image}"),
         Some((path, _)) => format!("got a new `{}`", path.trim_start_matches('/')),
         None => "lost a field".to_owned(),
@@ -220,71 +280,16 @@ fn describe(live: &Object, before: &[u64], author: Option<&str>) -> LiveChange {
             .take(MAX_MARKS)
             .collect(),
         author: author.map(bounded),
+        is_untraced: false,
+        images: images
+            .take(MAX_IMAGES)
+            .map(|(_, image)| truncate(image, MAX_TEXT_BYTES))
+            .collect(),
     }
 }
 
 fn writer(live: &Object) -> &str {
     live.0["metadata"][LAST_WRITER].as_str().unwrap_or_default()
-}
-
-/// All that replaces the pods of a workload, or moves the traffic of a Service.
-fn template(object: &Object) -> [&Value; 2] {
-    match object.kind() {
-        "Service" => [&object.0["spec"]["ports"], &object.0["spec"]["selector"]],
-        _ => [object.pod_spec(), &object.pod_template()["metadata"]],
-    }
-}
-
-fn hashes(object: &Object) -> Vec<u64> {
-    values(object).iter().map(hash).collect()
-}
-
-/// Each value with its path. The annotations of pods are left out: a restart is no change.
-fn values(object: &Object) -> Vec<(String, String)> {
-    let [first, second] = template(object);
-    let mut open = match object.kind() {
-        "Service" => vec![
-            ("/ports".to_owned(), first),
-            ("/selector".to_owned(), second),
-        ],
-        _ => vec![(String::new(), first)],
-    };
-    let mut values = Vec::new();
-    while let Some((path, value)) = open.pop() {
-        match value {
-            Value::Object(fields) => open.extend(
-                fields
-                    .iter()
-                    .map(|(name, field)| (format!("{path}/{name}"), field)),
-            ),
-            Value::Array(items) => {
-                open.extend(items.iter().map(|item| match item["name"].as_str() {
-                    Some(name) => (format!("{path}/{name}"), item),
-                    None => (path.clone(), item),
-                }))
-            }
-            Value::String(text) => values.push((path, text.clone())),
-            scalar => values.push((path, scalar.to_string())),
-        }
-    }
-    if object.kind() == ROLLOUT.kind {
-        // Its controller drops empty values and respells quantities, as the API server does for built-in kinds.
-        values.retain(|(_, value)| !matches!(value.as_str(), "" | "0" | "false" | "null"));
-        for (path, value) in &mut values {
-            let is_quantity = path.contains("/resources/") || path.ends_with("/sizeLimit");
-            if let Some(amount) = quantity::parse(value).filter(|_| is_quantity) {
-                *value = format!("{amount:.3}");
-            }
-        }
-    }
-    values
-}
-
-/// These hashes never leave the process.
-fn hash(value: &impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
 }
 
 #[cfg(test)]
@@ -316,19 +321,5 @@ mod tests {
             ["1", "2", "3"].map(|image| known.expects(&release(image))),
             [false, true, false]
         );
-    }
-
-    #[test]
-    fn the_spelling_of_argo_rollouts_is_no_change() {
-        let rollout = |cpu: &str, probe: Value| {
-            let container = json!({"resources": {"limits": {"cpu": cpu}}, "readinessProbe": probe});
-            values(&Object(
-                json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout",
-                "spec": {"template": {"spec": {"containers": [container]}}}}),
-            ))
-        };
-        let in_git = rollout("1000m", json!({"initialDelaySeconds": 0}));
-        assert_eq!(in_git, rollout("1", json!({})));
-        assert_ne!(in_git, rollout("2", json!({})));
     }
 }

@@ -1,66 +1,40 @@
-//! Builds the verified revision after regraft has read an application's repository for the first time, or turned to its other one.
+//! Builds the verified revision again when its digests no longer compare with those of new builds.
 //!
-//! Digests hold only within one repository. Without them, regraft could not tell that a revert repairs this application too.
+//! Digests hold only within one repository, and those of a stand-in differ from those of a build.
 
-use super::rendering::of_files;
-use super::revision::request_build;
+use super::old_build::OldBuild;
 use super::scene::Scene;
+use crate::Outbox;
 use crate::deployed::VerifiedBuild;
-use crate::fleet::Rendered;
-use crate::{BuildRequest, Outbox, REQUEST_TIMEOUT_MS};
-use regraft_model::{Revision, SourceTree, Timestamp};
+use regraft_model::Revision;
 
 /// The build of one target's verified revision, until the state has its digests.
 #[derive(Debug, Default)]
 pub(super) struct VerifiedFiles {
-    /// The number of the last request.
-    request: Option<u64>,
-    retry_at: Timestamp,
-    built: Option<Box<Rendered>>,
+    pub(super) build: OldBuild,
+    /// Whether regraft may build the same files in another way now, as after the first download of their chart.
+    pub(super) is_outdated: bool,
 }
 
 impl VerifiedFiles {
     pub(super) fn read(&mut self, scene: &Scene<'_>, out: &mut Outbox) -> Option<VerifiedBuild> {
-        let Some(revision) = unbuilt_revision(scene) else {
+        let outdated = scene
+            .target
+            .reported()
+            .and_then(|status| status.verified.as_ref())
+            .filter(|_| self.is_outdated);
+        let Some(revision) =
+            unbuilt_revision(scene).or(outdated.map(|verified| &verified.revision))
+        else {
             *self = Self::default();
             return None;
         };
-        if let Some(files) = self
-            .built
-            .as_deref()
-            .filter(|files| files.revision == *revision)
-        {
-            let files = of_files(scene, files);
-            let inputs = files
-                .inputs
-                .iter()
-                .map(|(key, digest)| (key.to_string(), digest.clone()));
-            return Some(VerifiedBuild {
-                inputs: inputs.collect(),
-                tree: files.tree,
-            });
-        }
-        let now = scene.target.now;
-        if now >= self.retry_at {
-            self.request = Some(request_build(scene, revision.clone(), out)?);
-            self.retry_at = Timestamp(now.0 + REQUEST_TIMEOUT_MS);
-        }
-        None
-    }
-
-    pub(super) fn has_sent(&self, request: &BuildRequest) -> bool {
-        self.request == Some(request.number)
-    }
-
-    pub(super) fn built(&mut self, request: &BuildRequest, files: Option<SourceTree>) {
-        self.built = files.map(|files| {
-            Box::new(Rendered::new(
-                &request.application,
-                "",
-                files.id.clone(),
-                files,
-            ))
-        });
+        let files = self.build.get(scene, revision, out)?;
+        self.is_outdated = outdated.is_some_and(|verified| verified.tree != files.tree);
+        Some(VerifiedBuild {
+            inputs: files.verified_inputs(),
+            tree: files.tree,
+        })
     }
 }
 

@@ -62,7 +62,7 @@ type RanOnce = BTreeMap<ObjectKey, String>;
 /// The inputs of one health check.
 pub(super) struct HealthContext<'a> {
     pub(super) now: Timestamp,
-    rendered: &'a Rendered,
+    pub(super) rendered: &'a Rendered,
     reported: Option<&'a TargetStatus>,
     /// The committed rollback that gave the target its inputs, and the workloads that it restores.
     rollback: Option<(&'a Incident, &'a BTreeMap<String, String>)>,
@@ -156,7 +156,18 @@ impl Assessor {
         };
         let (mut health, mut message) = context.worst(self, status);
         let unhealthy = context.check_workloads(self, status);
-        if status.unfinished.is_some() && health.is_healthy_or_suspended() {
+        let has_stuck_hook = context.check_hook(status).is_some();
+        let unseen = status
+            .deployer
+            .as_ref()
+            .and_then(|deployer| deployer.unseen.clone());
+        if let Some(why) = unseen
+            .clone()
+            .filter(|_| health.is_healthy_or_suspended() && status.findings.is_empty())
+        {
+            (health, message) = (Health::Unknown, why);
+        }
+        if (status.unfinished.is_some() || has_stuck_hook) && health.is_healthy_or_suspended() {
             (health, message) = (Health::Progressing, status.sync.message.clone());
         }
         let is_deployed = matches!(status.sync.state, SyncState::Synced | SyncState::Suspended)
@@ -164,7 +175,7 @@ impl Assessor {
         if rendered.watched.as_ref().is_some_and(Vec::is_empty) && !is_deployed {
             (health, message) = (Health::Missing, status.sync.message.clone());
         }
-        if suspended {
+        if suspended || rollout.awaits_history {
             // A suspended target is a person's concern. It reports its health, and asks for no repair.
             status.findings.clear();
         }
@@ -188,8 +199,10 @@ impl Assessor {
         };
         self.health = Some((health, since));
         status.health_since = since;
-        let are_others_healthy =
-            status.unfinished.is_none() && !self.non_workloads.have_regressed();
+        let are_others_healthy = status.unfinished.is_none()
+            && !has_stuck_hook
+            && unseen.is_none()
+            && !self.non_workloads.have_regressed();
         let is_healthy = are_others_healthy && unhealthy.is_empty();
         if target.state.supports(Feature::Unsettled) {
             self.unhealthy
@@ -326,9 +339,10 @@ impl HealthContext<'_> {
         let blames_inputs = self.is_settled
             && !self.rollout.unsent.contains(key)
             && assessor.workloads.blames_inputs(&seen, trouble.as_ref());
-        let confirmed = held
-            .into_iter()
-            .filter(|held| blames_inputs && held.confirmation == Confirmation::Confirmed);
+        let keeps_failing = assessor.workloads.keeps_failing(&seen, trouble.as_ref());
+        let confirmed = held.into_iter().filter(|held| {
+            blames_inputs && (keeps_failing || held.confirmation == Confirmation::Confirmed)
+        });
         let availability = self.availability(&mut assessor.proofs, &release, is_healthy);
         for mut held in confirmed {
             if held.symptom.class == FailureClass::RunFailed && applied.follows_failure {
@@ -590,7 +604,15 @@ pub(super) fn change_of(status: &TargetStatus, workload: &ObjectKey, inputs: &st
     let key = workload.to_string();
     let earlier = status.earlier.get(&key);
     match (&status.verified, status.verified_inputs.get(&key)) {
-        (None, _) => Change::Unknown,
+        (None, _) => {
+            let previous = status
+                .deployer
+                .as_ref()
+                .and_then(|deployer| deployer.previous.as_ref()?.inputs.get(&key));
+            previous
+                .filter(|previous| *previous != inputs)
+                .map_or(Change::Unknown, |_| Change::Changed)
+        }
         _ if status.unsettled.unverified.contains(&key) => Change::Unknown,
         (Some(_), Some(verified)) if verified == inputs => Change::Unchanged,
         // The inputs before the newest verified ones were verified too.

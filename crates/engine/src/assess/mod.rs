@@ -6,6 +6,7 @@ mod changes;
 mod diagnosis;
 mod error_lines;
 mod health;
+mod hook;
 mod nodes;
 mod notices;
 mod objects;
@@ -180,7 +181,7 @@ impl Assessor {
         status: &mut TargetStatus,
     ) {
         let is_read = |status: &TargetStatus| Some(status.deployer.as_ref()?.repository.is_some());
-        let (Some(false), Some(true), Some(rendered)) =
+        let (None | Some(false), Some(true), Some(rendered)) =
             (is_read(before), is_read(status), target.rendered())
         else {
             return;

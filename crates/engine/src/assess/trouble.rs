@@ -19,6 +19,8 @@ use regraft_model::{Object, ObjectKey, Seconds, Timestamp, Trouble};
 const RESTART_WITHIN: Seconds = Seconds(330);
 /// A container that ends fails its readiness probe first. Its next start has failed within this time too, or never does.
 const CRASH_WITHIN: Seconds = Seconds(60);
+/// So many releases in a row that fail are one lasting failure, however quickly they replace each other.
+const FAILED_RELEASES: u8 = 3;
 
 /// The workloads of a target.
 #[derive(Debug, Default)]
@@ -40,6 +42,8 @@ struct Tracked {
     well_since: Option<Timestamp>,
     /// Whether its trouble began under these inputs, with nothing but lost readiness, in pods that see new settings as they run.
     began_unready: bool,
+    /// How many inputs in a row have failed, and the time when the last of them came.
+    failed_releases: (u8, Timestamp),
     /// The containers and the revision at the last observation, if regraft learns of new inputs only after they run.
     last_seen: Option<(Runs, Option<AppliedInputs>)>,
 }
@@ -93,6 +97,16 @@ impl Workloads {
         } else {
             None
         };
+        let (count, counted_at) = known.failed_releases;
+        if seen.is_healthy {
+            known.failed_releases = Default::default();
+        } else if counted_at != known.changed_at
+            && seen.fails_since.is_some()
+            && !seen.is_only_unready
+            && known.fails_since_change(seen)
+        {
+            known.failed_releases = (count.saturating_add(1), known.changed_at);
+        }
         match (trouble, seen.fails_since) {
             (Some(trouble), _) if known.fails_with_new_inputs(seen, &trouble) => {
                 known.began_unready = false;
@@ -126,6 +140,19 @@ impl Workloads {
         trouble.is_none_or(|trouble| trouble.inputs == known.inputs)
             || known.fails_since_change(seen)
             || seen.now >= known.changed_at.plus(RESTART_WITHIN)
+    }
+
+    /// Whether one failing release has followed the other for `confirmFor`. Each new template would start that time anew.
+    pub(super) fn keeps_failing(&self, seen: &SeenWorkload<'_>, trouble: Option<&Trouble>) -> bool {
+        self.known
+            .get(seen.key)
+            .zip(trouble)
+            .is_some_and(|(known, trouble)| {
+                let (count, counted_at) = known.failed_releases;
+                count >= FAILED_RELEASES
+                    && counted_at == known.changed_at
+                    && seen.now >= trouble.since.plus(seen.quiet)
+            })
     }
 
     /// The trouble that metrics show since a moment. They can arrive late, so it may be older than the inputs.
@@ -168,6 +195,7 @@ impl Workloads {
             changed_at: seen.now,
             well_since: None,
             began_unready: false,
+            failed_releases: Default::default(),
             last_seen: None,
         };
         let known = self.known.get_or_insert_with(seen.key.clone(), fresh);

@@ -60,12 +60,8 @@ pub(super) fn verify_revision(
         return Some(target.now.plus(RECHECK_AFTER));
     }
     let unverified = left_unverified(target.now, rendered, target.state, status)?;
-    let inputs = rendered
-        .inputs
-        .iter()
-        .map(|(key, digest)| (key.to_string(), digest.clone()))
-        .filter(|(key, _)| !unverified.contains(key))
-        .collect();
+    let mut inputs = rendered.verified_inputs();
+    inputs.retain(|key, _| !unverified.contains(key));
     if target.state.supports(Feature::Troubles) {
         keep_earlier(status, &inputs, &applied);
     }

@@ -83,6 +83,12 @@ impl Cache {
                 .flat_map(|inventory| &inventory.entries);
             listed.extend(entries.map(|(key, api_version)| (api_version, &key.kind)));
             kinds.extend(state.operation_kinds(target));
+            kinds.extend(
+                self.operated_kinds(state, target)
+                    .into_iter()
+                    .flatten()
+                    .cloned(),
+            );
         }
         kinds.extend(declared.into_iter().cloned());
         kinds.extend(
@@ -91,6 +97,31 @@ impl Cache {
                 .map(|(api_version, kind)| KindVersion::new(api_version, kind)),
         );
         kinds
+    }
+
+    /// The kinds among another tool's custom resources for which an operator runs pods.
+    fn operated_kinds(
+        &self,
+        state: &MemberState,
+        target: &TargetKey,
+    ) -> Option<impl Iterator<Item = &KindVersion>> {
+        let deployer = state
+            .discovered
+            .applications
+            .get(&target.application)?
+            .deployer
+            .as_ref()?;
+        let unit = self
+            .observed
+            .get(&deployer.cluster)?
+            .hub
+            .unit(&deployer.object)?;
+        let deployed = &self.observed.get(&target.cluster)?.deployed;
+        Some(
+            unit.custom_resources()
+                .iter()
+                .filter_map(|key| deployed.operated_kind(key)),
+        )
     }
 
     /// Requests the watches that this member's targets need, and ends the others.

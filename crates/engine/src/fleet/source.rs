@@ -379,9 +379,37 @@ impl Rendered {
 
     /// Whether the digests only stand for files that regraft cannot build.
     pub(crate) fn is_stand_in(&self) -> bool {
-        self.problems
+        self.why_not_built().is_some()
+    }
+
+    pub(crate) fn why_not_built(&self) -> Option<&str> {
+        let mut problems = self.problems.iter();
+        Some(
+            &problems
+                .find(|problem| problem.reason == regraft_model::deployer::NOT_BUILT)?
+                .message,
+        )
+    }
+
+    /// The hooks that another tool runs.
+    pub(crate) fn hooks(&self) -> impl Iterator<Item = &Object> {
+        let objects = self.watched.iter().flat_map(|_| self.objects.iter());
+        objects.filter(|object| {
+            waves::is_passing(object)
+                && (object.workload_kind().runs_once() || object.kind() == "Pod")
+        })
+    }
+
+    /// The digests that a verification records, by their keys as text.
+    pub(crate) fn verified_inputs(&self) -> BTreeMap<String, String> {
+        let hooks = self
+            .hooks()
+            .filter_map(|hook| self.digests.get_key_value(&hook.key()));
+        self.inputs
             .iter()
-            .any(|problem| problem.reason == regraft_model::deployer::NOT_BUILT)
+            .chain(hooks)
+            .map(|(key, digest)| (key.to_string(), digest.clone()))
+            .collect()
     }
 
     pub(crate) fn has_errors(&self) -> bool {

@@ -13,6 +13,22 @@ impl Engine {
         self.sources.alongside = settings;
     }
 
+    /// The charts and the pinned repositories that each of these applications names.
+    #[must_use]
+    pub fn downloads(&self) -> Vec<regraft_model::sources::Source> {
+        let of_each = self
+            .state
+            .discovered
+            .applications
+            .values()
+            .filter_map(|application| {
+                let deployer = application.deployer.as_ref()?;
+                let hub = self.cache.observed.get(&deployer.cluster)?.listed_hub()?;
+                Some(hub.downloads(hub.unit(&deployer.object)?))
+            });
+        of_each.flatten().collect()
+    }
+
     pub(super) fn hub_event(&mut self, cluster: &ClusterName, event: ClusterEvent) {
         let observed = self.cache.observed.get_mut(cluster);
         let Some(observed) = observed.filter(|_| self.sources.alongside.hubs.contains(cluster))

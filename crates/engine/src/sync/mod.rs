@@ -95,6 +95,8 @@ struct InFlight {
 impl Syncer {
     pub(crate) fn rollout(&self) -> Rollout<'_> {
         Rollout {
+            hook: None,
+            awaits_history: false,
             unsent: &self.unsent,
             is_applying: self.in_flight.is_some(),
             rolled_back: None,

@@ -134,7 +134,9 @@ impl Builds {
             return Ok(Some(made));
         }
         let mut options = files.options();
-        options.helm.namespace.clone_from(&application.namespace);
+        if application.deployer.is_none() || options.helm.namespace.is_empty() {
+            options.helm.namespace.clone_from(&application.namespace);
+        }
         if options.helm.release.is_empty() {
             release.clone_into(&mut options.helm.release);
         }

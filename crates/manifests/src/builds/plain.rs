@@ -25,7 +25,8 @@ impl Included<'_> {
                 };
         }
         options.helm == Helm::default()
-            && (options.kustomize != Kustomize::default()
+            && (options.deployer.is_some()
+                || options.kustomize != Kustomize::default()
                 || options.variables != Variables::default())
             && !matches!(self.files.find(&self.application.path), Ok(Found::Nothing))
     }

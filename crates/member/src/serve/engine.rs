@@ -91,6 +91,11 @@ impl Engine {
         wanted.await.ok()
     }
 
+    /// The charts and repositories that other tools' applications name.
+    pub(super) async fn downloads(&self) -> Result<Vec<regraft_model::sources::Source>, String> {
+        self.ask(regraft_engine::Engine::downloads).await
+    }
+
     /// How the objects of a target are, or why this member does not know.
     pub(super) async fn objects(&self, target: TargetKey) -> Result<Vec<ObjectHealth>, String> {
         self.ask(move |engine| engine.objects(clock::now(), &target))

@@ -5,6 +5,7 @@
 //! Guarantees: the object itself holds all the state, in two annotations. So every member decides alike, also after a restart.
 //! Assumptions: a manager owns a field in `managedFields` only while the field has the value that this manager wrote.
 
+mod clients;
 mod fingerprints;
 mod left;
 #[cfg(test)]
@@ -14,6 +15,7 @@ pub use left::{carry_left_fields, left_fields};
 
 use crate::field::{FieldPath, Step};
 use crate::object::{MARKS_DOMAIN, Object};
+pub use clients::is_client;
 use fingerprints::{Fingerprints, Place};
 use serde_json::Value;
 use std::collections::BTreeSet;

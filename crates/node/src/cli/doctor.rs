@@ -9,7 +9,10 @@ use regraft_model::text::counted;
 use regraft_wire::admin::v1 as wire;
 
 pub(super) const HELP: &str = "A running member makes the checks with its own credentials. It pushes a scratch branch, named like a proposal's, to each
-repository and deletes it again, and sends each receiver a test message. The exit code is 1 if a check fails.";
+repository and deletes it again, and sends each receiver a test message. It also says what regraft would notice and do for each
+application. The exit code is 1 if a check fails.
+
+While no member runs, it checks the file of --config and all files that this names, such as the policies.";
 
 #[derive(Args)]
 pub(crate) struct DoctorArgs {
@@ -22,6 +25,40 @@ pub(crate) struct DoctorArgs {
 }
 
 pub(super) fn run(args: &DoctorArgs, connection: &Connection) -> Result<(), Failure> {
+    let outcome = ask_member(args, connection);
+    if let (Err(failure), Some(file)) = (&outcome, &connection.config)
+        && failure.exit == Exit::Unreachable
+    {
+        let config = regraft_config::read(file, regraft_config::Purpose::Check)
+            .map_err(|problems| Failure::problems(&problems))?;
+        let mut checks = vec![Check::ok(
+            "configuration",
+            file.display(),
+            "it is valid, and so are the files that it names",
+        )];
+        checks.extend(config.warnings.iter().map(|warning| {
+            Check::problem(
+                CheckResult::Warning,
+                ("configuration", &warning.location),
+                &warning.message,
+                &warning.action,
+            )
+        }));
+        checks.push(Check::problem(
+            CheckResult::Failed,
+            ("member", &config.name),
+            "it does not answer",
+            "start it for the other checks",
+        ));
+        print(&match args.output {
+            Format::Table => page(&checks),
+            format => output::written(&checks, format)?,
+        })?;
+    }
+    outcome
+}
+
+fn ask_member(args: &DoctorArgs, connection: &Connection) -> Result<(), Failure> {
     connection::ask(connection, async |mut client| {
         complain("Trying the clusters, Git and the receivers...\n");
         let request = wire::DoctorRequest {
@@ -45,10 +82,18 @@ pub(super) fn run(args: &DoctorArgs, connection: &Connection) -> Result<(), Fail
 
 fn page(checks: &[Check]) -> String {
     let mut out = Page::new(look().width);
-    for check in checks {
+    let is_same = |one: &Check, other: &Check| {
+        one.area == "coverage"
+            && (&one.area, &one.message, &one.next) == (&other.area, &other.message, &other.next)
+    };
+    for alike in checks.chunk_by(is_same) {
+        let (check, subjects) = (
+            &alike[0],
+            Vec::from_iter(alike.iter().map(|check| check.subject.as_str())),
+        );
         out.row(
             &format!("{:<9}{:<14}", check.result.as_str(), check.area),
-            &format!("{}: {}", check.subject, check.message),
+            &format!("{}: {}", subjects.join(", "), check.message),
         );
         if !check.next.is_empty() {
             out.row(&" ".repeat(23), &format!("next: {}", check.next));

@@ -7,6 +7,9 @@ use regraft_config::{self as config, Purpose};
 use serde::Serialize;
 use std::path::Path;
 
+/// Most repositories that are tried below one prefix of `alongside.git`.
+const MAX_BELOW_PREFIX: usize = 50;
+
 #[derive(Subcommand)]
 pub(crate) enum Forge {
     /// Check that each forge takes the token, and that its user may write to the project; writes nothing
@@ -41,11 +44,12 @@ pub(super) fn run(
         path.ok_or_else(|| unconfigured("this command reads the member's configuration", action))?;
     let config =
         config::read(path, Purpose::Ask).map_err(|problems| Failure::problems(&problems))?;
-    let tested: Vec<Tested> = config.repositories.iter().filter_map(test).collect();
+    let mut tested: Vec<Tested> = config.repositories.iter().filter_map(test).collect();
+    tested.extend(test_alongside(&config));
     if tested.is_empty() {
         return Err(unconfigured(
             "no repository has a forge",
-            "add `forge: {kind: ...}` to one",
+            "add `forge: {kind: ...}` to one, or to an entry of `alongside.git`",
         ));
     }
     let row = |it: &Tested| {
@@ -53,7 +57,7 @@ pub(super) fn run(
         [
             it.repository.clone(),
             it.url.clone(),
-            it.project.clone(),
+            or_dash(&it.project),
             or_dash(&it.user),
             result.to_owned(),
         ]
@@ -73,6 +77,60 @@ pub(super) fn run(
         true => Ok(()),
         false => Err(Failure::quiet(Exit::Failed)),
     }
+}
+
+/// The repositories that the deployers follow below each prefix. Without any, only the token can be tried.
+fn test_alongside(config: &config::MemberConfig) -> Vec<Tested> {
+    let (alongside, mut tested) = (&config.alongside, Vec::new());
+    let origins = std::cell::LazyCell::new(|| super::up::deployed_origins(config));
+    for entry in alongside.forges() {
+        let below = origins.iter().filter(|origin| {
+            alongside
+                .settings
+                .access(&origin.url)
+                .is_some_and(|(access, _)| access.url == entry.url)
+        });
+        let repositories = below.filter_map(|origin| {
+            alongside.repository(
+                &alongside
+                    .settings
+                    .remote(origin, &origin.reference.as_str().into())?,
+            )
+        });
+        let before = tested.len();
+        tested.extend(
+            repositories
+                .take(MAX_BELOW_PREFIX)
+                .filter_map(|repository| {
+                    Some(Tested {
+                        repository: repository.url.clone(),
+                        ..test(&repository)?
+                    })
+                }),
+        );
+        if let Some(forge) = entry.forge.as_ref().filter(|_| tested.len() == before) {
+            let (client, describe) = (forge.client(), |error| {
+                format!(
+                    "{}; next: {}",
+                    regraft_process::failure::chain(&error),
+                    forge.next_action(&error)
+                )
+            });
+            let account = client
+                .account()
+                .map(|account| account.unwrap_or_default().name)
+                .map_err(describe);
+            tested.push(Tested {
+                repository: entry.url.clone(),
+                url: client.project().api.to_string(),
+                project: String::new(),
+                user: account.clone().unwrap_or_default(),
+                works: account.is_ok(),
+                message: account.err().unwrap_or_default(),
+            });
+        }
+    }
+    tested
 }
 
 fn test(repository: &config::Repository) -> Option<Tested> {

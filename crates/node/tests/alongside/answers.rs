@@ -91,8 +91,15 @@ impl Team<'_> {
     /// The revert is on a branch of its own, although the mode is `auto`.
     #[track_caller]
     pub(crate) fn expect_proposal(&self, release: &Release<'_>) {
+        self.expect_proposed(release);
+        self.assert_still_broken(release);
+    }
+
+    /// The same, whichever pods run.
+    #[track_caller]
+    pub(crate) fn expect_proposed(&self, release: &Release<'_>) {
         if self.is_by_hand() {
-            return self.assert_still_broken(release);
+            return;
         }
         let incident = self.wait_for_incident("a proposal", |_| false);
         assert_eq!(incident["phase"], "Proposed", "{incident}");
@@ -100,7 +107,42 @@ impl Team<'_> {
             "regraft/{}",
             incident["plan"]["id"].as_str().unwrap()
         ));
-        self.assert_still_broken(release);
+    }
+
+    /// The next incident after `previous` pushes a repair that a trial build proves, and verifies it.
+    #[track_caller]
+    pub(crate) fn expect_proved(&self, previous: &Value) -> Value {
+        let incident = self.next_incident(previous);
+        assert_eq!(incident["outcome"]["kind"], "Verified", "{incident}");
+        assert!(is_proved(&incident), "{incident}");
+        self.repository.person.pull().unwrap();
+        incident
+    }
+
+    /// The next incident after `previous`, once it has ended or waits for a person.
+    #[track_caller]
+    pub(crate) fn next_incident(&self, previous: &Value) -> Value {
+        self.wait("the end of a new incident", || {
+            let all = self.world.list("incidents")?;
+            let new = newest_incident(&all, self.name)
+                .filter(|incident| incident["id"] != previous["id"])
+                .ok_or("there is none")?;
+            let is_due = new["phase"] == "Proposed"
+                || (new["phase"] == "Ended" && new["outcome"]["kind"] != "Superseded");
+            is_due
+                .then(|| new.clone())
+                .ok_or(format!("{}: {}", new["phase"], new["waitsFor"]))
+        })
+    }
+
+    /// regraft has verified the files of the head.
+    #[track_caller]
+    pub(crate) fn expect_head_verified(&self) {
+        self.expect_listed(self.name, |listed| {
+            is_verified(listed)
+                && listed["verified"] == listed["revision"]
+                && listed["sync"] == "Synced"
+        });
     }
 
     /// The open incident says that it waits for this.
@@ -201,6 +243,12 @@ impl Release<'_> {
         let good = bare.file_at(&format!("{}^", self.culprit), self.file);
         assert_eq!(bare.file_at(branch, self.file).unwrap(), good.unwrap());
     }
+}
+
+pub(crate) fn is_proved(incident: &Value) -> bool {
+    incident["plan"]["guards"]
+        .to_string()
+        .contains("a trial build proves")
 }
 
 fn is_verified(listed: &Value) -> bool {

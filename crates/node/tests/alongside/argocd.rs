@@ -41,7 +41,7 @@ const PLAYS: &[Play] = &[
     ("promoted", a_stage_of_kargo_is_paged),
 ];
 /// The Application in the folder of its parent.
-const CHILD: &str = "apps/service.yaml";
+pub(crate) const CHILD: &str = "apps/service.yaml";
 const LATER_WAVE: &str = "apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -59,7 +59,26 @@ fn a_newcomer_imports_and_gets_a_proposal() {
 #[test]
 #[ignore = "needs Argo CD and a network namespace"]
 fn bad_releases_are_healed() {
-    world::play(Deployer::ArgoCd, &[PLAYS, crate::reach::PLAYS].concat());
+    world::play(
+        Deployer::ArgoCd,
+        &[PLAYS, crate::both::PLAYS, crate::reach::PLAYS].concat(),
+    );
+}
+
+#[test]
+#[ignore = "needs Argo CD and a network namespace"]
+fn published_charts_hooks_and_operators_are_healed() {
+    use crate::{causes, generators, published};
+    world::play(
+        Deployer::ArgoCd,
+        &[
+            causes::PLAYS,
+            published::PLAYS,
+            published::ARGO_CD,
+            generators::ARGO_CD,
+        ]
+        .concat(),
+    );
 }
 
 fn a_new_child_of_an_application_set_appears(team: &Team<'_>) {
@@ -472,7 +491,7 @@ pub(crate) fn application(team: &Team<'_>, path: &str) -> Value {
     argocd::application(team.folder(path), &team.repository.url)
 }
 
-fn install_with_parent(team: &Team<'_>, child: &Value) {
+pub(crate) fn install_with_parent(team: &Team<'_>, child: &Value) {
     team.write_yaml(CHILD, child);
     let parent = Folder {
         name: &format!("{}-parent", team.name),

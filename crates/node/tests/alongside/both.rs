@@ -16,7 +16,7 @@ pub(crate) const PLAYS: &[Play] = &[
     ),
     (
         "unverified",
-        a_release_before_the_first_verification_is_named_in_the_page,
+        a_release_before_the_first_verification_gets_a_proposal,
     ),
     ("plain", a_bad_image_in_a_plain_folder_is_reverted),
     ("base", a_bad_image_in_a_kustomize_base_is_reverted),
@@ -106,7 +106,7 @@ fn read_rights_suffice_to_list_applications_and_their_failures(team: &Team<'_>) 
     );
 }
 
-fn a_release_before_the_first_verification_is_named_in_the_page(team: &Team<'_>) {
+fn a_release_before_the_first_verification_gets_a_proposal(team: &Team<'_>) {
     team.write_deployment(MANIFEST);
     team.install_folder("app");
     team.wait_for_good_pods();
@@ -114,8 +114,7 @@ fn a_release_before_the_first_verification_is_named_in_the_page(team: &Team<'_>)
         listed["health"] == "Healthy" && listed["sync"] == "Synced" && listed["message"] == ""
     });
     let release = Release::push(&team.repository, MANIFEST, CRASHING);
-    team.expect_page(&format!("applied {}", &release.head[..8]));
-    team.expect_page(CRASHING);
+    team.expect_proposal(&release);
 }
 
 fn a_bad_image_in_a_plain_folder_is_reverted(team: &Team<'_>) {

@@ -23,7 +23,7 @@ const PLAYS: &[Play] = &[
     ("rolled-back", a_release_that_helm_rolled_back_is_reverted),
     (
         "rolled-back-early",
-        a_rollback_by_helm_before_the_first_verification_is_paged,
+        a_rollback_by_helm_before_the_first_verification_gets_a_proposal,
     ),
     (
         "two-repositories",
@@ -49,7 +49,7 @@ const PLAYS: &[Play] = &[
     ("depends-on", a_repair_waits_for_a_dependency),
 ];
 /// The HelmRelease in the folder of its parent.
-const CHILD: &str = "releases/service.yaml";
+pub(crate) const CHILD: &str = "releases/service.yaml";
 /// A repair queues behind Flux's wait for the bad release. The defaults are five minutes and more.
 const TIMEOUT: &str = "30s";
 
@@ -62,7 +62,23 @@ fn a_newcomer_imports_and_gets_a_proposal() {
 #[test]
 #[ignore = "needs Flux"]
 fn bad_releases_are_healed() {
-    world::play(Deployer::Flux, PLAYS);
+    world::play(Deployer::Flux, &[PLAYS, crate::both::PLAYS].concat());
+}
+
+#[test]
+#[ignore = "needs Flux"]
+fn published_charts_hooks_and_operators_are_healed() {
+    use crate::{causes, generators, published};
+    world::play(
+        Deployer::Flux,
+        &[
+            causes::PLAYS,
+            published::PLAYS,
+            published::FLUX,
+            generators::FLUX,
+        ]
+        .concat(),
+    );
 }
 
 /// `lastAppliedRevision` names the good commit all the time.
@@ -155,7 +171,7 @@ fn a_release_that_helm_rolled_back_is_reverted(team: &Team<'_>) {
     });
 }
 
-fn a_rollback_by_helm_before_the_first_verification_is_paged(team: &Team<'_>) {
+fn a_rollback_by_helm_before_the_first_verification_gets_a_proposal(team: &Team<'_>) {
     let mut child = helm_release(team);
     child["spec"]["values"] = json!({"tag": GOOD});
     child["spec"]["upgrade"] = json!({"remediation": {"remediateLastFailure": true}});
@@ -166,8 +182,7 @@ fn a_rollback_by_helm_before_the_first_verification_is_paged(team: &Team<'_>) {
     team.expect_listed(team.name, |listed| {
         listed["health"] == "Healthy" && listed["sync"] == "Synced"
     });
-    Release::push(&team.repository, CHILD, HANGING);
-    team.expect_page(HANGING);
+    team.expect_proposed(&Release::push(&team.repository, CHILD, HANGING));
 }
 
 /// Returns the repository of the chart.
@@ -402,13 +417,13 @@ fn helm_release(team: &Team<'_>) -> Value {
     release
 }
 
-fn install_with_parent(team: &Team<'_>, mut child: Value) {
+pub(crate) fn install_with_parent(team: &Team<'_>, mut child: Value) {
     child["spec"]["upgrade"]["timeout"] = json!(TIMEOUT);
     team.write_yaml(CHILD, &child);
     install_parent(team);
 }
 
-fn install_parent(team: &Team<'_>) {
+pub(crate) fn install_parent(team: &Team<'_>) {
     let parent = Folder {
         name: &format!("{}-parent", team.name),
         path: "releases",

@@ -7,6 +7,7 @@
 //! | Variable | Effect |
 //! |---|---|
 //! | `REGRAFT_PLAYS=plain,wave` | runs only these plays |
+//! | `REGRAFT_CHARTS=DIR` | plays other people's charts instead; see `public` |
 //! | `REGRAFT_BY_HAND=1` | checks the plays instead of regraft: each fault must arrive, and end when a person reverts it |
 
 #![allow(
@@ -18,9 +19,13 @@
 mod answers;
 mod argocd;
 mod both;
+mod causes;
 mod commands;
 mod delivery;
 mod flux;
+mod generators;
+mod public;
+mod published;
 mod reach;
 mod team;
 mod world;

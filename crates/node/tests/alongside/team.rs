@@ -74,6 +74,63 @@ impl<'a> Team<'a> {
         self.repository.person.write(file, text).unwrap();
     }
 
+    /// A file at the head.
+    pub(crate) fn read(&self, file: &str) -> String {
+        self.repository
+            .bare
+            .git(["show", &format!("main:{file}")])
+            .unwrap()
+    }
+
+    /// Replaces a text in some files, and pushes that in another author's name.
+    pub(crate) fn push_as(
+        &self,
+        author: &str,
+        message: &str,
+        files: &[&str],
+        (old, new): (&str, &str),
+    ) -> String {
+        let (bare, dir) = (
+            &self.repository.bare,
+            self.world
+                .dir
+                .path()
+                .join(format!("{}-{author}", self.name)),
+        );
+        let clone = bare
+            .clone_to(&dir, &regraft_testbed::git::Author::named(author))
+            .unwrap();
+        for file in files {
+            clone.replace(file, old, new).unwrap();
+        }
+        let pushed = clone.publish(message).unwrap();
+        std::fs::remove_dir_all(dir).unwrap();
+        self.client.announce_push(&self.repository.url).unwrap();
+        pushed
+    }
+
+    /// By default, a repair waits five minutes for the failing upgrade of a HelmRelease.
+    pub(crate) fn limit_helm_wait(&self, timeout: &str) {
+        if self.is_flux() {
+            let patch = serde_json::json!({"spec": {"upgrade": {"timeout": timeout}}});
+            self.client.merge("HelmRelease", self.name, &patch).unwrap();
+        }
+    }
+
+    pub(crate) fn is_flux(&self) -> bool {
+        self.client.deployer() == alongside::Deployer::Flux
+    }
+
+    /// Deploys the deployer's own object through a parent. Gives its file.
+    pub(crate) fn install_child(&self, child: Value) -> &'static str {
+        if self.is_flux() {
+            crate::flux::install_with_parent(self, child);
+            return crate::flux::CHILD;
+        }
+        crate::argocd::install_with_parent(self, &child);
+        crate::argocd::CHILD
+    }
+
     pub(crate) fn write_yaml(&self, file: &str, value: &Value) {
         self.write(file, &serde_saphyr::to_string(value).unwrap());
     }

@@ -10,13 +10,13 @@ use regraft_testbed::charts::ChartServer;
 use regraft_testbed::{AuditMark, Chain, Installation, Stopwatch, TestDir};
 use serde_json::{Value, json};
 
-use crate::both;
 use crate::team::Team;
 
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// These plays set up an obstacle after the bad release has arrived, or wait for two applications, so regraft confirms their
 /// failures later.
-const PATIENT: [&str; 8] = [
+const PATIENT: [&str; 9] = [
+    "quick-pushes",
     "turned*",
     "suspended",
     "source-suspended",
@@ -40,11 +40,11 @@ pub(crate) struct World {
     pub(crate) dir: TestDir,
 }
 
-/// Runs the plays of one deployer, and those for both.
-pub(crate) fn play(deployer: Deployer, own: &[Play]) {
+/// Runs plays beside one deployer. helm-controller works on four releases at a time, so each wait of Helm delays the others.
+pub(crate) fn play(deployer: Deployer, plays: &[Play]) {
     isolation::test(deployer, || {
-        let plays = chosen([both::PLAYS, own].concat());
-        let (world, mut chain) = (&World::start(deployer), Chain::default());
+        let plays = chosen(crate::public::plays().unwrap_or_else(|| plays.to_vec()));
+        let (world, mut chain) = (&World::start(deployer, &plays), Chain::default());
         std::thread::scope(|scope| {
             let start = |play: &Play| {
                 let (play, thread) = (*play, std::thread::Builder::new().name(play.0.to_owned()));
@@ -78,8 +78,22 @@ fn chosen(plays: Vec<Play>) -> Vec<Play> {
     names.split(',').map(named).collect()
 }
 
+/// A rule and a policy for each play whose workload needs one more replica all year.
+fn schedules(plays: &[Play]) -> (Vec<Value>, String) {
+    let scaled = plays.iter().filter_map(|(name, _)| {
+        let own = name.starts_with("scaled").then(|| ((*name).to_owned(), 2));
+        Some((name, own.or_else(|| crate::public::scaled(name))?))
+    });
+    let each = scaled.map(|(name, (workload, replicas))| {
+        let schedule = json!([{"workload": workload, "timezone": "UTC", "start": "0 0 1 1 *", "end": "59 23 31 12 *", "desiredReplicas": replicas}]);
+        let policy = format!("{}  scaleSchedule: {schedule}\n", alongside::policy(name, 3));
+        (json!({"names": [name], "mode": "auto", "policy": name}), policy)
+    });
+    each.unzip()
+}
+
 impl World {
-    fn start(deployer: Deployer) -> Self {
+    fn start(deployer: Deployer, plays: &[Play]) -> Self {
         let dir = TestDir::new("alongside").unwrap();
         eprintln!("{deployer} runs in {}", dir.path().display());
         if let Some(shell) = isolation::shell_command() {
@@ -88,19 +102,32 @@ impl World {
         let mut site = Site::start(dir.path(), deployer).unwrap();
         site.start_extensions().unwrap();
         site.remote = Some(Remote::start(dir.path(), site.client()).unwrap());
-        let rules = json!([
-            {"names": ["observed"], "ignore": true},
+        let charts = ChartServer::start().unwrap();
+        site.sources = vec![charts.http_url(), charts.oci_url()];
+        let (mut rules, schedules) = schedules(plays);
+        let others = json!([
+            {"names": ["reloader", "restarter"], "mode": "auto", "policy": "thorough"},
+            {"names": ["hanging-hook"], "mode": "auto", "policy": "hasty"},
+            {"names": ["observed", "broken-before"], "ignore": true},
             {"names": PATIENT, "mode": "auto", "policy": "patient"},
             {"names": ["unverified", "rolled-back-early"], "mode": "auto", "policy": "slow"},
             {"mode": "auto"},
         ]);
+        rules.extend(others.as_array().unwrap().clone());
+        let hasty = alongside::policy("hasty", 3) + "  rolloutWait: 20s\n";
+        let thorough = alongside::policy("thorough", 10).replace("verifyFor: 5s", "verifyFor: 30s");
         let slow = alongside::policy("slow", 3).replace("verifyFor: 5s", "verifyFor: 1h");
-        let policies = alongside::policy("default", 3) + &alongside::policy("patient", 15) + &slow;
+        let policies = alongside::policy("default", 3)
+            + &alongside::policy("patient", 15)
+            + &slow
+            + &hasty
+            + &thorough
+            + &schedules;
         let has_member = std::env::var_os("REGRAFT_BY_HAND").is_none();
         Self {
-            regraft: has_member.then(|| site.start_healer(&rules, &policies).unwrap()),
+            regraft: has_member.then(|| site.start_healer(&rules.into(), &policies).unwrap()),
             site,
-            charts: ChartServer::start().unwrap(),
+            charts,
             lists: Mutex::default(),
             dir,
         }
@@ -149,7 +176,7 @@ impl World {
             evidence.extend(all.filter(|item| is_own(&item[field])).cloned());
         }
         for kind in
-            "Application ApplicationSet GitRepository OCIRepository Kustomization HelmRelease"
+            "Application ApplicationSet GitRepository OCIRepository Kustomization HelmRelease ResourceSet"
                 .split(' ')
         {
             let names = client.names(kind, |object| is_own(&object["metadata"]["name"]));

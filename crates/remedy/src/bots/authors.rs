@@ -9,7 +9,11 @@ use regraft_model::{Application, Commit, Plan, SourceTree};
 use regraft_render::{digests_of, manifests};
 
 /// Names and addresses of bots. Flux has no default author, and most installations use that of its guide.
-const KNOWN: [&str; 9] = [
+const KNOWN: [&str; 13] = [
+    "ci",
+    "github-actions",
+    "github actions",
+    "gitlab ci",
     "fluxcdbot",
     "fluxcdbot@users.noreply.github.com",
     "argocd-image-updater",
@@ -19,6 +23,18 @@ const KNOWN: [&str; 9] = [
     "bot@renovateapp.com",
     "renovate@whitesourcesoftware.com",
     "dependabot",
+];
+/// How the subject of a commit with rendered manifests begins.
+const RENDERING_VERBS: [&str; 3] = ["render", "hydrate", "generate"];
+/// Words in the names of pipelines.
+const PIPELINE_WORDS: [&str; 7] = [
+    "ci",
+    "cd",
+    "cicd",
+    "robot",
+    "pipeline",
+    "actions",
+    "automation",
 ];
 /// GitHub is the committer of everything that an app writes or merges through its API.
 const GITHUB: &str = "GitHub <noreply@github.com>";
@@ -42,11 +58,42 @@ pub(crate) fn is_by_bot(commit: &Commit, policy: &Policy) -> bool {
         .filter(|(key, _)| key.eq_ignore_ascii_case("Co-authored-by"));
     let is_revert = commit.subject().to_lowercase().starts_with("revert")
         || commit.message.contains("This reverts commit");
-    is_bot(&commit.author)
-        && (is_bot(&commit.committer) || commit.committer == GITHUB)
+    let is_own_work =
+        is_bot(&commit.author) && (is_bot(&commit.committer) || commit.committer == GITHUB);
+    (is_own_work || rendered_from(commit).is_some())
         && co_authors.all(|(_, identity)| is_bot(identity))
         && !is_revert
         && commit.trailer(PLAN_TRAILER).is_none()
+}
+
+/// The commit of another branch from which a pipeline has rendered this one. A pipeline may keep its author.
+pub(super) fn rendered_from(commit: &Commit) -> Option<&str> {
+    let words = |text| {
+        str::split(text, |c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty())
+    };
+    let is_pipeline = |identity| {
+        words(name_and_mail(identity).0)
+            .any(|word| PIPELINE_WORDS.contains(&word.to_lowercase().as_str()))
+    };
+    // The verb may follow a prefix such as `chore(prod):`.
+    let mut first_words = commit
+        .subject()
+        .splitn(2, [':', ']'])
+        .filter_map(|part| words(part).next());
+    let says_so = first_words.any(|word| {
+        RENDERING_VERBS
+            .iter()
+            .any(|verb| word.to_lowercase().starts_with(verb))
+    });
+    let is_rendered = if commit.committer == commit.author || commit.committer == GITHUB {
+        says_so || is_pipeline(&commit.author)
+    } else {
+        says_so && is_pipeline(&commit.committer)
+    };
+    let is_id = |word: &&str| {
+        (7..=40).contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_hexdigit())
+    };
+    words(&commit.message).find(is_id).filter(|_| is_rendered)
 }
 
 /// The parts of `Name <mail>`.
@@ -72,7 +119,10 @@ pub fn undone_by_bot<'h>(
     for commit in &history.commits {
         let after = undone_parts(&commit.tree);
         if before.iter().zip(&after).any(|(was, is)| *is && !was) {
-            if !is_by_bot(commit, &application.policy) {
+            // A pipeline that renders the branch has also made the reverted commit.
+            let is_out_of_place =
+                rendered_from(commit).is_some() && plan.action.bot_release().is_none();
+            if is_out_of_place || !is_by_bot(commit, &application.policy) {
                 return None;
             }
             newest = Some(commit);
@@ -80,4 +130,52 @@ pub fn undone_by_bot<'h>(
         before = after;
     }
     newest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_pipelines_commit_has_a_source() {
+        for (author, committer, message, is_rendered) in [
+            ("builder", "builder", "chore(prod): render abc1234", true),
+            (
+                "deploy-ci",
+                "deploy-ci",
+                "Update manifests\n\nSource: abc1234",
+                true,
+            ),
+            ("alice", "ci", "Rendered from abc1234", true),
+            ("ci", "alice", "Render abc1234", false),
+            (
+                "alice",
+                "alice",
+                "Bring 1.5 back; abc1234 mends the renderer",
+                false,
+            ),
+            ("alice", "alice", "Render the logo", false),
+        ] {
+            let commit = Commit {
+                author: author.into(),
+                committer: committer.into(),
+                message: message.into(),
+                revision: "def5678".into(),
+                parent: None,
+                committed_at: regraft_model::Timestamp(0),
+                trailers: Vec::new(),
+                tree: regraft_model::SourceTree::default(),
+            };
+            assert_eq!(
+                rendered_from(&commit),
+                is_rendered.then_some("abc1234"),
+                "{message}"
+            );
+            assert_eq!(
+                is_by_bot(&commit, &Policy::default()),
+                is_rendered,
+                "{message}"
+            );
+        }
+    }
 }

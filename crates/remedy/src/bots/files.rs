@@ -13,21 +13,34 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 /// Renovate reads the first of these that exists.
-pub(super) const RENOVATE_FILES: [&str; 9] = [
+pub(super) const RENOVATE_FILES: [&str; 19] = [
     "renovate.json",
+    "renovate.jsonc",
     "renovate.json5",
     ".github/renovate.json",
+    ".github/renovate.jsonc",
     ".github/renovate.json5",
     ".gitlab/renovate.json",
+    ".gitlab/renovate.jsonc",
     ".gitlab/renovate.json5",
+    ".gitea/renovate.json",
+    ".gitea/renovate.jsonc",
+    ".gitea/renovate.json5",
+    ".forgejo/renovate.json",
+    ".forgejo/renovate.jsonc",
+    ".forgejo/renovate.json5",
     ".renovaterc",
     ".renovaterc.json",
+    ".renovaterc.jsonc",
     ".renovaterc.json5",
 ];
 
 /// Selects the [`regraft_model::SourceTree::bot_files`] for the tip of a history.
 #[derive(Clone, Debug)]
-pub struct BotSearch(BTreeSet<Version>);
+pub struct BotSearch(
+    /// The changed versions; none if stand-ins hide them.
+    Option<BTreeSet<Version>>,
+);
 
 impl BotSearch {
     /// None if no decision on this history needs such files.
@@ -40,7 +53,7 @@ impl BotSearch {
             let [tip, base] = [&history.tip, &history.base].map(|tree| {
                 versions_in(objects_of(&manifests(application, tree)).map(|object| &object.0))
             });
-            Self(&tip ^ &base)
+            Self(history.tip.why_not_built().is_none().then(|| &tip ^ &base))
         })
     }
 
@@ -60,7 +73,13 @@ impl BotSearch {
             (is_named && (configures || image.mentions(text) > 0))
                 || image_policies(image, text).next().is_some()
         };
-        RENOVATE_FILES.contains(&path) || self.0.iter().any(concerns)
+        let may_concern =
+            || configures || text.contains("$imagepolicy") || path.contains(".argocd-source");
+        RENOVATE_FILES.contains(&path)
+            || self
+                .0
+                .as_ref()
+                .map_or_else(may_concern, |changed| changed.iter().any(concerns))
     }
 }
 

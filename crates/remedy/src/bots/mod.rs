@@ -42,9 +42,18 @@ pub(crate) fn release(case: &Case<'_>, revert: &Revert<'_>) -> Option<Box<BotRel
     }
     let (author, _) = authors::name_and_mail(&revert.suspects.last()?.author);
     let failed = versions::reverted(case, revert);
-    let (edits, advice) = skip::edits_and_advice(case, revert, author, &failed);
     let versions = failed.iter().map(ToString::to_string).collect();
     let earlier = earlier_reverts(case, revert, &versions);
+    let (edits, advice) = match authors::rendered_from(revert.suspects.first()?) {
+        // A later run names a later commit, and the first one has the fault.
+        Some(source) => {
+            let first = earlier
+                .iter()
+                .find_map(|(_, plan)| plan.action.bot_release()?.advice.clone());
+            (Vec::new(), first.or_else(|| Some(format!("revert the source commit {source:.8}, from which a pipeline renders this branch"))))
+        }
+        None => skip::edits_and_advice(case, revert, author, &failed),
+    };
     Some(Box::new(BotRelease {
         author: quote(author),
         versions,

@@ -77,7 +77,30 @@ pub(super) fn reverted(case: &Case<'_>, revert: &Revert<'_>) -> BTreeSet<Version
         .iter()
         .filter_map(|key| revert.objects.get(key));
     let images = failing.flat_map(|(bad, good)| &of_object(bad) - &of_object(good));
-    let images = Vec::from_iter(images);
+    let mut images = Vec::from_iter(images);
+    if images.is_empty() {
+        // Stand-ins have no images, and the revert lists no hook.
+        let changes = crate::guards::deployer_status(case)
+            .into_iter()
+            .flat_map(|deployer| &deployer.changes);
+        let live = changes.filter(|(key, _)| {
+            revert
+                .failing
+                .iter()
+                .any(|failing| failing.to_string() == **key)
+        });
+        let live = live
+            .flat_map(|(_, change)| &change.images)
+            .map(|image| name_and_tag(image));
+        images.extend(live.filter_map(|(name, tag)| Version::new(Artifact::Image, name, tag)));
+        let tip = regraft_render::manifests(case.application, &case.history.tip);
+        images.extend(versions_in(
+            revert
+                .failing
+                .iter()
+                .filter_map(|key| Some(&crate::history::find_object(&tip, key)?.0)),
+        ));
+    }
     let mut found = BTreeSet::new();
     for edit in &revert.edits {
         let bad = edit
@@ -99,7 +122,7 @@ pub(super) fn reverted(case: &Case<'_>, revert: &Revert<'_>) -> BTreeSet<Version
         found.extend(
             removed
                 .into_iter()
-                .filter(|version| version.artifact == Artifact::Chart),
+                .filter(|version| version.artifact == Artifact::Chart || images.is_empty()),
         );
     }
     if found.len() > MAX_VERSIONS {
@@ -122,7 +145,7 @@ pub(super) fn versions_in<'v>(documents: impl IntoIterator<Item = &'v Value>) ->
         };
         waiting.extend(fields.values());
         let text = |keys: &[&str]| keys.iter().find_map(|key| fields.get(*key)?.as_str());
-        if let Some((name, tag)) = text(&["image"]).map(name_and_tag) {
+        if let Some((name, tag)) = text(&["image", "imageName"]).map(name_and_tag) {
             found.extend(Version::new(Artifact::Image, name, tag));
         }
         if let Some((name, tag)) =
@@ -133,8 +156,20 @@ pub(super) fn versions_in<'v>(documents: impl IntoIterator<Item = &'v Value>) ->
             found.extend(Version::new(Artifact::Image, &name, tag));
         }
         let chart = text(&["chart"]).or(text(&["repository", "repo"]).and(text(&["name"])));
-        if let Some((name, tag)) = chart.zip(text(&["version", "targetRevision"])) {
-            found.extend(Version::new(Artifact::Chart, name, tag));
+        // Renovate knows these charts of a registry by their whole address.
+        let registry = text(&["repoURL", "url"]).and_then(|url| {
+            url.strip_prefix("oci://")
+                .or(chart.and(Some(url)).filter(|url| !url.contains("://")))
+        });
+        let name = Vec::from_iter(
+            registry
+                .map(|url| url.trim_end_matches('/'))
+                .into_iter()
+                .chain(chart),
+        )
+        .join("/");
+        if let Some(tag) = text(&["version", "targetRevision"]).or(value["ref"]["tag"].as_str()) {
+            found.extend(Version::new(Artifact::Chart, &name, tag));
         }
     }
     found

@@ -90,7 +90,10 @@ fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
         ));
     }
     let troubles = troubles(case);
-    let commit = *states.since_trouble(&troubles).last()?;
+    let later = states.since_trouble(&troubles);
+    let commit = *later
+        .last()
+        .filter(|_| !fails_too(case, states, later.len()))?;
     // A bot can push the failed release again before any cluster has applied its revert.
     let is_same_release = troubles.iter().all(|(workload, trouble)| {
         states.tip().inputs.get(workload).and_then(Option::as_ref) == Some(&trouble.inputs)
@@ -101,8 +104,30 @@ fn only_likely(case: &Case<'_>, states: &InputHistory<'_>) -> Option<String> {
     Some(format!(
         "{} ({}) changed what fails after it had begun to fail, and may be somebody's fix",
         commit.revision.short(),
-        truncate(&one_line(commit.subject()), 80),
+        truncate(&one_line(&commit.short_subject()), 80),
     ))
+}
+
+/// Whether the newest commit is no fix: its own pods have failed for `confirmFor`, or it follows other such commits.
+fn fails_too(case: &Case<'_>, states: &InputHistory<'_>, later_commits: usize) -> bool {
+    case.basis == Basis::Verified
+        && blamed(case).all(|(cluster, finding)| {
+            let finding = current(case, cluster, finding);
+            let applied =
+                crate::guards::status(case, cluster).and_then(|status| status.applied.as_ref());
+            let has_had_time = applied.is_some_and(|applied| {
+                case.now >= applied.at.plus(case.application.policy.confirm_for)
+            });
+            !finding.symptom.class.is_measured()
+                && finding.outage.is_none()
+                && states
+                    .tip()
+                    .inputs
+                    .get(&finding.symptom.workload)
+                    .and_then(Option::as_ref)
+                    == Some(&finding.inputs)
+                && (has_had_time || later_commits > 1)
+        })
 }
 
 /// An unconfirmed failure of another application that began at the same time, and when it will be confirmed. A commit that is

@@ -2,11 +2,18 @@
 
 use regraft_model::Finding;
 use regraft_model::finding::{AppliedInputs, TargetStatus, Template};
-use regraft_model::impact::{Impact, InEffect, ObjectChange, VerifiedBy};
+use regraft_model::impact::{Impact, InEffect, ObjectChange};
 
 /// The revision to go back to for a finding, if it is not the verified one.
 #[must_use]
 pub fn last_working(status: Option<&TargetStatus>, finding: &Finding) -> Option<AppliedInputs> {
+    if let Some(previous) = status.and_then(|status| status.deployer.as_ref()?.previous.as_ref()) {
+        return Some(AppliedInputs {
+            revision: previous.revision.clone(),
+            tree: Default::default(),
+            at: Default::default(),
+        });
+    }
     match &finding.outage {
         Some(blame) => blame.restores.clone(),
         None if finding.symptom.class.is_measured() => None,
@@ -37,14 +44,16 @@ fn before_failing_pods(status: &TargetStatus, finding: &Finding) -> Option<Appli
     let lasted_ms = trouble
         .since
         .millis_since(change.in_effect.map_or(change.at, |effect| effect.from));
-    let impact = status.traffic.service(workload)?.impact.as_ref();
+    let impact = status
+        .traffic
+        .service(workload)
+        .and_then(|service| service.impact.as_ref());
     let is_only_newest = finding.symptom.template == Template::Newest
-        && trouble.inputs == finding.inputs
         && impact.is_none_or(|impact| change.precedes(impact));
     let release = before(status, change, |_, effect| {
         change.at.millis_since(effect.until) > lasted_ms.max(0)
     });
-    release.filter(|_| is_only_newest && status.verified_by == Some(VerifiedBy::Requests))
+    release.filter(|_| is_only_newest)
 }
 
 /// The release before a change, if all since the verified one have worked. The timeline knows no trees, so it has none.

@@ -2,9 +2,10 @@
 //!
 //! | Proof | Answer |
 //! |---|---|
-//! | a trial build restores the inputs | push |
+//! | a trial build restores the inputs, and the build matches the cluster | push |
 //! | one commit brought the changed live values, and the revert touches nothing else | push |
 //! | only time and path point to the commits | propose |
+//! | only the deployer's history names the release to go back to | propose |
 //! | the change came from no commit | page |
 
 use super::{passed, propose, refused, status};
@@ -22,6 +23,8 @@ use std::collections::BTreeSet;
 
 /// The reason of the page for a change that came from no commit.
 pub const CHANGED_OUTSIDE_GIT: &str = "ChangedOutsideGit";
+/// The reason of the page for a hook that stops a release, if no revert of it would help.
+pub const HOOK_FAILED: &str = "HookFailed";
 
 /// Silent for regraft's own applications.
 pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult> {
@@ -37,7 +40,14 @@ pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult>
         .history
         .tip
         .why_not_built()
-        .or(case.history.base.why_not_built());
+        .or(case.history.base.why_not_built())
+        .map(|why| format!("regraft cannot build the application, because {why}"))
+        .or_else(|| {
+            Some(format!(
+                "its build proves nothing, because {}",
+                deployer.mismatch.as_ref()?
+            ))
+        });
     // The story keeps the delay, which the status forgets.
     let proved = |proof: &str| match &deployer.obstacle {
         Some(delay) => passed(Guard::Deployer, format!("{proof}; {}", delay.message)),
@@ -46,8 +56,18 @@ pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult>
     Some(match (obstacle, unbuilt, change.revert) {
         (Some((ObstacleKind::HandsOff, message)), ..) => refused(Guard::Deployer, message),
         (Some((ObstacleKind::NeedsPerson, message)), ..) => propose(Guard::Deployer, message),
+        (.., Some(_)) if deployer.previous.is_some() => propose(
+            Guard::Deployer,
+            format!(
+                "regraft has verified no revision yet; {} is the previous release in the deployer's history",
+                case.history.from.short()
+            ),
+        ),
         (_, None, _) => proved("a trial build proves the repair"),
-        (_, Some(_), None) => proved("it undoes regraft's own commit"),
+        (_, Some(_), None) if matches!(change.action, Action::TakeBack(_)) => {
+            proved("it undoes regraft's own commit")
+        }
+        (_, Some(why), None) => propose(Guard::Deployer, why),
         (_, Some(_), Some((_, revert))) if undoes_only_live_values(case, deployer, revert) => {
             proved(
                 "one commit brought the changed live values, and the revert touches nothing else",
@@ -55,9 +75,7 @@ pub(super) fn check(case: &Case<'_>, change: &Change<'_>) -> Option<GuardResult>
         }
         (_, Some(why), Some(_)) => propose(
             Guard::Deployer,
-            format!(
-                "only time and path point to the commit; regraft cannot build the application, because {why}"
-            ),
+            format!("only time and path point to the commit; {why}"),
         ),
     })
 }
@@ -68,10 +86,34 @@ pub(crate) fn outside_git(case: &Case<'_>) -> Option<Stop> {
     let failing = findings(case).flat_map(|(_, finding)| suspect_objects(finding));
     let changes =
         Vec::from_iter(failing.filter_map(|key| deployer.changes.get_key_value(&key.to_string())));
-    let by_hand = changes
-        .iter()
-        .find_map(|(key, change)| Some((key, &change.summary, change.author.as_ref()?)));
-    if let Some((key, summary, author)) = by_hand {
+    if let Some((hook, failure)) = deployer.hook.as_deref()
+        && findings(case).all(|(_, finding)| {
+            finding.symptom.workload == *hook && finding.change != finding::Change::Changed
+        })
+    {
+        let revision = case.incident.seen_at.short();
+        return Some(Stop::escalate(
+            HOOK_FAILED,
+            format!("the release {revision} cannot finish, because {failure}"),
+        ));
+    }
+    let by_hand = changes.iter().find_map(|(key, change)| {
+        Some((
+            key,
+            &change.summary,
+            change.author.as_ref()?,
+            change.is_untraced,
+        ))
+    });
+    if let Some((key, summary, author, true)) = by_hand {
+        return Some(Stop::escalate(
+            "CommitNotFound",
+            format!(
+                "{key} {summary}, and regraft cannot trace that to a commit; the change was made by {author}"
+            ),
+        ));
+    }
+    if let Some((key, summary, author, _)) = by_hand {
         return Some(Stop::escalate(
             CHANGED_OUTSIDE_GIT,
             format!(
@@ -128,7 +170,7 @@ pub(crate) fn cannot_edit(case: &Case<'_>, action: Option<&Action>) -> Option<St
     Some(Stop::escalate("CannotEdit", message))
 }
 
-fn reported<'a>(case: &Case<'a>) -> Option<&'a DeployerStatus> {
+pub(crate) fn reported<'a>(case: &Case<'a>) -> Option<&'a DeployerStatus> {
     status(case, case.application.clusters.first()?)?
         .deployer
         .as_deref()

@@ -18,8 +18,8 @@ mod veto;
 pub(crate) use approval::{has_rights, is_approved, needs_person};
 pub(crate) use boundaries::{also_changed, is_protected, within_caps};
 pub(crate) use dangerous::dangers;
-pub use deployer::CHANGED_OUTSIDE_GIT;
-pub(crate) use deployer::{cannot_edit, outside_git};
+pub use deployer::{CHANGED_OUTSIDE_GIT, HOOK_FAILED};
+pub(crate) use deployer::{cannot_edit, outside_git, reported as deployer_status};
 pub(crate) use evidence::{
     away, clusters, is_away, is_seen, status, still_fails, wait_for_clusters,
 };

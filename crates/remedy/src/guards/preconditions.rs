@@ -47,7 +47,7 @@ pub(super) fn storm(case: &Case<'_>, suspects: &[&Commit]) -> GuardResult {
     };
     let mut message = storm.reason.clone();
     if let Some((newest, earlier)) = suspects.split_last() {
-        let subject = truncate(&one_line(newest.subject()), 80);
+        let subject = truncate(&one_line(&newest.short_subject()), 80);
         let revision = newest.revision.short();
         message += &format!("; the suspect is commit {revision} ({subject})");
         if !earlier.is_empty() {

@@ -432,14 +432,14 @@ pub(crate) fn write_veto_hint(text: &mut String, case: &Case<'_>, plan: &Plan) {
 }
 
 fn described(commit: &Commit) -> String {
-    let subject = match commit.subject() {
-        "" => "(no subject)",
+    let subject = match commit.short_subject() {
+        subject if subject.is_empty() => "(no subject)".to_owned(),
         subject => subject,
     };
     format!(
         "{} {} ({})",
         commit.revision.short(),
-        defused(&quoted(&quote(subject))),
+        defused(&quoted(&quote(&subject))),
         quoted(&quote(&commit.author))
     )
 }

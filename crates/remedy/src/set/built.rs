@@ -258,6 +258,10 @@ pub(super) fn is_exact(change: &Adjustment, before: &Rendered, after: &Rendered)
             *field = Value::Null;
         }
     }
+    // Charts add a budget for the second replica, or derive it from their number.
+    if change.field.to_string() == ".spec.replicas" {
+        changes.retain(|key, _| key.kind != "PodDisruptionBudget");
+    }
     has_value && old == new && changes.is_empty()
 }
 

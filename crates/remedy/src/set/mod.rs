@@ -10,6 +10,7 @@
 
 mod built;
 mod by_hand;
+mod chart_values;
 mod extend;
 mod generated;
 mod join;

@@ -2,8 +2,8 @@
 //! or among the patches of its Application.
 
 use super::built::Guess;
-use super::mentions::{is_hinted, short_name};
-use super::place::find;
+use super::chart_values::among_values;
+use super::place::{Place, find};
 use super::removal;
 use super::splice::{Splice, Text};
 use crate::options::{column, end_in_block, line_break};
@@ -18,11 +18,13 @@ use regraft_render::{
 use serde_json::{Value, json};
 
 /// One document of a file at the tip.
-struct Document<'a> {
-    path: &'a str,
+pub(super) struct Document<'a> {
+    pub(super) path: &'a str,
     bytes: &'a [u8],
     written: Written,
-    value: Value,
+    pub(super) value: Value,
+    /// Where `bytes` begin in the file.
+    offset: usize,
 }
 
 /// The entries to try, the likeliest first.
@@ -38,7 +40,8 @@ pub(super) fn guesses<'a>(
     }
     let own = |name: &str| Document::first(tip, &resolved(&application.path, name));
     let kustomization = KUSTOMIZATIONS.into_iter().find_map(own);
-    if kustomization.is_none() && own("Chart.yaml").is_some() {
+    let is_from_chart = !tip.chart_values.is_empty() && found.location.file.contains("/templates/");
+    if is_from_chart || (kustomization.is_none() && own("Chart.yaml").is_some()) {
         return among_values(application, tip, change);
     }
     let origin = Document::at(tip, &found.location);
@@ -130,131 +133,8 @@ fn patch(found: &RenderedObject, name: &str, change: &Adjustment) -> String {
     format!("{text} {}", spelled(&change.to, Style::DoubleQuoted))
 }
 
-/// Each likely key, in the last values file and in the Application's inline values.
-fn among_values<'a>(
-    application: &Application,
-    tip: &'a SourceTree,
-    change: &Adjustment,
-) -> Vec<Guess<'a>> {
-    let names = application
-        .build
-        .helm
-        .values_files
-        .iter()
-        .rev()
-        .map(String::as_str)
-        .chain(["values.yaml"]);
-    let files: Vec<_> = names
-        .filter_map(|name| Document::first(tip, &resolved(&application.path, name)))
-        .collect();
-    let inline = tip
-        .definition
-        .as_ref()
-        .and_then(|definition| Document::at(tip, &definition.location));
-    let field = change
-        .field
-        .steps()
-        .last()
-        .and_then(Step::field)
-        .unwrap_or_default();
-    let subcharts = subchart_values(application, tip);
-    let mut keys = Vec::new();
-    for file in &files {
-        collect(&file.value, &mut Vec::new(), (change, &field), &mut keys);
-    }
-    for (names, file) in &subcharts {
-        let mut key = names.clone();
-        collect(&file.value, &mut key, (change, &field), &mut keys);
-    }
-    let component = short_name(change);
-    keys.sort_by_key(|key| (!key.contains(&component), key.len()));
-    // The values of a remote chart are not at hand. These are the keys of `helm create`.
-    let steps: Vec<_> = change
-        .field
-        .steps()
-        .iter()
-        .filter_map(Step::field)
-        .collect();
-    let from = |name: &str| {
-        steps
-            .iter()
-            .map(|step| &**step)
-            .skip_while(|step| *step != name)
-            .collect::<Vec<_>>()
-    };
-    let usual = match &*field {
-        "replicas" => vec![vec!["replicaCount"], vec!["replicas"]],
-        "memory" | "cpu" if change.object.workload_kind().is_long_running() => {
-            vec![from("resources")]
-        }
-        "storage" => vec![vec!["persistence", "size"]],
-        "stabilizationWindowSeconds" => vec![[vec!["autoscaling"], from("behavior")].concat()],
-        bound if change.to.is_number() => vec![vec!["autoscaling", bound]],
-        annotation => vec![vec!["podAnnotations", annotation]],
-    };
-    keys.extend(usual.iter().cloned());
-    keys.extend(
-        usual
-            .iter()
-            .map(|key| [&[component], key.as_slice()].concat()),
-    );
-    let mut guesses = Vec::new();
-    for key in keys {
-        for (document, above) in [
-            (files.first(), &[][..]),
-            (inline.as_ref(), &["spec", "helm", "values"][..]),
-        ] {
-            let steps: Vec<_> = above
-                .iter()
-                .chain(&key)
-                .map(|name| Step::Field((*name).to_owned()))
-                .collect();
-            let guess = document.and_then(|document| document.set(&steps, &change.to));
-            guesses.extend(guess.filter(|guess| !guesses.contains(guess)));
-        }
-    }
-    guesses
-}
-
-/// The default values of each unpacked subchart, with the key under which the application's chart overrides them.
-fn subchart_values<'a>(
-    application: &Application,
-    tip: &'a SourceTree,
-) -> Vec<(Vec<&'a str>, Document<'a>)> {
-    let charts = resolved(&application.path, "charts") + "/";
-    let found = tip.files.keys().filter_map(|path| {
-        let folder = path
-            .strip_prefix(charts.as_str())?
-            .strip_suffix("/values.yaml")?;
-        let names: Vec<&str> = folder.split("/charts/").collect();
-        Some((names, Document::first(tip, path)?))
-    });
-    found.collect()
-}
-
-/// Collects the keys that hold the old value under a likely name, or that may take a new annotation.
-fn collect<'v>(
-    value: &'v Value,
-    key: &mut Vec<&'v str>,
-    (change, field): (&Adjustment, &'v str),
-    keys: &mut Vec<Vec<&'v str>>,
-) {
-    for (name, value) in value.as_object().into_iter().flatten() {
-        key.push(name);
-        if change.from.is_null() {
-            if name == "podAnnotations" {
-                keys.push([key.as_slice(), &[field]].concat());
-            }
-        } else if *value == change.from && key.iter().any(|part| is_hinted(part)) {
-            keys.push(key.clone());
-        }
-        collect(value, key, (change, field), keys);
-        key.pop();
-    }
-}
-
 impl<'a> Document<'a> {
-    fn first(tip: &'a SourceTree, path: &str) -> Option<Self> {
+    pub(super) fn first(tip: &'a SourceTree, path: &str) -> Option<Self> {
         let (path, file) = tip.files.get_key_value(path)?;
         let found = values(path, &file.bytes)
             .into_iter()
@@ -263,7 +143,7 @@ impl<'a> Document<'a> {
     }
 
     /// The document that has a line.
-    fn at(tip: &'a SourceTree, location: &'a Location) -> Option<Self> {
+    pub(super) fn at(tip: &'a SourceTree, location: &'a Location) -> Option<Self> {
         let (path, file) = (&location.file, tip.file(&location.file)?);
         let found = values(path, &file.bytes)
             .into_iter()
@@ -271,20 +151,56 @@ impl<'a> Document<'a> {
         Self::of(path, &file.bytes, found)
     }
 
-    fn of(path: &'a str, bytes: &'a [u8], (location, value): (Location, Value)) -> Option<Self> {
+    pub(super) fn of(
+        path: &'a str,
+        bytes: &'a [u8],
+        (location, value): (Location, Value),
+    ) -> Option<Self> {
         let written = written(bytes, &location)?;
         Some(Self {
             path,
             bytes,
             written,
             value,
+            offset: 0,
         })
     }
 
-    fn set(&self, steps: &[Step], value: &Value) -> Option<Guess<'a>> {
+    /// The document in a text below `|`.
+    pub(super) fn embedded(&self, steps: &[Step]) -> Option<Self> {
+        let Ok(Place::Over {
+            owner: Some(entry),
+            value,
+        }) = find(&self.written, &self.value, steps)
+        else {
+            return None;
+        };
+        let key = entry.key.bytes.start;
+        let start = key + self.bytes[key..].iter().position(|byte| *byte == b'\n')? + 1;
+        let bytes = self
+            .bytes
+            .get(start..value.bytes.end)
+            .filter(|_| value.form == Form::Scalar(Style::Lines))?;
+        let found = values(self.path, bytes)
+            .into_iter()
+            .find(|(_, value)| value.is_object())?;
+        Some(Self {
+            offset: self.offset + start,
+            ..Self::of(self.path, bytes, found)?
+        })
+    }
+
+    pub(super) fn set(&self, steps: &[Step], value: &Value) -> Option<Guess<'a>> {
         let place = find(&self.written, &self.value, steps).ok()?;
         let text = Text::new(self.bytes, is_json(self.path), &self.written);
-        Some((self.path, text.splice(&place, value)?))
+        let Splice { at, text } = text.splice(&place, value)?;
+        Some((
+            self.path,
+            Splice {
+                at: at.start + self.offset..at.end + self.offset,
+                text,
+            },
+        ))
     }
 
     fn remove(&self, steps: &[Step]) -> Option<Guess<'a>> {
@@ -292,7 +208,7 @@ impl<'a> Document<'a> {
         Some((self.path, splice?))
     }
 
-    fn name(&self) -> Option<&str> {
+    pub(super) fn name(&self) -> Option<&str> {
         self.value["metadata"]["name"].as_str()
     }
 

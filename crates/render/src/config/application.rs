@@ -32,7 +32,7 @@ pub(super) fn application(
     };
     let clusters = clusters(reader, fields, names, fleet);
     let (mut policy, policy_mode) = named_policy(reader, fields, names);
-    policy.scaling.schedules = schedules(reader, fields);
+    policy.scaling.schedules.extend(schedules(reader, fields));
     if let (Some(node), 1) = (fields.get("scaleSchedule"), policy.scaling.limit) {
         reader.fail(
             node.at,

@@ -1,5 +1,6 @@
 //! `Policy`, `Playbook` and `Boundary`.
 
+use super::application::ScaleSchedule;
 use super::values::{Count, Either, OneOf, Quantity, Range};
 use regraft_model::boundary::{Duty, OnTimeout};
 use regraft_model::config::{Detector, Downgrades, Mode, PartialFailure};
@@ -52,6 +53,8 @@ maps! {
         /// How long [before the load that it expects](../heal/load.md#scaling-ahead) regraft raises the number of pods, at most
         /// 2h. 0s turns this off.
         scaleAhead: Seconds = "0s", "30m";
+        /// As in an Application, for those of Flux and Argo CD.
+        scaleSchedule: Vec<ScaleSchedule> = "[]", "[]";
         /// The highest memory limit that regraft gives a container that is killed for its memory, as a multiple of what a person
         /// asked for. 1 turns this off.
         scaleMemoryLimit: Range<1, 100> = "2", "1";

@@ -1,4 +1,4 @@
-//! The `index.yaml` of a Helm repository. Only `regraft lock` reads it.
+//! The `index.yaml` of a Helm repository.
 
 use super::{Release, digest_of, download, oci};
 use crate::access::Access;

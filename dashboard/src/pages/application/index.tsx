@@ -21,6 +21,7 @@ import { Age } from "../../parts/time";
 import { parameter } from "../../shell/router";
 import { AuditTable } from "../audit";
 import { InCluster } from "./cluster";
+import { CoverageTable } from "./coverage";
 
 /** Rows of each list on this page; links lead to the rest. */
 const SHOWN_MAX = 10;
@@ -165,6 +166,8 @@ function Targets({ name }: { name: string }) {
         {(page) => (
           <>
             <TargetTable of="application" rows={page.items} empty="It runs nowhere. Add a cluster to its Application." />
+            <h3>Coverage</h3>
+            <CoverageTable rows={page.items} />
             <Pager page={page} />
           </>
         )}

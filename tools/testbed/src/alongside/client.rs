@@ -175,6 +175,7 @@ fn api_version(kind: &str) -> &'static str {
         "GitRepository" | "HelmRepository" | "OCIRepository" => "source.toolkit.fluxcd.io/v1",
         "Kustomization" => "kustomize.toolkit.fluxcd.io/v1",
         "HelmRelease" => "helm.toolkit.fluxcd.io/v2",
+        "ResourceSet" => "fluxcd.controlplane.io/v1",
         _ => "v1",
     }
 }

@@ -17,6 +17,8 @@ const GIT_SECRET: &str = "git";
 const TUNED_SOURCE: [&str; 2] = ["--concurrent=10", "--requeue-dependency=5s"];
 /// From "Enable in-memory kustomize builds" on the same page, which also asks for a tmpfs.
 const TUNED_KUSTOMIZE: [&str; 2] = ["--concurrent=20", "--requeue-dependency=5s"];
+/// Flux Operator runs outside the cluster, without its web page.
+const OPERATOR: [&str; 2] = ["--enable-leader-election=false", "--web-server-port=0"];
 
 /// A GitRepository that follows `main`.
 #[must_use]
@@ -93,6 +95,12 @@ pub(super) fn install(
             ("source-controller", source),
             ("kustomize-controller", kustomize),
             ("helm-controller", program("helm-controller")),
+            (
+                "flux-operator",
+                program("operator")
+                    .env("GODEBUG", "fips140=on")
+                    .args(OPERATOR),
+            ),
         ],
         Settings::Tuned => vec![
             ("source-controller", source.args(TUNED_SOURCE)),

@@ -75,6 +75,7 @@ pub fn start_member(
     dir: &Path,
     clusters: BTreeMap<String, PathBuf>,
     alongside: &Value,
+    sources: &[String],
 ) -> Result<Installation, Error> {
     let options = InstallationOptions {
         members: 1,
@@ -88,6 +89,7 @@ pub fn start_member(
         let mut config: Value = serde_json::from_str(&config).expect("the testbed wrote JSON");
         config["repositories"] = json!([]);
         config["alongside"] = alongside.clone();
+        config["sources"] = sources.iter().map(|url| json!({"url": url})).collect();
         if let Some(listeners) = config["listen"].as_object_mut() {
             listeners.remove("webhook");
         }

@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::https::ApiClient;
 
 /// The resources that a member lists and watches, by API group.
-const WATCHED: [(&str, &str); 11] = [
+const WATCHED: [(&str, &str); 13] = [
     (
         "",
         "pods events nodes namespaces services persistentvolumeclaims",
@@ -22,9 +22,14 @@ const WATCHED: [(&str, &str); 11] = [
         "applications applicationsets appprojects rollouts",
     ),
     ("flagger.app", "canaries"),
+    ("keda.sh", "scaledobjects"),
+    (
+        "fluxcd.controlplane.io",
+        "resourcesets resourcesetinputproviders",
+    ),
     (
         "source.toolkit.fluxcd.io",
-        "gitrepositories ocirepositories externalartifacts",
+        "gitrepositories ocirepositories externalartifacts helmrepositories helmcharts",
     ),
     ("kustomize.toolkit.fluxcd.io", "kustomizations"),
     ("helm.toolkit.fluxcd.io", "helmreleases"),

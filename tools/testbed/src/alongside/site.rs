@@ -24,6 +24,8 @@ pub struct Site {
     pub plane: ControlPlane,
     /// A second cluster that the deployer deploys to.
     pub remote: Option<Remote>,
+    /// The URLs that the next member may download from.
+    pub sources: Vec<String>,
     git: GitServer,
     dir: PathBuf,
 }
@@ -51,6 +53,7 @@ impl Site {
             controllers: Controllers::start(dir, &plane, deployer)?,
             plane,
             remote: None,
+            sources: Vec::new(),
             git: member::git_server(dir)?,
             dir: dir.to_path_buf(),
         })
@@ -106,7 +109,11 @@ impl Site {
     /// `Ended` or `TimedOut` if it does not.
     pub fn start_observer(&self, policies: &str) -> Result<Installation, Error> {
         member::write_policies(&self.dir.join(User::Observer.name()), policies)?;
-        self.start_member(User::Observer, json!({"policyFile": member::POLICY_FILE}))
+        self.start_member(
+            User::Observer.name(),
+            User::Observer,
+            json!({"policyFile": member::POLICY_FILE}),
+        )
     }
 
     /// Starts a member with Git credentials, these `rules` and this policy file, and waits until it answers.
@@ -114,11 +121,24 @@ impl Site {
     /// # Errors
     /// `Ended` or `TimedOut` if it does not.
     pub fn start_healer(&self, rules: &Value, policies: &str) -> Result<Installation, Error> {
-        member::write_policies(&self.dir.join(User::Healer.name()), policies)?;
+        self.start_healer_in(User::Healer.name(), rules, policies)
+    }
+
+    /// The same in a folder of this name, for a second installation.
+    ///
+    /// # Errors
+    /// As [`Self::start_healer`].
+    pub fn start_healer_in(
+        &self,
+        folder: &str,
+        rules: &Value,
+        policies: &str,
+    ) -> Result<Installation, Error> {
+        member::write_policies(&self.dir.join(folder), policies)?;
         let mut alongside = member::healing(&self.git, rules);
         // A play that needs the right to delete pods grants it.
         alongside["allow"] = json!(["refresh", "terminate", "deletePod"]);
-        self.start_member(User::Healer, alongside)
+        self.start_member(folder, User::Healer, alongside)
     }
 
     /// A probe for [`wait`](crate::wait): whether all pods of a [`deployment`] are ready and run this tag.
@@ -141,7 +161,12 @@ impl Site {
             .ok_or_else(|| json!(containers).to_string())
     }
 
-    fn start_member(&self, user: User, mut alongside: Value) -> Result<Installation, Error> {
+    fn start_member(
+        &self,
+        folder: &str,
+        user: User,
+        mut alongside: Value,
+    ) -> Result<Installation, Error> {
         let access =
             |plane: &ControlPlane| (plane.name().to_owned(), plane.kubeconfig_of(user.name()));
         let mut clusters = BTreeMap::from([access(&self.plane)]);
@@ -150,7 +175,8 @@ impl Site {
 
             alongside["destinations"][&remote.destination] = json!(remote.plane.name());
         }
-        let mut started = member::start_member(&self.dir.join(user.name()), clusters, &alongside)?;
+        let mut started =
+            member::start_member(&self.dir.join(folder), clusters, &alongside, &self.sources)?;
         started.wait_leader(LEADER_BOUND)?;
         Ok(started)
     }

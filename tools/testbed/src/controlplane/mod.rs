@@ -416,7 +416,8 @@ impl ControlPlane {
 }
 
 fn node(name: &str) -> Value {
-    let resources = json!({"cpu": "64", "memory": "256Gi", "pods": "1000"});
+    let resources =
+        json!({"cpu": "64", "memory": "256Gi", "ephemeral-storage": "1Ti", "pods": "1000"});
     json!({
         "apiVersion": "v1",
         "kind": "Node",

@@ -3,7 +3,8 @@
 //! Nodes are ready at once; a pod is ready about half a second after it is
 //! bound, unless a fault is asked for: by the tag of a container's image
 //! (`shop:crash`, `shop:crash-2`) or by the pod's annotation
-//! `testbed.regraft.dev/fault: crash`.
+//! `testbed.regraft.dev/fault: crash`. For other people's charts, the tag
+//! `2.0.0-crash` and the value `crash` of a variable or a flag count too.
 //!
 //! | fault | the pod |
 //! |---|---|
@@ -22,7 +23,7 @@ use serde_json::{Value, json};
 const RESTARTS_MAX: u32 = 6;
 
 /// The fault a pod asks for, or `none` (jq).
-const FAULT: &str = r#"[(.metadata.annotations["testbed.regraft.dev/fault"] // ""), .spec.containers[].image] | map(capture("(^|:)(?<fault>crashlater|crash|nopull|badconfig|slow)([-.].*)?$").fault) | .[0] // "none""#;
+const FAULT: &str = r#"[(.metadata.annotations["testbed.regraft.dev/fault"] // ""), .spec.containers[].image, (.spec.containers[] | (.image, .args[]?, "=" + (.env[]?.value // "")) | select(test("([0-9]-|=)crash($|-)")) | "crash")] | map(capture("(^|:)(?<fault>crashlater|crash|nopull|badconfig|slow)([-.].*)?$").fault) | .[0] // "none""#;
 const ALIVE: (&str, &[&str]) = (r#".metadata.deletionTimestamp // "none""#, &["none"]);
 const PHASE: &str = ".status.phase";
 const RESTARTS: &str = ".status.containerStatuses[0].restartCount // 0";

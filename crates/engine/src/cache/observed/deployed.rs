@@ -7,6 +7,9 @@ use regraft_model::deployer::deployed_kinds;
 use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Most kinds of operators in one cluster. Each may cost a watch.
+const MAX_OPERATED_KINDS: usize = 256;
+
 /// Indexes of other tools' objects.
 #[derive(Debug, Default)]
 pub(crate) struct DeployedObjects {
@@ -14,7 +17,11 @@ pub(crate) struct DeployedObjects {
     labelled: BTreeMap<ObjectKey, Vec<ObjectKey>>,
     /// The application of each object, and of each unit, that this member follows.
     applications: BTreeMap<ObjectKey, ApplicationName>,
-    /// Whether `labelled` has changed since discovery was told.
+    /// The custom kinds that own pods or workloads in this cluster.
+    operated: Vec<KindVersion>,
+    /// The version of Kubernetes, which charts read.
+    pub(crate) version: String,
+    /// Whether any of this has changed since discovery was told.
     pub(crate) has_changed: bool,
 }
 
@@ -44,6 +51,9 @@ impl DeployedObjects {
 
     /// Follows a live object from one version to the next.
     pub(super) fn index(&mut self, key: &ObjectKey, before: Option<&Object>, now: Option<&Object>) {
+        if let Some(object) = now {
+            self.note_operator(object);
+        }
         let [before, now] = [before, now].map(|object| labelled_owner(object?));
         if before == now || !kinds::is_deployed(key) {
             return;
@@ -57,6 +67,44 @@ impl DeployedObjects {
         if let Some(unit) = now {
             self.labelled.entry(unit).or_default().push(key.clone());
         }
+    }
+
+    pub(super) fn set_version(&mut self, version: String) {
+        (self.has_changed, self.version) = (true, version);
+    }
+
+    /// Learns from an object's owner that an operator keeps pods running for that kind.
+    pub(super) fn note_operator(&mut self, object: &Object) {
+        let stays = match object.kind() {
+            "Pod" => matches!(object.text("/spec/restartPolicy"), "" | "Always"),
+            // A custom resource may be a link between a workload and the object in Git.
+            _ => {
+                object.workload_kind().is_long_running()
+                    || ["StrimziPodSet", "Configuration"].contains(&object.kind())
+            }
+        };
+        let owner = stays.then(|| object.parent_key()).flatten();
+        let Some(owner) =
+            owner.filter(|owner| kinds::is_custom(owner) && self.operated_kind(owner).is_none())
+        else {
+            return;
+        };
+        let mut references = object.list("/metadata/ownerReferences").iter();
+        let version = references.find_map(|reference| {
+            reference["apiVersion"]
+                .as_str()
+                .filter(|_| reference["kind"] == owner.kind)
+        });
+        if let Some(version) = version.filter(|_| self.operated.len() < MAX_OPERATED_KINDS) {
+            self.operated.push(KindVersion::new(version, &owner.kind));
+            self.has_changed = true;
+        }
+    }
+
+    pub(crate) fn operated_kind(&self, key: &ObjectKey) -> Option<&KindVersion> {
+        self.operated
+            .iter()
+            .find(|kind| kind.kind == key.kind && kind.group() == key.group)
     }
 
     pub(super) fn forget_objects(&mut self) {
@@ -76,6 +124,16 @@ impl ObservedCluster {
         self.watched
             .as_ref()
             .is_some_and(|(_, kinds)| kinds.contains(&KindVersion::deployers()))
+    }
+
+    /// None if no operator runs pods for this kind of custom resource. The error says why regraft cannot see it.
+    pub(crate) fn sees_operated(&self, key: &ObjectKey) -> Option<Result<(), CacheGap>> {
+        let kind = self.deployed.operated_kind(key)?;
+        Some(
+            self.kinds
+                .cache_gap(&BTreeSet::from([kind.clone()]))
+                .map_or(Ok(()), Err),
+        )
     }
 
     /// Why the cache is incomplete or stale for an application with these objects. Labels may bring it objects of any kind.

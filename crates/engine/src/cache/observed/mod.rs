@@ -116,8 +116,9 @@ impl Affected {
 impl ObservedCluster {
     pub(crate) fn observe(&mut self, event: ClusterEvent) -> Affected {
         match event {
-            ClusterEvent::Ready { uid, .. } => {
+            ClusterEvent::Ready { uid, version } => {
                 self.forget_all();
+                self.deployed.set_version(version);
                 self.connection = Connection::Up { uid };
                 Affected::All
             }
@@ -148,7 +149,12 @@ impl ObservedCluster {
                 self.set_presence(kind, Presence::Unseen { reason })
             }
             ClusterEvent::Seen(object) => self.upsert(object),
-            ClusterEvent::Foreign(event) => self.observe_foreign(*event),
+            ClusterEvent::Foreign(event) => {
+                if let ClusterEvent::Seen(link) = &*event {
+                    self.deployed.note_operator(link);
+                }
+                self.observe_foreign(*event)
+            }
             ClusterEvent::Gone { key, .. } => self.evict(&key),
         }
     }

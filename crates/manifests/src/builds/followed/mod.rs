@@ -1,28 +1,30 @@
 //! The objects of an application that Flux or Argo CD deploys, at any revision.
 //!
 //! ```text
-//! parent's folder ─ build ─> definition ─ options ─> own folder ─ build ─> objects
+//! parent or set ─── build ─> definition ─ options ─> folder, chart ─ build ─> objects
 //!                                 └──── if either cannot be built: a digest of their files ─> stand-ins
 //! ```
 //!
 //! Guarantees: the id follows from the objects, so a commit to a sibling in the same parent changes nothing here. These objects
 //! are never applied, so a build gets no key, and no value from a cluster's Secrets.
 
+mod output;
 mod parent;
 mod stand_in;
 
 pub(super) use parent::Parents;
 
-use super::{Builds, is_unfinished};
+use super::Builds;
+use parent::Defined;
 use regraft_alongside::{definition, digest, kinds};
-use regraft_model::deployer::{Folder, Recipe};
+use regraft_model::deployer::{ChartValues, Recipe};
 use regraft_model::source::{Built, FileMode};
 use regraft_model::{
-    Application, BlobId, Location, Object, Revision, Severity, SourceFile, SourceTree, TreeId,
+    Application, BlobId, Location, Object, Revision, SourceFile, SourceTree, TreeId,
 };
-use regraft_process::failure::chain;
-use regraft_render::manifests;
 use regraft_repo::{Error, Repository};
+use serde_json::{Value, json};
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -36,14 +38,37 @@ struct Reading<'a> {
     revision: &'a Revision,
     application: &'a Application,
     recipe: &'a Recipe,
-    /// The name of the deployer's object.
-    unit: &'a str,
+    /// Whether a download has failed.
+    lacks_source: Cell<bool>,
 }
 
 /// The objects of a folder, and the files that they are made from.
+#[derive(Default)]
 struct Output {
     objects: Vec<(Object, Location)>,
     files: Blobs,
+    /// Whether the deployer has inputs that the build lacked.
+    is_partial: bool,
+}
+
+/// Why a definition gives no objects.
+enum Stop {
+    /// These files give stand-ins.
+    NotBuilt(String),
+    /// Another try may succeed, and would then give another id.
+    Failed(Error),
+}
+
+impl From<String> for Stop {
+    fn from(why: String) -> Self {
+        Self::NotBuilt(why)
+    }
+}
+
+impl From<Error> for Stop {
+    fn from(error: Error) -> Self {
+        Self::Failed(error)
+    }
 }
 
 impl Builds {
@@ -57,25 +82,11 @@ impl Builds {
         revision: &Revision,
         application: &Application,
     ) -> Result<SourceTree, Error> {
-        let known = application.deployer.as_ref().zip(application.recipe());
-        let (deployer, recipe) = known
-            .ok_or_else(|| failed("this member has not read the deployer's object".to_owned()))?;
-        let reading = Reading {
-            builds: self,
-            repository,
-            revision,
-            application,
-            recipe,
-            unit: &deployer.object.name,
-        };
-        let mut definition = reading.definition()?;
-        let output = match definition.folder(recipe) {
-            Ok(folder) => reading.build(&folder, reading.unit)?,
-            Err(why) => Err(why),
-        };
-        let (id, built, mut files) = match output {
-            Ok(Output { objects, files }) => {
-                let objects = without_children(objects);
+        let reading = Reading::new(self, repository, revision, application)?;
+        let mut definition = reading.definition(0)?;
+        let (id, built, mut files) = match reading.objects(&definition) {
+            Err(Stop::Failed(error)) => return Err(error),
+            Ok(Output { objects, files, .. }) => {
                 let id = digest(&String::from_iter(
                     objects.iter().map(|(object, _)| object.0.to_string()),
                 ));
@@ -88,13 +99,9 @@ impl Builds {
                     files,
                 )
             }
-            Err(why) => {
-                let files = reading.files_below(&recipe.source.paths)?;
-                let id = digest(&format!(
-                    "{} {}",
-                    definition.inputs,
-                    serde_json::json!(files)
-                ));
+            Err(Stop::NotBuilt(why)) => {
+                let files = reading.files_below(&reading.recipe.source.paths)?;
+                let id = digest(&format!("{} {}", definition.inputs, json!(files)));
                 (id.clone(), reading.stand_ins(&id, why), files)
             }
         };
@@ -118,114 +125,107 @@ impl Builds {
         tree.beyond.files = files.into_iter().map(listed).collect();
         Ok(tree)
     }
-}
 
-impl Reading<'_> {
-    /// The inner error says why these files cannot be built.
-    fn build(&self, folder: &Folder, release: &str) -> Result<Result<Output, String>, Error> {
-        let (Some(path), None) = (folder.paths.first(), &folder.unbuildable) else {
-            return Ok(Err(folder.unbuildable.clone().unwrap_or_default()));
-        };
-        let names = self
-            .repository
-            .tree(self.revision)?
-            .names(path)
-            .unwrap_or_default();
-        let is_special =
-            |name: &str| name.ends_with(".jsonnet") || name.starts_with(".argocd-source");
-        if let Some((name, _)) = names.iter().find(|(name, _)| is_special(name)) {
-            return Ok(Err(format!("it has the file {name}")));
-        }
-        let mut application = Application {
-            path: path.clone(),
-            namespace: folder.namespace.clone(),
-            build: folder.options.as_deref().cloned().unwrap_or_default(),
-            ..self.application.clone()
-        };
-        let subfolders = names
-            .iter()
-            .filter(|(_, is_folder)| *is_folder && folder.is_flat);
-        application.hands_off.files = subfolders.map(|(name, _)| format!("/{name}/")).collect();
-        let output = self.render(&application, release)?;
-        if output.is_ok() || folder.is_flat || !application.build.is_nothing() {
-            return Ok(output);
-        }
-        // Flux generates a kustomization, which takes in those of subfolders. Any option makes regraft do the same.
-        application
-            .build
-            .kustomize
-            .build_metadata
-            .push("managedByLabel".to_owned());
-        Ok(self.render(&application, release)?.or(output))
-    }
-
-    fn render(
+    /// The values of such an application's charts; none if regraft cannot build it.
+    pub(crate) fn chart_values(
         &self,
+        repository: &Repository,
+        revision: &Revision,
         application: &Application,
-        release: &str,
-    ) -> Result<Result<Output, String>, Error> {
-        let made = self
-            .builds
-            .build(self.repository.tree(self.revision)?, application, release);
-        let (files, tree): (Blobs, _) = match made.map_err(|error| failed(chain(&error)))? {
-            Some(made) => {
-                let files = made
-                    .reads()
-                    .map(|(path, blob)| (path.clone(), BlobId(blob.clone())));
-                (files.collect(), made.of(SourceTree::default(), ""))
-            }
-            None => match self.repository.read(self.revision, &application.path) {
-                Ok((_, tree)) => {
-                    let files = tree
-                        .files
-                        .iter()
-                        .chain(&tree.beyond.files)
-                        .map(|(path, file)| (path.clone(), file.blob.clone()));
-                    (files.collect(), self.builds.decrypted(tree, application))
-                }
-                Err(
-                    error @ (Error::PathMissing { .. }
-                    | Error::NotAFolder { .. }
-                    | Error::TooLarge { .. }),
-                ) => return Ok(Err(chain(&error))),
-                Err(error) => return Err(error),
-            },
-        };
-        let rendered = manifests(application, &tree);
-        let mut problems = rendered.problems.iter();
-        match problems
-            .find(|problem| problem.severity == Severity::Error || problem.reason == "NotChecked")
-        {
-            // Another try may succeed, and would then give another id.
-            Some(problem) if is_unfinished(problem) || problem.reason == "BuilderBroken" => {
-                Err(failed(problem.to_string()))
-            }
-            // The message may quote an inline value.
-            Some(problem) => Ok(Err(format!(
-                "{} fails with {}",
-                problem.location, problem.reason
-            ))),
-            None => {
-                let objects = rendered
-                    .objects
-                    .into_iter()
-                    .map(|found| (found.object, found.location));
-                Ok(Ok(Output {
-                    objects: objects.collect(),
-                    files,
-                }))
-            }
-        }
+    ) -> Option<Vec<ChartValues>> {
+        let reading = Reading::new(self, repository, revision, application).ok()?;
+        reading
+            .chart_values(reading.definition(0).ok()?.usable().ok()?)
+            .ok()
     }
 }
 
-/// The definitions of children, and their values, count for those children.
+impl<'a> Reading<'a> {
+    fn new(
+        builds: &'a Builds,
+        repository: &'a Repository,
+        revision: &'a Revision,
+        application: &'a Application,
+    ) -> Result<Self, Error> {
+        let recipe = application
+            .recipe()
+            .filter(|recipe| !recipe.lineage.is_empty());
+        Ok(Self {
+            builds,
+            repository,
+            revision,
+            application,
+            recipe: recipe.ok_or_else(|| {
+                failed("this member has not read the deployer's object".to_owned())
+            })?,
+            lacks_source: Cell::new(false),
+        })
+    }
+
+    /// The application's own objects.
+    fn objects(&self, defined: &Defined<'_>) -> Result<Output, Stop> {
+        let mut output = self.output(defined.usable()?)?;
+        output.objects = without_children(output.objects);
+        let built = BTreeSet::from_iter(output.objects.iter().map(|(object, _)| object.key()));
+        let mut running = self
+            .recipe
+            .workloads
+            .iter()
+            .filter(|key| key.workload_kind().is_long_running());
+        if let Some(key) = running.find(|key| output.is_partial && !built.contains(key)) {
+            return Err(format!("{key} depends on values that regraft does not read").into());
+        }
+        let common = defined.definition.object.0["spec"]["commonMetadata"].as_object();
+        for (object, _) in &mut output.objects {
+            for (field, entries) in common.into_iter().flatten() {
+                add_entries(&mut object.0["metadata"], field, entries);
+            }
+            // A commit to a Secret with values may change any pod.
+            if let Some((digest, pods)) = defined
+                .secret_values
+                .as_ref()
+                .zip(object.0.pointer_mut("/spec/template/metadata"))
+            {
+                add_entries(
+                    pods,
+                    "annotations",
+                    &json!({"regraft.dev/secret-values": digest}),
+                );
+            }
+        }
+        Ok(output)
+    }
+}
+
+fn add_entries(metadata: &mut Value, field: &str, entries: &Value) {
+    if let Value::Object(metadata) = metadata {
+        let all = [metadata.get(field), Some(entries)]
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_object);
+        let all = all
+            .flatten()
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect();
+        metadata.insert(field.to_owned(), all);
+    }
+}
+
+/// The definitions of children, and their values, count for those children. Values that its own pods read stay.
 fn without_children(mut objects: Vec<(Object, Location)>) -> Vec<(Object, Location)> {
-    let values = BTreeSet::from_iter(
+    let mut values = BTreeSet::from_iter(objects.iter().flat_map(|(object, _)| {
+        definition::values_objects(object).chain(definition::variables_objects(object))
+    }));
+    let read = BTreeSet::from_iter(
         objects
             .iter()
-            .flat_map(|(object, _)| definition::values_objects(object)),
+            .flat_map(|(object, _)| regraft_render::references(object)),
     );
+    values.retain(|key| {
+        !read
+            .iter()
+            .any(|(kind, name)| *kind == key.kind && *name == key.name)
+    });
     objects.retain(|(object, _)| {
         !kinds::contains(object.group(), object.kind()) && !values.contains(&object.key())
     });

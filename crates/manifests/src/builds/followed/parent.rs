@@ -1,8 +1,9 @@
-//! Finds an application's definition among the objects of its parent, and in the files of its ApplicationSet's generator.
+//! Finds a definition among the objects that its parent builds, or that its set generates.
 
-use super::{Blobs, Output, Reading};
-use regraft_alongside::{before_wildcard, definition, kinds, matches};
-use regraft_model::deployer::{Folder, Recipe};
+use super::{Blobs, Output, Reading, Stop};
+use regraft_alongside::definition::{self, Definition};
+use regraft_alongside::{digest, kinds};
+use regraft_model::deployer::Link;
 use regraft_model::source::is_manifest_name;
 use regraft_model::{Object, ObjectKey, Revision};
 use regraft_repo::Error;
@@ -10,91 +11,86 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Most files and objects of all kept parents together. The newest two parents stay in any case.
+/// Most files and objects of all kept parents together.
 const MAX_KEPT: usize = 12_000;
+/// The newest parents stay in any case: a set and its own parent, before and after a trial's edits.
+const MIN_KEPT: usize = 4;
+/// The helper lists there the files that a generator read for an Application.
+const FILES_ANNOTATION: &str = "regraft.dev/files";
 
 /// The parents that were read last. One of them may have a thousand children.
 #[derive(Default)]
-pub(in crate::builds) struct Parents(Mutex<VecDeque<(Revision, Folder, Arc<Parent>)>>);
+pub(in crate::builds) struct Parents(Mutex<VecDeque<Arc<Parent>>>);
 
-/// The definitions in one parent.
+/// The definitions in one parent or set.
 #[derive(Default)]
 struct Parent {
-    /// Each object as JSON text, with its file; by kind, name and namespace.
-    objects: BTreeMap<[String; 3], (String, String)>,
+    revision: Revision,
+    lineage: Vec<Link>,
+    /// The progress of the downloads, if one that it needs has failed.
+    lacked_source_at: Option<u64>,
+    /// By kind and name. The empty name holds those whose name has an unknown part.
+    objects: BTreeMap<[String; 2], Vec<Child>>,
     /// The files that hold objects.
     manifests: Blobs,
     /// All other files, by the closest folder that has a definition. Those under the empty name concern every child.
     others: BTreeMap<String, Blobs>,
-    /// Whether `objects` follows from all files. Otherwise they are as single files have them.
-    is_built: bool,
+    /// Why `objects` does not follow from all files. They are then as single files have them.
+    why_not_built: Option<String>,
+    /// Its own definition, and the files of that.
+    inherited: (Vec<Object>, String, Blobs),
 }
 
-/// What defines one application.
-#[derive(Default)]
-pub(super) struct Definition {
-    /// Its own object first.
-    objects: Vec<Object>,
+struct Child {
+    /// JSON.
+    text: String,
+    files: Vec<String>,
+}
+
+/// The definition of one unit or set at one revision.
+pub(super) struct Defined<'a> {
+    pub(super) definition: Definition<'a>,
+    /// Why Git may define it otherwise.
+    doubt: Option<String>,
     /// Changes whenever the definition may give other objects.
     pub(super) inputs: String,
+    /// The part of `inputs` besides its objects.
+    unapplied: String,
+    /// The digest of the Secrets in Git that hold some of its values.
+    pub(super) secret_values: Option<String>,
     pub(super) files: Blobs,
 }
 
-impl Definition {
-    /// The application's folder with the options of this revision, or why it cannot be built.
-    pub(super) fn folder(&self, recipe: &Recipe) -> Result<Folder, String> {
-        let live = recipe.source.clone();
-        match self.objects.split_first() {
-            _ if live.unbuildable.is_some() => Ok(live),
-            _ if !recipe.generator_files.is_empty() => {
-                Err("an ApplicationSet sets its values".to_owned())
-            }
-            Some((own, others)) => Ok(Folder {
-                options: definition::options(own, others)?,
-                ..live
-            }),
-            None if recipe.definitions.is_empty() || live.options.is_none() => Ok(live),
-            None => Err("its parent cannot be built".to_owned()),
-        }
+impl<'a> Defined<'a> {
+    pub(super) fn usable(&self) -> Result<&Definition<'a>, String> {
+        self.doubt.clone().map_or(Ok(&self.definition), Err)
     }
 }
 
 impl Reading<'_> {
-    pub(super) fn definition(&self) -> Result<Definition, Error> {
-        let mut found = match self.recipe.definitions[..] {
-            [] => Definition::default(),
-            _ => self
-                .parent()?
-                .definition(&self.recipe.definitions, self.unit),
+    /// The definition of one link of the lineage.
+    pub(super) fn definition(&self, level: usize) -> Result<Defined<'_>, Error> {
+        let link = &self.recipe.lineage[level];
+        let live = || Definition::live(link, &self.recipe.origin);
+        let mut defined = Defined {
+            definition: live(),
+            doubt: None,
+            inputs: String::new(),
+            unapplied: String::new(),
+            secret_values: None,
+            files: Blobs::new(),
         };
-        let mut generated = self.generator_files()?;
-        found.inputs += &json!(generated).to_string();
-        found.files.append(&mut generated);
-        Ok(found)
-    }
-
-    fn generator_files(&self) -> Result<Blobs, Error> {
-        let patterns = &self.recipe.generator_files;
-        let mut files = self.files_below(&Vec::from_iter(
-            patterns.iter().map(|pattern| before_wildcard(pattern)),
-        ))?;
-        let tree = self.repository.tree(self.revision)?;
-        files.retain(|path, _| patterns.iter().any(|pattern| matches(pattern, path)));
-        let by_path = definition::closest(
-            self.unit,
-            files.into_iter().map(|file| (file.clone(), file.0)),
-        );
-        let mut texts = Vec::new();
-        for file in by_path {
-            let text = String::from_utf8_lossy(&tree.bytes(&file.0)?).into_owned();
-            texts.push((file, text));
+        if level + 1 < self.recipe.lineage.len() {
+            self.parent(level + 1)?.define(&mut defined);
         }
-        Ok(definition::closest(self.unit, texts.into_iter())
-            .into_iter()
-            .collect())
+        // Its own files say more than a stand-in would.
+        if defined.doubt.is_some() && !link.paths.is_empty() && (level > 0 || !link.has_values) {
+            (defined.definition, defined.doubt) = (live(), None);
+        }
+        Ok(defined)
     }
 
-    fn parent(&self) -> Result<Arc<Parent>, Error> {
+    fn parent(&self, level: usize) -> Result<Arc<Parent>, Error> {
         let kept = || {
             self.builds
                 .parents
@@ -102,24 +98,29 @@ impl Reading<'_> {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
         };
-        let folder = &self.recipe.parent;
-        if let Some((.., parent)) = kept()
-            .iter()
-            .find(|(revision, known, _)| revision == self.revision && known == folder)
-        {
+        let (lineage, progress) = (
+            &self.recipe.lineage[level..],
+            self.builds.fetcher.progress(),
+        );
+        let is_wanted = |parent: &&Arc<Parent>| {
+            parent.revision == *self.revision
+                && parent.lineage == lineage
+                && parent.lacked_source_at.is_none_or(|at| at == progress)
+        };
+        if let Some(parent) = kept().iter().find(is_wanted) {
+            self.lacks_source.set(parent.lacked_source_at.is_some());
             return Ok(Arc::clone(parent));
         }
-        let (output, is_built) = match self.build(folder, "")? {
-            Ok(output) => (output, true),
-            Err(_) => (self.as_written(folder)?, false),
-        };
+        let parent = self.read_parent(level)?;
         let parent = Arc::new(Parent {
-            is_built,
-            ..Parent::of(output, folder)
+            revision: self.revision.clone(),
+            lineage: lineage.to_vec(),
+            lacked_source_at: self.lacks_source.get().then_some(progress),
+            ..parent
         });
         let (mut kept, mut size) = (kept(), 0);
-        kept.push_front((self.revision.clone(), folder.clone(), Arc::clone(&parent)));
-        let fitting = kept.iter().take_while(|(.., parent)| {
+        kept.push_front(Arc::clone(&parent));
+        let fitting = kept.iter().take_while(|parent| {
             size += 1
                 + parent.objects.len()
                 + parent.manifests.len()
@@ -127,14 +128,55 @@ impl Reading<'_> {
             size <= MAX_KEPT
         });
         let fitting = fitting.count();
-        kept.truncate(fitting.max(2));
+        kept.truncate(fitting.max(MIN_KEPT));
+        Ok(parent)
+    }
+
+    fn read_parent(&self, level: usize) -> Result<Parent, Error> {
+        let (defined, paths) = (self.definition(level)?, &self.recipe.lineage[level].paths);
+        let mut parent = if let Some(set) = defined.definition.set() {
+            let (Output { objects, files, .. }, problems) = self.generate(&set)?;
+            let failure = problems
+                .first()
+                .map(|problem| format!("its templates fail with {}", problem.reason));
+            Parent {
+                manifests: files,
+                why_not_built: defined.doubt.clone().or(failure),
+                ..Parent::of(
+                    Output {
+                        objects,
+                        ..Output::default()
+                    },
+                    paths,
+                )
+            }
+        } else {
+            match defined
+                .usable()
+                .map_err(Stop::from)
+                .and_then(|definition| self.output(definition))
+            {
+                Ok(output) => Parent::of(output, paths),
+                Err(Stop::NotBuilt(why)) => Parent {
+                    why_not_built: Some(why),
+                    ..Parent::of(self.as_written(paths)?, paths)
+                },
+                Err(Stop::Failed(error)) => return Err(error),
+            }
+        };
+        // Only a stand-in needs the objects, and only those from Git.
+        let Definition { object, others, .. } = defined.definition;
+        let is_needed =
+            !defined.inputs.is_empty() && (parent.why_not_built.is_some() || paths.is_empty());
+        let objects = [object].into_iter().chain(others).filter(|_| is_needed);
+        parent.inherited = (objects.collect(), defined.unapplied, defined.files);
         Ok(parent)
     }
 
     /// The objects in the files of a folder that cannot be built.
-    fn as_written(&self, folder: &Folder) -> Result<Output, Error> {
+    fn as_written(&self, paths: &[String]) -> Result<Output, Error> {
         let (files, tree) = (
-            self.files_below(&folder.paths)?,
+            self.files_below(paths)?,
             self.repository.tree(self.revision)?,
         );
         let mut objects = Vec::new();
@@ -148,18 +190,22 @@ impl Reading<'_> {
             !object.name().is_empty()
                 && seen.insert((object.kind().to_owned(), object.name().to_owned()))
         });
-        Ok(Output { objects, files })
+        Ok(Output {
+            objects,
+            files,
+            is_partial: true,
+        })
     }
 }
 
 impl Parent {
-    fn of(Output { objects, files }: Output, folder: &Folder) -> Self {
+    fn of(Output { objects, files, .. }: Output, paths: &[String]) -> Self {
         let is_definition = |object: &Object| kinds::contains(object.group(), object.kind());
         let defining = objects.iter().filter(|(object, _)| is_definition(object));
         let mut folders = BTreeSet::from_iter(
             defining.filter_map(|(_, location)| ancestors(&location.file).next()),
         );
-        folders.retain(|own| !folder.paths.iter().any(|path| path == own));
+        folders.retain(|own| !paths.iter().any(|path| path == own));
         // A kustomization is the place of the objects that it generates, and may patch any other.
         let is_kustomization = |file: &str| {
             regraft_render::KUSTOMIZATIONS
@@ -188,65 +234,126 @@ impl Parent {
         let kept = objects
             .iter()
             .filter(|(object, _)| is_definition(object) || object.key().holds_settings());
-        parent.objects.extend(kept.map(|(object, location)| {
-            (
-                [object.kind(), object.name(), object.namespace()].map(str::to_owned),
-                (object.0.to_string(), location.file.clone()),
-            )
-        }));
+        for (object, location) in kept {
+            let name = Some(object.name()).filter(|name| !name.contains("${"));
+            let files = object
+                .annotation(FILES_ANNOTATION)
+                .unwrap_or(&location.file);
+            let children = parent
+                .objects
+                .entry([object.kind(), name.unwrap_or_default()].map(str::to_owned));
+            children.or_default().push(Child {
+                text: object.0.to_string(),
+                files: files.lines().map(str::to_owned).collect(),
+            });
+        }
         parent
     }
 
-    fn definition(&self, keys: &[ObjectKey], unit: &str) -> Definition {
-        let Some(own) = keys.first().and_then(|key| self.find(key)) else {
-            let all = self.others.values().flatten().chain(&self.manifests);
-            let files = Blobs::from_iter(all.map(|(path, blob)| (path.clone(), blob.clone())));
-            return Definition {
-                objects: Vec::new(),
-                inputs: json!(files).to_string(),
-                files,
-            };
-        };
-        let others = keys[1..]
-            .iter()
-            .cloned()
-            .chain(definition::values_objects(&own.0));
-        let others = Vec::from_iter(others.filter_map(|key| self.find(&key)));
-        let (objects, places): (Vec<Object>, Vec<&String>) =
-            [own].into_iter().chain(others).unzip();
-        let folders = places.iter().flat_map(|file| ancestors(file)).chain([""]);
-        let near = folders
-            .filter_map(|folder| self.others.get(folder))
-            .flatten();
-        let inputs = Vec::from_iter(
-            objects
+    /// Replaces a live definition with that of this revision.
+    fn define(&self, defined: &mut Defined<'_>) {
+        let (key, definition) = (defined.definition.object.key(), &mut defined.definition);
+        let mut found = self.candidates(definition);
+        let is_unclear = found.is_empty()
+            || found
+                .windows(2)
+                .any(|pair| pair[0].0.0["spec"] != pair[1].0.0["spec"]);
+        let why = self
+            .why_not_built
+            .as_ref()
+            .map(|why| format!("its parent cannot be built: {why}"));
+        defined.doubt = why.or_else(|| {
+            is_unclear
+                .then(|| "regraft cannot tell which object of its parent defines it".to_owned())
+        });
+        if let Some((own, own_files)) = found.first().cloned() {
+            definition.set_object(own);
+            let others = Vec::from_iter(
+                definition
+                    .references()
+                    .iter()
+                    .filter_map(|key| self.named(key).into_iter().next()),
+            );
+            let secrets = others
                 .iter()
-                .map(|object| definition::inputs(object, unit)),
-        );
-        let unapplied = Vec::from_iter(near.clone().filter(|_| !self.is_built));
-        let files = near.chain(
-            places
-                .iter()
-                .filter_map(|file| self.manifests.get_key_value(*file)),
-        );
-        Definition {
-            inputs: json!([inputs, unapplied]).to_string(),
-            files: files
-                .map(|(path, blob)| (path.clone(), blob.clone()))
-                .collect(),
-            objects: if self.is_built { objects } else { Vec::new() },
+                .filter(|(object, _)| object.kind() == "Secret" && key.kind == "HelmRelease");
+            let secrets = Vec::from_iter(secrets.map(|(object, files)| {
+                let file = files.first().filter(|_| *files != own_files);
+                json!([object.0, file.and_then(|file| self.manifests.get(file))])
+            }));
+            defined.secret_values =
+                (!secrets.is_empty()).then(|| digest(&json!(secrets).to_string()));
+            definition.others = others.iter().map(|(object, _)| object.clone()).collect();
+            found.extend(others);
         }
+        let inputs = |object| definition::inputs(object, &key.name);
+        let places = Vec::from_iter(found.iter().flat_map(|(_, files)| *files));
+        let near = if found.is_empty() {
+            Vec::from_iter(self.others.values().flatten().chain(&self.manifests))
+        } else {
+            let folders = places.iter().flat_map(|file| ancestors(file)).chain([""]);
+            folders
+                .filter_map(|folder| self.others.get(folder))
+                .flatten()
+                .collect()
+        };
+        let (objects, unapplied, inherited_files) = &self.inherited;
+        if self.why_not_built.is_some() || found.is_empty() {
+            defined.unapplied =
+                json!([near, Vec::from_iter(objects.iter().map(inputs)), unapplied]).to_string();
+        }
+        let own = Vec::from_iter(found.iter().map(|(object, _)| inputs(object)));
+        defined.inputs = json!([own, defined.unapplied, defined.secret_values]).to_string();
+        let holding = places
+            .iter()
+            .filter_map(|file| self.manifests.get_key_value(*file));
+        let files = near.into_iter().chain(holding).chain(inherited_files);
+        defined.files = files
+            .map(|(path, blob)| (path.clone(), blob.clone()))
+            .collect();
     }
 
-    /// An object and its file. A variable may give the live object another namespace.
-    fn find(&self, key: &ObjectKey) -> Option<(Object, &String)> {
-        let named = self
+    /// The objects that may be a live one. A generator with unknown parameters gives several.
+    fn candidates(&self, definition: &Definition<'_>) -> Vec<(Object, &[String])> {
+        let key = definition.object.key();
+        let mut found = self.named(&key);
+        if found.len() == 1 {
+            return found;
+        }
+        if found.is_empty() {
+            found = self.named(&ObjectKey {
+                name: String::new(),
+                ..key.clone()
+            });
+        }
+        found.retain(|(object, _)| definition.may_be(object));
+        let unknown = |object: &Object| object.0.to_string().matches("${").count();
+        let fewest = found.iter().map(|(object, _)| unknown(object)).min();
+        found.retain(|(object, _)| Some(unknown(object)) == fewest);
+        definition::closest(
+            &key.name,
+            found
+                .into_iter()
+                .map(|(object, files)| ((object, files), files.join(" "))),
+        )
+    }
+
+    /// The objects of a name, with their files. A variable may give the live object another namespace.
+    fn named(&self, key: &ObjectKey) -> Vec<(Object, &[String])> {
+        let children = self
             .objects
-            .range([key.kind.clone(), key.name.clone(), String::new()]..);
-        let named = named.take_while(|([kind, name, _], _)| *kind == key.kind && *name == key.name);
-        let (_, (text, file)) =
-            named.min_by_key(|([.., namespace], _)| *namespace != key.namespace)?;
-        Some((serde_json::from_str(text).ok()?, file))
+            .get(&[key.kind.clone(), key.name.clone()])
+            .into_iter()
+            .flatten();
+        let all = children.filter_map(|child| {
+            Some((
+                serde_json::from_str::<Object>(&child.text).ok()?,
+                &child.files[..],
+            ))
+        });
+        let (same, others): (Vec<_>, Vec<_>) =
+            all.partition(|(object, _)| object.namespace() == key.namespace);
+        if same.is_empty() { others } else { same }
     }
 }
 

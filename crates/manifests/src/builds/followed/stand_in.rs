@@ -3,7 +3,7 @@
 
 use super::{Blobs, Reading, failed};
 use regraft_alongside::named_object;
-use regraft_model::deployer::NOT_BUILT;
+use regraft_model::deployer::{NOT_BUILT, NOT_DOWNLOADED};
 use regraft_model::source::Built;
 use regraft_model::source::links::{Lead, resolved};
 use regraft_model::{BlobId, Problem, Severity};
@@ -29,9 +29,13 @@ impl Reading<'_> {
             message: why,
             action: "nothing: regraft compares live values with commits instead".to_owned(),
         };
+        let retried = self.lacks_source.get().then(|| Problem {
+            reason: NOT_DOWNLOADED.to_owned(),
+            ..warning.clone()
+        });
         Built {
             objects: objects.collect(),
-            problems: vec![warning],
+            problems: [warning].into_iter().chain(retried).collect(),
         }
     }
 

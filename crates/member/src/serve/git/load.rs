@@ -235,7 +235,15 @@ fn build_all(
 /// None for plain manifests.
 fn inputs(reader: &Reader<'_>, revision: &Revision, application: &Application) -> Option<Build> {
     if application.deployer.is_some() {
-        let (id, needs) = (reader.source(revision, application).ok()?.0, Needs::More);
+        let (id, tree) = reader.source(revision, application).ok()?;
+        let mut problems = tree.built.iter().flat_map(|built| &built.problems);
+        let lacks_source =
+            problems.any(|problem| problem.reason == regraft_model::deployer::NOT_DOWNLOADED);
+        let needs = if lacks_source {
+            Needs::Source
+        } else {
+            Needs::More
+        };
         return Some(Build { id, needs });
     }
     let Ok(made) = reader.build(revision, application).transpose()? else {

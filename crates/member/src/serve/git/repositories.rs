@@ -29,6 +29,10 @@ pub(in crate::serve) struct Repositories {
 }
 
 impl Repositories {
+    pub(in crate::serve) fn builds(&self) -> &regraft_manifests::Builds {
+        &self.shared.builds
+    }
+
     pub(in crate::serve) fn start(config: &MemberConfig, shared: Shared) -> Result<Self, Failure> {
         let configured = config
             .repositories

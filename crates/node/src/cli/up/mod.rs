@@ -22,6 +22,8 @@ mod url;
 
 pub(super) use context::Context;
 
+pub(super) use alongside::deployed_origins;
+
 use super::api_server::ContextServer;
 use super::{act, complain, print};
 use clap::Args;

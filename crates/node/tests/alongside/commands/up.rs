@@ -50,6 +50,7 @@ pub(super) fn play(person: &Newcomer) {
     )
     .unwrap();
     std::fs::write(person.config(), &edited).unwrap();
+    doctor_needs_no_member(person);
     person.check(home, &second, 2, &["check the token"]);
     std::fs::write(home.join("token"), GIT_PASSWORD).unwrap();
     person.check(
@@ -134,6 +135,18 @@ fn wait_for_proposal(person: &Newcomer, application: &str) -> Value {
     wait_for(person, "incidents", |row| {
         row["application"] == application && row["phase"] == "Proposed"
     })
+}
+
+fn doctor_needs_no_member(person: &Newcomer) {
+    let (home, file) = (
+        person.home.path(),
+        person.config().with_file_name("policies.yaml"),
+    );
+    person.check(home, "doctor", 4, &["it is valid", "does not answer"]);
+    let good = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(&file, good.replace("confirmFor", "confirmAfter")).unwrap();
+    person.check(home, "doctor", 2, &["policies.yaml", "confirmAfter"]);
+    std::fs::write(&file, good).unwrap();
 }
 
 fn commands_name_the_deployer(person: &Newcomer) {

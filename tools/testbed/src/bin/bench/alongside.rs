@@ -4,7 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
-use regraft_testbed::alongside::{self, Deployer, Folder, Repository, Site};
+use regraft_testbed::alongside::{self, Deployer, Folder, Repository, Site, argocd, flux};
+use regraft_testbed::charts::ChartServer;
 use regraft_testbed::fleet::{list, newest_incident};
 use regraft_testbed::{AuditMark, Author, Installation, Stopwatch, Usage, wait};
 use serde_json::{Value, json};
@@ -21,6 +22,10 @@ const ASK_INTERVAL: Duration = Duration::from_secs(1);
 const IDLE_MINUTES: u32 = 3;
 /// One a minute, so that each is verified before the next.
 const MEASURED_COMMITS: u32 = 3;
+/// The published charts that half of the applications share.
+const CHARTS: usize = 20;
+/// The bots update the first applications of a repository, which are plain manifests.
+const UPDATED: usize = 5;
 const COMMITS_A_DAY: f64 = 100.0;
 const SECONDS_A_DAY: f64 = 86_400.0;
 
@@ -30,7 +35,7 @@ pub(crate) struct Shape {
     /// The tool that deploys
     #[arg(long, value_enum, default_value = "argocd")]
     pub(crate) deployer: Deployer,
-    /// Applications of one Deployment each; the simulated nodes have room for 3,000 pods
+    /// Applications of one Deployment each, half of them published charts; the simulated nodes have room for 3,000 pods
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u32).range(5..=2900))]
     apps: u32,
     /// How many share a repository; the deployer builds them all after each commit
@@ -39,7 +44,9 @@ pub(crate) struct Shape {
 }
 
 pub(crate) fn alongside(dir: &Path, shape: Shape) -> Result<()> {
-    let (site, watch) = (Site::start(dir, shape.deployer)?, Stopwatch::start());
+    let (mut site, watch) = (Site::start(dir, shape.deployer)?, Stopwatch::start());
+    let charts = publish_charts()?;
+    site.sources = vec![charts.http_url()];
     let names: Vec<String> = (0..shape.apps).map(name).collect();
     let groups = names.chunks(shape.apps_per_repository as usize).zip(0..);
     let repositories = groups.map(|(names, number)| deploy(&site, &team(number), names));
@@ -77,10 +84,21 @@ pub(crate) fn alongside(dir: &Path, shape: Shape) -> Result<()> {
         "from the start with Git until all are verified: {:.1} s",
         watch.seconds()
     );
+    wait_for_all(&healer, names.len(), |application| {
+        application["coverage"]["adjusts"] == "push"
+    })?;
     measure_processor(&site, &repositories[0], &mut healer)?;
+    println!(
+        "memory at rest, with the helpers: {} MiB (bar: 250 MiB for 2,000)",
+        usage(&healer)?.resident_bytes >> 20
+    );
+    let mut downloads = charts.requests_of_regraft();
+    downloads.retain(|path| path.ends_with(".tgz"));
+    let distinct = std::collections::BTreeSet::from_iter(&downloads).len();
+    println!("{} downloads of {distinct} charts", downloads.len());
     check_blame(&site, &repositories[0], &healer)?;
     println!(
-        "peak memory with Git: {:.0} MiB (bar: 200 MiB for 2,000)",
+        "peak memory with Git: {:.0} MiB",
         peak_mib(&usage(&healer)?)
     );
     let forbidden = alongside::forbidden_writes(&site.plane, AuditMark::default())?;
@@ -91,13 +109,37 @@ pub(crate) fn alongside(dir: &Path, shape: Shape) -> Result<()> {
 fn deploy(site: &Site, namespace: &str, names: &[String]) -> Result<Repository> {
     let repository = site.add_repository(namespace)?;
     site.client().create_namespace(namespace)?;
-    for name in names {
+    let (plain, published) = names.split_at((names.len() / 2).max(UPDATED).min(names.len()));
+    for (number, name) in published.iter().enumerate() {
+        let release = release(
+            site,
+            Folder {
+                name,
+                path: "",
+                namespace,
+            },
+            number % CHARTS,
+        )?;
+        repository
+            .person
+            .write(&format!("releases/{name}.yaml"), &format!("{release:#}\n"))?;
+    }
+    for name in plain {
         repository
             .person
             .write(&file(name), &alongside::deployment(name, GOOD))?;
     }
     repository.person.publish("Add the applications")?;
-    for name in names {
+    if !published.is_empty() {
+        let parent = Folder {
+            name: namespace,
+            path: "releases",
+            namespace: site.client().deployer().namespace(),
+        };
+        site.client()
+            .deploy(parent, &repository.url, repository.person.path())?;
+    }
+    for name in plain {
         let folder = Folder {
             name,
             path: name,
@@ -110,6 +152,41 @@ fn deploy(site: &Site, namespace: &str, names: &[String]) -> Result<Repository> 
         wait_for_pods(site, namespace, name, GOOD)?;
     }
     Ok(repository)
+}
+
+fn publish_charts() -> Result<ChartServer> {
+    let (server, template) = (
+        ChartServer::start()?,
+        alongside::deployment("{{ .Release.Name }}", "{{ .Values.tag }}"),
+    );
+    for number in 0..CHARTS {
+        server.publish(
+            &format!("chart-{number}"),
+            GOOD,
+            &[("templates/deployment.yaml", &template)],
+        )?;
+    }
+    Ok(server)
+}
+
+/// The deployer's object for a published chart with inline values.
+fn release(site: &Site, folder: Folder<'_>, chart: usize) -> Result<Value> {
+    let (url, chart, values) = (
+        &site.sources[0],
+        format!("chart-{chart}"),
+        json!({"tag": GOOD}),
+    );
+    if site.client().deployer() == Deployer::ArgoCd {
+        let mut application = argocd::application(folder, url);
+        application["spec"]["source"] = json!({"repoURL": url, "chart": chart, "targetRevision": GOOD, "helm": {"valuesObject": values}});
+        return Ok(application);
+    }
+    site.client()
+        .create(&flux::helm_repository("charts", url))?;
+    let mut release = flux::helm_release(folder, "");
+    release["spec"]["chart"]["spec"] = json!({"sourceRef": {"kind": "HelmRepository", "name": "charts"}, "chart": chart, "version": GOOD});
+    release["spec"]["values"] = values;
+    Ok(release)
 }
 
 /// A day is too long to wait for, so its figure is the sum of the idle share and the cost of its commits.
@@ -201,7 +278,7 @@ fn wait_for_all(regraft: &Installation, count: usize, is_ready: fn(&Value) -> bo
             .json(&["get", "applications"])
             .map_err(|error| error.to_string())?;
         let ready = list(&all)
-            .filter(|application| is_ready(application))
+            .filter(|application| application["workloads"] == 1 && is_ready(application))
             .count();
         (ready == count)
             .then_some(())
@@ -221,6 +298,7 @@ fn usage(regraft: &Installation) -> Result<Usage> {
     let mut sum = member.usage().context("the member ended")?;
     for child in member.usage_of_children() {
         sum.peak_bytes += child.peak_bytes;
+        sum.resident_bytes += child.resident_bytes;
         sum.cpu_s += child.cpu_s;
     }
     Ok(sum)

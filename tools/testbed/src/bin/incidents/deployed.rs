@@ -57,6 +57,7 @@ impl Deployed<'_> {
             &dir,
             [(CLUSTER.to_owned(), kubeconfig)].into(),
             &section,
+            &[],
         )?)
     }
 

@@ -3,6 +3,7 @@
 //! Guarantees: it changes nothing in a cluster or on a tracked branch. It deletes its scratch branch again.
 
 mod clusters;
+mod coverage;
 mod outside;
 
 use super::caller::Caller;
@@ -44,10 +45,11 @@ pub(super) async fn doctor(
         });
         (id, theirs.await)
     });
-    let (mut checks, mut rights, outside, answers) = tokio::join!(
+    let (mut checks, mut rights, outside, registries, answers) = tokio::join!(
         clusters::connections(member, &view),
         clusters::rights(member, &view),
         outside::all(member, &view, !request.read_only),
+        coverage::registries(member),
         futures::future::join_all(answers)
     );
     for (id, answer) in answers {
@@ -80,6 +82,12 @@ pub(super) async fn doctor(
             "run `regraft resume`",
         )
     }));
-    checks.extend(rights.into_iter().chain(outside));
+    checks.extend(
+        rights
+            .into_iter()
+            .chain(outside)
+            .chain(registries)
+            .chain(coverage::applications(&view)),
+    );
     read::document(member, &checks)
 }

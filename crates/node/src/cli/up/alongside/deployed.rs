@@ -6,7 +6,7 @@ use crate::cli::up::{Context, for_shell, usage};
 use regraft_alongside::{Hub, Settings, Unit, kinds, url};
 use regraft_import::ApiServer as _;
 use regraft_model::apply::ClusterEvent;
-use regraft_model::sources::has_secret;
+use regraft_model::sources::{Source, has_secret};
 use regraft_model::text::{counted, one_line, printable};
 use regraft_process::failure::Failure;
 use regraft_repo::Address;
@@ -24,12 +24,16 @@ pub(in crate::cli::up) struct Deployed(Hub);
 impl Deployed {
     pub(super) fn read(context: &Context) -> Result<Self, Failure> {
         let (server, mut hub) = (ContextServer::open(context)?, Hub::default());
-        // Those only mark previews, and a context may lack the right to list them.
-        for kind in kinds::ALL
-            .iter()
-            .filter(|kind| kind.group != kinds::FLUX_OPERATOR)
-        {
-            for object in server.list(kind.group, kind.kind)? {
+        for kind in kinds::ALL {
+            // A context may lack the right to list these, and the applications show without them.
+            let is_optional = kind.group == kinds::FLUX_OPERATOR
+                || ["HelmRepository", "HelmChart"].contains(&kind.kind);
+            let listed = server.list(kind.group, kind.kind);
+            for object in if is_optional {
+                listed.unwrap_or_default()
+            } else {
+                listed?
+            } {
                 hub.observe(ClusterEvent::Seen(object));
             }
         }
@@ -58,7 +62,11 @@ impl Deployed {
     pub(super) fn summary(&self) -> String {
         let (settings, hub) = (Settings::default(), "".into());
         let (mut here, mut elsewhere) = (Vec::new(), Vec::new());
-        for unit in self.0.units() {
+        for unit in self
+            .0
+            .units()
+            .filter(|unit| !unit.is_resource_set() || !unit.inventory().is_empty())
+        {
             match settings.destination(&hub, unit) {
                 Ok(_) => here.push(unit),
                 Err(cluster) => elsewhere.push(cluster),
@@ -120,6 +128,24 @@ impl Deployed {
             )
         })?;
         Ok((first, addresses.collect()))
+    }
+
+    /// The branches that the applications follow.
+    pub(super) fn origins(&self) -> Vec<regraft_alongside::Origin> {
+        self.0
+            .units()
+            .flat_map(|unit| self.0.places(unit).into_values())
+            .map(|place| place.origin)
+            .collect()
+    }
+
+    /// The registries of their charts, the most used first.
+    pub(super) fn registries(&self) -> Vec<String> {
+        let sources = self.0.units().flat_map(|unit| self.0.downloads(unit));
+        most_used(sources.filter_map(|source| match source {
+            Source::Chart { url, .. } => Some(url),
+            Source::Git { .. } => None,
+        }))
     }
 
     pub(super) fn name_a_prefix(&self) -> String {

@@ -32,6 +32,9 @@ pub(super) struct AlongsideArgs {
     /// How to deliver repairs, unless a rule in regraft.yaml says otherwise [default: observe]
     #[arg(long, value_enum, help_heading = HEADING, conflicts_with_all = ["repository", "branch"])]
     mode: Option<ModeArg>,
+    /// Download their charts and remote bases from below this URL; may be repeated
+    #[arg(long = "source", value_name = "URL", help_heading = HEADING, conflicts_with_all = ["repository", "branch"])]
+    sources: Vec<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
@@ -44,7 +47,7 @@ enum ModeArg {
 
 impl AlongsideArgs {
     fn has_any(&self) -> bool {
-        self.git.is_some() || self.mode.is_some()
+        self.git.is_some() || self.mode.is_some() || !self.sources.is_empty()
     }
 }
 
@@ -96,13 +99,13 @@ pub(super) fn set_up(
     );
     let mut section = Section::of(&text)?;
     follow_arguments(args, deployed, &mut section, scratch)?;
-    let text = section.file()?;
+    let (text, offer) = with_sources(args, deployed, &section.file()?)?;
     folder::check(&text, scratch)?;
     folder.create(&text)?;
-    print(&next_step(args, deployed, &section))
+    print(&(offer + &next_step(args, deployed, &section)))
 }
 
-/// A later run. It writes --git and --mode into the configuration.
+/// A later run. It writes --git, --mode and --source into the configuration.
 pub(super) fn update(
     args: &UpArgs,
     folder: &Folder,
@@ -130,7 +133,7 @@ pub(super) fn update(
     let context = Context::named(Some(&source.path), source.context.as_deref())?;
     let deployed = Deployed::read(&context)?.or_refuse(&context)?;
     follow_arguments(args, &deployed, &mut section, scratch)?;
-    let changed = section.file()?;
+    let (changed, offer) = with_sources(args, &deployed, &section.file()?)?;
     if changed != text {
         folder.replace(&changed)?;
         print(&format!(
@@ -138,7 +141,58 @@ pub(super) fn update(
             folder.config().display()
         ))?;
     }
-    print(&next_step(args, &deployed, &section))
+    print(&(offer + &next_step(args, &deployed, &section)))
+}
+
+/// The branches that the deployers follow, in the clusters that answer.
+pub(in crate::cli) fn deployed_origins(config: &MemberConfig) -> Vec<regraft_alongside::Origin> {
+    let kubeconfigs = config
+        .clusters
+        .iter()
+        .filter_map(|cluster| cluster.kubeconfig());
+    let hubs = kubeconfigs.filter_map(|source| {
+        Deployed::read(&Context::named(Some(&source.path), source.context.as_deref()).ok()?).ok()
+    });
+    let mut origins = Vec::from_iter(hubs.flat_map(|deployed| deployed.origins()));
+    origins.sort();
+    origins.dedup_by(|one, other| one.url == other.url);
+    origins
+}
+
+/// The file with each --source, and the offer of the registries that it still lacks.
+fn with_sources(
+    args: &UpArgs,
+    deployed: &Deployed,
+    text: &str,
+) -> Result<(String, String), Failure> {
+    if args
+        .alongside
+        .sources
+        .iter()
+        .any(|url| regraft_model::sources::has_secret(url))
+    {
+        return Err(super::url::holds_secret());
+    }
+    let (text, allowed) = section::with_sources(text, &args.alongside.sources)?;
+    let mut missing = deployed.registries();
+    missing.retain(|url| {
+        !allowed.iter().any(|prefix| {
+            format!("{url}/").starts_with(&format!("{}/", prefix.trim_end_matches('/')))
+        })
+    });
+    let flags = missing.iter().map(|url| {
+        format!(
+            "  --source {}\n",
+            for_shell(Path::new(&regraft_model::text::printable_line(url)))
+        )
+    });
+    let offer = match String::from_iter(flags).as_str() {
+        "" => String::new(),
+        flags => format!(
+            "Some charts come from registries. To let regraft download them, and so prove its repairs, give `regraft up`:\n{flags}\n"
+        ),
+    };
+    Ok((text, offer))
 }
 
 fn follow_arguments(
@@ -147,7 +201,7 @@ fn follow_arguments(
     section: &mut Section<'_>,
     scratch: &Path,
 ) -> Result<(), Failure> {
-    let AlongsideArgs { git, mode } = &args.alongside;
+    let AlongsideArgs { git, mode, .. } = &args.alongside;
     let lacks_git =
         mode.is_some_and(|mode| mode != ModeArg::Observe) && section.prefixes().is_empty();
     match git.as_deref().map(str::trim) {

@@ -1,4 +1,4 @@
-//! Edits `alongside` in the text of a regraft.yaml. All other lines stay as they are.
+//! Edits `alongside` and `sources` in the text of a regraft.yaml. All other lines stay as they are.
 
 use super::ModeArg;
 use crate::cli::up::usage;
@@ -8,10 +8,9 @@ use regraft_process::output::plain_yaml;
 use serde_json::{Value, json};
 use std::ops::Range;
 
-const KEY: &str = "alongside";
-
 pub(super) struct Section<'a> {
     text: &'a str,
+    key: &'static str,
     /// The section's bytes in the text; empty if it has none yet.
     place: Range<usize>,
     stored: Value,
@@ -21,8 +20,12 @@ pub(super) struct Section<'a> {
 impl<'a> Section<'a> {
     /// The text is a valid configuration.
     pub(super) fn of(text: &'a str) -> Result<Self, Failure> {
-        let file: Value = serde_saphyr::from_str(text).map_err(|_| not_editable())?;
-        let stored = file[KEY].clone();
+        Self::named(text, "alongside")
+    }
+
+    fn named(text: &'a str, key: &'static str) -> Result<Self, Failure> {
+        let file: Value = serde_saphyr::from_str(text).map_err(|_| not_editable(key))?;
+        let stored = file[key].clone();
         let fields = if stored.is_object() {
             stored.clone()
         } else {
@@ -30,7 +33,8 @@ impl<'a> Section<'a> {
         };
         Ok(Self {
             text,
-            place: place_in(text),
+            key,
+            place: place_in(text, key),
             stored,
             fields,
         })
@@ -80,7 +84,7 @@ impl<'a> Section<'a> {
         let old = &self.text[self.place.clone()];
         let has_comment = old.contains(" #") || old.contains("\n#");
         if has_comment || (old.is_empty() && !self.stored.is_null()) {
-            return Err(not_editable());
+            return Err(not_editable(self.key));
         }
         let (before, after) = (&self.text[..self.place.start], &self.text[self.place.end..]);
         let gap = if before.is_empty() || before.ends_with('\n') {
@@ -90,7 +94,7 @@ impl<'a> Section<'a> {
         };
         Ok(format!(
             "{before}{gap}{}{after}",
-            plain_yaml(&json!({KEY: self.fields}))?
+            plain_yaml(&json!({self.key: self.fields}))?
         ))
     }
 
@@ -108,6 +112,27 @@ impl<'a> Section<'a> {
     }
 }
 
+/// The text with these URLs among its `sources`, and all URLs there.
+pub(super) fn with_sources(text: &str, urls: &[String]) -> Result<(String, Vec<String>), Failure> {
+    let mut section = Section::named(text, "sources")?;
+    let mut entries = section.stored.as_array().cloned().unwrap_or_default();
+    for url in urls.iter().map(|url| url.trim()) {
+        if entries.iter().all(|entry| entry["url"] != url) {
+            entries.push(json!({"url": url}));
+        }
+    }
+    let all = entries
+        .iter()
+        .filter_map(|entry| Some(entry["url"].as_str()?.to_owned()))
+        .collect();
+    section.fields = if entries.is_empty() {
+        section.stored.clone()
+    } else {
+        entries.into()
+    };
+    Ok((section.file()?, all))
+}
+
 fn selects_all(rule: &Value) -> bool {
     let empty = [Value::Null, json!([]), json!({})];
     ["names", "namespaces", "labels", "clusters"]
@@ -116,13 +141,13 @@ fn selects_all(rule: &Value) -> bool {
 }
 
 /// From the key to its last indented line.
-fn place_in(text: &str) -> Range<usize> {
+fn place_in(text: &str, key: &str) -> Range<usize> {
     let (mut place, mut end) = (None::<Range<usize>>, 0);
     for line in text.split_inclusive('\n') {
         end += line.len();
         match &mut place {
-            None if line.starts_with(&format!("{KEY}:")) => place = Some(end - line.len()..end),
-            Some(place) if line.starts_with(' ') => place.end = end,
+            None if line.starts_with(&format!("{key}:")) => place = Some(end - line.len()..end),
+            Some(place) if line.starts_with(' ') || line.starts_with("- ") => place.end = end,
             Some(_) if !line.trim().is_empty() && !line.starts_with('#') => break,
             _ => {}
         }
@@ -130,11 +155,11 @@ fn place_in(text: &str) -> Range<usize> {
     place.unwrap_or(text.len()..text.len())
 }
 
-fn not_editable() -> Failure {
+fn not_editable(key: &str) -> Failure {
     usage(
         "EditedByHand",
-        "a rewrite of `alongside` in regraft.yaml would lose your comments or your layout",
-        "set `alongside.git` and `alongside.rules` there, and run `regraft up` alone",
+        format!("a rewrite of `{key}` in regraft.yaml would lose your comments or your layout"),
+        format!("edit `{key}` there, and run `regraft up` alone"),
     )
 }
 
@@ -163,6 +188,19 @@ mod tests {
             "rules": [{"names": ["db"], "mode": "observe"}, {"mode": "propose"}],
         });
         assert_eq!(Section::of(&changed).unwrap().stored, expected);
+    }
+
+    #[test]
+    fn a_source_is_added_once_beside_the_others() {
+        let text = "sources:\n- {url: 'oci://a', plainHttp: true}\nb: 2\n";
+        let urls = ["oci://a", "https://b"].map(str::to_owned);
+        let (changed, all) = with_sources(text, &urls).unwrap();
+        assert!(
+            changed.contains("plainHttp") && changed.ends_with("b: 2\n"),
+            "{changed}"
+        );
+        assert_eq!(all, urls);
+        assert_eq!(with_sources(&changed, &urls).unwrap().0, changed);
     }
 
     #[test]

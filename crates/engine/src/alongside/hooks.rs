@@ -1,0 +1,130 @@
+//! Follows the hook that keeps a release from finishing. The old pods stay healthy, so nothing else shows that failure.
+
+use super::scene::Scene;
+use crate::deployed::{HookState, StuckHook};
+use crate::fleet::Rendered;
+use regraft_alongside::Phase;
+use regraft_model::deployer::Tool;
+use regraft_model::{Object, ObjectKey};
+
+/// A container that waits for one of these has not run.
+const CANNOT_START: [&str; 4] = [
+    "ErrImagePull",
+    "ImagePullBackOff",
+    "InvalidImageName",
+    "CreateContainerConfigError",
+];
+
+/// The hook that stops the files that run. A failure holds through the deployer's retries.
+pub(super) fn follow(
+    scene: &Scene<'_>,
+    running: &Rendered,
+    known: Option<StuckHook>,
+) -> Option<StuckHook> {
+    let reported = scene.unit.hook();
+    let Some(now) = observe(scene, running) else {
+        return known.filter(|known| {
+            known.state != HookState::Running
+                && (reported.is_some() || *scene.unit.phase() != Phase::Applied)
+        });
+    };
+    Some(match known.filter(|known| known.key == now.key) {
+        Some(known) if known.state == HookState::Failed && now.state == HookState::Running => known,
+        Some(known) if (known.state == HookState::Running) == (now.state == HookState::Running) => {
+            StuckHook {
+                since: known.since,
+                ..now
+            }
+        }
+        _ => now,
+    })
+}
+
+/// Whether no hook of the sync has begun its work, so that ending the sync interrupts no migration.
+pub(super) fn is_idle(scene: &Scene<'_>) -> bool {
+    let hook = scene.unit.hook().filter(|hook| hook.is_alone);
+    hook.and_then(|hook| trouble(scene, &hook.key))
+        .is_some_and(|(state, _)| state == HookState::CannotStart)
+}
+
+fn observe(scene: &Scene<'_>, running: &Rendered) -> Option<StuckHook> {
+    let reported = scene.unit.hook().filter(|hook| hook.is_current);
+    let failure = reported.and_then(|hook| hook.failure.as_deref());
+    let live = match (scene.unit.tool, failure) {
+        (Tool::ArgoCd, _) => reported?.key.clone(),
+        (Tool::Flux, Some(message)) => {
+            let named = running
+                .hooks()
+                .filter(|hook| message.contains(hook.name()))
+                .max_by_key(|hook| hook.name().len());
+            named
+                .map(Object::key)
+                .or_else(|| unfinished(scene, running))
+                .unwrap_or_else(|| scene.unit.key.clone())
+        }
+        (Tool::Flux, None) if *scene.unit.phase() == Phase::Applying => unfinished(scene, running)?,
+        (Tool::Flux, None) => return None,
+    };
+    let (state, cause) = match failure {
+        Some(failure) => (HookState::Failed, failure.to_owned()),
+        None => trouble(scene, &live).unwrap_or((HookState::Running, String::new())),
+    };
+    // `generateName` gives each run a longer name.
+    let built = running
+        .hooks()
+        .filter(|hook| hook.kind() == live.kind && live.name.starts_with(hook.name()));
+    let key = built
+        .max_by_key(|hook| hook.name().len())
+        .map_or_else(|| live.clone(), Object::key);
+    Some(StuckHook {
+        key,
+        live,
+        state,
+        cause,
+        since: scene.target.now,
+    })
+}
+
+/// A hook of a chart that is in the cluster, and has not ended.
+fn unfinished(scene: &Scene<'_>, running: &Rendered) -> Option<ObjectKey> {
+    let is_active = |live: &Object| {
+        live.number("/status/active") > Some(0)
+            || matches!(live.text("/status/phase"), "Pending" | "Running")
+    };
+    running
+        .hooks()
+        .map(Object::key)
+        .find(|key| scene.observed.live.get(key).is_some_and(is_active))
+}
+
+/// Why the pods of a running hook do not get on.
+fn trouble(scene: &Scene<'_>, hook: &ObjectKey) -> Option<(HookState, String)> {
+    let live = scene.observed.live.get(hook)?;
+    let pods = scene.observed.view_of(live).pods.into_iter().chain([live]);
+    let containers = pods.flat_map(|pod| {
+        pod.list("/status/initContainerStatuses")
+            .iter()
+            .chain(pod.list("/status/containerStatuses"))
+    });
+    let containers = Vec::from_iter(containers);
+    let is_running = containers
+        .iter()
+        .any(|container| container["state"]["running"].is_object());
+    containers.iter().find_map(|container| {
+        let reason = container["state"]["waiting"]["reason"]
+            .as_str()
+            .filter(|reason| CANNOT_START.contains(reason))?;
+        let state = if is_running {
+            HookState::Failed
+        } else {
+            HookState::CannotStart
+        };
+        Some((
+            state,
+            format!(
+                "{reason} for {}",
+                container["image"].as_str().or(container["name"].as_str())?
+            ),
+        ))
+    })
+}
