@@ -125,9 +125,10 @@ fn artifacts_lead_to_the_commit_that_they_were_made_from() {
         object(&kinds::ARTIFACT_GENERATOR, "split", generator, Value::Null),
         repository("all", json!({"name": "refs/heads/main"})),
     ];
+    // The Kustomization builds `./web` of the artifact.
     assert_eq!(
         place(&objects, Side::Source).unwrap().recipe.source.paths,
-        ["apps/web"]
+        ["apps/web/web", "apps/web"]
     );
 }
 

@@ -14,5 +14,13 @@ const COLUMNS: Column<TargetRow>[] = [
 
 export function CoverageTable({ rows }: { rows: TargetRow[] }) {
   const reported = rows.filter((row) => row.coverage);
-  return <Table label="Coverage" columns={COLUMNS} rows={reported} id={(row) => row.cluster} empty="No member has reported on it yet." />;
+  return (
+    <Table
+      label="Coverage"
+      columns={COLUMNS}
+      rows={reported}
+      id={(row) => row.cluster}
+      empty="No member has reported on it yet."
+    />
+  );
 }
