@@ -12,7 +12,7 @@ use crate::kinds::{APPLICATION, APPLICATION_SET, HELM_RELEASE, KUSTOMIZATION};
 use crate::lineage::parsed;
 use crate::{Origin, text};
 use regraft_model::build_options::Options;
-use regraft_model::deployer::Link;
+use regraft_model::deployer::{Link, RECORDED_FOLDER};
 use regraft_model::sources::{
     GitRef, MAIN, Source, has_secret, is_commit_id, is_plain_name, mount_point,
 };
@@ -139,6 +139,7 @@ impl<'a> Definition<'a> {
             kind if kind == APPLICATION.kind => self.application(read)?,
             kind if kind == HELM_RELEASE.kind => vec![self.release()?],
             kind if kind == KUSTOMIZATION.kind => vec![self.kustomization()?],
+            RECORDED_FOLDER => vec![Part::recorded(&self.object.0["spec"])?],
             _ => Vec::new(),
         };
         let has_unknown = self.object.0["spec"].to_string().contains("${");
@@ -176,6 +177,22 @@ impl<'a> Definition<'a> {
 }
 
 impl Part {
+    /// The build of a folder in a record of format 4.
+    fn recorded(folder: &Value) -> Result<Self, String> {
+        if let Some(why) = folder["unbuildable"].as_str() {
+            return Err(why.to_owned());
+        }
+        let options: Option<Options> = serde_json::from_value(folder["options"].clone())
+            .map_err(|error| format!("its recorded options are invalid: {error}"))?;
+        Ok(Self {
+            path: text(&folder["paths"][0]).to_owned(),
+            namespace: text(&folder["namespace"]).to_owned(),
+            options: options.unwrap_or_default(),
+            directory: (folder["isFlat"] == true).then_some(Value::Null),
+            ..Self::default()
+        })
+    }
+
     /// Builds a folder of a source. Returns the root of that source.
     fn mount(&mut self, source: Source, folder: &str) -> String {
         self.options.sources.named.insert(MAIN.to_owned(), source);

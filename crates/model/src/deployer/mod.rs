@@ -1,5 +1,9 @@
 //! Applications that Flux or Argo CD deploys. All of this is recorded since format 4.
 
+mod recorded;
+
+pub use recorded::RECORDED_FOLDER;
+
 use crate::apply::KindVersion;
 use crate::source::links::is_within;
 use crate::workload::{KINDS, REPLICA_SET};
@@ -45,12 +49,7 @@ pub struct Deployer {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_preview: bool,
     /// Each member reads it from the cluster. The state never has it, because inline values may be secret.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        serialize_with = "write_recipe",
-        deserialize_with = "read_recipe"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "recorded")]
     pub recipe: Option<Arc<Recipe>>,
 }
 
@@ -85,7 +84,6 @@ pub struct Recipe {
     /// The files that the parent applies; empty if this repository does not hold the definition.
     pub parent: Folder,
     /// First its own object, then each one that generates or applies the one before. Git defines all but the last.
-    #[serde(skip)]
     pub lineage: Vec<Link>,
     /// The URL and the branch, as the deployer names them.
     pub origin: (String, String),
@@ -96,7 +94,8 @@ pub struct Recipe {
 }
 
 /// One live object of a deployer. Its texts are JSON, and all recipes share them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "recorded::Link", into = "recorded::Link")]
 pub struct Link {
     /// Its name and the fields that decide a build.
     pub object: Arc<str>,
@@ -324,15 +323,4 @@ pub fn word_marks(text: &str) -> impl Iterator<Item = u32> {
         let fnv = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
         word.bytes().fold(0x811c_9dc5, fnv) & 0xf_ffff
     })
-}
-
-fn write_recipe<S: serde::Serializer>(
-    recipe: &Option<Arc<Recipe>>,
-    to: S,
-) -> Result<S::Ok, S::Error> {
-    recipe.as_deref().serialize(to)
-}
-
-fn read_recipe<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Arc<Recipe>>, D::Error> {
-    Ok(Option::deserialize(from)?.map(Arc::new))
 }
