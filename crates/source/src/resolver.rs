@@ -19,6 +19,8 @@ pub struct Resolver<'a> {
     fetcher: &'a Fetcher,
     indexes: BTreeMap<String, Result<Index, Error>>,
     resolved: BTreeMap<Upstream, Result<Pin, Error>>,
+    /// A chart that needs no second download if a range leads to it again.
+    pub(crate) stored: Option<Pin>,
 }
 
 /// What happens to the pins that a lock file has.
@@ -47,6 +49,7 @@ impl<'a> Resolver<'a> {
             fetcher,
             indexes: BTreeMap::new(),
             resolved: BTreeMap::new(),
+            stored: None,
         }
     }
 
@@ -130,6 +133,12 @@ impl<'a> Resolver<'a> {
                     .release(access, name, version)?
             }
         };
+        if let Some(pin) = self
+            .stored
+            .take_if(|pin| (&pin.url, &pin.version) == (&release.url, &release.version))
+        {
+            return Ok(pin);
+        }
         // The digests in an index are often stale, and Helm ignores them too.
         let bytes = chart::download(access, &release.url, release.digest.as_deref())?;
         let digest = digest_of(&bytes);

@@ -52,13 +52,15 @@ impl Fetcher {
             id: format!("pin-{}", digest_of(source.to_string().as_bytes())),
             kind: Kind::Pin(source.clone()),
         };
-        let stored = || -> Option<(Timestamp, Pin)> {
-            serde_json::from_slice(&std::fs::read(self.store().find(&download.id)?).ok()?).ok()
-        };
+        let stored = || self.stored_pin(&download.id);
         let is_fresh =
             |(at, _): &(Timestamp, Pin)| is_fixed(source) || self.now() < at.plus(REFRESH_AFTER);
         let fresh = self.get(&download, || stored().filter(is_fresh));
         Ok(fresh.or_else(|error| stored().ok_or(error))?.1)
+    }
+
+    pub(crate) fn stored_pin(&self, id: &str) -> Option<(Timestamp, Pin)> {
+        serde_json::from_slice(&std::fs::read(self.store().find(id)?).ok()?).ok()
     }
 
     pub(crate) fn store_pin(&self, id: &str, pin: &Pin) -> Result<(), Error> {
