@@ -25,7 +25,14 @@ const KNOWN: [&str; 13] = [
     "dependabot",
 ];
 /// How the subject of a commit with rendered manifests begins.
-const RENDERING_VERBS: [&str; 3] = ["render", "hydrate", "generate"];
+const RENDERING_VERBS: [&str; 6] = [
+    "render",
+    "rendered",
+    "hydrate",
+    "hydrated",
+    "generate",
+    "generated",
+];
 /// Words in the names of pipelines.
 const PIPELINE_WORDS: [&str; 7] = [
     "ci",
@@ -68,13 +75,6 @@ pub(crate) fn is_by_bot(commit: &Commit, policy: &Policy) -> bool {
 
 /// The commit of another branch from which a pipeline has rendered this one. A pipeline may keep its author.
 pub(super) fn rendered_from(commit: &Commit) -> Option<&str> {
-    let words = |text| {
-        str::split(text, |c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty())
-    };
-    let is_pipeline = |identity| {
-        words(name_and_mail(identity).0)
-            .any(|word| PIPELINE_WORDS.contains(&word.to_lowercase().as_str()))
-    };
     // The verb may follow a prefix such as `chore(prod):`.
     let mut first_words = commit
         .subject()
@@ -83,7 +83,7 @@ pub(super) fn rendered_from(commit: &Commit) -> Option<&str> {
     let says_so = first_words.any(|word| {
         RENDERING_VERBS
             .iter()
-            .any(|verb| word.to_lowercase().starts_with(verb))
+            .any(|verb| word.eq_ignore_ascii_case(verb))
     });
     let is_rendered = if commit.committer == commit.author || commit.committer == GITHUB {
         says_so || is_pipeline(&commit.author)
@@ -91,9 +91,22 @@ pub(super) fn rendered_from(commit: &Commit) -> Option<&str> {
         says_so && is_pipeline(&commit.committer)
     };
     let is_id = |word: &&str| {
-        (7..=40).contains(&word.len()) && word.bytes().all(|byte| byte.is_ascii_hexdigit())
+        let is_date = word.len() >= 8 && word.starts_with("20") && word.parse::<u64>().is_ok();
+        !is_date
+            && (7..=40).contains(&word.len())
+            && word.bytes().all(|byte| byte.is_ascii_hexdigit())
     };
     words(&commit.message).find(is_id).filter(|_| is_rendered)
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty())
+}
+
+fn is_pipeline(identity: &str) -> bool {
+    words(name_and_mail(identity).0)
+        .any(|word| PIPELINE_WORDS.contains(&word.to_lowercase().as_str()))
 }
 
 /// The parts of `Name <mail>`.
@@ -120,8 +133,13 @@ pub fn undone_by_bot<'h>(
         let after = undone_parts(&commit.tree);
         if before.iter().zip(&after).any(|(was, is)| *is && !was) {
             // A pipeline that renders the branch has also made the reverted commit.
-            let is_out_of_place =
-                rendered_from(commit).is_some() && plan.action.bot_release().is_none();
+            let is_same_pipeline = plan.action.bot_release().is_some_and(|release| {
+                release.author == super::author_name(commit)
+                    || [&commit.author, &commit.committer]
+                        .into_iter()
+                        .any(|identity| is_pipeline(identity))
+            });
+            let is_out_of_place = rendered_from(commit).is_some() && !is_same_pipeline;
             if is_out_of_place || !is_by_bot(commit, &application.policy) {
                 return None;
             }
@@ -155,6 +173,13 @@ mod tests {
                 false,
             ),
             ("alice", "alice", "Render the logo", false),
+            ("alice", "alice", "renderer: undo abc1234", false),
+            (
+                "Image Robot",
+                "Image Robot",
+                "Update web to 20270102",
+                false,
+            ),
         ] {
             let commit = Commit {
                 author: author.into(),

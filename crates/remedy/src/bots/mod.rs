@@ -44,16 +44,19 @@ pub(crate) fn release(case: &Case<'_>, revert: &Revert<'_>) -> Option<Box<BotRel
     let failed = versions::reverted(case, revert);
     let versions = failed.iter().map(ToString::to_string).collect();
     let earlier = earlier_reverts(case, revert, &versions);
-    let (edits, advice) = match authors::rendered_from(revert.suspects.first()?) {
+    let (edits, mut advice) = skip::edits_and_advice(case, revert, author, &failed);
+    if let Some(source) =
+        authors::rendered_from(revert.suspects.first()?).filter(|_| edits.is_empty())
+    {
         // A later run names a later commit, and the first one has the fault.
-        Some(source) => {
-            let first = earlier
-                .iter()
-                .find_map(|(_, plan)| plan.action.bot_release()?.advice.clone());
-            (Vec::new(), first.or_else(|| Some(format!("revert the source commit {source:.8}, from which a pipeline renders this branch"))))
-        }
-        None => skip::edits_and_advice(case, revert, author, &failed),
-    };
+        let first = earlier
+            .iter()
+            .find_map(|(_, plan)| plan.action.bot_release()?.advice.clone());
+        let own = format!(
+            "revert the source commit {source:.8}, from which a pipeline renders this branch"
+        );
+        advice = first.or(Some(own));
+    }
     Some(Box::new(BotRelease {
         author: quote(author),
         versions,
