@@ -33,6 +33,8 @@ type deployerOptions struct {
 	// Kustomization adds to that of the folder.
 	Kustomization *types.Kustomization `json:"kustomization"`
 	PostRenderers []kustomizeOptions   `json:"postRenderers"`
+	// MergesImages keeps the fields of a kustomization's image that the options leave out.
+	MergesImages bool `json:"mergesImages"`
 	// LacksVariables says that the deployer has more variables than the request.
 	LacksVariables bool `json:"lacksVariables"`
 	// Set is the spec of an ApplicationSet or a ResourceSet.

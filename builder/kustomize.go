@@ -227,6 +227,12 @@ func (o *overlay) changed(content []byte) ([]byte, error) {
 	}
 	for _, image := range o.options.Images {
 		isSame := func(it types.Image) bool { return it.Name == image.Name }
+		if at := slices.IndexFunc(k.Images, isSame); at >= 0 && deployer.MergesImages {
+			image.NewName = cmp.Or(image.NewName, k.Images[at].NewName)
+			if image.NewTag == "" && image.Digest == "" {
+				image.NewTag, image.Digest = k.Images[at].NewTag, k.Images[at].Digest
+			}
+		}
 		k.Images = append(slices.DeleteFunc(k.Images, isSame), image)
 	}
 	for _, component := range o.options.Components {

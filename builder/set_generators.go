@@ -48,7 +48,7 @@ func (s *set) generate(generator, outer record) (all []element) {
 		case kind == "merge":
 			all = s.merge(given, outer)
 		// The request marks the generators that read this branch.
-		case kind == "git" && given["isHere"] == true:
+		case kind == "git" && given["isHere"] == true && !s.readsOtherBranch(given, outer):
 			all = s.git(given, outer)
 		default:
 			s.isPartial, all = true, []element{{parameters: record{}, isPartial: true}}
@@ -63,6 +63,12 @@ func (s *set) generate(generator, outer record) (all []element) {
 	return slices.DeleteFunc(all, func(found element) bool {
 		return err == nil && !found.isPartial && !selector.Matches(labels.Set(flat(found.parameters)))
 	})
+}
+
+// readsOtherBranch says whether the outer parameters lead a Git generator away from the request's `branch`.
+func (s *set) readsOtherBranch(given, outer record) bool {
+	branch, read := s.spec.text("branch"), strings.TrimPrefix(s.text(given.text("revision"), outer), "refs/heads/")
+	return branch != "HEAD" && !slices.Contains([]string{"", "HEAD", branch}, read) && !strings.Contains(read, unknown)
 }
 
 // merge overrides the elements of the first generator with those of the others. An unknown key may equal any other.

@@ -33,7 +33,15 @@ func (p *pass) newSet() *set {
 	maps.Copy(functions, yamlWriters())
 	fromYAML := mustDecode[any]
 	maps.Copy(functions, template.FuncMap{"normalize": normalize, "slugify": slugify, "fromYaml": fromYAML, "fromYamlArray": fromYAML})
-	return &set{files: p.files, spec: p.asked.Deployer.Set, templates: template.New("").Funcs(functions)}
+	s, dig := &set{files: p.files, spec: p.asked.Deployer.Set}, functions["dig"].(func(...any) (any, error))
+	functions["dig"] = func(arguments ...any) (any, error) {
+		if s.isPartial && len(arguments) > 2 {
+			arguments[len(arguments)-2] = unknown
+		}
+		return dig(arguments...)
+	}
+	s.templates = template.New("").Funcs(functions)
+	return s
 }
 
 // objects reports any mistake in the set as one problem. The deployer's own status has the details.
@@ -114,6 +122,8 @@ func (s *set) fill(value any, parameters record) any {
 
 var (
 	action = regexp.MustCompile(`\{\{.*?\}\}`)
+	// blockEnd closes a condition or a loop.
+	blockEnd = regexp.MustCompile(`\{\{-?\s*end\b`)
 	// plainAction only names a parameter.
 	plainAction = regexp.MustCompile(`^\{\{\s*(\.?)([\w./\[\]-]+)\s*\}\}$`)
 )
@@ -151,7 +161,12 @@ func (s *set) isGo() bool { return s.spec["goTemplate"] == true }
 
 func (s *set) execute(text string, parameters map[string]any) (string, error) {
 	var filled strings.Builder
-	parsed, err := s.templates.New(text).Parse(text)
+	// A parameter that regraft lacks must not get a default. Only a condition may go without it.
+	missing := "missingkey=default"
+	if s.isPartial && !blockEnd.MatchString(text) {
+		missing = "missingkey=error"
+	}
+	parsed, err := s.templates.New(text).Option(missing).Parse(text)
 	if err == nil {
 		err = parsed.Execute(&filled, parameters)
 	}

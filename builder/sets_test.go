@@ -72,6 +72,24 @@ template: {metadata: {name: "{{ .values.stage }}"}}
 templatePatch: "{{ if .alias }}metadata: {name: {{ .alias }} }{{ end }}"`), "live\ntest")
 }
 
+func TestAnUnknownParameterGetsNoDefault(t *testing.T) {
+	check(t, generated(t, stages, `
+goTemplate: true
+generators: [{clusters: {}}]
+template: {metadata: {name: '{{ default "a" .name }}-{{ dig "metadata" "zone" "b" . }}'}}`), "${unknown}-${unknown}")
+}
+
+func TestAGeneratorReadsOnlyThisBranch(t *testing.T) {
+	check(t, generated(t, stages, `
+branch: main
+generators:
+- matrix:
+    generators:
+    - list: {elements: [{at: main}, {at: live}]}
+    - git: {isHere: true, revision: "{{at}}", files: [{path: apps/web/app.yaml}]}
+template: {metadata: {name: "{{at}}-{{tag}}"}}`), "main-0 apps/web/app.yaml\nlive-${unknown}")
+}
+
 func TestAResourceSetGivesEachObjectOnce(t *testing.T) {
 	check(t, generated(t, stages, `
 inputs: [{team: A b}, {team: c}]

@@ -105,15 +105,18 @@ impl Hub {
         self.units.get(key).map(|unit| &**unit)
     }
 
-    /// Who last changed a unit or its ApplicationSet, and that object; none if only deployers did.
+    /// Who last changed a unit or its ApplicationSet, that object, and its spec; none if only deployers did.
     #[must_use]
-    pub fn edited_by(&self, unit: &Unit) -> Option<(String, ObjectKey)> {
+    pub fn edited_by<'a>(&'a self, unit: &'a Unit) -> Option<(&'a str, ObjectKey, &'a str)> {
         let of_set = self.set_of(unit).and_then(|set| {
             let writer = set.0["metadata"][regraft_model::deployer::LAST_WRITER].as_str()?;
-            Some((writer.to_owned(), set.key()))
+            Some((writer, set.key(), &**self.texts.get(&set.key())?))
         });
-        let mut writers = std::iter::once((unit.writer.clone(), unit.key.clone())).chain(of_set);
-        writers.find(|(writer, _)| !crate::is_deployer(writer))
+        let own = (unit.writer.as_str(), unit.key.clone(), &*unit.spec.text);
+        [own]
+            .into_iter()
+            .chain(of_set)
+            .find(|(writer, ..)| !crate::is_deployer(writer))
     }
 
     pub(crate) fn set_of(&self, unit: &Unit) -> Option<&Object> {

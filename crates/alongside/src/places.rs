@@ -51,6 +51,19 @@ impl Hub {
             .collect()
     }
 
+    /// A text that changes when a unit gets a new commit. A generator of files names none, so its values count.
+    #[must_use]
+    pub fn release_mark(&self, unit: &Unit) -> Option<String> {
+        let generated = self
+            .definition(unit)
+            .filter(|place| place.running == Running::Head);
+        let commit = unit.commit().map(|commit| commit.0);
+        let marks = commit
+            .into_iter()
+            .chain(generated.and_then(|place| place.attempt));
+        marks.reduce(|commit, attempt| commit + &attempt)
+    }
+
     /// Since when a unit and its parents have applied nothing new; none if new values may be on their way to it.
     #[must_use]
     pub fn unchanged_since(&self, unit: &Unit) -> Option<Timestamp> {
@@ -68,6 +81,14 @@ impl Hub {
         let mut chain = self.chain(unit).into_iter();
         chain.try_fold(Timestamp::default(), |newest, unit| {
             Some(newest.max(applied_at(unit)?))
+        })
+    }
+
+    /// Whether an OCIRepository names the one version of a unit's chart.
+    #[must_use]
+    pub fn has_pinned_chart(&self, unit: &Unit) -> bool {
+        self.fetcher(unit).is_some_and(|source| {
+            source.kind() == OCI_REPOSITORY.kind && source.text("/spec/ref/semver").is_empty()
         })
     }
 

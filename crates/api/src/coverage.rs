@@ -3,10 +3,18 @@
 use regraft_model::deployer::{DeployerStatus, ObstacleKind};
 use regraft_model::finding::TargetStatus;
 use regraft_model::impact::{ImpactKind, VerifiedBy};
+use regraft_model::playbook::{Issue, Remedy};
 use regraft_model::{Application, Mode};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+
+const ADJUSTMENTS: [Remedy; 4] = [
+    Remedy::ScaleHorizontal,
+    Remedy::IncreaseMemoryLimit,
+    Remedy::IncreaseCpuLimit,
+    Remedy::RestartDeployment,
+];
 
 /// The coverage of one application in one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -49,8 +57,8 @@ impl Coverage {
         application: &Application,
         status: &TargetStatus,
     ) -> Self {
-        let suspension =
-            crate::waits::suspended(view, application).map(|suspension| suspension.why);
+        let suspension = crate::waits::suspended(view, application)
+            .map(|suspension| format!("resume it with {}", suspension.lifted_by));
         Self::of(application, status, suspension.as_deref())
     }
 
@@ -76,7 +84,7 @@ impl Coverage {
                 "let regraft see it; its status says what is missing",
             ),
             limit(!deployer.unread.is_empty(), Page, Page, &deployer.unread),
-            suspension.map(|why| (Page, Page, format!("run `regraft resume`: {why}"))),
+            suspension.map(|step| (Page, Page, step.to_owned())),
             limit(
                 application.mode == Mode::Observe,
                 Observe,
@@ -97,14 +105,14 @@ impl Coverage {
                 }),
             deployer.not_built.as_ref().map(|why| {
                 (
-                    Propose,
+                    Push,
                     Page,
                     format!("regraft cannot build it, because {why}"),
                 )
             }),
             deployer.mismatch.as_ref().map(|how| {
                 (
-                    Propose,
+                    Push,
                     Propose,
                     format!("put all of its values into Git: {how}"),
                 )
@@ -138,7 +146,8 @@ impl Coverage {
                 "set its mode to `auto` once `regraft report` calls that safe",
             ),
         ];
-        let limits = || limits.iter().flatten();
+        let chosen = chosen_limits(application, status);
+        let limits = || limits.iter().flatten().chain(&chosen);
         let notices = [("pods", pods), ("requests", requests), ("logs", logs)].into_iter();
         Self {
             notices: notices
@@ -156,6 +165,49 @@ impl Coverage {
                 .unwrap_or_default(),
         }
     }
+}
+
+/// The limits that people have set with a Playbook and with boundaries.
+fn chosen_limits(application: &Application, status: &TargetStatus) -> Vec<Limit> {
+    let limit = |name: String, most, allows: &dyn Fn(&Remedy) -> bool| {
+        let level = |remedies: &[Remedy]| {
+            if remedies.iter().any(allows) {
+                most
+            } else {
+                RepairLevel::Page
+            }
+        };
+        let (reverts, adjusts) = (level(&[Remedy::RollbackDeployment]), level(&ADJUSTMENTS));
+        (reverts.min(adjusts) < RepairLevel::Push)
+            .then(|| (reverts, adjusts, format!("allow more in the {name}")))
+    };
+    let playbook = &application.policy.playbook;
+    let has_rule = |remedy: &Remedy| {
+        Issue::ALL
+            .iter()
+            .flat_map(|issue| playbook.rules_for(*issue))
+            .any(|rule| rule.action == *remedy)
+    };
+    let of_boundaries = status.boundaries.iter().filter_map(|(name, boundary)| {
+        let most = if boundary.critical {
+            RepairLevel::Propose
+        } else {
+            RepairLevel::Push
+        };
+        limit(format!("Boundary {name}"), most, &|remedy| {
+            boundary
+                .allow
+                .as_ref()
+                .is_none_or(|allowed| allowed.contains(remedy))
+        })
+    });
+    of_boundaries
+        .chain(limit(
+            format!("Playbook {}", playbook.name),
+            RepairLevel::Push,
+            &has_rule,
+        ))
+        .collect()
 }
 
 impl fmt::Display for Coverage {
@@ -226,7 +278,7 @@ mod tests {
         check(
             Mode::Auto,
             not_built,
-            ("proposes reverts; pages for scaling", "plugin"),
+            ("pushes reverts; pages for scaling", "plugin"),
         );
         check(
             Mode::Propose,

@@ -67,6 +67,8 @@ pub(crate) struct Rollout<'a> {
     pub(crate) hook: Option<&'a StuckHook>,
     /// regraft is looking for a release to go back to.
     pub(crate) awaits_history: bool,
+    /// Another tool has begun the release, and has not changed a workload yet.
+    pub(crate) awaits_write: bool,
 }
 
 /// A hook of another tool's release that has not succeeded.
@@ -76,9 +78,11 @@ pub(crate) struct StuckHook {
     pub(crate) key: ObjectKey,
     pub(crate) live: ObjectKey,
     pub(crate) state: HookState,
-    /// Empty while it runs.
+    /// Empty while it runs, and the deployer waits for it.
     pub(crate) cause: String,
     pub(crate) since: Timestamp,
+    /// When it first failed in this release.
+    pub(crate) failed_at: Option<Timestamp>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

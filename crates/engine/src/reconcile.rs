@@ -57,8 +57,18 @@ impl TargetParts {
         if target.reads_logs && self.logs.follow(target, &status, rollout, out) {
             return None;
         }
-        status.lacks_logs =
-            self.logs.is_forbidden && target.state.supports(crate::Feature::Coverage);
+        if target.state.supports(crate::Feature::Coverage) {
+            status.lacks_logs = self.logs.is_forbidden;
+            if let Some((application, files)) = target.application().zip(target.rendered())
+                && let Some(effective) = target.sources.effective.get(&application.repository)
+            {
+                status.boundaries = regraft_remedy::boundaries_around(
+                    &effective.fleet,
+                    application,
+                    files.inputs.keys(),
+                );
+            }
+        }
         self.operate.operate(target, &before, &mut status, out);
         self.assess.update_status(target, &before, &mut status, out);
         Some(status)

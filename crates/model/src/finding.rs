@@ -321,6 +321,9 @@ pub struct TargetStatus {
     /// Whether the cluster refused the last read of its logs; since format 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_logs: bool,
+    /// `allow` and `critical` of the boundaries around its workloads, by their names; since format 5.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub boundaries: BTreeMap<String, Box<crate::boundary::Boundary>>,
     /// The other installations that have its objects; since format 5.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub held_by: BTreeSet<String>,

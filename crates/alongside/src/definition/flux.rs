@@ -32,6 +32,7 @@ impl Definition<'_> {
         part.add(json!({
             "lacksVariables": lacks_variables || spec["postBuild"]["substituteStrategy"] == "Always",
             "ignoresMissing": spec["ignoreMissingComponents"],
+            "mergesImages": !items(&spec["images"]).is_empty(),
             "kustomization": without_empty(json!({"namePrefix": spec["namePrefix"], "nameSuffix": spec["nameSuffix"]})),
         }));
         Ok(part)

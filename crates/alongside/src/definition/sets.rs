@@ -23,6 +23,7 @@ impl Definition<'_> {
             kind if kind == APPLICATION_SET.kind => {
                 let mut spec = spec()?;
                 self.mark_generators(&mut spec);
+                spec["branch"] = json!(self.origin.reference);
                 Some(spec)
             }
             kind if kind == RESOURCE_SET.kind => {

@@ -15,8 +15,7 @@ use regraft_alongside::{Hub, News, Origin, Settings, Unit, application_name};
 use regraft_model::deployer::{Deployer, Recipe, Side};
 use regraft_model::source::links::resolved;
 use regraft_model::{
-    Application, ApplicationName, BranchName, ClusterName, Location, Mode, ObjectKey, Revision,
-    TargetKey,
+    Application, ApplicationName, BranchName, ClusterName, Location, Mode, ObjectKey, TargetKey,
 };
 use regraft_state::command::Command;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -24,8 +23,8 @@ use std::sync::Arc;
 
 /// Most applications of one command, so that it stays well below 1 MiB.
 const MAX_RECORDED: usize = 100;
-/// Commits of deployers that are remembered, so that each causes one poll.
-const MAX_SEEN_COMMITS: usize = 256;
+/// Releases of deployers that are remembered, so that each causes one poll.
+const MAX_SEEN_RELEASES: usize = 256;
 
 /// Finds the applications of other tools.
 #[derive(Debug, Default)]
@@ -35,7 +34,7 @@ pub(crate) struct Discovery {
     /// The recorded target of each unit, by its hub.
     targets: BTreeMap<ClusterName, BTreeMap<ObjectKey, TargetKey>>,
     remotes: Remotes,
-    seen_commits: VecDeque<Revision>,
+    seen_releases: VecDeque<String>,
     /// The warnings of the last survey, which are not logged again.
     warnings: BTreeSet<(String, String)>,
 }
@@ -49,7 +48,7 @@ struct Survey<'a> {
 }
 
 impl Discovery {
-    /// Queues the targets that a hub's event affects. A deployer that has a new commit also makes regraft poll.
+    /// Queues the targets that a hub's event affects. A deployer that has a new release also makes regraft poll.
     pub(crate) fn hear(
         &mut self,
         (cluster, hub): (&ClusterName, &Hub),
@@ -68,16 +67,19 @@ impl Discovery {
             .filter_map(|key| targets.get_key_value(key))
         {
             out.queue.targets.insert(target.clone());
-            let commit = hub
-                .unit(key)
-                .and_then(Unit::commit)
-                .filter(|commit| !self.seen_commits.contains(commit));
-            if let Some((commit, application)) =
-                commit.zip(sources.application(&target.application))
-            {
-                self.seen_commits.push_front(commit);
-                self.seen_commits.truncate(MAX_SEEN_COMMITS);
-                sources.pushed(&application.repository.clone(), out);
+            let unit = hub.unit(key);
+            let deployer = sources
+                .application(&target.application)
+                .and_then(|application| application.deployer.as_ref());
+            let release = unit
+                .and_then(|unit| hub.release_mark(unit))
+                .filter(|mark| !self.seen_releases.contains(mark));
+            if let Some((release, deployer)) = release.zip(deployer) {
+                self.seen_releases.push_front(release);
+                self.seen_releases.truncate(MAX_SEEN_RELEASES);
+                for remote in deployer.remotes.clone().values() {
+                    sources.pushed(&remote.name, out);
+                }
             }
         }
     }
@@ -356,7 +358,7 @@ fn recipe(
     if let Some(observed) = cache.observed.get(destination) {
         recipe.kube_version.clone_from(&observed.deployed.version);
     }
-    recipe.workloads = inventory(unit, cache.observed.get(destination))
+    recipe.workloads = inventory(unit, None, cache.observed.get(destination))
         .into_iter()
         .filter(is_blamable)
         .collect();

@@ -11,6 +11,7 @@ use super::scene::Scene;
 use super::settling::{Disagreement, Settling};
 use super::stuck_pods::unblock;
 use super::templates::{Cause, Templates, Unexplained};
+use super::values::{hash, mismatch};
 use super::verified_files::VerifiedFiles;
 use crate::deployed::{Observed, Rollout, SyncResult};
 use crate::fleet::Rendered;
@@ -42,6 +43,8 @@ pub(crate) struct Follower {
     previous: PreviousSearch,
     /// The version from a range with which the deployer last changed a workload.
     chosen_version: String,
+    /// The hash of the spec that a person had written by then.
+    edited_spec: Option<u64>,
     release: Release,
 }
 
@@ -90,7 +93,9 @@ impl Follower {
                 .settle(&scene, known, self.unexplained(&scene, is_unread).as_ref());
         if !written.is_empty() {
             self.release.progress = self.release.progress.max(Progress::Written);
-            self.note_version(&scene);
+            // A hook that came before this write has succeeded after all.
+            self.release.hook.take_if(|_| scene.unit.hook().is_none());
+            self.note_inputs(&scene);
         }
         let is_stale = !written.is_empty()
             || known.is_none_or(|known| !known.watched.iter().flatten().eq(&scene.inventory));
@@ -154,6 +159,7 @@ impl Follower {
             rolled_back: self.release.rolled_back.as_ref(),
             hook: self.release.hook.as_deref(),
             awaits_history: self.previous.is_running,
+            awaits_write: self.repository.is_some() && self.release.progress == Progress::Unwritten,
             ..rollout
         }
     }
@@ -169,7 +175,7 @@ impl Follower {
                     .reported()
                     .and_then(|status| status.deployer.as_ref());
                 self.templates.settle(scene, None, None);
-                self.note_version(scene);
+                self.note_inputs(scene);
                 self.templates.changes = reported
                     .map(|known| known.changes.clone())
                     .unwrap_or_default();
@@ -177,12 +183,16 @@ impl Follower {
         }
     }
 
-    fn note_version(&mut self, scene: &Scene<'_>) {
+    fn note_inputs(&mut self, scene: &Scene<'_>) {
         scene
             .unit
             .chosen_version()
             .unwrap_or_default()
             .clone_into(&mut self.chosen_version);
+        self.edited_spec = scene
+            .hub
+            .edited_by(scene.unit)
+            .map(|(.., spec)| hash(&spec));
     }
 
     /// The files that run, if they are new, and whether they have still to be read.
@@ -311,7 +321,11 @@ impl Follower {
     fn unexplained(&self, scene: &Scene<'_>, is_unread: bool) -> Option<Unexplained> {
         let (unit, tool) = (scene.unit, scene.unit.tool);
         self.revision.current.as_ref()?;
-        let (author, is_untraced) = match scene.hub.edited_by(unit) {
+        let edit = scene
+            .hub
+            .edited_by(unit)
+            .filter(|(.., spec)| self.edited_spec != Some(hash(spec)));
+        let (author, is_untraced) = match edit {
             _ if is_unread => (
                 format!(
                     "{tool} with a commit that regraft cannot read ({})",
@@ -319,11 +333,10 @@ impl Follower {
                 ),
                 true,
             ),
-            Some((writer, object)) => (format!("{writer}, through {object}"), false),
-            None => match unit
-                .chosen_version()
-                .filter(|version| *version != self.chosen_version)
-            {
+            Some((writer, object, _)) => (format!("{writer}, through {object}"), false),
+            None => match unit.chosen_version().filter(|version| {
+                *version != self.chosen_version && !scene.hub.has_pinned_chart(unit)
+            }) {
                 Some(version) => (
                     format!("{tool} with version {version}, from a range of versions"),
                     false,
@@ -387,7 +400,7 @@ impl Follower {
                         .and_then(|status| status.deployer.as_ref());
                     scene.place().is_some_and(|place| place.attempt.is_none())
                         && known.is_some_and(|known| known.mismatch.is_none())
-                        && super::values::mismatch(scene, rendered).is_some()
+                        && mismatch(scene, rendered).is_some()
                 }
             }
     }

@@ -4,8 +4,10 @@ use super::scene::Scene;
 use crate::deployed::{HookState, StuckHook};
 use crate::fleet::Rendered;
 use regraft_alongside::Phase;
+use regraft_detect::is_live;
 use regraft_model::deployer::Tool;
 use regraft_model::{Object, ObjectKey};
+use serde_json::Value;
 
 /// A container that waits for one of these has not run.
 const CANNOT_START: [&str; 4] = [
@@ -15,7 +17,7 @@ const CANNOT_START: [&str; 4] = [
     "CreateContainerConfigError",
 ];
 
-/// The hook that stops the files that run. A failure holds through the deployer's retries.
+/// The hook that stops the files that run. A failure holds between the deployer's retries.
 pub(super) fn follow(
     scene: &Scene<'_>,
     running: &Rendered,
@@ -28,15 +30,22 @@ pub(super) fn follow(
                 && (reported.is_some() || *scene.unit.phase() != Phase::Applied)
         });
     };
-    Some(match known.filter(|known| known.key == now.key) {
-        Some(known) if known.state == HookState::Failed && now.state == HookState::Running => known,
-        Some(known) if (known.state == HookState::Running) == (now.state == HookState::Running) => {
-            StuckHook {
-                since: known.since,
-                ..now
-            }
+    let Some(known) = known.filter(|known| known.key == now.key) else {
+        return Some(now);
+    };
+    let failed_at = known.failed_at.or(now.failed_at);
+    let since = match (known.state, now.state) {
+        (HookState::Failed, HookState::Running) if !is_at_work(scene, &now.live) => {
+            return Some(known);
         }
-        _ => now,
+        (HookState::Running, HookState::Running) => known.since,
+        (_, HookState::Running) => now.since,
+        _ => failed_at?,
+    };
+    Some(StuckHook {
+        since,
+        failed_at,
+        ..now
     })
 }
 
@@ -66,6 +75,8 @@ fn observe(scene: &Scene<'_>, running: &Rendered) -> Option<StuckHook> {
         (Tool::Flux, None) => return None,
     };
     let (state, cause) = match failure {
+        // Helm's timeout does not end a migration.
+        Some(failure) if is_at_work(scene, &live) => (HookState::Running, failure.to_owned()),
         Some(failure) => (HookState::Failed, failure.to_owned()),
         None => trouble(scene, &live).unwrap_or((HookState::Running, String::new())),
     };
@@ -82,6 +93,7 @@ fn observe(scene: &Scene<'_>, running: &Rendered) -> Option<StuckHook> {
         state,
         cause,
         since: scene.target.now,
+        failed_at: (state != HookState::Running).then_some(scene.target.now),
     })
 }
 
@@ -97,24 +109,37 @@ fn unfinished(scene: &Scene<'_>, running: &Rendered) -> Option<ObjectKey> {
         .find(|key| scene.observed.live.get(key).is_some_and(is_active))
 }
 
+/// The statuses of a hook's containers.
+fn containers<'a>(scene: &Scene<'a>, hook: &'a Object) -> Vec<&'a Value> {
+    let pods = scene.observed.view_of(hook).pods.into_iter().chain([hook]);
+    let lists = pods.filter(|pod| is_live(pod)).flat_map(|pod| {
+        ["/status/initContainerStatuses", "/status/containerStatuses"].map(|list| pod.list(list))
+    });
+    lists.flatten().collect()
+}
+
+fn any_runs(containers: &[&Value]) -> bool {
+    containers
+        .iter()
+        .any(|container| container["state"]["running"].is_object())
+}
+
+/// Whether a hook does its work, or has done it.
+fn is_at_work(scene: &Scene<'_>, hook: &ObjectKey) -> bool {
+    scene.observed.live.get(hook).is_some_and(|live| {
+        live.number("/status/succeeded") > Some(0)
+            || (any_runs(&containers(scene, live)) && trouble(scene, hook).is_none())
+    })
+}
+
 /// Why the pods of a running hook do not get on.
 fn trouble(scene: &Scene<'_>, hook: &ObjectKey) -> Option<(HookState, String)> {
-    let live = scene.observed.live.get(hook)?;
-    let pods = scene.observed.view_of(live).pods.into_iter().chain([live]);
-    let containers = pods.flat_map(|pod| {
-        pod.list("/status/initContainerStatuses")
-            .iter()
-            .chain(pod.list("/status/containerStatuses"))
-    });
-    let containers = Vec::from_iter(containers);
-    let is_running = containers
-        .iter()
-        .any(|container| container["state"]["running"].is_object());
+    let containers = containers(scene, scene.observed.live.get(hook)?);
     containers.iter().find_map(|container| {
         let reason = container["state"]["waiting"]["reason"]
             .as_str()
             .filter(|reason| CANNOT_START.contains(reason))?;
-        let state = if is_running {
+        let state = if any_runs(&containers) {
             HookState::Failed
         } else {
             HookState::CannotStart

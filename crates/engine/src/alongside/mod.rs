@@ -28,3 +28,4 @@ mod verified_files;
 
 pub(crate) use discovery::Discovery;
 pub(crate) use follower::{Followed, Follower};
+pub(crate) use scene::custom_resources;

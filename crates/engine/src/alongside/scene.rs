@@ -2,8 +2,8 @@
 
 use crate::cache::{Connection, ObservedCluster};
 use crate::deployed::sync_status;
-use crate::{Facts, Target};
-use regraft_alongside::{Allowed, Hub, Place, Settings, Signing, Unit};
+use crate::{Facts, Rendered, Target};
+use regraft_alongside::{Allowed, Hub, Place, Settings, Signing, Unit, kinds};
 use regraft_model::deployer::{Deployer, Obstacle, Side};
 use regraft_model::finding::{SyncState, SyncStatus};
 use regraft_model::{Application, ObjectKey, SyncReason};
@@ -66,7 +66,7 @@ impl<'a> Scene<'a> {
         let unit = hub
             .unit(object)
             .ok_or_else(|| unknown("Leaving", format!("{object} is gone")))?;
-        let mut inventory = inventory(unit, Some(observed));
+        let mut inventory = inventory(unit, target.rendered(), Some(observed));
         inventory.retain(|key| observed.sees_operated(key).is_none_or(|seen| seen.is_ok()));
         if let Some(gap) = observed.deployed_cache_gap(&inventory) {
             return Err(unknown(
@@ -89,11 +89,11 @@ impl<'a> Scene<'a> {
 
     /// Why regraft cannot see one of its custom resources that has pods.
     pub(super) fn unseen(&self) -> Option<String> {
-        self.unit.custom_resources().iter().find_map(|key| {
-            let gap = self.observed.sees_operated(key)?.err()?;
+        custom_resources(self.unit, self.target.rendered()).find_map(|key| {
+            let own = || Some(self.observed.sees_operated(key)?.err()?.message);
+            let why = self.observed.unseen_link(key).or_else(own)?;
             Some(format!(
-                "regraft verifies nothing while it cannot see the pods of {key}: {}",
-                gap.message
+                "regraft verifies nothing while it cannot see the pods of {key}: {why}"
             ))
         })
     }
@@ -124,12 +124,15 @@ impl<'a> Scene<'a> {
 }
 
 /// A status may list an object late, or never.
-pub(super) fn inventory(unit: &Unit, destination: Option<&ObservedCluster>) -> BTreeSet<ObjectKey> {
+pub(super) fn inventory(
+    unit: &Unit,
+    files: Option<&Rendered>,
+    destination: Option<&ObservedCluster>,
+) -> BTreeSet<ObjectKey> {
     let labelled = destination
         .into_iter()
         .flat_map(|observed| observed.deployed.labelled_for(&unit.key));
-    let custom = unit.custom_resources().iter();
-    let operated = custom.filter(|key| {
+    let operated = custom_resources(unit, files).filter(|key| {
         destination.is_some_and(|observed| observed.deployed.operated_kind(key).is_some())
     });
     unit.inventory()
@@ -138,6 +141,21 @@ pub(super) fn inventory(unit: &Unit, destination: Option<&ObservedCluster>) -> B
         .chain(operated)
         .cloned()
         .collect()
+}
+
+/// helm-controller before 1.5 lists no objects, so those of the build count.
+pub(crate) fn custom_resources<'a>(
+    unit: &'a Unit,
+    files: Option<&'a Rendered>,
+) -> impl Iterator<Item = &'a ObjectKey> {
+    let listed = unit.custom_resources();
+    let files = files.filter(|_| {
+        unit.key.kind == "HelmRelease" && listed.is_empty() && unit.inventory().is_empty()
+    });
+    let built = files.into_iter().flat_map(|files| files.digests.keys());
+    listed
+        .iter()
+        .chain(built.filter(|key| kinds::is_custom(key)))
 }
 
 /// Whether a commit that changes this object can be blamed for its failure.

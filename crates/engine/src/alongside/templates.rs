@@ -19,6 +19,14 @@ const MAX_MARKS: usize = 48;
 const MAX_IMAGES: usize = 4;
 /// Longest text of a change, in bytes.
 const MAX_TEXT_BYTES: usize = 300;
+/// The field managers of programs in which people edit live objects. Lens has the second.
+const DASHBOARDS: [&str; 5] = [
+    "argocd-server",
+    "node-fetch",
+    "headlamp",
+    "rancher",
+    "dashboard",
+];
 
 /// The last settled form of each workload and Service.
 #[derive(Debug, Default)]
@@ -69,6 +77,7 @@ impl Known {
             .and_then(|status| status.verified_inputs.get(&key.to_string()));
         if !self.has_committed_inputs
             || is_client(writer(live))
+            || DASHBOARDS.contains(&writer(live))
             || verified == files.digests.get(&key)
         {
             return false;

@@ -3,6 +3,7 @@
 use super::scene::Scene;
 use crate::fleet::Rendered;
 use regraft_alongside::definition::fits;
+use regraft_model::deployer::Tool;
 use regraft_model::workload::ROLLOUT;
 use regraft_model::{Object, quantity};
 use serde_json::Value;
@@ -21,6 +22,13 @@ pub(super) fn mismatch(scene: &Scene<'_>, files: &Rendered) -> Option<String> {
     if let Some(key) = running.find(|key| !files.digests.contains_key(key)) {
         return Some(format!("the build lacks {key}"));
     }
+    if let Some(built) = files
+        .objects
+        .iter()
+        .find(|built| has_hidden_replicas(scene, built))
+    {
+        return Some(format!("{} has more replicas than the build", built.key()));
+    }
     files
         .objects
         .iter()
@@ -32,6 +40,25 @@ pub(super) fn mismatch(scene: &Scene<'_>, files: &Rendered) -> Option<String> {
                 "{key} runs with another `{}` than the build has",
                 path.trim_start_matches('/')
             ))
+        })
+}
+
+/// Flux may take a count from a Secret. A raise of the built one would then remove pods.
+fn has_hidden_replicas(scene: &Scene<'_>, built: &Object) -> bool {
+    let is_counted =
+        scene.unit.tool == Tool::Flux && (built.rolls_out_pods() || built.group() == "autoscaling");
+    let key = is_counted
+        .then(|| built.key())
+        .filter(|key| !scene.observed.scaled.contains(key));
+    key.and_then(|key| scene.observed.live.get(&key))
+        .is_some_and(|live| {
+            ["/spec/replicas", "/spec/minReplicas", "/spec/maxReplicas"]
+                .iter()
+                .any(|field| {
+                    built
+                        .number(field)
+                        .is_some_and(|count| live.number(field) > Some(count))
+                })
         })
 }
 

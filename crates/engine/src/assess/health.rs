@@ -325,6 +325,10 @@ impl HealthContext<'_> {
             learns_late: self.application.deployer.is_some(),
             is_unsent: !self.is_settled && !self.rollout.is_applying,
             fails_since: held.iter().map(|held| held.since).min(),
+            class: held
+                .iter()
+                .max_by_key(|held| held.since)
+                .map(|held| held.symptom.class),
             is_only_unready: held
                 .iter()
                 .all(|held| held.symptom.class == FailureClass::NotReady),

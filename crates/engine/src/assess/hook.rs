@@ -9,13 +9,17 @@ use regraft_model::text::truncate;
 use regraft_model::{Evidence, FailureClass, Finding, ObjectKey, Symptom, Trouble};
 
 impl HealthContext<'_> {
-    /// Returns the hook, if it fails. A failing workload says more, so then the hook gets no finding.
+    /// Returns the hook, if it fails. A workload that fails since this release says more, so then the hook gets no finding.
     pub(super) fn check_hook(&self, status: &mut TargetStatus) -> Option<ObjectKey> {
         let (hook, policy) = (
             self.rollout.hook.filter(|_| self.is_settled)?,
             &self.application.policy,
         );
         let (wait, outcome) = match hook.state {
+            HookState::Running if !hook.cause.is_empty() => (
+                policy.confirm_for,
+                format!("has not ended in time: {}", hook.cause),
+            ),
             HookState::Running if self.now < hook.since.plus(policy.rollout_wait) => return None,
             HookState::Running => (
                 policy.rollout_wait,
@@ -24,7 +28,12 @@ impl HealthContext<'_> {
             HookState::CannotStart => (policy.confirm_for, format!("cannot start: {}", hook.cause)),
             HookState::Failed => (policy.confirm_for, format!("has failed: {}", hook.cause)),
         };
-        if !status.findings.is_empty() {
+        let applied_at = status.applied.as_ref().map(|applied| applied.at);
+        if status
+            .findings
+            .iter()
+            .any(|finding| Some(finding.since) >= applied_at)
+        {
             return Some(hook.key.clone());
         }
         let inputs = self.rendered.digests.get(&hook.key);

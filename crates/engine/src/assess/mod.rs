@@ -124,6 +124,7 @@ impl Assessor {
             .as_ref()
             .and_then(|observed| observed.well_since);
         verified::follow_deployer(target, before, result.observed, &mut status);
+        verified::renew_digests(target, &mut status);
         if result.in_sync_with.is_some() && result.unfinished.is_none() {
             note_release(target, &mut status);
         }
@@ -160,7 +161,9 @@ impl Assessor {
             status.traffic.services = traffic::services(target, before, &status);
         }
         if target.state.supports(Feature::Onsets) {
-            changes::note_effect(target, &mut status);
+            if !rollout.awaits_write {
+                changes::note_effect(target, &mut status);
+            }
             status.traffic.routes = routes::routes(target, before, &status);
         }
         if !status.is_seen() && !before.is_seen() && target.reported().is_some() {

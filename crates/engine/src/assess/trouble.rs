@@ -13,7 +13,7 @@ use crate::small_map::SmallMap;
 use regraft_detect::{Runs, WorkloadView};
 use regraft_model::apply::PodToReplace;
 use regraft_model::finding::AppliedInputs;
-use regraft_model::{Object, ObjectKey, Seconds, Timestamp, Trouble};
+use regraft_model::{FailureClass, Object, ObjectKey, Seconds, Timestamp, Trouble};
 
 /// The kubelet's longest back-off, with a margin. A container that has not restarted by then never will.
 const RESTART_WITHIN: Seconds = Seconds(330);
@@ -42,8 +42,8 @@ struct Tracked {
     well_since: Option<Timestamp>,
     /// Whether its trouble began under these inputs, with nothing but lost readiness, in pods that see new settings as they run.
     began_unready: bool,
-    /// How many inputs in a row have failed, and the time when the last of them came.
-    failed_releases: (u8, Timestamp),
+    /// How many inputs in a row have failed in the same way, the time when the last of them came, and that way.
+    failed_releases: (u8, Timestamp, Option<FailureClass>),
     /// The containers and the revision at the last observation, if regraft learns of new inputs only after they run.
     last_seen: Option<(Runs, Option<AppliedInputs>)>,
 }
@@ -72,6 +72,8 @@ pub(super) struct SeenWorkload<'a> {
     pub(super) learns_late: bool,
     /// Since when it fails, if it does.
     pub(super) fails_since: Option<Timestamp>,
+    /// Its newest failure.
+    pub(super) class: Option<FailureClass>,
     /// Whether nothing fails but readiness.
     pub(super) is_only_unready: bool,
     /// Whether a controller has found that `wanted` fails.
@@ -97,7 +99,7 @@ impl Workloads {
         } else {
             None
         };
-        let (count, counted_at) = known.failed_releases;
+        let (count, counted_at, class) = known.failed_releases;
         if seen.is_healthy {
             known.failed_releases = Default::default();
         } else if counted_at != known.changed_at
@@ -105,7 +107,8 @@ impl Workloads {
             && !seen.is_only_unready
             && known.fails_since_change(seen)
         {
-            known.failed_releases = (count.saturating_add(1), known.changed_at);
+            let count = if class == seen.class { count } else { 0 };
+            known.failed_releases = (count.saturating_add(1), known.changed_at, seen.class);
         }
         match (trouble, seen.fails_since) {
             (Some(trouble), _) if known.fails_with_new_inputs(seen, &trouble) => {
@@ -148,7 +151,7 @@ impl Workloads {
             .get(seen.key)
             .zip(trouble)
             .is_some_and(|(known, trouble)| {
-                let (count, counted_at) = known.failed_releases;
+                let (count, counted_at, _) = known.failed_releases;
                 count >= FAILED_RELEASES
                     && counted_at == known.changed_at
                     && seen.now >= trouble.since.plus(seen.quiet)

@@ -75,6 +75,22 @@ pub(super) fn verify_revision(
     None
 }
 
+/// Gives verified files the digests of this release of regraft. An older one may have counted fewer inputs.
+pub(super) fn renew_digests(target: Target<'_>, status: &mut TargetStatus) {
+    let verified = status.verified.as_ref().map(|verified| &verified.tree);
+    let Some(files) = target
+        .rendered()
+        .filter(|files| verified == Some(&files.tree))
+    else {
+        return;
+    };
+    for (key, digest) in files.inputs.iter() {
+        if let Some(known) = status.verified_inputs.get_mut(&key.to_string()) {
+            known.clone_from(digest);
+        }
+    }
+}
+
 /// Whether measured requests pass through a target's workloads or routes.
 fn evidence(target: Target<'_>, status: &TargetStatus) -> VerifiedBy {
     let is_reached = |name: &String| {

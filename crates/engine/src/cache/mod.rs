@@ -84,7 +84,7 @@ impl Cache {
             listed.extend(entries.map(|(key, api_version)| (api_version, &key.kind)));
             kinds.extend(state.operation_kinds(target));
             kinds.extend(
-                self.operated_kinds(state, target)
+                self.operated_kinds(state, sources, target)
                     .into_iter()
                     .flatten()
                     .cloned(),
@@ -100,11 +100,12 @@ impl Cache {
     }
 
     /// The kinds among another tool's custom resources for which an operator runs pods.
-    fn operated_kinds(
-        &self,
+    fn operated_kinds<'a>(
+        &'a self,
         state: &MemberState,
+        sources: &'a Sources,
         target: &TargetKey,
-    ) -> Option<impl Iterator<Item = &KindVersion>> {
+    ) -> Option<impl Iterator<Item = &'a KindVersion>> {
         let deployer = state
             .discovered
             .applications
@@ -118,8 +119,7 @@ impl Cache {
             .unit(&deployer.object)?;
         let deployed = &self.observed.get(&target.cluster)?.deployed;
         Some(
-            unit.custom_resources()
-                .iter()
+            crate::alongside::custom_resources(unit, sources.rendered.of(target))
                 .filter_map(|key| deployed.operated_kind(key)),
         )
     }

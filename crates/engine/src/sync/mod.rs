@@ -97,6 +97,7 @@ impl Syncer {
         Rollout {
             hook: None,
             awaits_history: false,
+            awaits_write: false,
             unsent: &self.unsent,
             is_applying: self.in_flight.is_some(),
             rolled_back: None,

@@ -40,6 +40,20 @@ fn a_setting_that_crashes_the_next_start_is_to_blame() {
     assert_eq!(shop.changes(), [Change::Changed]);
 }
 
+#[test]
+fn a_digest_of_an_older_regraft_is_no_change() {
+    let mut shop = Shop::verified();
+    let mut status = Box::new(shop.status());
+    for digest in status.verified_inputs.values_mut() {
+        *digest = "0".repeat(digest.len());
+    }
+    shop.replicate(&regraft_state::command::Command::Report { status });
+    shop.wait(5);
+    shop.crash("1");
+    shop.wait(5);
+    assert_eq!(shop.changes(), [Change::Unchanged]);
+}
+
 /// The files with a value of the setting.
 type Settings = fn(u32) -> String;
 

@@ -18,6 +18,8 @@ use std::sync::Arc;
 pub const NOT_BUILT: &str = "NotBuilt";
 /// Reason of a stand-in's second warning: a download has failed, and a later one may succeed.
 pub const NOT_DOWNLOADED: &str = "NotDownloaded";
+/// The annotation of built pod templates that has the digest of the Secrets with their chart's values.
+pub const SECRET_VALUES: &str = "regraft.dev/secret-values";
 /// Key in the cached `metadata` of a deployer's object: the field manager that changed its spec last.
 pub const LAST_WRITER: &str = "lastWriter";
 

@@ -180,6 +180,17 @@ impl Team<'_> {
         );
     }
 
+    /// The output of a command that succeeds.
+    #[track_caller]
+    pub(crate) fn regraft(&self, arguments: &[&str]) -> String {
+        self.world
+            .regraft
+            .as_ref()
+            .unwrap()
+            .regraft(arguments)
+            .unwrap()
+    }
+
     pub(crate) fn is_by_hand(&self) -> bool {
         self.world.regraft.is_none()
     }

@@ -33,6 +33,7 @@ pub(crate) const PLAYS: &[Play] = &[
         a_release_that_failed_before_the_first_start_gets_a_proposal,
     ),
 ];
+pub(crate) const FLUX: &[Play] = &[("outlasting-hook", a_hook_that_never_ends_is_paged)];
 const VALUES: &str = "chart/values.yaml";
 
 fn kubectl(team: &Team<'_>, command: &str) {
@@ -202,9 +203,8 @@ fn three_bad_releases_in_a_row_are_reverted(team: &Team<'_>) {
     team.write_deployment(MANIFEST);
     team.install_folder("app");
     team.expect_verified();
-    let regraft = team.world.regraft.as_ref().unwrap();
     // On a busy machine, a push may take longer than `confirmFor`.
-    regraft.regraft(&["suspend", team.name]).unwrap();
+    team.regraft(&["suspend", team.name]);
     let pushes = [
         (GOOD, "crash-1"),
         ("crash-1", "crash-2"),
@@ -221,7 +221,7 @@ fn three_bad_releases_in_a_row_are_reverted(team: &Team<'_>) {
         });
         pushed
     });
-    regraft.regraft(&["resume", team.name]).unwrap();
+    team.regraft(&["resume", team.name]);
     assert_eq!(
         team.expect_proved(&Value::Null)["plan"]["suspects"],
         json!(pushes)

@@ -73,6 +73,7 @@ fn published_charts_hooks_and_operators_are_healed() {
         Deployer::Flux,
         &[
             causes::PLAYS,
+            causes::FLUX,
             published::PLAYS,
             published::FLUX,
             generators::FLUX,

@@ -44,6 +44,16 @@ pub(crate) fn scaled(name: &str) -> Option<(String, u64)> {
     ))
 }
 
+/// Whether a write deletes the first pod of a case's StatefulSet, as `deletePod` allows.
+pub(crate) fn unblocks(write: &str) -> bool {
+    let pod = write
+        .strip_prefix("delete pods ")
+        .and_then(|pod| pod.strip_suffix("-0")?.split_once('/'));
+    pod.is_some_and(|(name, set)| {
+        case(name).is_some_and(|case| case["workload"] == format!("StatefulSet/{set}"))
+    })
+}
+
 fn case(name: &str) -> Option<&'static Value> {
     CASES.as_ref()?.1.iter().find(|case| case["name"] == name)
 }

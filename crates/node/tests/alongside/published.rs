@@ -20,6 +20,8 @@ pub(crate) const PLAYS: &[Play] = &[
     ),
     ("umbrella", a_locked_dependency_is_reverted_in_both_files),
     ("scaled-base", a_remote_base_is_scaled_and_reverted),
+    ("git-base", the_tag_of_a_base_in_git_is_reverted),
+    ("inline-secret", a_value_outside_git_stays_in_the_member),
     (
         "not-allowed",
         a_chart_from_elsewhere_is_not_downloaded_and_its_bot_gets_a_skip,
@@ -38,6 +40,11 @@ pub(crate) const FLUX: &[Play] = &[
     (
         "scaled-from",
         values_in_a_config_map_are_scaled_despite_a_secret_and_a_post_renderer,
+    ),
+    ("scaled-secret", a_count_in_a_secret_is_not_overridden),
+    (
+        "secret-values",
+        the_revert_of_a_secret_with_values_is_proposed,
     ),
     (
         "overridden",
@@ -128,12 +135,11 @@ pub(crate) fn expect_restored(
     let texts = || Vec::from_iter(files.iter().map(|file| team.read(file)));
     let before = texts();
     let culprit = team.push_as(author, "Update the service", files, change);
-    assert_eq!(
-        team.expect_proved(previous)["plan"]["suspects"],
-        json!([culprit])
-    );
+    let incident = team.expect_proved(previous);
+    assert_eq!(incident["plan"]["suspects"], json!([culprit]));
     assert_eq!(texts(), before);
     team.wait_for_good_pods();
+    team.regraft(&["replay", incident["id"].as_str().unwrap()]);
 }
 
 #[track_caller]
@@ -248,7 +254,6 @@ fn a_locked_dependency_is_reverted_in_both_files(team: &Team<'_>) {
     );
 }
 
-/// The file on the chart server needs no credentials, which a deployer would lack for a remote base.
 fn a_remote_base_is_scaled_and_reverted(team: &Team<'_>) {
     for tag in [GOOD, CRASHING] {
         team.world.charts.serve_file(
@@ -272,6 +277,81 @@ fn a_remote_base_is_scaled_and_reverted(team: &Team<'_>) {
         &[file],
         (GOOD, CRASHING),
     );
+}
+
+fn the_tag_of_a_base_in_git_is_reverted(team: &Team<'_>) {
+    let (server, file) = (&team.world.public_git, "app/kustomization.yaml");
+    let base = server
+        .work_clone(&regraft_testbed::Author::named("Bob"))
+        .unwrap();
+    base.write("base/kustomization.yaml", "resources: [web.yaml]\n")
+        .unwrap();
+    for tag in [GOOD, CRASHING] {
+        base.write("base/web.yaml", &alongside::deployment(team.name, tag))
+            .unwrap();
+        base.commit(tag).unwrap();
+        base.push().unwrap();
+        server.repository().git(["tag", tag, "main"]).unwrap();
+    }
+    team.write(
+        file,
+        &format!("resources:\n  - {}//base?ref={GOOD}\n", server.url()),
+    );
+    team.install_folder("app");
+    expect_restored(team, &Value::Null, "alice", &[file], (GOOD, CRASHING));
+}
+
+fn a_value_outside_git_stays_in_the_member(team: &Team<'_>) {
+    const VALUE: &str = "only-in-the-cluster";
+    team.write_chart(&team.repository, GOOD);
+    let values = json!({"licence": VALUE});
+    if team.is_flux() {
+        let mut release = flux::helm_release(team.folder("chart"), team.name);
+        release["spec"]["values"] = values;
+        release["spec"]["upgrade"] = json!({"timeout": "30s"});
+        team.install(&[
+            flux::git_repository(team.name, &team.repository.url),
+            release,
+        ]);
+    } else {
+        let mut release = application(team, "chart");
+        release["spec"]["source"]["helm"] = json!({"valuesObject": values});
+        team.install(&[release]);
+    }
+    expect_restored(
+        team,
+        &Value::Null,
+        "alice",
+        &["chart/values.yaml"],
+        (GOOD, CRASHING),
+    );
+    let (incident, backup) = (
+        team.next_incident(&Value::Null),
+        team.world.dir.path().join("backup"),
+    );
+    team.regraft(&["backup", backup.to_str().unwrap()]);
+    let member = team
+        .world
+        .regraft
+        .as_ref()
+        .unwrap()
+        .members()
+        .next()
+        .unwrap();
+    let read = |path: &std::path::Path| {
+        String::from_utf8_lossy(&std::fs::read(path).unwrap()).into_owned()
+    };
+    for text in [
+        read(&backup),
+        read(member.log()),
+        team.regraft(&["describe", "application", team.name, "-o", "json"]),
+        team.regraft(&["replay", incident["id"].as_str().unwrap(), "-o", "json"]),
+    ] {
+        assert!(
+            text.contains(team.name) && !text.contains(VALUE),
+            "{text:.2000}"
+        );
+    }
 }
 
 fn a_chart_from_elsewhere_is_not_downloaded_and_its_bot_gets_a_skip(team: &Team<'_>) {
@@ -313,6 +393,10 @@ fn a_new_chart_in_a_range_is_paged(team: &Team<'_>) {
         &json!({}),
     ));
     team.expect_verified();
+    // A boundary covers this application.
+    team.expect_listed(team.name, |listed| {
+        listed["coverage"]["reverts"] == "propose" && listed["coverage"]["adjusts"] == "page"
+    });
     publish(team, &team.world.charts, &["1.1.0"]);
     if team.is_flux() {
         team.client.refresh("HelmRepository", team.name).unwrap();
@@ -324,11 +408,19 @@ fn a_new_chart_in_a_range_is_paged(team: &Team<'_>) {
 }
 
 fn the_options_of_kustomize_give_what_runs(team: &Team<'_>) {
-    team.write(MANIFEST, &alongside::deployment(team.name, "${TAG}"));
-    team.write("app/kustomization.yaml", "resources: [deployment.yaml]\n");
     let mut options = json!({"namePrefix": "eu-", "nameSuffix": "-a", "components": ["../absent"], "ignoreMissingComponents": true});
     let file = if team.is_flux() {
         let mut child = flux::kustomization(team.folder("app"), team.name);
+        let image = alongside::image(team.name, "").replace(':', "");
+        team.write(
+            MANIFEST,
+            &alongside::deployment(team.name, "latest").replace(&image, "web"),
+        );
+        team.write(
+            "app/kustomization.yaml",
+            "resources: [deployment.yaml]\nimages: [{name: web, newTag: '${TAG}'}]\n",
+        );
+        options["images"] = json!([{"name": "web", "newName": image}]);
         options["commonMetadata"] = json!({"labels": {"team": "shop"}});
         options["postBuild"] =
             json!({"substituteFrom": [{"kind": "ConfigMap", "name": team.name}]});
@@ -345,6 +437,7 @@ fn the_options_of_kustomize_give_what_runs(team: &Team<'_>) {
         "releases/settings.yaml"
     } else {
         team.write(MANIFEST, &alongside::deployment(team.name, "latest"));
+        team.write("app/kustomization.yaml", "resources: [deployment.yaml]\n");
         let mut child = application(team, "app");
         options["commonLabels"] = json!({"application": "$ARGOCD_APP_NAME"});
         options["replicas"] = json!([{"name": team.name, "count": "2"}]);
@@ -362,13 +455,14 @@ fn a_values_file_is_scaled_and_renovate_skips_its_anchored_tag(team: &Team<'_>) 
         .unwrap()
         .remove("source")
         .unwrap();
-    chart["helm"] = json!({"valueFiles": [format!("$values/{file}"), "$values/absent.yaml"], "ignoreMissingValueFiles": true});
+    chart["helm"] = json!({"valueFiles": ["$values/values/common.yaml", format!("$values/{file}"), "$values/absent.yaml"], "ignoreMissingValueFiles": true});
     child["spec"]["sources"] =
         json!([chart, {"repoURL": team.repository.url, "targetRevision": "HEAD", "ref": "values"}]);
     team.write(
         file,
         &format!("shared: &image\n  tag: {GOOD}\nimage: *image\n"),
     );
+    team.write("values/common.yaml", "server: {instances: {replicas: 1}}\n");
     configure_renovate(team);
     team.install_child(child);
     expect_restored(
@@ -426,6 +520,37 @@ fn a_build_that_differs_from_the_cluster_proves_nothing(team: &Team<'_>) {
     let guards = incident["plan"]["guards"].to_string();
     assert!(
         incident["phase"] == "Proposed" && guards.contains("another `containers/main/image`"),
+        "{incident}"
+    );
+}
+
+fn a_count_in_a_secret_is_not_overridden(team: &Team<'_>) {
+    let mut child = published(team, &json!({}));
+    child["spec"]["valuesFrom"] =
+        json!([create_secret(team, "server: {instances: {replicas: 3}}")]);
+    team.install_child(child);
+    team.expect_verified();
+    team.expect_listed(team.name, |listed| {
+        listed["coverage"]["adjusts"] == "propose"
+    });
+    assert_eq!(
+        team.repository.bare.head().unwrap(),
+        team.repository.person.head().unwrap()
+    );
+}
+
+fn the_revert_of_a_secret_with_values_is_proposed(team: &Team<'_>) {
+    let (mut child, file) = (published(team, &json!({})), "releases/secret.yaml");
+    let metadata = config_map(team, &Value::Null)["metadata"].take();
+    team.write_yaml(file, &json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"values.yaml": "store: disk"}}));
+    child["spec"]["valuesFrom"] = json!([{"kind": "Secret", "name": team.name}]);
+    team.install_child(child);
+    team.expect_verified();
+    team.push_as("alice", "Use another store", &[file], ("disk", "broken"));
+    let incident = team.next_incident(&Value::Null);
+    let guards = incident["plan"]["guards"].to_string();
+    assert!(
+        incident["phase"] == "Proposed" && guards.contains("the Secret with the values"),
         "{incident}"
     );
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use regraft_testbed::alongside::{self, Deployer, Remote, Site, isolation};
 use regraft_testbed::charts::ChartServer;
+use regraft_testbed::git::{GitServer, HttpOptions};
 use regraft_testbed::{AuditMark, Chain, Installation, Stopwatch, TestDir};
 use serde_json::{Value, json};
 
@@ -35,6 +36,8 @@ pub(crate) struct World {
     pub(crate) regraft: Option<Installation>,
     pub(crate) site: Site,
     pub(crate) charts: ChartServer,
+    /// Needs no credentials, which a deployer would lack for a remote base.
+    pub(crate) public_git: GitServer,
     /// Asking costs a process, so all plays share the last answer.
     lists: Mutex<Option<(Stopwatch, Value)>>,
     pub(crate) dir: TestDir,
@@ -61,7 +64,9 @@ pub(crate) fn play(deployer: Deployer, plays: &[Play]) {
             for plane in [&world.site.plane, &world.remote().plane] {
                 let writes = alongside::forbidden_writes(plane, AuditMark::default());
                 let mut writes = writes.unwrap();
-                writes.retain(|write| write != "delete pods stuck-pod/stuck-pod-1");
+                writes.retain(|write| {
+                    write != "delete pods stuck-pod/stuck-pod-1" && !crate::public::unblocks(write)
+                });
                 assert_eq!(writes, [""; 0]);
             }
         });
@@ -103,7 +108,9 @@ impl World {
         site.start_extensions().unwrap();
         site.remote = Some(Remote::start(dir.path(), site.client()).unwrap());
         let charts = ChartServer::start().unwrap();
-        site.sources = vec![charts.http_url(), charts.oci_url()];
+        let public_git =
+            GitServer::http(&dir.path().join("public"), HttpOptions::default()).unwrap();
+        site.sources = vec![charts.http_url(), charts.oci_url(), public_git.url()];
         let (mut rules, schedules) = schedules(plays);
         let others = json!([
             {"names": ["reloader", "restarter"], "mode": "auto", "policy": "thorough"},
@@ -122,12 +129,14 @@ impl World {
             + &slow
             + &hasty
             + &thorough
+            + "---\n{apiVersion: regraft.dev/v1alpha1, kind: Boundary, metadata: {name: range}, spec: {namespaces: [range], critical: true, allow: [rollback_deployment]}}\n"
             + &schedules;
         let has_member = std::env::var_os("REGRAFT_BY_HAND").is_none();
         Self {
             regraft: has_member.then(|| site.start_healer(&rules.into(), &policies).unwrap()),
             site,
             charts,
+            public_git,
             lists: Mutex::default(),
             dir,
         }

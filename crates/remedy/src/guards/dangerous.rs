@@ -6,6 +6,7 @@ use crate::case::Case;
 use crate::pipeline::Change;
 use crate::revert::{Changes, Revert};
 use regraft_model::config::CONFIG_FOLDER;
+use regraft_model::deployer::SECRET_VALUES;
 use regraft_model::plan::{Action, Answer, Footprint};
 use regraft_model::workload::Pods;
 use regraft_model::{Guard, GuardResult, Object, ObjectKey};
@@ -101,6 +102,9 @@ fn danger(changes: &Changes, key: &ObjectKey) -> Option<String> {
         (_, None) if is_regenerated(changes, key) => return None,
         (_, None) => return Some(format!("deletes {key}")),
         (None, _) => "creates",
+        (Some(before), Some(after)) if secret_values(before) != secret_values(after) => {
+            return Some(format!("changes the Secret with the values of {key}"));
+        }
         (Some(before), Some(after)) if differ_only_in_description(before, after) => return None,
         _ => "changes",
     };
@@ -111,6 +115,10 @@ fn danger(changes: &Changes, key: &ObjectKey) -> Option<String> {
         _ => key.workload_kind().pods == Pods::Ordinal && volume_templates_differ(changes, key),
     };
     is_sensitive.then(|| format!("{verb} {key}"))
+}
+
+fn secret_values(workload: &Object) -> Option<&str> {
+    workload.0["spec"]["template"]["metadata"]["annotations"][SECRET_VALUES].as_str()
 }
 
 /// Whether a ConfigMap only gets another hash in its name: that is how kustomize changes a generated one.

@@ -16,6 +16,7 @@ mod shared;
 mod veto;
 
 pub(crate) use approval::{has_rights, is_approved, needs_person};
+pub use boundaries::boundaries_around;
 pub(crate) use boundaries::{also_changed, is_protected, within_caps};
 pub(crate) use dangerous::dangers;
 pub use deployer::{CHANGED_OUTSIDE_GIT, HOOK_FAILED};

@@ -72,12 +72,16 @@ fn set_one(
         .and_then(|plan| removals(tip, change, plan))
         .unwrap_or_default();
     hidden_change(case, (tip, done), change, &removals)?;
+    let mentions = mentions::guesses(application, tip, change).into_iter();
+    let (in_base, own) =
+        mentions.partition(|(path, _)| super::chart_values::is_base(application, tip, path));
     let guesses = [
         removals,
-        mentions::guesses(application, tip, change),
+        own,
         found
             .map(|manifest| overrides::guesses(application, tip, change, manifest))
             .unwrap_or_default(),
+        in_base,
     ];
     let edits = guesses.into_iter().flat_map(|all| {
         all.into_iter()

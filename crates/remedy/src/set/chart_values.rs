@@ -3,6 +3,7 @@
 use super::built::Guess;
 use super::mentions::{is_hinted, short_name};
 use super::overrides::Document;
+use regraft_model::deployer::Tool;
 use regraft_model::field::Step;
 use regraft_model::plan::Adjustment;
 use regraft_model::source::is_manifest_name;
@@ -68,6 +69,31 @@ pub(super) fn among_values<'a>(
     guesses
 }
 
+/// Whether another file overrides the values of this one. Clusters that regraft does not watch may share it.
+pub(super) fn is_base(application: &Application, tip: &SourceTree, path: &str) -> bool {
+    let is_flux = application
+        .deployer
+        .as_ref()
+        .is_some_and(|deployer| deployer.tool == Tool::Flux);
+    let parent = application
+        .recipe()
+        .map_or(&[][..], |recipe| &recipe.parent.paths);
+    tip.chart_values.iter().any(|chart| {
+        match chart
+            .files
+            .iter()
+            .rfind(|file| tip.files.contains_key(*file))
+        {
+            Some(last) => {
+                last != path
+                    && (path.ends_with("/values.yaml")
+                        || chart.files.iter().any(|file| file == path))
+            }
+            None => is_flux && !parent.is_empty() && !parent.iter().any(|own| is_within(path, own)),
+        }
+    })
+}
+
 /// `known` has values, each with the key above them.
 fn likely_keys(change: &Adjustment, known: Vec<(Vec<&str>, &Value)>) -> Vec<Vec<Step>> {
     let field = change
@@ -78,6 +104,15 @@ fn likely_keys(change: &Adjustment, known: Vec<(Vec<&str>, &Value)>) -> Vec<Vec<
         .unwrap_or_default();
     let mut keys = Vec::new();
     for (mut key, values) in known {
+        // The library chart of bjw-s lists no defaults for its workloads.
+        for (name, _) in values["controllers"].as_object().into_iter().flatten() {
+            let below: &[&str] = match &*field {
+                "replicas" => &[],
+                _ if change.from.is_null() => &["pod", "annotations"],
+                _ => continue,
+            };
+            keys.push([&key[..], &["controllers", name], below, &[&field]].concat());
+        }
         collect(values, &mut key, (change, &field), &mut keys);
     }
     let (component, name) = (short_name(change), change.object.name.replace('-', ""));
@@ -192,7 +227,10 @@ fn values_paths(document: &Value, unit: &str) -> Vec<Vec<Step>> {
             .into_iter()
             .map(move |path| [above.clone(), path].concat())
     };
-    match document["kind"].as_str() {
+    match document["kind"]
+        .as_str()
+        .filter(|_| document["apiVersion"].is_string())
+    {
         None => vec![Vec::new()],
         // kustomize may add to a name, and a template may fill it in.
         Some("HelmRelease" | "Application")

@@ -9,6 +9,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Most kinds of operators in one cluster. Each may cost a watch.
 const MAX_OPERATED_KINDS: usize = 256;
+/// The group and kind of an object in Git, and those of a link on the way to its pods.
+const LINKS: [[(&str, &str); 2]; 3] = [
+    [
+        ("kafka.strimzi.io", "Kafka"),
+        ("core.strimzi.io", "StrimziPodSet"),
+    ],
+    [
+        ("serving.knative.dev", "Service"),
+        ("serving.knative.dev", "Configuration"),
+    ],
+    [
+        ("serving.knative.dev", "Service"),
+        ("serving.knative.dev", "Revision"),
+    ],
+];
 
 /// Indexes of other tools' objects.
 #[derive(Debug, Default)]
@@ -77,10 +92,11 @@ impl DeployedObjects {
     pub(super) fn note_operator(&mut self, object: &Object) {
         let stays = match object.kind() {
             "Pod" => matches!(object.text("/spec/restartPolicy"), "" | "Always"),
-            // A custom resource may be a link between a workload and the object in Git.
             _ => {
                 object.workload_kind().is_long_running()
-                    || ["StrimziPodSet", "Configuration"].contains(&object.kind())
+                    || LINKS
+                        .iter()
+                        .any(|[_, link]| *link == (object.group(), object.kind()))
             }
         };
         let owner = stays.then(|| object.parent_key()).flatten();
@@ -134,6 +150,16 @@ impl ObservedCluster {
                 .cache_gap(&BTreeSet::from([kind.clone()]))
                 .map_or(Ok(()), Err),
         )
+    }
+
+    /// The right that regraft lacks on the way from a custom resource to its pods.
+    pub(crate) fn unseen_link(&self, key: &ObjectKey) -> Option<String> {
+        let mut own = LINKS
+            .iter()
+            .filter(|[top, _]| *top == (&*key.group, &*key.kind));
+        let [_, (group, kind)] =
+            own.find(|[_, (group, kind)]| !self.foreign.is_seen(group, kind))?;
+        Some(format!("grant `list` and `watch` on {kind}.{group}"))
     }
 
     /// Why the cache is incomplete or stale for an application with these objects. Labels may bring it objects of any kind.

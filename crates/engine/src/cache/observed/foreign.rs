@@ -108,7 +108,7 @@ impl Foreign {
         own.map(|(_, object)| object)
     }
 
-    fn is_seen(&self, group: &str, kind: &str) -> bool {
+    pub(super) fn is_seen(&self, group: &str, kind: &str) -> bool {
         let mut unseen = self.unseen.iter();
         !unseen.any(|name| name.0 == group && name.1 == kind)
     }

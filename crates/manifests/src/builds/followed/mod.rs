@@ -17,7 +17,7 @@ pub(super) use parent::Parents;
 use super::Builds;
 use parent::Defined;
 use regraft_alongside::{definition, digest, kinds};
-use regraft_model::deployer::{ChartValues, Recipe};
+use regraft_model::deployer::{ChartValues, Recipe, SECRET_VALUES};
 use regraft_model::source::{Built, FileMode};
 use regraft_model::{
     Application, BlobId, Location, Object, Revision, SourceFile, SourceTree, TreeId,
@@ -186,11 +186,7 @@ impl<'a> Reading<'a> {
                 .as_ref()
                 .zip(object.0.pointer_mut("/spec/template/metadata"))
             {
-                add_entries(
-                    pods,
-                    "annotations",
-                    &json!({"regraft.dev/secret-values": digest}),
-                );
+                add_entries(pods, "annotations", &json!({SECRET_VALUES: digest}));
             }
         }
         Ok(output)

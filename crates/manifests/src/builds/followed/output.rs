@@ -115,7 +115,8 @@ impl Reading<'_> {
                     .any(|(name, _)| wanted.contains(&name.as_str()))
             };
             let (sources, helm) = (&mut part.options.sources, &mut part.options.helm);
-            let mut is_chart = has(&["Chart.yaml"]) || !helm.values_files.is_empty();
+            let mut is_chart =
+                has(&["Chart.yaml"]) || !helm.values_files.is_empty() || !helm.values.is_empty();
             if let Some(Source::Chart { name, version, .. }) = sources.named.get_mut(MAIN) {
                 (is_chart, *version) = (
                     true,
@@ -248,7 +249,7 @@ impl Reading<'_> {
         })
     }
 
-    fn check(&self, problems: &[Problem]) -> Result<(), Stop> {
+    pub(super) fn check(&self, problems: &[Problem]) -> Result<(), Stop> {
         let is_error = |problem: &&Problem| {
             problem.severity == Severity::Error || problem.reason == "NotChecked"
         };

@@ -136,6 +136,9 @@ impl Reading<'_> {
         let (defined, paths) = (self.definition(level)?, &self.recipe.lineage[level].paths);
         let mut parent = if let Some(set) = defined.definition.set() {
             let (Output { objects, files, .. }, problems) = self.generate(&set)?;
+            if let Err(Stop::Failed(error)) = self.check(&problems) {
+                return Err(error);
+            }
             let failure = problems
                 .first()
                 .map(|problem| format!("its templates fail with {}", problem.reason));
@@ -267,13 +270,15 @@ impl Parent {
                 .then(|| "regraft cannot tell which object of its parent defines it".to_owned())
         });
         if let Some((own, own_files)) = found.first().cloned() {
+            let written = own.namespace().to_owned();
+            let beside = |key: &ObjectKey| {
+                self.named(key).into_iter().find(|(other, _)| {
+                    ["", &written].contains(&other.namespace())
+                        || definition::fits(other.namespace(), &key.namespace)
+                })
+            };
             definition.set_object(own);
-            let others = Vec::from_iter(
-                definition
-                    .references()
-                    .iter()
-                    .filter_map(|key| self.named(key).into_iter().next()),
-            );
+            let others = Vec::from_iter(definition.references().iter().filter_map(beside));
             let secrets = others
                 .iter()
                 .filter(|(object, _)| object.kind() == "Secret" && key.kind == "HelmRelease");

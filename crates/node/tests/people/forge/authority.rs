@@ -58,7 +58,8 @@ fn only_the_authority_in_the_file_vouches_for_a_forge() {
     ] {
         let forge = json!({"kind": "gitea", "tokenFile": "token", "caFile": ca});
         let repository = json!({"name": "fleet", "url": format!("{url}/acme/fleet.git"), "branch": "main", "forge": forge});
-        let config = json!({"member": {"id": 1}, "cluster": "home", "dataDir": "data", "repositories": [repository]});
+        let config = json!({"member": {"id": 1}, "cluster": "home", "dataDir": "data", "repositories": [repository],
+            "alongside": {"git": [{"url": format!("{url}/teams"), "forge": forge}]}, "clusters": [{"name": "home", "kubeconfig": "token"}]});
         write("regraft.yaml", &config.to_string());
         let mut command = Command::new(env!("CARGO_BIN_EXE_regraft"));
         command.args(["forge", "test", "--config", "regraft.yaml", "-o", "json"]);
@@ -66,6 +67,7 @@ fn only_the_authority_in_the_file_vouches_for_a_forge() {
         let tested: Value =
             serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
         assert_eq!(output.status.success(), works, "{tested}");
+        assert_eq!(tested[1]["works"], works, "{tested}");
         assert!(
             works
                 || tested[0]["message"]

@@ -13,7 +13,8 @@ use crate::case::{Case, Stop};
 use reach::{Reach, of_keys, reach_of, reach_of_repair};
 use regraft_model::boundary::Boundary;
 use regraft_model::plan::{Action, Answer};
-use regraft_model::{Edit, Guard, GuardResult, ObjectKey, Remedy, Seconds};
+use regraft_model::{Application, Edit, Fleet, Guard, GuardResult, ObjectKey, Remedy, Seconds};
+use std::collections::BTreeMap;
 
 const DAY: Seconds = Seconds(24 * 3600);
 /// Most boundaries that a message names.
@@ -104,6 +105,27 @@ pub(crate) fn is_protected(case: &Case<'_>, path: &str, object: &ObjectKey) -> b
             (boundary.critical && !failing.is_within(boundary))
                 || forbids(boundary, Remedy::RollbackDeployment).is_some()
         })
+}
+
+/// `allow` and `critical` of the boundaries that limit the repairs of these workloads.
+pub fn boundaries_around<'k>(
+    fleet: &Fleet,
+    application: &Application,
+    workloads: impl Iterator<Item = &'k ObjectKey>,
+) -> BTreeMap<String, Box<Boundary>> {
+    let reach = std::cell::LazyCell::new(|| of_keys(application, workloads.cloned().collect()));
+    let limiting = fleet.boundaries.iter().filter(|(_, boundary)| {
+        (boundary.critical || boundary.allow.is_some()) && reach.is_within(boundary)
+    });
+    let limits = |boundary: &Boundary| Boundary {
+        allow: boundary.allow.clone(),
+        critical: boundary.critical,
+        ..Boundary::default()
+    };
+    limiting
+        .take(MAX_NAMED)
+        .map(|(name, boundary)| (name.clone(), Box::new(limits(boundary))))
+        .collect()
 }
 
 fn covering<'a>(case: &Case<'a>, reach: &[Reach<'_>]) -> Vec<(&'a String, &'a Boundary)> {
