@@ -22,7 +22,7 @@ const DEFAULT_POLICY: &str = "default";
 
 /// Reads the configuration of a repository. Omits each object with a problem, and the objects that refer to it.
 pub fn configuration(repository: &RepositoryName, files: &SourceTree) -> (Fleet, Vec<Problem>) {
-    let (fleet, _, problems) = with_policies(repository, files);
+    let (fleet, _, problems) = read(repository, files, &[]);
     (fleet, problems)
 }
 
@@ -30,10 +30,19 @@ pub fn configuration(repository: &RepositoryName, files: &SourceTree) -> (Fleet,
 pub type Policies =
     std::collections::BTreeMap<String, (regraft_model::Policy, Option<regraft_model::Mode>)>;
 
-/// The same, with all Policies.
+/// Reads the policy file for the applications of Flux and Argo CD, which no file lists.
 pub fn with_policies(
     repository: &RepositoryName,
     files: &SourceTree,
+) -> (Fleet, Policies, Vec<Problem>) {
+    read(repository, files, &["Application"])
+}
+
+/// A boundary may name any object of the `unlisted` kinds.
+fn read(
+    repository: &RepositoryName,
+    files: &SourceTree,
+    unlisted: &[&str],
 ) -> (Fleet, Policies, Vec<Problem>) {
     let (documents, mut problems) = folder::read(files);
     let mut drafts = Vec::new();
@@ -82,7 +91,7 @@ pub fn with_policies(
     let is_written = |name: &str| names.taken.contains_key(&("Application", name));
     problems.extend(check_dependencies(&mut fleet, is_written));
     problems.extend(check_duties(&mut fleet));
-    fleet.boundaries = healing::boundaries(&drafts, &names, &mut problems);
+    fleet.boundaries = healing::boundaries(&drafts, &names, unlisted, &mut problems);
     fleet.runbooks = healing::runbooks(&drafts, &mut problems);
     operations(&drafts, files, &mut fleet, &mut problems);
     problems.sort();

@@ -77,13 +77,14 @@ pub(super) fn runbooks(
 pub(super) fn boundaries(
     drafts: &[Draft<'_>],
     names: &Names<'_>,
+    unlisted: &[&str],
     problems: &mut Vec<Problem>,
 ) -> BTreeMap<String, Boundary> {
     let mut boundaries = BTreeMap::new();
     for draft in drafts.iter().filter(|draft| draft.kind == "Boundary") {
         let read = draft.read(problems, |reader, spec| {
             boundary(reader, spec, |reader, kind, name, at| {
-                if !names.taken.contains_key(&(kind, name)) {
+                if !unlisted.contains(&kind) && !names.taken.contains_key(&(kind, name)) {
                     names.unknown(reader, kind, name, at);
                 }
             })
