@@ -219,7 +219,7 @@ impl fmt::Display for Coverage {
             RepairLevel::Push => "pushes",
         };
         match self.notices.join(", ").as_str() {
-            "" => write!(f, "sees no pods")?,
+            "" => return write!(f, "sees no pods"),
             notices => write!(f, "notices {notices}")?,
         }
         write!(f, "; {} reverts", verb(self.reverts))?;

@@ -7,6 +7,7 @@ use crate::error::Error;
 use crate::resolver::Resolver;
 use crate::store::Store;
 use crate::{git, locked};
+use regraft_model::sources::Source;
 use regraft_model::{RepositoryName, Timestamp};
 use regraft_repo::{Hanging, Remote, Tree, Verifier, pinned_tree};
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +54,8 @@ struct Shared {
     /// File names by digest: they suffice to see that a former build still holds.
     listed: Mutex<BTreeMap<String, Arc<BTreeSet<String>>>>,
     hanging: Mutex<BTreeMap<String, Hanging>>,
+    /// One source of each URL that a build without a lock file has asked for.
+    asked: Mutex<BTreeMap<String, Source>>,
 }
 
 impl Fetcher {
@@ -65,6 +68,7 @@ impl Fetcher {
             downloads: Mutex::default(),
             listed: Mutex::default(),
             hanging: Mutex::default(),
+            asked: Mutex::default(),
         }))
     }
 
@@ -72,6 +76,21 @@ impl Fetcher {
     #[must_use]
     pub fn progress(&self) -> u64 {
         locked(&self.0.downloads).progress(self.now())
+    }
+
+    /// One source of each URL that the applications of other tools have needed.
+    #[must_use]
+    pub fn asked(&self) -> BTreeMap<String, Source> {
+        locked(&self.0.asked).clone()
+    }
+
+    pub(crate) fn note_asked(&self, source: &Source) {
+        const MAX_URLS: usize = 256;
+        let (mut asked, Source::Chart { url, .. } | Source::Git { url, .. }) =
+            (locked(&self.0.asked), source);
+        if asked.len() < MAX_URLS {
+            asked.insert(url.clone(), source.clone());
+        }
     }
 
     pub(crate) fn config(&self) -> &Config {

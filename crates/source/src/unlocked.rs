@@ -46,6 +46,9 @@ impl Fetcher {
 
     /// The stored pin of a source. An old one holds until its server has answered again.
     pub(crate) fn unlocked_pin(&self, source: &Upstream) -> Result<Pin, Error> {
+        if let Upstream::Source(source) = source {
+            self.note_asked(source);
+        }
         self.check_allowed(source)?;
         let download = Download {
             url: source.url(),

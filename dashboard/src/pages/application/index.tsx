@@ -166,7 +166,9 @@ function Targets({ name }: { name: string }) {
         {(page) => (
           <>
             <TargetTable of="application" rows={page.items} empty="It runs nowhere. Add a cluster to its Application." />
-            <h3>Coverage</h3>
+            <div class="card-heading">
+              <h2>Coverage</h2>
+            </div>
             <CoverageTable rows={page.items} />
             <Pager page={page} />
           </>

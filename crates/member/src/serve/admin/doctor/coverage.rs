@@ -56,21 +56,27 @@ pub(super) fn applications(view: &View) -> Vec<Check> {
 
 /// Downloads one chart of each registry.
 pub(super) async fn registries(member: &Member) -> Vec<Check> {
-    let mut by_url = BTreeMap::<String, Vec<Source>>::new();
+    let mut by_url = BTreeMap::new();
     for source in member.engine.downloads().await.unwrap_or_default() {
         let (Source::Chart { url, .. } | Source::Git { url, .. }) = &source;
-        by_url.entry(url.clone()).or_default().push(source);
+        by_url.entry(url.clone()).or_insert((source, 0)).1 += 1;
+    }
+    for (url, source) in member.git.builds().fetcher.asked() {
+        by_url.entry(url).or_insert((source, 0));
     }
     let tries = by_url
         .into_iter()
         .take(MAX_REGISTRIES)
-        .map(async |(url, sources)| {
-            let (fetcher, first) = (member.git.builds().fetcher.clone(), sources[0].clone());
+        .map(async |(url, (first, users))| {
+            let fetcher = member.git.builds().fetcher.clone();
             let tried = tokio::time::timeout(
                 REGISTRY_BOUND,
                 tokio::task::spawn_blocking(move || fetcher.try_source(&first)),
             );
-            let users = counted(sources.len(), "application");
+            let users = match users {
+                0 => "a dependency or a base".to_owned(),
+                _ => counted(users, "application"),
+            };
             let failed = |why: String| {
                 Check::problem(
                     CheckResult::Failed,

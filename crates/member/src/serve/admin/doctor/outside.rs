@@ -6,7 +6,6 @@ use crate::serve::member::Member;
 use regraft_api::CheckResult::{self, Failed, Warning};
 use regraft_api::{Check, RepositoryDocument};
 use regraft_model::Mode;
-use regraft_model::text::counted;
 use regraft_notify::Subject;
 use regraft_process::{clock, failure};
 use regraft_state::view::View;
@@ -54,7 +53,7 @@ pub(super) async fn all(member: &Arc<Member>, view: &View, may_write: bool) -> V
         ));
     }
     if let Some(more @ 1..) = repositories.len().checked_sub(MAX_REPOSITORIES) {
-        let message = format!("{} more were not tried", counted(more, "branch"));
+        let message = format!("regraft has not tried {more} more");
         checks.push(Check::problem(
             Warning,
             ("git", "others"),

@@ -136,10 +136,7 @@ pub(super) fn update(
     let (changed, offer) = with_sources(args, &deployed, &section.file()?)?;
     if changed != text {
         folder.replace(&changed)?;
-        print(&format!(
-            "Changed `alongside` in {}\n",
-            folder.config().display()
-        ))?;
+        print(&format!("Changed {}\n", folder.config().display()))?;
     }
     print(&(offer + &next_step(args, &deployed, &section)))
 }
