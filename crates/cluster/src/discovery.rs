@@ -103,13 +103,17 @@ impl Discovery {
         if refreshed.is_none_or(|at| at <= asked) {
             self.read(connection, &mut refreshed).await?;
         }
-        let apis = self.apis.read().unwrap_or_else(PoisonError::into_inner);
-        Ok(Arc::clone(&apis))
+        Ok(self.apis())
     }
 
     /// Notified whenever the kinds changed.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
+    }
+
+    /// The APIs at the last reading.
+    pub(crate) fn apis(&self) -> Arc<Apis> {
+        Arc::clone(&self.apis.read().unwrap_or_else(PoisonError::into_inner))
     }
 
     async fn read(

@@ -199,6 +199,10 @@ impl Session {
         let mut served = connection.discovery.changes();
         loop {
             let mut wanted = self.kinds.borrow_and_update().clone();
+            if wanted.contains(&KindVersion::deployers()) {
+                self.report(ClusterEvent::Apis(connection.discovery.apis()))
+                    .await?;
+            }
             self.follow_foreign(connection, &wanted, &mut foreign, tasks)
                 .await?;
             let is_alongside = wanted.remove(&KindVersion::deployers());

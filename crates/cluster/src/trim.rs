@@ -1,6 +1,7 @@
 //! What is kept of an object. Pods and ReplicaSets are many, and most of what they say is never read.
 
 use crate::{managed, writers};
+use regraft_model::deployer::{SETTINGS_MARK, settings_mark};
 use regraft_model::object::{
     APPLICATION_LABEL, CONTAINER_PLACEMENT, INSTALLATION_ANNOTATION, PLACEMENT, RESTARTED_AT,
 };
@@ -212,6 +213,9 @@ fn keeps_any(value: &mut Value, names: &[&str]) -> bool {
 fn replica_set(object: &mut Value) {
     metadata(object);
     keep_at(object, "/spec", REPLICA_SET_SPEC);
+    if let mark @ 1.. = settings_mark(&object["spec"]["template"]) {
+        object["spec"][SETTINGS_MARK] = mark.into();
+    }
     keep_at(object, "/spec/template", &["spec"]);
     if let Some(spec) = fields(object, "/spec/template/spec") {
         // Pods that find no node speak against a commit only where it asks for more than before.

@@ -107,6 +107,8 @@ pub enum ClusterEvent {
     },
     /// All inventories by application name, sent once after `Ready`. A missing inventory is not an empty one.
     Inventories(BTreeMap<String, Inventory>),
+    /// The APIs that the server has now; only beside Flux and Argo CD.
+    Apis(std::sync::Arc<crate::release::Apis>),
     /// The list of a kind is complete, initially or after `Unseen`. Every later change is sent.
     Listed {
         /// The kind.

@@ -351,12 +351,16 @@ fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), St
             .filter_map(|inputs| inputs.get(&key))
             .peekable();
         if known.peek().is_some() && !known.any(|known| Some(known) == digest.as_ref()) {
+            let (location, recipe) = (&case.application.location, case.application.recipe());
+            let hint = match recipe.and_then(|recipe| recipe.lineage.first()?.versions.first()) {
+                Some((_, version)) => format!(
+                    "a range or a branch in {location} now leads to version {version}; pin the one that worked"
+                ),
+                None => format!("look at `path` and `namespace` in {location}"),
+            };
             return Err(Stop::escalate(
                 "BuiltOtherwise",
-                format!(
-                    "the verified revision builds another {workload} today: look at `path` and `namespace` in {}",
-                    case.application.location
-                ),
+                format!("the verified revision builds another {workload} today: {hint}"),
             ));
         }
     }

@@ -105,6 +105,7 @@ impl Sight {
                 known.map(|unseen| unseen.remove(kind));
             }
             ClusterEvent::Inventories(_)
+            | ClusterEvent::Apis(_)
             | ClusterEvent::Seen(_)
             | ClusterEvent::Gone { .. }
             | ClusterEvent::Foreign(_) => {}

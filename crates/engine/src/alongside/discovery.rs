@@ -126,8 +126,15 @@ impl Discovery {
             let known = known
                 .filter(|known| known.side == deployer.side)
                 .and_then(|known| known.recipe.clone());
-            let changed = recipe(&sources.alongside, cache, deployer, cluster)
-                .filter(|recipe| Some(recipe) != known.as_deref());
+            let mut changed = recipe(&sources.alongside, cache, deployer, cluster);
+            // A new CRD must not make regraft build every application again.
+            if let Some((recipe, known)) = changed.as_mut().zip(known.as_ref())
+                && !known.cluster.apis.is_empty()
+                && !lacks_proof(state, &TargetKey::new(name, cluster))
+            {
+                recipe.cluster.apis = Arc::clone(&known.cluster.apis);
+            }
+            let changed = changed.filter(|recipe| Some(recipe) != known.as_deref());
             deployer.recipe = changed.map(Arc::new).or(known);
         }
         if state.is_leader() && state.supports(Feature::Alongside) {
@@ -314,6 +321,14 @@ impl Survey<'_> {
     }
 }
 
+fn lacks_proof(state: &MemberState, target: &TargetKey) -> bool {
+    let reported = state
+        .statuses
+        .get(target)
+        .and_then(|status| status.deployer.as_ref());
+    reported.is_some_and(|build| build.mismatch.is_some() || build.not_built.is_some())
+}
+
 fn requested_side(state: &MemberState, target: &TargetKey) -> Option<Side> {
     let (side, _) = state
         .statuses
@@ -356,7 +371,7 @@ fn recipe(
     let unit = hub.unit(&deployer.object)?;
     let mut recipe = hub.recipe(unit, deployer.side)?;
     if let Some(observed) = cache.observed.get(destination) {
-        recipe.kube_version.clone_from(&observed.deployed.version);
+        recipe.cluster.clone_from(&observed.deployed.cluster);
     }
     recipe.workloads = inventory(unit, None, cache.observed.get(destination))
         .into_iter()

@@ -17,7 +17,7 @@ use crate::deployed::{Observed, Rollout, SyncResult};
 use crate::fleet::Rendered;
 use crate::preconditions::{check_cluster_identity, suspended};
 use crate::{BuildRequest, Facts, Outbox, Target};
-use regraft_alongside::{Phase, url};
+use regraft_alongside::{Phase, Running, url};
 use regraft_model::deployer::{DeployerStatus, ObstacleKind, Recipe, Tool};
 use regraft_model::finding::SyncState;
 use regraft_model::{
@@ -374,6 +374,10 @@ impl Follower {
             .map(|(_, error)| error.message());
         match tracked.or(files).or(self.revision.failure.as_deref()) {
             Some(reason) => format!("regraft cannot read {repository}: {reason}"),
+            None if place.running == Running::AsBefore(None) => format!(
+                "{} has applied no commit yet; see the status of {}",
+                scene.unit.tool, scene.unit.key
+            ),
             None => format!(
                 "regraft has not read the branch {} of {repository}; it may be a tag, or see the leader's log",
                 place.origin.reference

@@ -6,7 +6,7 @@ use crate::fleet::Rendered;
 use regraft_alongside::Phase;
 use regraft_detect::is_live;
 use regraft_model::deployer::Tool;
-use regraft_model::{Object, ObjectKey};
+use regraft_model::{Object, ObjectKey, Timestamp};
 use serde_json::Value;
 
 /// A container that waits for one of these has not run.
@@ -47,6 +47,23 @@ pub(super) fn follow(
         failed_at,
         ..now
     })
+}
+
+/// A hook that ran before this member followed its release.
+pub(super) fn inherited(scene: &Scene<'_>, running: &Rendered) -> Option<StuckHook> {
+    let hook = observe(scene, running)?;
+    let live = scene
+        .observed
+        .live
+        .get(&hook.live)
+        .filter(|live| is_active(live))?;
+    let since = Timestamp::parse_rfc3339(live.text("/metadata/creationTimestamp"))?;
+    Some(StuckHook { since, ..hook })
+}
+
+fn is_active(hook: &Object) -> bool {
+    hook.number("/status/active") > Some(0)
+        || matches!(hook.text("/status/phase"), "Pending" | "Running")
 }
 
 /// Whether no hook of the sync has begun its work, so that ending the sync interrupts no migration.
@@ -99,10 +116,6 @@ fn observe(scene: &Scene<'_>, running: &Rendered) -> Option<StuckHook> {
 
 /// A hook of a chart that is in the cluster, and has not ended.
 fn unfinished(scene: &Scene<'_>, running: &Rendered) -> Option<ObjectKey> {
-    let is_active = |live: &Object| {
-        live.number("/status/active") > Some(0)
-            || matches!(live.text("/status/phase"), "Pending" | "Running")
-    };
     running
         .hooks()
         .map(Object::key)

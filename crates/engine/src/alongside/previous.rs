@@ -1,13 +1,13 @@
 //! Finds the release before a failing one in the deployer's history, while regraft has verified none.
 //!
-//! Guarantees: if older pods still serve, the release has their images. A person approves the way back to it.
+//! Guarantees: if older pods still serve, the release has their images and settings. A person approves the way back to it.
 
 use super::old_build::OldBuild;
 use super::scene::Scene;
 use crate::fleet::Rendered;
 use crate::{Feature, Outbox};
 use regraft_detect::{is_live, is_ready};
-use regraft_model::deployer::PreviousRelease;
+use regraft_model::deployer::{PreviousRelease, SETTINGS_MARK, settings_mark};
 use regraft_model::{Object, ObjectKey, Revision};
 use std::collections::BTreeSet;
 
@@ -89,8 +89,11 @@ fn judge(
         .objects
         .iter()
         .filter(|object| changed.iter().any(|(key, _)| **key == object.key()));
-    let fits_pods =
-        earlier.is_stand_in() || workloads.all(|workload| fits_ready_pods(scene, workload));
+    let fits_pods = earlier.is_stand_in()
+        || workloads.all(|workload| {
+            fits_ready_pods(scene, workload)
+                && fits_old_set(scene, running, workload) != Some(false)
+        });
     (fits_pods && !changed.is_empty()).then(|| PreviousRelease {
         revision: earlier.revision.clone(),
         inputs: changed
@@ -108,6 +111,28 @@ fn fits_ready_pods(scene: &Scene<'_>, earlier: &Object) -> bool {
     let wanted = images(earlier.pod_list("containers"));
     ready.peek().is_none()
         || ready.any(|pod| wanted.is_subset(&images(pod.list("/spec/containers"))))
+}
+
+/// Whether an earlier template may be that of the ReplicaSet that serves beside the failing one; none without such a pair.
+fn fits_old_set(scene: &Scene<'_>, running: &Rendered, earlier: &Object) -> Option<bool> {
+    let key = earlier.key();
+    let (live, failing) = (
+        scene.observed.live.get(&key)?,
+        running.objects.iter().find(|object| object.key() == key)?,
+    );
+    let mut sets = scene.observed.view_of(live).replica_sets;
+    sets.retain(|set| set.kind() == "ReplicaSet" && set.number("/spec/replicas") > Some(0));
+    let mut serving = sets
+        .iter()
+        .filter(|set| sets.len() > 1 && set.number("/status/readyReplicas") > Some(0))
+        .peekable();
+    serving.peek()?;
+    let mark = |workload: &Object| u64::from(settings_mark(workload.pod_template()));
+    // Unknown and random values give a build other marks than the cluster.
+    let fits = mark(failing) != mark(live)
+        || serving
+            .any(|set| set.0["spec"][SETTINGS_MARK].as_u64().unwrap_or_default() == mark(earlier));
+    Some(fits && earlier.pod_template() != failing.pod_template())
 }
 
 /// A webhook may have changed their registry.

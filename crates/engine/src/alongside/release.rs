@@ -1,5 +1,6 @@
 //! How far a deployer has got with one set of files, and the sync status that follows.
 
+use super::hooks;
 use super::scene::Scene;
 use crate::deployed::{StuckHook, sync_status};
 use crate::{Outbox, Rendered};
@@ -45,8 +46,10 @@ impl Release {
     pub(super) fn follow_hook(&mut self, scene: &Scene<'_>, running: &Rendered, out: &mut Outbox) {
         // Flux repeats the failure of the previous release for a moment.
         if self.failing_since.is_none() || self.failure.is_some() {
-            self.hook = super::hooks::follow(scene, running, self.hook.take().map(|hook| *hook))
-                .map(Box::new);
+            let known = self.hook.take().map(|hook| *hook);
+            let known = known
+                .or_else(|| hooks::inherited(scene, running).filter(|_| self.replaced.is_none()));
+            self.hook = hooks::follow(scene, running, known).map(Box::new);
         }
         let may_start = *scene.unit.phase() == Phase::Applying && running.hooks().next().is_some();
         if self.hook.is_some() || may_start || scene.unit.hook().is_some_and(|hook| hook.is_current)

@@ -30,6 +30,11 @@ impl Healer {
         let Some(branch) = facts.state.branch_of(application) else {
             return;
         };
+        let read = status
+            .deployer
+            .as_ref()
+            .and_then(|deployer| deployer.repository.as_ref());
+        let is_unread = application.deployer.is_some() && read != Some(&application.repository);
         for &class in SignalClass::ALL {
             let reported = status.signals_of(class).into_iter().flatten();
             let reported = reported.filter(|signal| {
@@ -47,7 +52,16 @@ impl Healer {
                 SignalClass::OutOfMemory => scaling.memory <= 1,
                 _ => false,
             };
-            if signals.is_empty() || is_ignored || is_known(facts.state, status, class, &signals) {
+            if signals.is_empty()
+                || is_ignored
+                || (class.is_ahead() && is_unread)
+                || is_known(
+                    facts.state,
+                    (status, &application.repository),
+                    class,
+                    &signals,
+                )
+            {
                 continue;
             }
             let mut fault = Fault {
@@ -176,7 +190,7 @@ fn is_needed_elsewhere(state: &MemberState, status: &TargetStatus, signal: &Sign
 /// Whether an open incident covers the signals, or they were escalated and have fired ever since.
 fn is_known(
     state: &MemberState,
-    status: &TargetStatus,
+    (status, repository): (&TargetStatus, &regraft_model::RepositoryName),
     class: SignalClass,
     signals: &[Signal],
 ) -> bool {
@@ -192,7 +206,10 @@ fn is_known(
     // The target itself tracks which operations were escalated.
     let may_be_reported = class != SignalClass::OperationOver;
     let is_reported = |signal: &Signal| {
-        may_be_reported && ended.iter().any(|incident| was_escalated(incident, signal))
+        may_be_reported
+            && ended.iter().any(|incident| {
+                incident.repository == *repository && was_escalated(incident, signal)
+            })
     };
     open.iter().any(covers_cluster) || signals.iter().all(is_reported)
 }

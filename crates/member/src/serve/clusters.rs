@@ -601,6 +601,7 @@ fn note(links: &Mutex<BTreeMap<ClusterName, Link>>, cluster: &ClusterName, event
             }
         }
         ClusterEvent::Inventories(_)
+        | ClusterEvent::Apis(_)
         | ClusterEvent::Seen(_)
         | ClusterEvent::Gone { .. }
         | ClusterEvent::Foreign(_) => {}

@@ -20,6 +20,8 @@ pub const NOT_BUILT: &str = "NotBuilt";
 pub const NOT_DOWNLOADED: &str = "NotDownloaded";
 /// The annotation of built pod templates that has the digest of the Secrets with their chart's values.
 pub const SECRET_VALUES: &str = "regraft.dev/secret-values";
+/// Key in the cached `spec` of a ReplicaSet: the [`settings_mark`] of its template.
+pub const SETTINGS_MARK: &str = "settingsMark";
 /// Key in the cached `metadata` of a deployer's object: the field manager that changed its spec last.
 pub const LAST_WRITER: &str = "lastWriter";
 
@@ -89,8 +91,9 @@ pub struct Recipe {
     pub lineage: Vec<Link>,
     /// The URL and the branch, as the deployer names them.
     pub origin: (String, String),
-    /// The version of Kubernetes in its cluster; empty until this member knows it.
-    pub kube_version: String,
+    /// The version and the APIs of its cluster; empty until this member knows them.
+    #[serde(default)]
+    pub cluster: crate::release::Capabilities,
     /// Its workloads and Services in the cluster.
     pub workloads: Vec<ObjectKey>,
 }
@@ -314,6 +317,42 @@ pub fn deployed_kinds() -> impl Iterator<Item = KindVersion> {
     let workloads = KINDS.iter().filter(|kind| **kind != REPLICA_SET);
     let others = ["Service", "PersistentVolumeClaim"].map(|kind| KindVersion::new("v1", kind));
     workloads.map(|kind| kind.kind_version()).chain(others)
+}
+
+/// A mark for the settings of a pod template that the API server gives no defaults; zero without any.
+#[must_use]
+pub fn settings_mark(template: &Value) -> u32 {
+    fn items(list: &Value) -> impl Iterator<Item = &Value> {
+        list.as_array().into_iter().flatten()
+    }
+    let spec = &template["spec"];
+    let of_containers = items(&spec["containers"])
+        .chain(items(&spec["initContainers"]))
+        .flat_map(|container| {
+            let probes = ["readinessProbe", "livenessProbe"]
+                .map(|probe| &container[probe]["httpGet"]["path"]);
+            let variables = items(&container["env"])
+                .flat_map(|variable| [&variable["name"], &variable["value"]]);
+            let maps = items(&container["envFrom"]).map(|source| &source["configMapRef"]["name"]);
+            items(&container["command"])
+                .chain(items(&container["args"]))
+                .chain(variables)
+                .chain(maps)
+                .chain(probes)
+        });
+    let annotations = template["metadata"]["annotations"]
+        .as_object()
+        .into_iter()
+        .flatten();
+    let checksums = annotations
+        .filter(|(name, _)| name.contains("checksum"))
+        .map(|(_, sum)| sum);
+    let mounted = items(&spec["volumes"]).map(|volume| &volume["configMap"]["name"]);
+    let texts = of_containers
+        .chain(checksums)
+        .chain(mounted)
+        .filter_map(Value::as_str);
+    texts.flat_map(word_marks).fold(0, u32::wrapping_add)
 }
 
 /// A mark for each word of a text. Marks find live values in a diff. With 20 bits, they are too short to give a secret away.

@@ -57,7 +57,6 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(
     if recipe.get("definitions").is_some() {
         recipe["lineage"] = lineage_of_format_4(&recipe);
         recipe["origin"] = json!(["", ""]);
-        recipe["kubeVersion"] = json!("");
     }
     let recipe = Option::<Recipe>::deserialize(recipe).map_err(D::Error::custom)?;
     Ok(recipe.map(Arc::new))

@@ -28,10 +28,18 @@ pub(crate) const PLAYS: &[Play] = &[
     ),
     ("quick-pushes", three_bad_releases_in_a_row_are_reverted),
     ("rendered", the_next_run_of_a_pipeline_is_no_veto),
-    (
-        "broken-before",
-        a_release_that_failed_before_the_first_start_gets_a_proposal,
-    ),
+    ("broken-before", |team| {
+        a_release_that_failed_before_the_first_start_gets_a_proposal(
+            team,
+            [GOOD, "nopull-2", "crash-3"],
+        )
+    }),
+    ("broken-before-too", |team| {
+        a_release_that_failed_before_the_first_start_gets_a_proposal(
+            team,
+            ["disk", "crash-2", "crash-3"],
+        )
+    }),
 ];
 pub(crate) const FLUX: &[Play] = &[("outlasting-hook", a_hook_that_never_ends_is_paged)];
 const VALUES: &str = "chart/values.yaml";
@@ -258,19 +266,26 @@ fn the_next_run_of_a_pipeline_is_no_veto(team: &Team<'_>) {
 }
 
 /// A rule hides this application from the first member.
-fn a_release_that_failed_before_the_first_start_gets_a_proposal(team: &Team<'_>) {
-    team.write_deployment(MANIFEST);
+fn a_release_that_failed_before_the_first_start_gets_a_proposal(
+    team: &Team<'_>,
+    [good, bad, worse]: [&str; 3],
+) {
+    team.write(
+        MANIFEST,
+        &(alongside::deployment(team.name, GOOD) + "          env: [{name: STORE, value: disk}]\n"),
+    );
     team.install_folder("app");
     team.wait_for_good_pods();
-    let first = team.push_as("alice", "Release 2", &[MANIFEST], (GOOD, "nopull-2"));
-    team.wait_until_applied("nopull-2");
-    let second = team.push_as("alice", "Release 3", &[MANIFEST], ("nopull-2", "crash-3"));
-    team.wait_until_applied("crash-3");
+    let [first, second] = [(good, bad), (bad, worse)].map(|change| {
+        let pushed = team.push_as("alice", "Release again", &[MANIFEST], change);
+        wait_for_text(team, ("api/v1", "pods"), change.1);
+        pushed
+    });
     let rules = json!([{"names": [team.name], "mode": "auto"}, {"ignore": true}]);
     let late = team
         .world
         .site
-        .start_healer_in("late", &rules, &alongside::policy("default", 3))
+        .start_healer_in(team.name, &rules, &alongside::policy("default", 3))
         .unwrap();
     let incident = team.wait("a decision", || {
         let all = late.json(&["get", "incidents"]).unwrap();

@@ -65,7 +65,8 @@ fn publish(team: &Team<'_>, server: &ChartServer, versions: &[&str]) {
             "replicas: 1",
             "replicas: {{ .Values.server.instances.replicas }}",
         )
-        .replace("      labels:", annotations);
+        .replace("      labels:", annotations)
+        + "          args: ['--budget={{ .Capabilities.APIVersions.Has \"policy/v1/PodDisruptionBudget\" }}']\n";
     let settings = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\ndata:\n  store: {{ .Values.store }}\n";
     for version in versions {
         let tag = if *version == GOOD { GOOD } else { CRASHING };

@@ -115,7 +115,7 @@ impl World {
         let others = json!([
             {"names": ["reloader", "restarter"], "mode": "auto", "policy": "thorough"},
             {"names": ["hanging-hook"], "mode": "auto", "policy": "hasty"},
-            {"names": ["observed", "broken-before"], "ignore": true},
+            {"names": ["observed", "broken-before*"], "ignore": true},
             {"names": PATIENT, "mode": "auto", "policy": "patient"},
             {"names": ["unverified", "rolled-back-early"], "mode": "auto", "policy": "slow"},
             {"mode": "auto"},
@@ -129,7 +129,7 @@ impl World {
             + &slow
             + &hasty
             + &thorough
-            + "---\n{apiVersion: regraft.dev/v1alpha1, kind: Boundary, metadata: {name: range}, spec: {namespaces: [range], critical: true, allow: [rollback_deployment]}}\n"
+            + "---\n{apiVersion: regraft.dev/v1alpha1, kind: Boundary, metadata: {name: range}, spec: {applications: [range], critical: true, allow: [rollback_deployment]}}\n"
             + &schedules;
         let has_member = std::env::var_os("REGRAFT_BY_HAND").is_none();
         Self {

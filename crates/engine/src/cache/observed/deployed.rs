@@ -4,6 +4,7 @@ use super::{CacheGap, Connection, ObservedCluster};
 use regraft_alongside::{Hub, kinds, labelled_owner};
 use regraft_model::apply::KindVersion;
 use regraft_model::deployer::deployed_kinds;
+use regraft_model::release::{Apis, Capabilities};
 use regraft_model::{ApplicationName, Object, ObjectKey};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,8 +35,8 @@ pub(crate) struct DeployedObjects {
     applications: BTreeMap<ObjectKey, ApplicationName>,
     /// The custom kinds that own pods or workloads in this cluster.
     operated: Vec<KindVersion>,
-    /// The version of Kubernetes, which charts read.
-    pub(crate) version: String,
+    /// What charts read of the cluster.
+    pub(crate) cluster: Capabilities,
     /// Whether any of this has changed since discovery was told.
     pub(crate) has_changed: bool,
 }
@@ -85,7 +86,13 @@ impl DeployedObjects {
     }
 
     pub(super) fn set_version(&mut self, version: String) {
-        (self.has_changed, self.version) = (true, version);
+        (self.has_changed, self.cluster.version) = (true, version);
+    }
+
+    pub(super) fn set_apis(&mut self, apis: std::sync::Arc<Apis>) {
+        if self.cluster.apis != apis {
+            (self.has_changed, self.cluster.apis) = (true, apis);
+        }
     }
 
     /// Learns from an object's owner that an operator keeps pods running for that kind.

@@ -122,6 +122,10 @@ impl ObservedCluster {
                 self.connection = Connection::Up { uid };
                 Affected::All
             }
+            ClusterEvent::Apis(apis) => {
+                self.deployed.set_apis(apis);
+                Affected::Applications(Default::default())
+            }
             ClusterEvent::Lost { reason } => {
                 self.connection = Connection::Lost { reason };
                 Affected::All

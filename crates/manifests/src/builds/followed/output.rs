@@ -126,8 +126,8 @@ impl Reading<'_> {
             if helm.release.is_empty() && (is_chart || !sources.named.is_empty()) {
                 definition.object.name().clone_into(&mut helm.release);
             }
-            if helm.kube_version.is_empty() && is_chart {
-                helm.kube_version.clone_from(&self.recipe.kube_version);
+            if is_chart && !self.recipe.cluster.apis.is_empty() {
+                helm.context.get_or_insert_default().cluster = Some(self.recipe.cluster.clone());
             }
             let is_plain = !is_chart && !has(&KUSTOMIZATIONS);
             sources.submodules &=
