@@ -8,6 +8,7 @@ use crate::fleet::Rendered;
 use crate::{Feature, Outbox};
 use regraft_detect::{is_live, is_ready};
 use regraft_model::deployer::{PreviousRelease, SETTINGS_MARK, settings_mark};
+use regraft_model::workload::REPLICA_SET;
 use regraft_model::{Object, ObjectKey, Revision};
 use std::collections::BTreeSet;
 
@@ -121,7 +122,7 @@ fn fits_old_set(scene: &Scene<'_>, running: &Rendered, earlier: &Object) -> Opti
         running.objects.iter().find(|object| object.key() == key)?,
     );
     let mut sets = scene.observed.view_of(live).replica_sets;
-    sets.retain(|set| set.kind() == "ReplicaSet" && set.number("/spec/replicas") > Some(0));
+    sets.retain(|set| set.kind() == REPLICA_SET.kind && set.number("/spec/replicas") > Some(0));
     let mut serving = sets
         .iter()
         .filter(|set| sets.len() > 1 && set.number("/status/readyReplicas") > Some(0))
