@@ -15,6 +15,13 @@ use crate::{costs, leftovers, run, say};
 
 /// Waiting jobs at the same time, also on two cores. With more, real timeouts pass while servers wait for a processor.
 pub(super) const WAITING_MIN: usize = 3;
+/// Each of these has many plays at once, and needs a core for its deployer. They run one after the other.
+const CROWDED: [&str; 4] = [
+    "node/alongside::argocd::bad_releases",
+    "node/alongside::argocd::published_charts",
+    "node/alongside::delivery",
+    "node/alongside::flux",
+];
 /// Gives property tests the same cases in each run. Set it to try others.
 const SEED: &str = "PROPTEST_RNG_SEED";
 /// The suite whose output people read: how far our verdicts agree with those of other projects.
@@ -101,15 +108,24 @@ impl Runner {
         let (computing, waiting): (Vec<_>, Vec<_>) = tasks
             .into_iter()
             .partition(|task| task.load == Load::Computes);
-        let queues = [(waiting, cores.max(WAITING_MIN)), (computing, cores)];
-        let queues = queues.map(|(tasks, workers)| (Mutex::new(tasks.into_iter()), workers));
+        let (crowded, waiting): (Vec<_>, Vec<_>) = waiting
+            .into_iter()
+            .partition(|task| CROWDED.iter().any(|name| task.name.starts_with(name)));
+        let [crowded, waiting, computing] =
+            [crowded, waiting, computing].map(|tasks| Mutex::new(tasks.into_iter()));
+        let drain = |queue: &Mutex<std::vec::IntoIter<Task>>| {
+            let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
+            std::iter::from_fn(next).for_each(|task| self.one(task));
+        };
         std::thread::scope(|scope| {
-            for (queue, workers) in &queues {
-                let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-                for _ in 0..*workers {
-                    scope.spawn(move || std::iter::from_fn(next).for_each(|task| self.one(task)));
-                }
+            for _ in 0..cores {
+                scope.spawn(|| drain(&computing));
             }
+            for _ in 1..cores.max(WAITING_MIN) {
+                scope.spawn(|| drain(&waiting));
+            }
+            drain(&crowded);
+            drain(&waiting);
         });
     }
 
