@@ -447,7 +447,7 @@ impl Follower {
             unseen: scene.unseen(),
             hook: None,
             previous: is_read
-                .then(|| self.previous.find(scene, rendered, out))
+                .then(|| self.previous.find(scene, rendered, &self.release, out))
                 .flatten(),
         };
         let sync = suspended(scene.target, scene.application)

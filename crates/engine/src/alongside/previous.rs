@@ -3,6 +3,7 @@
 //! Guarantees: if older pods still serve, the release has their images and settings. A person approves the way back to it.
 
 use super::old_build::OldBuild;
+use super::release::Release;
 use super::scene::Scene;
 use crate::fleet::Rendered;
 use crate::{Feature, Outbox};
@@ -21,7 +22,7 @@ pub(super) struct PreviousSearch {
     pub(super) build: OldBuild,
     rejected: Vec<Revision>,
     found: Option<PreviousRelease>,
-    /// Whether a revision is being built.
+    /// Whether findings have to wait for the result.
     pub(super) is_running: bool,
 }
 
@@ -30,6 +31,7 @@ impl PreviousSearch {
         &mut self,
         scene: &Scene<'_>,
         running: &Rendered,
+        release: &Release,
         out: &mut Outbox,
     ) -> Option<PreviousRelease> {
         let target = scene.target;
@@ -39,7 +41,11 @@ impl PreviousSearch {
         let Some(status) = status.filter(|status| {
             !status.troubles.is_empty() || target.open_incidents().next().is_some()
         }) else {
-            *self = Self::default();
+            // Helm's rollback counts at once, so its finding would come before the search.
+            *self = Self {
+                is_running: status.is_some() && release.rolled_back.is_some(),
+                ..Self::default()
+            };
             return None;
         };
         self.found = self

@@ -68,6 +68,7 @@ impl<'a> Scene<'a> {
             .ok_or_else(|| unknown("Leaving", format!("{object} is gone")))?;
         let mut inventory = inventory(unit, target.rendered(), Some(observed));
         inventory.retain(|key| observed.sees_operated(key).is_none_or(|seen| seen.is_ok()));
+        inventory.retain(|key| observed.live.contains_key(key) || !is_upcoming(target, key));
         if let Some(gap) = observed.deployed_cache_gap(&inventory) {
             return Err(unknown(
                 gap.reason,
@@ -121,6 +122,23 @@ impl<'a> Scene<'a> {
     pub(super) fn place(&self) -> Option<&Place> {
         self.places.get(&self.deployer.side)
     }
+}
+
+/// Argo CD lists a new workload before its sync. The verified release that still runs does not lack it.
+fn is_upcoming(target: Target<'_>, key: &ObjectKey) -> bool {
+    let name = key.to_string();
+    target
+        .reported()
+        .zip(target.rendered())
+        .is_some_and(|(status, running)| {
+            key.workload_kind().is_long_running()
+                && status
+                    .verified
+                    .as_ref()
+                    .is_some_and(|verified| verified.tree == running.tree)
+                && !status.verified_inputs.contains_key(&name)
+                && !status.unsettled.unverified.contains(&name)
+        })
 }
 
 /// A status may list an object late, or never.
