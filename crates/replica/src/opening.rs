@@ -286,15 +286,23 @@ mod tests {
         storage.snapshots.take(&generation.db).unwrap();
         apply(&entries[3..]);
         storage.state.make_durable().unwrap();
-        let closed = storage.closed.clone();
-        drop((storage, generation));
-        for closed in closed {
-            closed.wait().await;
-        }
+        drop(generation);
+        close(storage).await;
         let storage = open_storage(&config, CancellationToken::new()).unwrap();
         let current = storage.snapshots.current().unwrap();
         let index = current.meta().last_log_id.map(|id| id.index);
         assert_eq!(index, Some(expected));
+        drop(current);
+        close(storage).await;
+    }
+
+    /// A database that closes while the process exits aborts it.
+    async fn close(storage: Storage) {
+        let closed = storage.closed.clone();
+        drop(storage);
+        for closed in closed {
+            closed.wait().await;
+        }
     }
 
     #[tokio::test]
