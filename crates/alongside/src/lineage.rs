@@ -132,6 +132,11 @@ pub(crate) fn text_of(object: &Object) -> Arc<str> {
         "metadata": {"name": object.name(), "namespace": object.namespace()},
         "spec": spec,
     });
+    if let Some(spec) = kept["spec"].as_object_mut() {
+        spec.retain(|name, _| {
+            !["suspend", "interval", "retryInterval", "timeout"].contains(&name.as_str())
+        });
+    }
     if object.kind() == APPLICATION.kind {
         kept["spec"] = json!({"sources": argocd::sources(spec), "destination": spec["destination"], "project": spec["project"]});
     }
