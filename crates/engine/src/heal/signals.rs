@@ -6,10 +6,13 @@ use crate::{Facts, Intent, MemberState, Outbox};
 use regraft_model::finding::TargetStatus;
 use regraft_model::incident::OutcomeKind;
 use regraft_model::{
-    Class, ClusterName, Incident, Revision, Signal, SignalClass, TargetKey, Timestamp,
+    Class, ClusterName, Incident, Revision, Seconds, Signal, SignalClass, TargetKey, Timestamp,
 };
 use regraft_remedy::{before_leak, bottleneck, is_due};
 use regraft_state::command::{Command, Fault, Transition};
+
+/// How long a schedule or a forecast waits for the files of an application that regraft has just found.
+const FIRST_READING: Seconds = Seconds(120);
 
 impl Healer {
     /// Opens or joins an incident for each class of signals in a target's status.
@@ -34,7 +37,9 @@ impl Healer {
             .deployer
             .as_ref()
             .and_then(|deployer| deployer.repository.as_ref());
-        let is_unread = application.deployer.is_some() && read != Some(&application.repository);
+        let awaits_git = application.deployer.is_some()
+            && read != Some(&application.repository)
+            && facts.now < applied.at.plus(FIRST_READING);
         for &class in SignalClass::ALL {
             let reported = status.signals_of(class).into_iter().flatten();
             let reported = reported.filter(|signal| {
@@ -54,7 +59,7 @@ impl Healer {
             };
             if signals.is_empty()
                 || is_ignored
-                || (class.is_ahead() && is_unread)
+                || (class.is_ahead() && awaits_git)
                 || is_known(
                     facts.state,
                     (status, &application.repository),

@@ -203,7 +203,7 @@ fn evidence(out: &mut Page, incident: &Incident) {
                         "    its manifests have not changed since it was last healthy"
                     }
                     Change::Unknown => {
-                        "    regraft knows no earlier revision in which it was healthy"
+                        "    regraft cannot tell whether a change of its manifests is the cause"
                     }
                 });
             }
