@@ -102,7 +102,10 @@ func (h *helmBuild) capabilities() (*common.Capabilities, error) {
 	text := h.options.KubeVersion
 	if served := h.options.Context.Cluster; served != nil {
 		text = cmp.Or(text, served.Version)
-		capabilities.APIVersions = apiVersions(served.APIs)
+		if !h.pass.asked.Deployer.KeepsHelmAPIs {
+			capabilities.APIVersions = nil
+		}
+		capabilities.APIVersions = slices.Concat(capabilities.APIVersions, apiVersions(served.APIs))
 	} else if text == "" {
 		text = nearestVersion(capabilities.KubeVersion, wanted)
 	}

@@ -28,6 +28,8 @@ type deployerOptions struct {
 	// IgnoresMissing skips values files and components that do not exist.
 	IgnoresMissing bool `json:"ignoresMissing"`
 	SkipsSchema    bool `json:"skipsSchema"`
+	// KeepsHelmAPIs adds the cluster's APIs to those that Helm knows, as `helm template` does.
+	KeepsHelmAPIs bool `json:"keepsHelmApis"`
 	// ShowsValues asks for a chart's merged values instead of its objects.
 	ShowsValues bool `json:"showsValues"`
 	// Kustomization adds to that of the folder.

@@ -138,6 +138,9 @@ impl Reading<'_> {
             {
                 return Err(format!("it has the file {name}").into());
             }
+            if is_chart && definition.object.kind() == "Application" {
+                part.add(json!({"keepsHelmApis": true}));
+            }
             if part.is_partial && is_chart {
                 // An unknown value need not have the type of the real one.
                 part.add(json!({"skipsSchema": true}));
