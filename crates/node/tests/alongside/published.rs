@@ -27,6 +27,10 @@ pub(crate) const PLAYS: &[Play] = &[
         a_chart_from_elsewhere_is_not_downloaded_and_its_bot_gets_a_skip,
     ),
     ("range", a_new_chart_in_a_range_is_paged),
+    (
+        "scaled-unread",
+        a_schedule_without_git_names_the_missing_access,
+    ),
     ("options", the_options_of_kustomize_give_what_runs),
 ];
 pub(crate) const ARGO_CD: &[Play] = &[
@@ -66,7 +70,7 @@ fn publish(team: &Team<'_>, server: &ChartServer, versions: &[&str]) {
             "replicas: {{ .Values.server.instances.replicas }}",
         )
         .replace("      labels:", annotations)
-        + "          args: ['--budget={{ .Capabilities.APIVersions.Has \"policy/v1/PodDisruptionBudget\" }}']\n";
+        + "          args: ['--budget={{ .Capabilities.APIVersions.Has \"policy/v1/PodDisruptionBudget\" }}', '--old={{ .Capabilities.APIVersions.Has \"policy/v1beta1\" }}']\n";
     let settings = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\ndata:\n  store: {{ .Values.store }}\n";
     for version in versions {
         let tag = if *version == GOOD { GOOD } else { CRASHING };
@@ -278,6 +282,29 @@ fn a_remote_base_is_scaled_and_reverted(team: &Team<'_>) {
         &[file],
         (GOOD, CRASHING),
     );
+}
+
+fn a_schedule_without_git_names_the_missing_access(team: &Team<'_>) {
+    let server = regraft_testbed::git::GitServer::http(
+        &team.world.dir.path().join(team.name),
+        Default::default(),
+    )
+    .unwrap();
+    let clone = server
+        .work_clone(&regraft_testbed::Author::named("Bob"))
+        .unwrap();
+    clone
+        .write("app/web.yaml", &alongside::deployment(team.name, GOOD))
+        .unwrap();
+    clone.commit("Add the service").unwrap();
+    clone.push().unwrap();
+    team.client
+        .deploy(team.folder("app"), &server.url(), clone.path())
+        .unwrap();
+    if team.world.regraft.is_some() {
+        let outcome = team.wait_for_incident("an escalation", |_| false)["outcome"].to_string();
+        assert!(outcome.contains("add it to `alongside.git`"), "{outcome}");
+    }
 }
 
 fn the_tag_of_a_base_in_git_is_reverted(team: &Team<'_>) {

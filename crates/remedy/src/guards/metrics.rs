@@ -49,7 +49,12 @@ fn unverified<'a>(case: &Case<'a>, class: SignalClass) -> Option<&'a ClusterName
             .verified
             .as_ref()
             .is_some_and(|verified| verified.tree == applied.tree);
-        applied.tree != case.history.tip.id || !(is_verified || is_raise(applied))
+        // Without Git there is no tip, and the action says that it cannot edit.
+        let has_git = status
+            .deployer
+            .as_ref()
+            .is_none_or(|deployer| deployer.repository.is_some());
+        (has_git && applied.tree != case.history.tip.id) || !(is_verified || is_raise(applied))
     })
 }
 
