@@ -15,6 +15,10 @@ scenario("an incident that still fails leads to its pods, their logs, events and
   const dialog = page.getByRole("dialog");
   await sees(dialog, "GET /products 200 <b>12ms</b>");
   await inspect(page, "dialog-logs");
+  await dialog.getByRole("searchbox").fill("/basket");
+  await sees(dialog, "None of the last lines");
+  await dialog.getByRole("searchbox").fill("get /PRODUCTS");
+  await sees(dialog, "GET /products 200");
   await button(dialog, "Events").click();
   await sees(dialog, "ScalingReplicaSet");
   await inspect(page, "dialog-events");
@@ -35,6 +39,9 @@ scenario("an operator rolls an application back in three clicks", async ({ page 
   await heading(page, /rolled back cart.*verified/);
   await sees(card(page, "In short"), "token/ada");
   await inspect(page, "incident-rollback");
+  await page.goto(new URL("/applications/cart", page.url()).href);
+  await button(page, "Roll back").click();
+  await dialog.getByRole("option", { name: /cart 3\.0\.1 → / }).waitFor({ state: "attached" });
 });
 
 scenario("commits are links, and a graph shows the failing path", async ({ page }) => {

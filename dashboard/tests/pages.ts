@@ -8,7 +8,13 @@ scenario("an application leads to the plots of its service", async ({ page }) =>
   await link(page.getByRole("table"), "storefront").click();
   await sees(card(page, "Objects in eu-west").getByRole("row", { name: "Deployment" }), "Healthy");
   await sees(card(page, "Incidents"), "regraft rolled back storefront");
-  await card(page, "Revisions").getByRole("row").nth(1).waitFor();
+  await card(page, "Releases")
+    .getByRole("row", { name: /Bad storefront \S+ → / })
+    .getByRole("button")
+    .click();
+  await sees(page.getByRole("dialog"), "Restarts");
+  await inspect(page, "dialog-release");
+  await button(page.getByRole("dialog"), "Close").click();
   await card(page, "History").getByRole("row").nth(1).waitFor();
   await button(page, "Compare with Git").click();
   await sees(card(page, "Drift in eu-west"), "Same");

@@ -38,7 +38,7 @@ pub enum DiffOutcome {
 }
 
 /// One object that is not what Git says.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectDiffDocument {
     /// Its kind, namespace and name.

@@ -101,6 +101,19 @@ pub struct CommitDocument {
     pub at: Timestamp,
 }
 
+impl CommitDocument {
+    /// A commit of which only the id is known.
+    #[must_use]
+    pub fn unknown(revision: Revision) -> Self {
+        Self {
+            revision,
+            author: String::new(),
+            subject: String::new(),
+            at: Timestamp::default(),
+        }
+    }
+}
+
 impl From<Commit> for CommitDocument {
     fn from(commit: Commit) -> Self {
         let quoted = |text: &str| truncate(&redact(&one_line(text)), QUOTE_BYTES_MAX);

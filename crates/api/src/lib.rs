@@ -21,6 +21,8 @@ mod checkup;
 mod cluster;
 mod coverage;
 mod diff;
+mod gate;
+mod history;
 mod incident;
 mod live;
 mod member;
@@ -62,6 +64,8 @@ pub use cluster::{
 };
 pub use coverage::{Coverage, RepairLevel};
 pub use diff::{DiffDocument, DiffOutcome, ObjectChange, ObjectDiffDocument};
+pub use gate::{Awaited, ClusterGate, GateDocument, GateQuery, GateResult};
+pub use history::{Arrival, FigureRow, HistoryDocument, ReleaseDocument, Releases};
 pub use incident::{
     CommitDocument, HASH_CHARS_MIN, HASH_CHARS_SHOWN, IncidentDocument, ListedIncident,
     PullRequestDocument, incident, incidents, listed_incidents, newest_first, vetoable,
@@ -79,7 +83,8 @@ pub use replay::{Difference, ReplayDocument, ReplayResult, Replayed};
 pub use repository::{ProblemDocument, RepositoryDocument};
 pub use rollback::RollbackDocument;
 pub use score::{
-    ModeChange, Reach, Score, ScoreFilter, ScoreKey, ScoreRow, Sheet, Tally, Trust, Verdict,
+    GroupVerdict, ModeChange, Reach, Score, ScoreFilter, ScoreKey, ScoreRow, Sheet, Tally, Trust,
+    Verdict,
 };
 pub use service::{
     Experience, MetricDocument, OwnDocument, PointDocument, ServiceDocument, ServiceState,

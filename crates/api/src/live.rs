@@ -402,7 +402,7 @@ impl LogLine {
                 text = HIDDEN;
             }
             is_in_key = (is_in_key || begins) && !ends;
-            let text = redact(text);
+            let text = redact(&without_colours(text));
             Self {
                 time: time.to_owned(),
                 text: truncate(&text, MAX_LINE_BYTES),
@@ -486,6 +486,19 @@ fn redact_values(name: &str, value: &mut Value) {
     }
 }
 
+/// Drops the sequences that colour a terminal. Other control characters stay, and views spell them out.
+fn without_colours(line: &str) -> String {
+    let mut parts = line.split("\u{1b}[");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |text, part| {
+        let end = part.trim_start_matches(|c: char| c.is_ascii_digit() || ";:".contains(c));
+        match end.strip_prefix(['m', 'K']) {
+            Some(rest) => text + rest,
+            None => text + "\u{1b}[" + part,
+        }
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -561,5 +574,12 @@ mod tests {
     fn a_long_log_line_is_marked_as_cut() {
         let lines = LogLine::all(&format!("{}\nready\n", "word ".repeat(1000)));
         assert_eq!((lines[0].is_cut, lines[1].is_cut), (true, false));
+    }
+
+    #[test]
+    fn a_log_loses_its_colours_before_it_is_redacted() {
+        let lines =
+            LogLine::all("\u{1b}[1;31mERR\u{1b}[0m \u{1b}[36mpassword=\u{1b}[mhunter2 \u{1b}[2J");
+        assert_eq!(lines[0].text, "ERR password=[redacted] \u{1b}[2J");
     }
 }

@@ -274,6 +274,7 @@ fn plan(mode: Mode) -> Plan {
         action: Action::Rollback(Rollback {
             also_restores: Default::default(),
             bot: None,
+            versions: Vec::new(),
             restores: Revision("a".repeat(40)),
             suspects: vec![],
             suspect_inputs: BTreeMap::new(),

@@ -127,10 +127,10 @@ impl Alongside {
         } else {
             entry.forge.and_then(|forge| forge.for_remote(&url))
         };
-        // These report on the applications of `.regraft/`.
+        // regraft has no right to a dry run of another tool's objects.
         forge
             .iter_mut()
-            .for_each(|forge| (forge.commit_status, forge.dry_run_comments) = (false, false));
+            .for_each(|forge| forge.dry_run_comments = false);
         Some(Repository {
             name: remote.name.clone(),
             branch: remote.branch.clone(),

@@ -51,6 +51,8 @@ pub(super) struct Written {
     commit_status: Option<bool>,
     /// Whether regraft comments on people's pull requests that would break. Default: `false`. Example: `true`.
     dry_run_comments: Option<bool>,
+    /// Whether regraft comments on people's pull requests with their rendered diff. Default: `false`. Example: `true`.
+    effect_comments: Option<bool>,
 }
 
 /// The valid settings of a forge.
@@ -74,6 +76,8 @@ pub struct Forge {
     pub commit_status: bool,
     /// Whether regraft comments on people's pull requests with a dry run.
     pub dry_run_comments: bool,
+    /// Whether that comment has the rendered diff.
+    pub effect_comments: bool,
 }
 
 impl Forge {
@@ -176,6 +180,7 @@ pub(super) fn read(
         code_owners: written.code_owners.unwrap_or(true),
         commit_status: written.commit_status.unwrap_or(true),
         dry_run_comments: written.dry_run_comments.unwrap_or(false),
+        effect_comments: written.effect_comments.unwrap_or(false),
     })
 }
 

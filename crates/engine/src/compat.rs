@@ -97,6 +97,7 @@ pub(crate) fn downgrade_fleet<'a>(state: &MemberState, fleet: &'a Fleet) -> Cow<
 pub(crate) fn downgrade_policy(state: &MemberState, policy: &mut Policy) {
     if !state.supports(Feature::Serving) {
         policy.downgrades = Downgrades::default();
+        policy.hold_bad_versions = false;
     }
 }
 

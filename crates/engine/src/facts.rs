@@ -8,7 +8,9 @@ use crate::{Cache, MemberState, ObservedCluster, Rendered, Sources};
 use regraft_model::apply::{Inventory, KindVersion};
 use regraft_model::finding::TargetStatus;
 use regraft_model::id::RepositoryName;
+use regraft_model::version::{Artifact, Version};
 use regraft_model::{Application, Incident, Seconds, TargetKey, Timestamp};
+use std::collections::BTreeSet;
 
 /// The replicated state, Git and the clusters at one moment.
 #[derive(Clone, Copy)]
@@ -62,6 +64,22 @@ impl<'a> Target<'a> {
     /// The application's objects, built without a cluster. If another tool deploys it, those that run.
     pub(crate) fn base(&self) -> Option<&'a Rendered> {
         self.sources.rendered.running(&self.key.application)
+    }
+
+    /// The images of its objects, and its charts.
+    pub(crate) fn versions(&self) -> BTreeSet<Version> {
+        let named = self
+            .base()
+            .into_iter()
+            .flat_map(|base| &base.files.versions);
+        let charts = named
+            .filter(|version| version.artifact == Artifact::Chart)
+            .cloned();
+        let objects = self
+            .rendered()
+            .into_iter()
+            .flat_map(|rendered| rendered.objects.iter());
+        objects.flat_map(Version::all_in).chain(charts).collect()
     }
 
     /// Its status in the replicated state.

@@ -66,6 +66,11 @@ impl Engine {
         crate::heal::Healer::rollback(self.facts(now), application, to)
     }
 
+    /// An application as this member builds it. The replicated state lacks the recipe of another tool's application.
+    pub fn application(&self, name: &regraft_model::ApplicationName) -> Option<&Application> {
+        self.sources.application(name)
+    }
+
     /// Whether this member is still reading the newest commit of an application.
     pub fn is_reading(&self, name: &regraft_model::ApplicationName) -> bool {
         self.sources.application(name).is_some_and(|application| {

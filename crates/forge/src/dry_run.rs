@@ -1,4 +1,4 @@
-//! The one comment on a person's pull request that would break something. It is edited in place.
+//! The one comment on a person's pull request: what it would break, and what it would change. It is edited in place.
 
 use crate::text::markdown::Page;
 use crate::{Error, Forge};
@@ -8,7 +8,7 @@ use regraft_model::source::Revision;
 use regraft_model::text::{counted, redact};
 
 const MARKER: &str = "<!-- regraft dry run -->";
-const FINDINGS_BYTES_MAX: usize = 30_000;
+const FINDINGS_BYTES_MAX: usize = 25_000;
 const UNCHECKED_BYTES_MAX: usize = 5000;
 
 /// What regraft found at the head of a pull request.
@@ -20,6 +20,8 @@ pub struct Review {
     pub findings: Vec<Finding>,
     /// What regraft did not check, and why; a sentence each.
     pub unchecked: Vec<String>,
+    /// What it changes, if the settings ask for that.
+    pub effects: Vec<crate::effect::Effect>,
 }
 
 /// One mistake.
@@ -47,7 +49,9 @@ impl Review {
     #[must_use]
     pub fn comment(&self) -> String {
         let (mut page, head) = (Page::new(MARKER), self.head.short());
-        if self.findings.is_empty() {
+        if self.findings.is_empty() && !self.effects.is_empty() {
+            page.headline(&format!("The effect of this pull request at {head}"));
+        } else if self.findings.is_empty() {
             page.headline(&format!("regraft finds no problem at {head} any more"));
         } else {
             let problems = counted(self.findings.len(), "problem");
@@ -63,6 +67,7 @@ impl Review {
                  regraft edits this comment after each push.",
             );
         }
+        crate::effect::write(&mut page, &self.effects);
         if !self.unchecked.is_empty() {
             page.paragraph("Not checked:");
             page.list(&self.unchecked, UNCHECKED_BYTES_MAX);
@@ -77,7 +82,7 @@ impl Review {
     pub fn tell(&self, forge: &Forge, number: u64) -> Result<(), Error> {
         let body = self.comment();
         match forge.own_comment(number, MARKER)? {
-            None if self.findings.is_empty() => Ok(()),
+            None if self.findings.is_empty() && self.effects.is_empty() => Ok(()),
             None => forge.api().comment(number, &body),
             // GitLab drops the last line break.
             Some(known) if known.body.trim_end() == body.trim_end() => Ok(()),

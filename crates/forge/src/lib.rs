@@ -13,10 +13,12 @@
 mod app;
 mod client;
 pub mod dry_run;
+pub mod effect;
 mod error;
 pub mod owners;
 mod project;
 pub mod proposal;
+pub mod release;
 pub mod status;
 pub mod text;
 

@@ -1,11 +1,12 @@
 //! Reads applications, their histories and trial builds of their repairs from a clone.
 
 use crate::{Builds, Made};
+use regraft_model::Commit;
 use regraft_model::config::{Application, CONFIG_FOLDER};
 use regraft_model::git::{History, HistoryError};
 use regraft_model::problem::Severity;
 use regraft_model::source::{Revision, SourceFile, SourceTree, TreeId};
-use regraft_model::sources::is_unavailable;
+use regraft_model::sources::{is_unavailable, lock_file};
 use regraft_process::failure;
 use regraft_remedy::{BotSearch, Reads, Revisions, Trial, TrialRequest, built_history, try_out};
 use regraft_repo::{Error, Repository};
@@ -14,6 +15,9 @@ use std::sync::Arc;
 
 /// Longest history looked at for an incident: more commits since the last verified revision are no small step back.
 const HISTORY_COMMITS_MAX: usize = 200;
+
+/// Most commits to shared files that the search for an own commit passes. Each costs a build.
+const MAX_SHARED_COMMITS: usize = 20;
 
 /// Reads and builds applications at revisions that are in a clone.
 pub struct Reader<'a> {
@@ -54,6 +58,7 @@ impl Reader<'_> {
         };
         let has_seed = !application.build.helm.seed_file.is_empty();
         let tree = SourceTree {
+            versions: application.build.sources.charts().collect(),
             seeded_chart: has_seed.then(|| Arc::new(application.clone())),
             ..tree
         };
@@ -73,6 +78,64 @@ impl Reader<'_> {
             problem: failure::chain(&error),
         })?;
         Ok(made.map(Made::for_clusters))
+    }
+
+    /// The commit that gave an application the inputs that it has at a revision; none if that is too far back.
+    pub fn own_commit(
+        &self,
+        at: &Revision,
+        application: &Application,
+    ) -> Result<Option<Commit>, String> {
+        let Some(application) = &self.as_configured(at, application)? else {
+            return Ok(None);
+        };
+        let inputs =
+            |at: &Revision, application: &Application| match self.inputs(at, application)? {
+                // An empty id would equal that of every other failed read.
+                reads if reads.is_partial && reads.id.0.is_empty() => Err(format!(
+                    "regraft cannot build {} at {}",
+                    application.name,
+                    at.short()
+                )),
+                reads => Ok(reads),
+            };
+        let Reads { id, mut paths, .. } = inputs(at, application)?;
+        let is_same = |at: &Revision| match self.as_configured(at, application)? {
+            Some(before) => inputs(at, &before).map(|reads| reads.id == id),
+            None => Ok(false),
+        };
+        match application.recipe() {
+            Some(recipe) => paths.extend(recipe.source.paths.iter().cloned()),
+            None if application.build.is_nothing() => paths.extend([application.path.clone()]),
+            None => paths.extend([
+                application.path.clone(),
+                application.location.file.clone(),
+                lock_file(&application.name),
+            ]),
+        }
+        let (paths, mut at) = (Vec::from_iter(paths.iter().map(String::as_str)), at.clone());
+        for _ in 0..MAX_SHARED_COMMITS {
+            let commit = chained(self.repository.newest_change(&at, &paths))?;
+            match commit.as_ref().and_then(|commit| commit.parent.clone()) {
+                Some(parent) if is_same(&parent)? => at = parent,
+                _ => return Ok(commit),
+            }
+        }
+        Ok(None)
+    }
+
+    /// The path and the build options in `.regraft/` are inputs too.
+    fn as_configured(
+        &self,
+        at: &Revision,
+        application: &Application,
+    ) -> Result<Option<Application>, String> {
+        if application.deployer.is_some() {
+            return Ok(Some(application.clone()));
+        }
+        let (mut fleet, _) =
+            regraft_render::configuration(&application.repository, &self.configuration(at)?);
+        Ok(fleet.applications.remove(&application.name))
     }
 
     /// The changes of an application after one revision, up to another.

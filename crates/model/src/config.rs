@@ -423,6 +423,9 @@ pub struct Policy {
     /// Whether a revert that may be one-way needs a person; since format 5.
     #[serde(default, skip_serializing_if = "Downgrades::need_review")]
     pub downgrades: Downgrades,
+    /// Whether regraft's own sync holds a commit that brings a version which has failed before; since format 5.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hold_bad_versions: bool,
     /// Links for all of its applications.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
@@ -571,6 +574,7 @@ impl Default for Policy {
             alerts: Vec::new(),
             bots: Vec::new(),
             downgrades: Downgrades::Review,
+            hold_bad_versions: false,
             links: Vec::new(),
         }
     }

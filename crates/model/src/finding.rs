@@ -330,6 +330,9 @@ pub struct TargetStatus {
     /// The evidence behind `verified`; since format 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified_by: Option<crate::impact::VerifiedBy>,
+    /// The release that `applied` belongs to; since format 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<Box<crate::history::Release>>,
     /// Deletions beyond the cap that wait for a person.
     pub pending_deletion: Option<PendingDeletion>,
     /// Fence of the newest completed sync request: the target was Synced or Blocked at a head that was fetched
@@ -340,6 +343,14 @@ pub struct TargetStatus {
 impl TargetStatus {
     /// A target that reconnects, or moves to another member, is seen again within this time.
     pub const BACK_WITHIN: Seconds = Seconds(20);
+
+    /// Whether a change came with a version that had failed before.
+    #[must_use]
+    pub fn has_bad_version_from(&self, change: &crate::impact::ObjectChange) -> bool {
+        self.release
+            .as_ref()
+            .is_some_and(|release| release.has_bad_version && release.at <= change.at)
+    }
 
     /// Whether regraft knows what runs there, and how well.
     #[must_use]

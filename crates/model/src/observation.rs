@@ -85,6 +85,7 @@ observations! {
         FailsWith:                 Odds(1.2),   "{origin} also fails in {it}, which has the change";
         FailsWithout:              Odds(0.004), "{origin} also fails in {it}, which lacks the change";
         FailsUnchanged:            Odds(0.004), "{origin} also fails in {it}, which had no such change";
+        BadVersion:                Odds(4.0),   "its version has failed before, and the revert helped";
         RevertFailed:              Odds(0.42),  "its last revert did not help";
     }
     "Failing requests: reasons to ask a person" {
@@ -104,6 +105,7 @@ observations! {
         ChangeUnverified:          For(70),     "a commit changed {it}, and it has not been verified since";
         OlderPodsReady:            For(45),     "the pods of the older template are ready";
         NoRunSucceeded:            For(45),     "no run has succeeded since the commit";
+        VersionFailedBefore:       For(60),     "its version has failed before, and the revert helped";
         HealthyAtFirst:            Against(20), "it was healthy with that commit for a while";
         HealthyElsewhere:          Against(20), "the same files are healthy in {it}";
         OlderTemplateFails:        Against(30), "pods of an older template fail too";

@@ -86,6 +86,8 @@ words! {
         Stopped => "RolloutStopped",
         /// The windows allow no commit now.
         Window => "OutsideWindow",
+        /// The commit brings a version that has failed before; since format 5.
+        BadVersion => "BadVersion",
     }
 }
 

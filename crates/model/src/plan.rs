@@ -105,6 +105,9 @@ pub struct Rollback {
     /// Present if only bots committed the suspects.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bot: Option<Box<BotRelease>>,
+    /// The changes of versions that it takes out of Git; since format 5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<crate::version::VersionChange>,
 }
 
 /// The part of Git that shows whether an action stands. Verification, merges and vetoes read only this.
@@ -207,6 +210,7 @@ static NOTHING: Rollback = Rollback {
     restored_inputs: BTreeMap::new(),
     also_restores: BTreeMap::new(),
     bot: None,
+    versions: Vec::new(),
 };
 
 impl Plan {

@@ -108,6 +108,8 @@ pub struct SourceTree {
     pub seeded_chart: Option<Arc<Application>>,
     /// The values of each chart that another tool deploys from these files; only at the tip of a history.
     pub chart_values: Vec<crate::deployer::ChartValues>,
+    /// The charts and images that its definition names. The objects may not show them.
+    pub versions: Vec<crate::version::Version>,
 }
 
 /// The document in `.regraft/` that holds an application's build options.

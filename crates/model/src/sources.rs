@@ -68,6 +68,14 @@ pub enum GitRef {
 }
 
 impl Sources {
+    /// The charts that it names with an exact version.
+    pub fn charts(&self) -> impl Iterator<Item = crate::version::Version> {
+        self.named.values().filter_map(|source| match source {
+            Source::Chart { name, version, .. } => crate::version::Version::of_chart(name, version),
+            Source::Git { .. } => None,
+        })
+    }
+
     /// Whether the application reads only the files of the tracked repository.
     #[must_use]
     pub fn is_nothing(&self) -> bool {

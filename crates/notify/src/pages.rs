@@ -8,6 +8,7 @@ use crate::subject::{About, Kind, Known, Standing, Subject, Turn};
 use regraft_api::Severity;
 use regraft_model::config::Mode;
 use regraft_model::finding::{SyncState, TargetStatus};
+use regraft_model::order::Hold;
 use regraft_model::text::quoted;
 use regraft_model::time::{Seconds, Timestamp};
 use regraft_model::{SyncReason, TargetKey};
@@ -18,7 +19,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Longest key of a fault. PagerDuty takes 255 characters for the key and the trio's name.
 const KEY_CHARS_MAX: usize = 160;
 /// The kinds that follow from statuses.
-const OF_TARGETS: [Kind; 3] = [Kind::ClusterChanged, Kind::HookFailed, Kind::HeldFailure];
+const OF_TARGETS: [Kind; 4] = [
+    Kind::ClusterChanged,
+    Kind::HookFailed,
+    Kind::HeldFailure,
+    Kind::BadVersion,
+];
 
 /// A page of one member, such as a command that is too large.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,7 +61,7 @@ impl MemberFault {
     }
 }
 
-/// One page for each changed cluster, and one for each application with a failed hook or a held failure.
+/// One page for each changed cluster, and one for each application with a failed hook, a held failure or a bad version.
 pub(crate) fn of_targets(view: &View, known: &Known, now: Timestamp) -> Vec<Subject> {
     let mut pages: BTreeMap<String, Subject> = BTreeMap::new();
     for status in view.statuses.values() {
@@ -112,6 +118,18 @@ fn shown(view: &View, status: &TargetStatus, kind: Kind, now: Timestamp) -> Opti
     match kind {
         Kind::ClusterChanged if sync.is(SyncReason::ClusterChanged) => Some(sync.message.clone()),
         Kind::HookFailed if sync.is(SyncReason::HookFailed) => Some(sync.message.clone()),
+        Kind::BadVersion if sync.reason == Hold::BadVersion.as_str() => Some(sync.message.clone()),
+        Kind::BadVersion => {
+            let release = status
+                .release
+                .as_ref()
+                .filter(|release| release.has_bad_version && !release.result.is_verified())?;
+            let mark = release
+                .changes
+                .iter()
+                .find_map(|change| view.bad_version(&change.to))?;
+            Some(mark.for_anybody().to_string())
+        }
         Kind::HeldFailure if !status.troubles.is_empty() => {
             let why = view.why_unattended(status)?;
             let confirm_for = view
@@ -159,6 +177,13 @@ fn of_target(view: &View, status: &TargetStatus, kind: Kind, why: &str) -> Subje
                 "someone must correct the kubeconfig, or run `regraft forget-cluster {cluster}`."
             ),
         ),
+        Kind::BadVersion => (
+            format!("version/{name}"),
+            format!("A commit gives {name} a version that has failed before"),
+            format!(
+                "someone should read `regraft history {name}`, and revert the commit unless the cause is fixed."
+            ),
+        ),
         Kind::HookFailed => (
             format!("hook/{name}"),
             format!("A hook of {name} failed"),
@@ -188,7 +213,7 @@ fn of_target(view: &View, status: &TargetStatus, kind: Kind, why: &str) -> Subje
         let application = view.application(name);
         page.about.application = Some(name.to_string());
         page.about.namespace = application.map(|it| it.namespace.clone());
-        if application.is_some_and(|it| it.mode == Mode::Observe) {
+        if kind == Kind::BadVersion || application.is_some_and(|it| it.mode == Mode::Observe) {
             (page.severity, page.peak) = (Severity::Warning, Severity::Warning);
         }
     }

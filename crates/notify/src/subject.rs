@@ -81,6 +81,8 @@ words! {
         HookFailed => "RegraftHookFailed",
         /// A workload fails while a commit is held.
         HeldFailure => "RegraftHeldFailure",
+        /// A version that has failed before arrives in a cluster, or is held.
+        BadVersion => "RegraftBadVersion",
         /// A member cannot do its work.
         MemberFault => "RegraftMemberFault",
         /// `regraft notify test`.

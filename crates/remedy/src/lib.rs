@@ -53,7 +53,7 @@ pub use actions::raised::{Raised, raised};
 pub use actions::scale::most;
 pub use actions::{IfSignalLasts, Spec, Verb, advice, is_due, spec};
 pub use admission::{Admission, Admissions, admission_request};
-pub use bots::{BOT_REPEATS, BotSearch, UNDONE_BY_BOT, bot_page, undone_by_bot};
+pub use bots::{BOT_REPEATS, BotSearch, UNDONE_BY_BOT, bot_page, named_versions, undone_by_bot};
 pub use case::{Basis, Case, Decision};
 pub use check::{Violation, check};
 pub use decide::decide;

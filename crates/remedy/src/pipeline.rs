@@ -42,6 +42,13 @@ impl<'a> Change<'a> {
             suspect_inputs: digests(&revert.suspect_inputs),
             restored_inputs: digests(&revert.restored_inputs),
             bot: bots::release(case, revert),
+            // Older members would drop them.
+            versions: case
+                .incident
+                .details
+                .iter()
+                .flat_map(|_| bots::undone_versions(case, revert))
+                .collect(),
         };
         let mut others = revert.touched.iter().map(|touched| &touched.key);
         let in_use =

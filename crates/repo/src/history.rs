@@ -100,23 +100,48 @@ impl View<'_> {
         to: &Revision,
         paths: &[&str],
     ) -> Result<Option<Revision>, Error> {
-        let ids = |commit: &git2::Commit<'_>| -> Result<Vec<Option<Oid>>, Error> {
-            let links = Links::new(self, commit.tree_id());
-            let id = |path: &&str| Ok(links.look(normal(path))?.1);
-            paths.iter().map(id).collect()
-        };
         let (oldest, mut current) = (self.commit(from)?.id(), self.commit(to)?);
-        let newest = ids(&current)?;
+        let newest = self.ids(&current, paths)?;
         for _ in 0..MAX_SEARCHED_COMMITS {
             let Some(parent) = self.parent_towards(&current, oldest)? else {
                 break;
             };
-            if ids(&parent)? != newest {
+            if self.ids(&parent, paths)? != newest {
                 return Ok(Some(Revision(current.id().to_string())));
             }
             current = parent;
         }
         Ok(None)
+    }
+
+    pub(crate) fn newest_change(
+        &self,
+        at: &Revision,
+        paths: &[&str],
+    ) -> Result<Option<Commit>, Error> {
+        let mut current = self.commit(at)?;
+        let newest = self.ids(&current, paths)?;
+        for _ in 0..MAX_WALKED_COMMITS {
+            match current.parents().next() {
+                Some(parent) if self.ids(&parent, paths)? == newest => current = parent,
+                parent => {
+                    return Ok(Some(told(
+                        &current,
+                        parent.map(|parent| parent.id()),
+                        SourceTree::default(),
+                    )));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn ids(&self, commit: &git2::Commit<'_>, paths: &[&str]) -> Result<Vec<Option<Oid>>, Error> {
+        let links = Links::new(self, commit.tree_id());
+        paths
+            .iter()
+            .map(|path| Ok(links.look(normal(path))?.1))
+            .collect()
     }
 
     /// Commits that changed the folder, newest first, each with its parent on the line.

@@ -236,6 +236,14 @@ impl Repository {
         self.with_view(|view| view.last_change(from, to, paths))
     }
 
+    /// The commit that gave these paths their content at a revision, by first parents; none if it is too far back.
+    ///
+    /// # Errors
+    /// [`Error::RevisionMissing`], [`Error::Corrupt`].
+    pub fn newest_change(&self, at: &Revision, paths: &[&str]) -> Result<Option<Commit>, Error> {
+        self.with_view(|view| view.newest_change(at, paths))
+    }
+
     /// The author and the message of a commit, without its files.
     ///
     /// # Errors

@@ -280,6 +280,20 @@ pub enum Command {
     },
     /// A person asks for a rollback. It takes the place of the application's open incidents about failures.
     RequestRollback(RollbackRequest),
+    /// A person removes the mark of a bad version; since format 5, as the next.
+    ClearVersion {
+        /// The version.
+        version: regraft_model::version::Version,
+        /// Their reason.
+        reason: String,
+    },
+    /// Audits that the actor has merged the pull request of an incident.
+    RecordMerge {
+        /// The incident.
+        incident: IncidentId,
+        /// The page of the pull request.
+        url: String,
+    },
     /// An approval, a retry or a rollback by a person who does not operate the whole fleet. Since format 5.
     OnBehalfOf {
         /// The changed applications that the person operates.

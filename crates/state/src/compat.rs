@@ -62,6 +62,8 @@ pub enum Feature {
     Onsets,
     /// A report on a deployer has its hooks, its history, and the limits of a build. ResourceSets are applications.
     Coverage,
+    /// Releases with their verdicts, and bad versions. The audit names who merged a repair.
+    History,
 }
 
 impl Feature {
@@ -74,7 +76,7 @@ impl Feature {
             | TakeOver | DetailedAudit => TROUBLE_FORMAT,
             Unsettled | Unverified | ForgeConfirmation | LastingSteps | Impact | Alongside
             | Bots | OnCall | Staging => STATUS_FORMAT,
-            Serving | Details | Consent | Onsets | Coverage => EFFECT_FORMAT,
+            Serving | Details | Consent | Onsets | Coverage | History => EFFECT_FORMAT,
         }
     }
 }

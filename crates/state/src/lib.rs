@@ -14,6 +14,7 @@
 //! It reads no clock (time is in the entry), no randomness and no hash order; it never writes the store itself.
 
 pub mod audit;
+mod bad_versions;
 pub mod baseline;
 mod client;
 pub mod command;
@@ -21,6 +22,7 @@ pub mod compat;
 mod discovered;
 pub mod format;
 mod git;
+pub mod history;
 mod hold;
 mod incident;
 mod lock;

@@ -252,6 +252,12 @@ fn execute(transaction: &mut Transaction<'_>, command: Command) -> Result<Respon
                 people::limit_approval(transaction, response, applications)
             }
         },
+        Command::ClearVersion { version, reason } => {
+            crate::bad_versions::clear(transaction, &version, &reason)
+        }
+        Command::RecordMerge { incident, url } => {
+            audit::append(transaction, "Merged", incident.as_str(), url).map(|()| Response::Done)
+        }
         Command::ConfirmDelete(confirmation) => people::confirm_delete(transaction, confirmation),
         Command::Retired { target } => git::retired(transaction, &target),
         Command::SyncNow { application } => people::sync_now(transaction, application),

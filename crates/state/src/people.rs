@@ -343,6 +343,7 @@ fn end_by_veto(
             at: transaction.now,
         };
         transaction.put(table::veto(&veto.fingerprint), &veto)?;
+        crate::bad_versions::clear_all_of(transaction, id)?;
     }
     audit::append(
         transaction,

@@ -23,6 +23,10 @@ pub mod prefix {
     pub const ASSIGNMENTS: &str = "assignments/";
     /// `TargetStatus` by target.
     pub const STATUSES: &str = "statuses/";
+    /// `Release` by target and number; since format 5, as the next.
+    pub const RELEASES: &str = "releases/";
+    /// `BadVersion` by its version.
+    pub const BAD_VERSIONS: &str = "badversions/";
     /// `Incident` by id.
     pub const INCIDENTS: &str = "incidents/";
     /// [`crate::record::Lock`] of repairs, by incident.
@@ -81,6 +85,8 @@ pub const AUDIT_HEAD: &str = "meta/audit";
 pub const FORMAT: &str = "meta/format";
 /// How many sessions are open.
 pub const SESSION_COUNT: &str = "meta/sessions";
+/// How many targets have releases.
+pub const HISTORY_COUNT: &str = "meta/histories";
 /// How many memos there are.
 pub const MEMO_COUNT: &str = "meta/memos";
 /// [`crate::stored::Queue`].
@@ -148,6 +154,18 @@ pub(crate) fn baseline_of(rest: &str) -> Option<BaselineKey<'_>> {
 
 pub(crate) fn incident(prefix: &str, id: &IncidentId) -> String {
     format!("{prefix}{id}")
+}
+
+pub(crate) fn releases(of: &TargetKey) -> String {
+    target(prefix::RELEASES, of) + "/"
+}
+
+pub(crate) fn release(target: &TargetKey, number: u64) -> String {
+    format!("{}{number:016x}", releases(target))
+}
+
+pub(crate) fn bad_version(version: &regraft_model::version::Version) -> String {
+    format!("{}{}/{version}", prefix::BAD_VERSIONS, version.artifact)
 }
 
 pub(crate) fn memo(key: &str) -> String {

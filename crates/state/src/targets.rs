@@ -72,6 +72,10 @@ pub(crate) fn forget(
             status.verified_inputs.clear();
             status.earlier.clear();
             status.releases.clear();
+            status
+                .release
+                .iter_mut()
+                .for_each(|release| release.tree = Default::default());
             status.troubles.clear();
             status.unsettled = Default::default();
             (status.signals, status.well_since) = (None, None);
@@ -106,6 +110,7 @@ pub(crate) fn assign(
             transaction.delete(table::target(prefix::WATCHED, &target));
         }
         baseline::forget_target(transaction, &target)?;
+        crate::history::forget_target(transaction, &target)?;
     }
     let fence = transaction.fence();
     for (target, member) in grants {
@@ -156,6 +161,7 @@ pub(crate) fn report(
         return Ok(refusal);
     }
     note_drift(transaction, status)?;
+    crate::history::record(transaction, status)?;
     let watched = table::target(prefix::WATCHED, &status.key);
     if transaction.supports(Feature::OnCall)? && transaction.get::<Timestamp>(&watched)?.is_none() {
         let now = transaction.now;

@@ -19,11 +19,13 @@ use regraft_model::id::{
 use regraft_model::incident::Incident;
 use regraft_model::source::TreeId;
 use regraft_model::time::Timestamp;
+use regraft_model::version::{BadVersion, Version};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 
-/// The tables of a view. It omits the large ones: baselines, the audit chain and the data of sessions.
-pub const TABLES: [&str; 15] = [
+/// The tables of a view. It omits the large ones: baselines, releases, the audit chain and the data of sessions.
+pub const TABLES: [&str; 16] = [
+    prefix::BAD_VERSIONS,
     prefix::STAGED,
     prefix::HEADS,
     prefix::CONFIGURATIONS,
@@ -66,6 +68,8 @@ pub struct View {
     pub incidents: BTreeMap<IncidentId, Incident>,
     /// Locks by the incident that holds them.
     pub locks: BTreeMap<IncidentId, Lock>,
+    /// The versions whose revert helped.
+    pub bad_versions: BTreeMap<Version, BadVersion>,
     /// Vetoes by fingerprint.
     pub vetoes: BTreeMap<String, Veto>,
     /// Inputs closed for healing.
@@ -183,6 +187,13 @@ impl View {
         all.or_else(|| self.suspensions.get(&own))
     }
 
+    /// The mark of a version, unless a good verdict has weakened it.
+    pub fn bad_version(&self, version: &Version) -> Option<&BadVersion> {
+        self.bad_versions
+            .get(version)
+            .filter(|mark| !mark.is_weakened)
+    }
+
     /// The open incidents of an application, one for each cause.
     pub fn open_incidents(&self, application: &ApplicationName) -> impl Iterator<Item = &Incident> {
         let all = self.incidents.values();
@@ -260,6 +271,10 @@ impl View {
             prefix::LOCKS => {
                 self.locks.insert(rest.into(), decode(key, value)?);
             }
+            prefix::BAD_VERSIONS => {
+                let mark: BadVersion = decode(key, value)?;
+                self.bad_versions.insert(mark.version.clone(), mark);
+            }
             prefix::VETOES => {
                 self.vetoes.insert(rest.to_owned(), decode(key, value)?);
             }
@@ -310,6 +325,9 @@ impl View {
             prefix::STATUSES => drop(self.statuses.remove(&target_of(rest))),
             prefix::INCIDENTS => drop(self.incidents.remove(&IncidentId::from(rest))),
             prefix::LOCKS => drop(self.locks.remove(&IncidentId::from(rest))),
+            prefix::BAD_VERSIONS => self
+                .bad_versions
+                .retain(|version, _| table::bad_version(version) != key),
             prefix::VETOES => drop(self.vetoes.remove(rest)),
             prefix::CLOSED => {
                 let (application, tree) = rest.split_once('/').unwrap_or((rest, ""));

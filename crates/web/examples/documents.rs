@@ -1,8 +1,9 @@
 //! Prints the JSON Schema of the documents that the dashboard reads. `cargo xtask codegen` turns it into TypeScript.
 
 use regraft_api::{
-    AuditPage, ClusterDocument, DiffDocument, EventsDocument, IncidentRow, LogsDocument,
-    ManifestDocument, ObjectsDocument, Page, RollbackDocument, ServicesDocument, TreeDocument,
+    AuditPage, ClusterDocument, DiffDocument, EventsDocument, HistoryDocument, IncidentRow,
+    LogsDocument, ManifestDocument, ObjectsDocument, Page, RollbackDocument, ServicesDocument,
+    TreeDocument,
 };
 use regraft_web::documents::{
     ApplicationDetail, FleetSummary, IncidentDetail, MemberList, ScoreReport, ServiceDetail,
@@ -24,7 +25,12 @@ type Documents = (
         AuditPage,
     ),
     (Page<IncidentRow>, Page<ClusterDocument>),
-    (ObjectsDocument, ServicesDocument, DiffDocument),
+    (
+        ObjectsDocument,
+        ServicesDocument,
+        DiffDocument,
+        HistoryDocument,
+    ),
     (
         TreeDocument,
         EventsDocument,

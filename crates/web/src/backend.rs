@@ -84,6 +84,10 @@ pub enum Question {
     Score(ScoreFilter),
     /// The preview of a rollback to a revision, or to the last good one.
     Rollback(ApplicationName, Option<String>),
+    /// The releases of an application.
+    History(ApplicationName),
+    /// Whether a release has passed. The answer waits this long for a verdict.
+    Gate(regraft_api::GateQuery, regraft_model::Seconds),
     /// The members.
     Members,
 }

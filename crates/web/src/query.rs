@@ -4,10 +4,10 @@ use crate::backend::{Action, Aspect, Inspection, Question};
 use crate::refusal::Refusal;
 use crate::server::Call;
 use regraft_api::{
-    AuditFilter, IncidentFilter, IncidentState, Period, ScoreFilter, Search, TargetFilter,
-    TargetState, Window,
+    AuditFilter, GateQuery, IncidentFilter, IncidentState, Period, ScoreFilter, Search,
+    TargetFilter, TargetState, Window,
 };
-use regraft_model::Timestamp;
+use regraft_model::{Seconds, Timestamp};
 use serde::Deserialize;
 use std::fmt::Display;
 use std::str::FromStr;
@@ -16,6 +16,8 @@ use std::str::FromStr;
 const LIMIT_DEFAULT: usize = 50;
 /// Most rows of a page: some 150 KiB of targets.
 const LIMIT_MAX: usize = 200;
+/// Proxies end a longer request.
+const MAX_WAIT: Seconds = Seconds(30);
 /// Longest search: each word is looked for in every row.
 const SEARCH_BYTES_MAX: usize = 200;
 
@@ -54,6 +56,35 @@ pub(crate) fn logs(call: &Call) -> Result<Question, Refusal> {
         is_previous: call.parameter("previous") == Some("true"),
     };
     target(call, Aspect::Live(logs))
+}
+
+pub(crate) fn gate(call: &Call) -> Result<Question, Refusal> {
+    let wait = call
+        .parameter("wait")
+        .map_or(Some(Seconds(0)), Seconds::parse)
+        .filter(|wait| *wait <= MAX_WAIT);
+    let wait = wait.ok_or_else(|| {
+        Refusal::invalid(
+            format!("`wait` is not a duration of up to {MAX_WAIT}"),
+            "write `wait=20s`, and repeat the request while it is pending",
+        )
+    })?;
+    let requires_traffic = call
+        .parameter("requireTraffic")
+        .map_or(Ok(false), str::parse);
+    let clusters = call
+        .parameters("cluster")
+        .flat_map(|names| names.split(','));
+    let query = GateQuery {
+        application: call.segment("name").into(),
+        revision: name(call, "revision").unwrap_or_default(),
+        version: name(call, "version").unwrap_or_default(),
+        clusters: clusters.map(|name| name.trim().into()).collect(),
+        requires_traffic: requires_traffic.map_err(|_| {
+            Refusal::invalid("`requireTraffic` is not valid", "write true or false")
+        })?,
+    };
+    Ok(Question::Gate(query, wait))
 }
 
 pub(crate) fn score(call: &Call) -> Result<Question, Refusal> {

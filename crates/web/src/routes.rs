@@ -93,6 +93,10 @@ pub static ROUTES: &[Route] = &[
         let object = call.parameter("object").map(str::to_owned);
         query::target(call, Aspect::Live(Inspection::Events(object)))
     }),
+    read("/api/applications/{name}/history", |call| {
+        Ok(Question::History(call.segment("name").into()))
+    }),
+    read("/api/applications/{name}/gate", query::gate),
     read("/api/applications/{name}/logs", query::logs),
     read("/api/applications/{name}/manifest", |call| {
         let object = call.parameter("object").unwrap_or_default().to_owned();

@@ -66,7 +66,7 @@ pub(crate) struct Call {
     pub(crate) peer: IpAddr,
     pub(crate) now: Timestamp,
     segments: BTreeMap<String, String>,
-    parameters: BTreeMap<String, String>,
+    parameters: Vec<(String, String)>,
     body: Vec<u8>,
 }
 
@@ -211,8 +211,20 @@ impl Call {
 
     /// An empty parameter counts as absent: forms send those.
     pub(crate) fn parameter(&self, name: &str) -> Option<&str> {
-        let value = self.parameters.get(name).map(String::as_str);
-        value.filter(|it| !it.is_empty())
+        self.parameters(name)
+            .last()
+            .filter(|value| !value.is_empty())
+    }
+
+    /// Each value of a parameter that may be repeated.
+    pub(crate) fn parameters<'a, 'n>(
+        &'a self,
+        name: &'n str,
+    ) -> impl Iterator<Item = &'a str> + use<'a, 'n> {
+        self.parameters
+            .iter()
+            .filter(move |(key, _)| key == name)
+            .map(|(_, value)| value.as_str())
     }
 
     /// The body. No refusal quotes it, because it may hold a token. A form of another site cannot send this type.

@@ -5,8 +5,11 @@ export type AnyDocument =
   | ApplicationAlerts
   | ApplicationDetail
   | ApplicationName
+  | Arrival
+  | Artifact
   | AuditEntry
   | AuditPage
+  | BadVersion
   | Beat
   | BranchName
   | Call
@@ -19,6 +22,7 @@ export type AnyDocument =
   | ClusterDocument
   | ClusterName
   | CommitDocument
+  | Comparison
   | ConnectionState
   | Contact
   | ContainerDocument
@@ -34,14 +38,18 @@ export type AnyDocument =
   | EventDocument
   | EventsDocument
   | Experience
+  | FailedIn
   | FailureClass
   | Fence
+  | FigureRow
+  | Figures
   | FleetSummary
   | Grade
   | Guard
   | GuardResult
   | Health
   | Hindsight
+  | HistoryDocument
   | Hypothesis
   | ImpactRow
   | Incarnation
@@ -90,6 +98,8 @@ export type AnyDocument =
   | Reach
   | Ready
   | Rejected
+  | ReleaseDocument
+  | ReleaseVerdict
   | Remedy
   | Repair
   | RepairLevel
@@ -134,6 +144,8 @@ export type AnyDocument =
   | Unresolved
   | Verdict
   | VerifiedBy
+  | Version
+  | VersionChange
   | Via;
 export type Answer =
   | "passed"
@@ -232,6 +244,8 @@ export type Stage = "Waiting" | "Begun" | "Done" | "Failed" | "Expired" | "Lifte
 export type TargetState = "failing" | "blocked" | "unreachable" | "unknown" | "progressing" | "suspended" | "healthy";
 export type SyncState = "Unknown" | "Synced" | "OutOfSync" | "Blocked" | "Unreachable" | "Suspended";
 export type VerifiedBy = "requests" | "readyPods";
+export type ReleaseVerdict = "Good" | "TooLittleTraffic" | "Replaced" | "Pending" | "Bad";
+export type Artifact = "image" | "chart";
 export type BranchName = string;
 export type Cause =
   | "load"
@@ -473,6 +487,37 @@ export interface PendingDeletion {
   objects: ObjectKey[];
   token: string;
 }
+export interface Arrival {
+  at: Timestamp;
+  cluster: ClusterName;
+  figures: Comparison[];
+  incident: IncidentId | null;
+  isRunning: boolean;
+  message: string;
+  rows: FigureRow[];
+  verdict: ReleaseVerdict;
+}
+export interface Comparison {
+  after: Figures;
+  before: Figures;
+  workload: string;
+}
+export interface Figures {
+  cpuPerRequestUs?: number | null;
+  latencyUs?: number | null;
+  memoryKib?: number | null;
+  memoryPerRequestKib?: number | null;
+  newErrorLines?: number | null;
+  requests?: number | null;
+  restarts?: number | null;
+  successes?: number | null;
+}
+export interface FigureRow {
+  after: string;
+  before: string;
+  figure: string;
+  workload: string;
+}
 export interface AuditEntry {
   actor: string;
   at: Timestamp;
@@ -487,6 +532,24 @@ export interface AuditEntry {
 export interface AuditPage {
   items: AuditEntry[];
   next: number | null;
+}
+export interface BadVersion {
+  at: Timestamp;
+  isWeakened: boolean;
+  origin: FailedIn | null;
+  symptom: string;
+  version: Version;
+}
+export interface FailedIn {
+  application: ApplicationName;
+  cluster: ClusterName;
+  incident: IncidentId;
+  repository: RepositoryName;
+}
+export interface Version {
+  artifact: Artifact;
+  name: string;
+  tag: string;
 }
 export interface Beat {
   leader: MemberId | null;
@@ -658,6 +721,23 @@ export interface GuardResult {
 export interface Hindsight {
   grade: Grade;
   message: string;
+}
+export interface HistoryDocument {
+  application: ApplicationName;
+  badVersions: BadVersion[];
+  releases: ReleaseDocument[];
+}
+export interface ReleaseDocument {
+  arrivals: Arrival[];
+  changes: VersionChange[];
+  commit: CommitDocument;
+  repository: RepositoryName;
+  summary: string;
+  verdict: ReleaseVerdict;
+}
+export interface VersionChange {
+  from: string | null;
+  to: Version;
 }
 export interface ImpactRow {
   application: ApplicationName;

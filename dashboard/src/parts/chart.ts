@@ -22,6 +22,9 @@ export interface Mark {
 export interface Course {
   points: PointDocument[];
   marks: Mark[];
+  /** The ends of the time axis. Points beyond them only give the line its direction. */
+  from: number;
+  until: number;
   /** The forecast begins here. */
   now: number;
 }
@@ -39,7 +42,7 @@ export interface Listeners {
 
 /** A chart keeps the colours of the current theme: make a new one for another theme. */
 export function chart(parent: HTMLElement, { format, ticks }: Unit, { point, zoom }: Listeners): Chart {
-  let course: Course = { points: [], marks: [], now: 0 };
+  let course: Course = { points: [], marks: [], now: 0, from: 0, until: 0 };
   const colours = palette(parent);
   const family = getComputedStyle(parent).fontFamily;
   const axis = { stroke: colours.muted, font: `${FONT_PX}px ${family}`, ticks: { show: false }, gap: 4 };
@@ -52,8 +55,13 @@ export function chart(parent: HTMLElement, { format, ticks }: Unit, { point, zoo
     legend: { show: false },
     cursor: { y: false, drag: { x: true, setScale: false, dist: DRAG_MIN_PX }, points: { show: false } },
     scales: {
-      x: { range: (_, first, last) => [first, Math.max(last, ...course.marks.map((it) => it.at))] },
-      y: { range: (_, __, highest) => [0, highest > 0 ? highest * HEADROOM : 1] },
+      x: { range: (_, __, last) => [course.from, Math.min(course.until, Math.max(last, ...course.marks.map((it) => it.at)))] },
+      y: {
+        range: () => [
+          0,
+          Math.max(0, ...course.points.flatMap(({ value, usual }) => [value ?? 0, usual?.[1] ?? 0])) * HEADROOM || 1,
+        ],
+      },
     },
     axes: [
       { ...axis, size: 24, space: 64, grid: { show: false }, values: (_, all) => minutes(all) },

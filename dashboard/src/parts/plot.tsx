@@ -59,7 +59,8 @@ export function within(metric: MetricDocument, { since = 0, until = Infinity }: 
     at: point.at > now ? point.at + STEP_MS : Math.min(point.at + STEP_MS, now),
   }));
   const points = ended.filter(({ at }) => at > since - STEP_MS && at < until + STEP_MS);
-  return { points, marks: marks.filter(({ at }) => at >= (points[0]?.at ?? now) && at <= until), now };
+  const from = Math.max(since, points[0]?.at ?? now);
+  return { points, marks: marks.filter(({ at }) => at >= from && at <= until), now, from, until };
 }
 
 /** The member leaves out the steps without a measurement. An empty point there keeps the line from bridging them. */

@@ -3,13 +3,14 @@
 import { useEffect, useState } from "preact/hooks";
 import { type Answer, get, path, withQuery } from "../api/client";
 import { useDocument } from "../api/document";
-import type { ApplicationDetail, RollbackDocument } from "../api/documents";
+import type { HistoryDocument, RollbackDocument } from "../api/documents";
 import { act } from "../api/session";
 import { Action } from "./actions";
 import { Confirmation } from "./dialog";
 import { Diff, Rendered } from "./diff";
 import { Failure, Loading, Notice } from "./notice";
 import { Revision, sentence, short, Words } from "./text";
+import { verdictName } from "./verdict";
 
 interface Subject {
   application: string;
@@ -25,7 +26,11 @@ export function RollBack({ isHidden, ...subject }: Subject & { isHidden?: boolea
 
 /** The diff is read once for each choice, so it cannot change while somebody reads it. */
 function Review({ application, onClose }: Subject & { onClose: () => void }) {
-  const revisions = useDocument<ApplicationDetail>(path`/api/applications/${application}`).document?.revisions ?? [];
+  const [newest, ...earlier] =
+    useDocument<HistoryDocument>(path`/api/applications/${application}/history`).document?.releases ?? [];
+  const releases = earlier.filter(
+    ({ repository, commit }) => repository === newest?.repository && commit.revision !== newest.commit.revision,
+  );
   const url = path`/api/applications/${application}/rollback`;
   const [to, setTo] = useState("");
   const [preview, setPreview] = useState<Answer<RollbackDocument>>();
@@ -51,14 +56,14 @@ function Review({ application, onClose }: Subject & { onClose: () => void }) {
     >
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it takes the first focus, so the dialog opens at the top of a long diff */}
       <div class="review" tabIndex={0}>
-        {revisions.length > 1 && (
+        {releases.length > 0 && (
           <label class="field">
             Go back to
             <select value={to} onChange={(event) => setTo(event.currentTarget.value)}>
               <option value="">The last good revision</option>
-              {revisions.map(({ commit }) => (
+              {releases.map(({ commit, summary, verdict }) => (
                 <option key={commit.revision} value={commit.revision}>
-                  {short(commit.revision)} {commit.subject}
+                  {short(commit.revision)} {summary || commit.subject} ({verdictName(verdict)})
                 </option>
               ))}
             </select>

@@ -85,6 +85,7 @@ const PARTS: [(Part, &[&str]); 14] = [
         &[
             "node/people::forge::proposals",
             "node/people::web::single::people_sign_in",
+            "node/alongside::delivery::promotion",
         ],
     ),
     (Part::Kafka, &["notify/telling::servers"]),

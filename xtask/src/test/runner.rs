@@ -19,7 +19,7 @@ pub(super) const WAITING_MIN: usize = 3;
 const CROWDED: [&str; 4] = [
     "node/alongside::argocd::bad_releases",
     "node/alongside::argocd::published_charts",
-    "node/alongside::delivery",
+    "node/alongside::delivery::a_revert",
     "node/alongside::flux",
 ];
 /// Gives property tests the same cases in each run. Set it to try others.

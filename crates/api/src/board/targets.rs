@@ -162,12 +162,7 @@ pub fn revisions(
 
 fn unused(revision: &Revision) -> RevisionRow {
     RevisionRow {
-        commit: CommitDocument {
-            revision: revision.clone(),
-            author: String::new(),
-            subject: String::new(),
-            at: Timestamp::default(),
-        },
+        commit: CommitDocument::unknown(revision.clone()),
         applied: 0,
         verified: 0,
         verified_by_pods: 0,

@@ -9,7 +9,7 @@ mod verdict;
 pub use grade::Reach;
 pub(crate) use grade::graded;
 pub(crate) use regraft_remedy::is_verified;
-pub use verdict::{ModeChange, Trust, Verdict};
+pub use verdict::{GroupVerdict, ModeChange, Trust, Verdict};
 
 use regraft_model::SignalClass;
 use regraft_model::id::ApplicationName;

@@ -69,6 +69,41 @@ pub struct ModeChange {
     pub yaml: String,
 }
 
+/// Several applications, judged as one. Together they reach a verdict sooner.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct GroupVerdict {
+    /// The answer.
+    pub trust: Trust,
+    /// The plans that were right.
+    pub right: u32,
+    /// Those that were wrong.
+    pub wrong: u32,
+}
+
+impl GroupVerdict {
+    /// Sums the grades of all.
+    #[must_use]
+    pub fn of(verdicts: &[Verdict]) -> Self {
+        let right = verdicts.iter().map(|verdict| verdict.right).sum();
+        let wrong = verdicts
+            .iter()
+            .flat_map(|verdict| &verdict.wrong)
+            .fold(0, |count, _| count + 1);
+        Self {
+            trust: trust(right, wrong),
+            right,
+            wrong,
+        }
+    }
+
+    /// As [`Verdict::precision`].
+    #[must_use]
+    pub fn precision(&self) -> String {
+        let judged = self.right + self.wrong;
+        precision(self.right, judged as usize, wilson(self.right, judged))
+    }
+}
+
 impl Verdict {
     /// Judges an application by its incidents.
     pub fn of<'a>(
@@ -111,28 +146,17 @@ impl Verdict {
         }
         let wrong = u32::try_from(verdict.wrong.len()).unwrap_or(u32::MAX);
         verdict.interval = wilson(verdict.right, verdict.right.saturating_add(wrong));
-        verdict.trust = match verdict.interval {
-            Some((_, high)) if high < UNSAFE_BELOW => Trust::Unsafe,
-            Some((low, _)) if low >= SAFE_FROM => Trust::Safe,
-            _ => Trust::TooFew,
-        };
+        verdict.trust = trust(verdict.right, wrong);
         verdict
     }
 
     /// How often the plans were right, in words.
     #[must_use]
     pub fn precision(&self) -> String {
-        let judged = self.right as usize + self.wrong.len();
-        self.interval.map_or_else(
-            || "no plan has a grade yet".to_owned(),
-            |(low, high)| {
-                format!(
-                    "{} of {judged} (likely {:.0} to {:.0} %)",
-                    self.right,
-                    low * 100.0,
-                    high * 100.0
-                )
-            },
+        precision(
+            self.right,
+            self.right as usize + self.wrong.len(),
+            self.interval,
         )
     }
 
@@ -260,6 +284,26 @@ fn wilson(right: u32, judged: u32) -> Option<(f64, f64)> {
     Some(((centre - margin).max(0.0), (centre + margin).min(1.0)))
 }
 
+/// One veto may be a matter of taste.
+fn trust(right: u32, wrong: u32) -> Trust {
+    match wilson(right, right.saturating_add(wrong)) {
+        Some((_, high)) if high < UNSAFE_BELOW && wrong > 1 => Trust::Unsafe,
+        Some((low, _)) if low >= SAFE_FROM => Trust::Safe,
+        _ => Trust::TooFew,
+    }
+}
+
+fn precision(right: u32, judged: usize, interval: Option<(f64, f64)>) -> String {
+    match interval {
+        Some((low, high)) => format!(
+            "{right} of {judged} (likely {:.0} to {:.0} %)",
+            low * 100.0,
+            high * 100.0
+        ),
+        None => "no plan has a grade yet".to_owned(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -274,5 +318,13 @@ mod tests {
         assert_eq!(percent(9, 9).unwrap(), "70.1 100.0");
         assert_eq!(percent(8, 10).unwrap(), "49.0 94.3");
         assert_eq!(percent(0, 1).unwrap(), "0.0 79.3");
+    }
+
+    #[test]
+    fn one_wrong_plan_makes_nothing_unsafe() {
+        assert_eq!(
+            [trust(0, 1), trust(1, 2), trust(9, 0)],
+            [Trust::TooFew, Trust::Unsafe, Trust::Safe]
+        );
     }
 }

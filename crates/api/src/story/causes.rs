@@ -79,9 +79,6 @@ impl Causes {
     pub fn lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for LayerCauses { layer, hypotheses } in &self.layers {
-            if hypotheses.is_empty() {
-                lines.push(format!("{layer}: no evidence"));
-            }
             for it in hypotheses {
                 lines.push(format!("{layer}: {}", hypothesis(it)));
                 lines.extend(it.evidence_for.iter().map(|it| format!("  for: {it}")));

@@ -52,14 +52,11 @@ fn a_diagnosis_follows_the_layers_and_decides_the_next_step() {
     };
     let told = paged("dependency");
     let lines = [
-        "workload: no evidence",
-        "pods: no evidence",
         "node: node, 10% confidence",
         "  for: one node",
         "  against: it is ready",
         "dependency: dependency (shop/db), 85% confidence",
         "  for: db is down",
-        "change: no evidence",
     ];
     assert_eq!(told.diagnosis.unwrap().lines(), lines);
     assert!(

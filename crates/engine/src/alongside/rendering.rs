@@ -30,7 +30,9 @@ pub(super) fn of_files(scene: &Scene<'_>, files: &Rendered) -> Rendered {
         application: Arc::clone(&files.application),
         problems: files.problems.clone(),
         files: SourceTree {
+            revision: files.files.revision.clone(),
             changed_by: files.files.changed_by.clone(),
+            versions: files.files.versions.clone(),
             ..SourceTree::default()
         },
         ..of_objects(scene, objects, Arc::clone(&files.digests))

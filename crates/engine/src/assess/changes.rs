@@ -25,19 +25,19 @@ type Digests = BTreeMap<ObjectKey, String>;
 pub(super) struct LastApplied(Vec<(TreeId, Arc<Digests>)>);
 
 impl LastApplied {
-    /// Updates the changes of a status that has just applied other files.
+    /// Updates the changes of a status that has just applied other files. Returns all objects that differ.
     pub(super) fn follow(
         &mut self,
         target: Target<'_>,
         before: &TargetStatus,
         status: &mut TargetStatus,
-    ) {
-        let Some((rendered, applied)) = target.rendered().zip(status.applied.as_ref()) else {
-            return;
+    ) -> BTreeSet<ObjectKey> {
+        let running = target.rendered().zip(status.applied.as_ref());
+        let Some((rendered, applied)) =
+            running.filter(|(rendered, applied)| rendered.tree == applied.tree)
+        else {
+            return BTreeSet::new();
         };
-        if rendered.tree != applied.tree {
-            return;
-        }
         let reported = before.applied.as_ref().map(|known| &known.tree);
         // The first reading of another tool's repository gives new digests to the same objects.
         let is_read = |status: &TargetStatus| Some(status.deployer.as_ref()?.repository.is_some());
@@ -50,7 +50,7 @@ impl LastApplied {
             .push((applied.tree.clone(), Arc::clone(&rendered.digests)));
         self.0.shrink_to_fit();
         if !is_new {
-            return;
+            return BTreeSet::new();
         }
         let old = known.unwrap_or_else(|| Arc::new(verified_digests(status, rendered)));
         let changed_by = target
@@ -59,7 +59,7 @@ impl LastApplied {
         let (revision, at) = (changed_by.unwrap_or(&applied.revision), applied.at);
         let changes = &mut status.traffic.changes;
         let keys = BTreeSet::from_iter(old.keys().chain(rendered.digests.keys()));
-        for key in keys {
+        for &key in &keys {
             let (from, to) = (short(old.get(key)), short(rendered.digests.get(key)));
             let undone = changes
                 .iter()
@@ -88,6 +88,10 @@ impl LastApplied {
             }
         }
         bound(changes);
+        keys.into_iter()
+            .filter(|key| old.get(key) != rendered.digests.get(key))
+            .cloned()
+            .collect()
     }
 }
 

@@ -5,6 +5,7 @@ mod calls;
 mod changes;
 mod diagnosis;
 mod error_lines;
+mod figures;
 mod health;
 mod hook;
 mod nodes;
@@ -12,6 +13,7 @@ mod notices;
 mod objects;
 mod proof;
 mod regression;
+mod release;
 mod requests;
 mod routes;
 mod traffic;
@@ -103,6 +105,7 @@ impl Assessor {
             applied: before.applied.clone(),
             unfinished: before.unfinished,
             releases: before.releases.clone(),
+            release: before.release.clone(),
             verified: before.verified.clone(),
             verified_by: before.verified_by,
             verified_inputs: before.verified_inputs.clone(),
@@ -155,9 +158,10 @@ impl Assessor {
             None => self.check_health(target, rollout, &mut status),
         }
         status.signals = reportable_signals(target, status.sync.state);
+        let mut changed = BTreeSet::new();
         if target.state.supports(Feature::Impact) {
             status.traffic.changes = changes::recent_changes(target, before);
-            self.last_applied.follow(target, before, &mut status);
+            changed = self.last_applied.follow(target, before, &mut status);
             status.traffic.services = traffic::services(target, before, &status);
         }
         if target.state.supports(Feature::Onsets) {
@@ -173,6 +177,9 @@ impl Assessor {
         status.was_well = !status.is_seen() && (before.was_well || is_well(before));
         crate::compat::downgrade_status(target.state, &mut status);
         self.verify_and_schedule(target, &mut status, well_before, out);
+        if target.state.supports(Feature::History) {
+            release::follow(target, &mut status, &changed);
+        }
         Some(status)
     }
 
@@ -441,6 +448,10 @@ fn is_equivalent(before: &TargetStatus, now: &TargetStatus) -> bool {
         }
         bare.health_message.clear();
         bare.traffic.services.clear();
+        // Figures change with every scrape, so they travel with other news.
+        if let Some(release) = &mut bare.release {
+            release.figures.clear();
+        }
         // An expired change is no suspect, so it can leave with the next report.
         let changes = &mut bare.traffic.changes;
         changes.retain(|change| change.verification.is_none());

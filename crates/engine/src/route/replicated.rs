@@ -132,9 +132,10 @@ impl Engine {
             }
             prefix::SYNCS => self.out.queue.add_application(&self.state, &rest.into()),
             // A removed application may leave objects that another one declares.
-            prefix::RETIRING | prefix::CONFIGURATIONS | prefix::SUSPENSIONS => {
-                self.out.queue.add_all(&self.state)
-            }
+            prefix::RETIRING
+            | prefix::CONFIGURATIONS
+            | prefix::SUSPENSIONS
+            | prefix::BAD_VERSIONS => self.out.queue.add_all(&self.state),
             _ => {}
         }
     }

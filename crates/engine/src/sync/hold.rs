@@ -1,4 +1,5 @@
-//! Holds a commit back until the sync window is open, the dependencies are ready, and it is the cluster's turn.
+//! Holds a commit back until the sync window is open, the dependencies are ready, and it is the cluster's turn. A Policy may also
+//! hold a version that has failed before.
 //!
 //! Guarantees: every member decides alike, from the recorded head and the replicated statuses. A missing or stale status
 //! holds the commit (I7). A return to the verified revision is never held, nor is a repair for a cluster that needs it.
@@ -27,7 +28,7 @@ impl Syncer {
     ) -> Option<SyncResult> {
         let application = &*rendered.application;
         let status = target.reported();
-        if application.order.is_nothing()
+        if (application.order.is_nothing() && !application.policy.hold_bad_versions)
             || self.is_applying(&rendered.tree)
             || status.is_some_and(|status| is_exempt(target, status, rendered))
         {
@@ -35,7 +36,8 @@ impl Syncer {
         }
         let fleet = &target.sources.effective.get(&application.repository)?.fleet;
         let mut dependencies = application.order.depends_on.iter();
-        let (hold, message) = outside_window(target, application)
+        let (hold, message) = bad_version(target, application)
+            .or_else(|| outside_window(target, application))
             .or_else(|| dependencies.find_map(|dependency| unready_dependency(target, dependency)))
             .or_else(|| {
                 turn(
@@ -74,14 +76,43 @@ fn is_exempt(target: Target<'_>, status: &TargetStatus, rendered: &Rendered) -> 
         })
 }
 
-fn outside_window(target: Target<'_>, application: &Application) -> Option<(Hold, String)> {
-    let closed = closed(&application.order.windows, &target.key.cluster, target.now)?;
+/// Whether a person has just run `regraft sync`.
+fn is_requested(target: Target<'_>) -> bool {
     let answered = target.reported().map(|status| status.answered_sync);
     let request = target.state.syncs.get(&target.key.application);
-    let is_requested = request.is_some_and(|request| {
+    request.is_some_and(|request| {
         request.asked && Some(request.fence) > answered && target.now < request.at.plus(MANUAL_SYNC)
-    });
-    if closed.manual_sync && is_requested {
+    })
+}
+
+/// A version that already runs here holds nothing.
+fn bad_version(target: Target<'_>, application: &Application) -> Option<(Hold, String)> {
+    if !application.policy.hold_bad_versions
+        || target.state.bad_versions.is_empty()
+        || is_requested(target)
+    {
+        return None;
+    }
+    let running = target.reported().and_then(|status| status.release.as_ref());
+    let mut new = target
+        .versions()
+        .into_iter()
+        .filter(|version| running.is_none_or(|release| !release.versions.contains(version)));
+    let mark = new
+        .find_map(|version| target.state.bad_version(&version))?
+        .for_anybody();
+    Some((
+        Hold::BadVersion,
+        format!(
+            "{mark}; to apply the commit anyway, run `regraft sync {}`",
+            application.name
+        ),
+    ))
+}
+
+fn outside_window(target: Target<'_>, application: &Application) -> Option<(Hold, String)> {
+    let closed = closed(&application.order.windows, &target.key.cluster, target.now)?;
+    if closed.manual_sync && is_requested(target) {
         return None;
     }
     let until = closed

@@ -81,7 +81,7 @@ fn a_fast_leak_goes_with_its_release_whether_that_is_verified_or_not() {
         });
         assert_eq!(
             shop.subjects(),
-            ["revert(web): restore web.yaml to abc00000"],
+            ["revert(web): restore web 2.0 → 1"],
             "{policy}"
         );
         assert_eq!(shop.text(), MANIFEST);

@@ -92,7 +92,7 @@ fn a_leak_that_came_with_a_commit_goes_with_it() {
     assert_eq!(revert.push_to, revert.branch);
     assert_eq!(revert.edits[0].after, Some(file(&scaled(2)).blob));
     insta::assert_snapshot!(revert.message, @"
-    revert(web): restore web.yaml to 22222222
+    revert(web): restore web 2.0 → 1
 
     eu, since 2023-11-14T22:00:00.000Z: memory grows by 1.0% of its limit an
     hour, and is at 97%: it will reach the limit in about 3 hours; it did

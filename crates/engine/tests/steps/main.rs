@@ -18,6 +18,7 @@ mod exchange;
 mod fullness;
 mod hands_off;
 mod health_checks;
+mod history;
 mod kept;
 mod kinds;
 mod ladder;

@@ -163,7 +163,7 @@ fn a_service_without_pods_gets_a_proposal_until_its_callers_fail() {
         manifest("redis", "1").replace("selector: {app: redis}", "selector: {app: rdis}"),
     );
     shop.pass(900);
-    assert_eq!(shop.repairs(), ["proposed revert(redis): restore"]);
+    assert_eq!(shop.repairs(), ["proposed revert(redis): undo"]);
     shop.keeps_connections = false;
     assert!(shop.seconds_until(|shop| shop.failing_share() == 0.0) <= 300);
     shop.pass(900);
@@ -322,8 +322,8 @@ fn a_revert_that_did_not_help_ranks_lower_until_one_helps() {
     }
 }
 
-#[test]
-fn a_suspect_whose_revert_did_not_help_is_not_reverted_again_beside_a_rival() {
+/// A good `api` and a bad `payment` arrive together twice.
+fn with_a_rival_twice(between: impl FnOnce(&mut Storefront)) -> Storefront {
     let mut shop = Storefront::open();
     let release_both = |shop: &mut Storefront, api: &str| {
         shop.git.commit("Release api", |files| {
@@ -340,12 +340,35 @@ fn a_suspect_whose_revert_did_not_help_is_not_reverted_again_beside_a_rival() {
     ];
     assert_eq!(shop.repairs(), first);
     assert_eq!(shop.pages.len(), 1, "it outlasts ten minutes");
+    between(&mut shop);
     release_both(&mut shop, "3");
     shop.pass(900);
+    shop
+}
+
+#[test]
+fn a_version_that_has_failed_before_outweighs_its_rival() {
+    let shop = with_a_rival_twice(|_| {});
+    assert_eq!(shop.file("api"), manifest("api", "3"));
     assert_eq!(
-        shop.repairs()[first.len()..],
-        ["proposed revert(api): restore"]
+        shop.stories()[2..],
+        ["payment: Escalated"],
+        "{}",
+        newest_message(&shop)
     );
+    assert_eq!(shop.pages.len(), 2, "{:?}", shop.pages);
+}
+
+#[test]
+fn a_suspect_whose_revert_did_not_help_is_not_reverted_again_beside_a_rival() {
+    let shop = with_a_rival_twice(|shop| {
+        let version = shop.view().bad_versions.keys().next().unwrap().clone();
+        shop.replicate(&Command::ClearVersion {
+            version,
+            reason: "unsure".to_owned(),
+        });
+    });
+    assert_eq!(shop.repairs()[3..], ["proposed revert(api): restore"]);
     assert_contains(&newest_message(&shop), "of payment is as likely a cause");
     assert_eq!(shop.file("api"), manifest("api", "3"));
     assert_eq!(

@@ -389,7 +389,7 @@ fn slowness_that_came_with_a_release_gets_no_pods() {
     shop.play(25, spinning);
     // The script stays slow, so the revert does not help.
     let subjects = [
-        "revert(web): restore web.yaml to abc00000",
+        "revert(web): restore web 2.0 → 1",
         "heal(web): take back the rollback abc00002",
     ];
     assert_eq!(shop.subjects(), subjects);

@@ -111,6 +111,17 @@ impl Api for Gitea<'_> {
         GitHub(self.0).pull(number)
     }
 
+    fn pulls_with(&self, commit: &Revision) -> Result<Vec<Pull>, Error> {
+        let found = self
+            .0
+            .project(
+                "look for a commit's pull request",
+                &["commits", &commit.0, "pull"],
+            )
+            .find()?;
+        Ok(pulls(Vec::from_iter(found)))
+    }
+
     fn open(&self, branch: &str, base: &str, text: &Text<'_>) -> Result<Pull, Error> {
         GitHub(self.0).open(branch, base, text)
     }

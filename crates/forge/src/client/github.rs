@@ -171,6 +171,16 @@ impl Api for GitHub<'_> {
         Ok(call.find::<PullShape>()?.map(Pull::from))
     }
 
+    fn pulls_with(&self, commit: &Revision) -> Result<Vec<Pull>, Error> {
+        self.0
+            .project(
+                "look for a commit's pull request",
+                &["commits", &commit.0, "pulls"],
+            )
+            .get()
+            .map(pulls)
+    }
+
     fn pulls_of(&self, branch: &str, _: &str) -> Result<Vec<Pull>, Error> {
         let owner = self.0.project.path.split('/').next().unwrap_or_default();
         let call = self.0.project("look for a pull request", &["pulls"]);

@@ -175,6 +175,16 @@ impl Api for GitLab<'_> {
         Ok(found.map(Pull::from))
     }
 
+    fn pulls_with(&self, commit: &Revision) -> Result<Vec<Pull>, Error> {
+        self.0
+            .project(
+                "look for a commit's merge request",
+                &["repository", "commits", &commit.0, "merge_requests"],
+            )
+            .get()
+            .map(pulls)
+    }
+
     fn pulls_of(&self, branch: &str, _: &str) -> Result<Vec<Pull>, Error> {
         let call = self
             .0

@@ -90,6 +90,8 @@ pub(crate) trait Api {
     /// The tip of a branch, if it exists.
     fn tip(&self, branch: &str) -> Result<Option<Revision>, Error>;
     fn pull(&self, number: u64) -> Result<Option<Pull>, Error>;
+    /// The pull requests that have a commit, or that were merged as it.
+    fn pulls_with(&self, commit: &Revision) -> Result<Vec<Pull>, Error>;
     /// Pull requests in any state, among them the newest ones of `branch`.
     fn pulls_of(&self, branch: &str, base: &str) -> Result<Vec<Pull>, Error>;
     /// One page of open pull requests, the last updated first.

@@ -35,6 +35,9 @@ pub struct Budget {
     period_ms: i64,
     /// When the bucket is full again.
     full_at: Timestamp,
+    /// The time between two lists of pull requests, and the time of the last.
+    list_gap_ms: i64,
+    listed_at: Timestamp,
 }
 
 impl Board {
@@ -134,7 +137,21 @@ impl Budget {
             capacity,
             period_ms,
             full_at: Timestamp::default(),
+            // 1,800 of GitHub's 5,000 calls an hour.
+            list_gap_ms: if kind == Kind::GitHub { 2000 } else { 100 },
+            listed_at: Timestamp::default(),
         }
+    }
+
+    /// Takes a token for one status.
+    pub fn spend(&mut self, now: Timestamp) -> bool {
+        self.take(0, now)
+    }
+
+    /// Reserves the next time at which a repository may list its pull requests.
+    pub fn turn_to_list(&mut self, now: Timestamp) -> Timestamp {
+        self.listed_at = now.max(Timestamp(self.listed_at.0 + self.list_gap_ms));
+        self.listed_at
     }
 
     /// Takes a token if `reserve` others remain.

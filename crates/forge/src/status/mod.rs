@@ -67,7 +67,7 @@ pub struct Verdict {
 }
 
 impl Status {
-    fn new(context: String, state: State, description: &str) -> Self {
+    pub(crate) fn new(context: String, state: State, description: &str) -> Self {
         // GitHub refuses characters of four bytes.
         let description = description.replace(|c: char| c.len_utf8() == 4, "?");
         Self {

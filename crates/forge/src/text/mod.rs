@@ -40,8 +40,8 @@ pub fn title(repair: &Repair) -> String {
 #[must_use]
 pub fn description(story: &Story, repair: &Repair, link: Option<&str>) -> String {
     let mut page = Page::new(&mark(story, repair));
-    page.headline(&story.headline);
     page.paragraph(&story.why);
+    page.headline(&story.headline);
     if let Some(link) = link {
         page.link("Open the incident in the dashboard", link);
     }

@@ -16,6 +16,7 @@ mod ladders;
 mod owners;
 mod projects;
 mod protected;
+mod releases;
 mod server;
 mod statuses;
 mod texts;

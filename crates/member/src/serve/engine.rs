@@ -96,6 +96,21 @@ impl Engine {
         self.ask(regraft_engine::Engine::downloads).await
     }
 
+    /// These applications as this member builds them.
+    pub(super) async fn applications(
+        &self,
+        names: Vec<regraft_model::ApplicationName>,
+    ) -> Vec<Application> {
+        let found = self.ask(move |engine| {
+            names
+                .iter()
+                .filter_map(|name| engine.application(name))
+                .cloned()
+                .collect()
+        });
+        found.await.unwrap_or_default()
+    }
+
     /// How the objects of a target are, or why this member does not know.
     pub(super) async fn objects(&self, target: TargetKey) -> Result<Vec<ObjectHealth>, String> {
         self.ask(move |engine| engine.objects(clock::now(), &target))

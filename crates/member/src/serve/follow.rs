@@ -4,7 +4,9 @@ use super::member::Member;
 use regraft_engine::{Event, Proof, Role};
 use regraft_model::id::MemberId;
 use regraft_process::clock;
-use regraft_replica::{Change, Replica, Status};
+use regraft_replica::{Change, Listing, Replica, Status};
+use regraft_state::store::{ReadError, Walk};
+use regraft_state::table::prefix;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,7 +22,7 @@ pub(super) async fn changes(member: Arc<Member>) {
     loop {
         // Subscribed first: what is applied in between arrives twice, never lost.
         let mut changes = member.replica.changes();
-        let listed = match member.replica.list(b"") {
+        let listed = match without_releases(&member.replica) {
             Ok(listing) => listing,
             Err(error) => {
                 tracing::error!(%error, "the state cannot be listed");
@@ -55,6 +57,20 @@ pub(super) async fn changes(member: Arc<Member>) {
             }
         }
     }
+}
+
+/// The engine reads no past release, and a large fleet has many.
+fn without_releases(replica: &Replica) -> Result<Listing, ReadError> {
+    replica.read_at(|store, index| {
+        let mut pairs = Vec::new();
+        store.scan(b"", &mut |key, value| {
+            if !key.starts_with(prefix::RELEASES.as_bytes()) {
+                pairs.push((key.to_vec(), value.to_vec()));
+            }
+            Walk::Continue
+        })?;
+        Ok(Listing { index, pairs })
+    })?
 }
 
 /// Proves again and again, and at once under a new leader, that our state is the majority's.

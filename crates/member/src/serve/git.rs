@@ -4,6 +4,7 @@
 mod load;
 mod loaded;
 mod newest;
+mod own_commits;
 mod read;
 mod reload;
 mod replay;
@@ -59,6 +60,7 @@ pub(super) struct Git {
     repository: Repository,
     builds: Arc<Builds>,
     loaded: LastLoad,
+    own_commits: Arc<own_commits::OwnCommits>,
 }
 
 /// Present only if the repository has a forge.
@@ -111,6 +113,7 @@ fn start(config: &config::Repository, trusted: Trusted, shared: &Shared) -> Resu
         obstacles: Obstacles::default(),
         repository: repository.clone(),
         builds: Arc::clone(&builds),
+        own_commits: Arc::default(),
         loaded: config.forge.as_ref().map(|_| Arc::default()),
     };
     let mut talker = Worker {

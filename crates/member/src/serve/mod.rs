@@ -44,6 +44,7 @@ mod recall;
 mod receive;
 mod records;
 mod refusal;
+mod releases;
 mod rights;
 mod runner;
 mod secret;

@@ -34,6 +34,8 @@ pub(super) struct Stored {
     also_restores: BTreeMap<ApplicationName, BTreeMap<String, String>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     bot: Option<Box<BotRelease>>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    versions: Vec<crate::version::VersionChange>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     scale: Option<Scale>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -90,6 +92,7 @@ impl From<Plan> for Stored {
             restored_inputs: BTreeMap::new(),
             also_restores: BTreeMap::new(),
             bot: None,
+            versions: Vec::new(),
             scale: None,
             restart: None,
             memory_limit: None,
@@ -115,6 +118,7 @@ impl From<Plan> for Stored {
                 stored.restored_inputs = rollback.restored_inputs;
                 stored.also_restores = rollback.also_restores;
                 stored.bot = rollback.bot;
+                stored.versions = rollback.versions;
             }
             Action::Scale(scale) => (stored.action, stored.scale) = (Word::Scale, Some(scale)),
             Action::Restart(restart) => {
@@ -147,6 +151,7 @@ impl TryFrom<Stored> for Plan {
                 restored_inputs: stored.restored_inputs,
                 also_restores: stored.also_restores,
                 bot: stored.bot,
+                versions: stored.versions,
             }),
             Word::Scale => Action::Scale(stored.scale.ok_or("missing field `scale`")?),
             Word::Restart => Action::Restart(stored.restart.ok_or("missing field `restart`")?),

@@ -22,6 +22,9 @@ pub(crate) struct DescribeArgs {
     /// Its name, as `regraft get` shows it
     #[arg(value_name = "NAME", add = ArgValueCandidates::new(complete::of_kind))]
     names: Vec<String>,
+    /// Of an incident, also show the timeline, all evidence and the guards that passed
+    #[arg(long)]
+    all: bool,
     /// How to print
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
@@ -71,6 +74,11 @@ async fn incident(client: &mut Client, id: &str, args: &DescribeArgs) -> Result<
             &document,
             &situation.unwrap_or_default(),
             look(),
+            if args.all {
+                story::Extent::All
+            } else {
+                story::Extent::Summary
+            },
         ))
     })
 }

@@ -25,9 +25,11 @@ mod describe;
 mod doctor;
 mod drill;
 mod forge;
+mod gate;
 mod get;
 mod health;
 mod help;
+mod history;
 mod import;
 mod kind;
 mod listing;
@@ -154,6 +156,13 @@ enum Command {
     Logs(live::LogsArgs),
     /// List the events of an application's objects
     Events(live::EventsArgs),
+    /// List the releases of an application, with their verdicts
+    History(history::HistoryArgs),
+    /// Wait for the verdict on a release, and answer with the exit code
+    #[command(after_help = gate::HELP)]
+    Gate(gate::GateArgs),
+    /// List the image and chart versions that have failed in the fleet, or clear one
+    BadVersions(history::BadVersionsArgs),
     /// Show what differs between Git and the clusters; exit code 1 when something does
     Diff(compare::DiffArgs),
     /// Show how well regraft heals and whether automatic repairs are safe, or write the post-mortem of an incident
@@ -329,6 +338,15 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         }),
         Command::Diff(args) => connection::ask(&connection, async |client| {
             compare::diff(client, &args).await
+        }),
+        Command::History(args) => connection::ask(&connection, async |client| {
+            history::history(client, &args).await
+        }),
+        Command::Gate(args) => {
+            connection::ask(&connection, async |client| gate::run(client, &args).await)
+        }
+        Command::BadVersions(args) => connection::ask(&connection, async |client| {
+            history::bad_versions(client, &args).await
         }),
         Command::Report(args) => {
             connection::ask(&connection, async |client| report::run(client, &args).await)

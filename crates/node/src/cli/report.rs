@@ -29,9 +29,9 @@ pub(crate) struct ReportArgs {
     /// Only incidents that ended before then
     #[arg(long, value_name = "TIME", value_parser = moment)]
     until: Option<Timestamp>,
-    /// Only this application
-    #[arg(short, long, value_name = "NAME", add = ArgValueCandidates::new(complete::applications))]
-    application: Option<String>,
+    /// Only these applications, separated by commas; regraft also judges them together
+    #[arg(short, long, value_name = "NAME", value_delimiter = ',', add = ArgValueCandidates::new(complete::applications))]
+    application: Vec<String>,
     /// How to print
     #[arg(short, long, value_enum, default_value_t)]
     output: Format,
@@ -49,6 +49,19 @@ enum Report {
         #[command(flatten)]
         freshness: Freshness,
     },
+}
+
+impl ReportArgs {
+    fn names(&self, application: &str) -> bool {
+        self.application.is_empty() || self.application.iter().any(|name| name == application)
+    }
+
+    fn only(&self) -> Option<&str> {
+        self.application
+            .first()
+            .filter(|_| self.application.len() == 1)
+            .map(String::as_str)
+    }
 }
 
 pub(super) async fn run(mut client: Client, args: &ReportArgs) -> Result<(), Failure> {
@@ -79,9 +92,12 @@ async fn post_mortem(
 async fn score(client: &mut Client, args: &ReportArgs) -> Result<String, Failure> {
     let mut notes = String::new();
     let all = read::listed(client, Kind::Incidents, &[], args.freshness, &mut notes).await?;
-    let all: Vec<Incident> = read(&all)?;
-    if let Some(name) = &args.application
-        && all.iter().all(|it| it.application.as_str() != name)
+    let mut all: Vec<Incident> = read(&all)?;
+    all.retain(|incident| args.names(incident.application.as_str()));
+    for name in args
+        .application
+        .iter()
+        .filter(|name| all.iter().all(|it| it.application.as_str() != *name))
     {
         // A misspelt name must not look like a clean record.
         read::targets_of(client, name, args.freshness).await?;
@@ -89,12 +105,14 @@ async fn score(client: &mut Client, args: &ReportArgs) -> Result<String, Failure
     let filter = ScoreFilter {
         since: args.since,
         until: args.until,
-        application: args.application.as_deref().map(Into::into),
+        application: args.only().map(Into::into),
     };
     let score = Score::of(&all, &filter);
-    let verdicts = ask_verdicts(client, args).await?;
+    let mut verdicts = ask_verdicts(client, args).await?;
+    verdicts.retain(|verdict| args.names(verdict.application.as_str()));
     let mut report = written(&score)?;
     report["applications"] = written(&verdicts)?;
+    report["together"] = written(&regraft_api::GroupVerdict::of(&verdicts))?;
     output::render(&report, args.output, |_| {
         Ok(page(&score, &verdicts, look().width))
     })
@@ -103,7 +121,7 @@ async fn score(client: &mut Client, args: &ReportArgs) -> Result<String, Failure
 /// A member of an older version has none.
 async fn ask_verdicts(client: &mut Client, args: &ReportArgs) -> Result<Vec<Verdict>, Failure> {
     let request = wire::VerdictsRequest {
-        application: args.application.clone().unwrap_or_default(),
+        application: args.only().unwrap_or_default().to_owned(),
         since: args.since.unwrap_or_default().0,
         until: args.until.unwrap_or_default().0,
         consistency: consistency(args.freshness),

@@ -9,13 +9,29 @@ use regraft_api::{
 };
 use regraft_model::finding::{Change, Finding};
 use regraft_model::incident::{Grade, Incident};
-use regraft_model::plan::{Action, GuardResult, Plan, Rejected};
+use regraft_model::plan::{Action, Answer, GuardResult, Plan, Rejected};
 
 use regraft_model::text::quoted;
 use regraft_model::time::Timestamp;
 
+/// Most lines of a committed diff in a summary.
+const MAX_LINES: usize = 12;
+
+/// How much of an incident is shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// What a review needs, on one screen.
+    Summary,
+    All,
+}
+
 /// One incident, from what was seen to what comes next.
-pub(super) fn incident(document: &IncidentDocument, situation: &Situation, look: Look) -> String {
+pub(super) fn incident(
+    document: &IncidentDocument,
+    situation: &Situation,
+    look: Look,
+    extent: Extent,
+) -> String {
     let incident = &document.incident;
     let story = Story::of(document);
     let mut out = Page::new(look.width);
@@ -32,7 +48,9 @@ pub(super) fn incident(document: &IncidentDocument, situation: &Situation, look:
     if let Some(deployer) = &story.deployer {
         out.field("Deployed by", deployer);
     }
-    out.field("Handled by", format!("member {}", incident.executor));
+    if extent == Extent::All {
+        out.field("Handled by", format!("member {}", incident.executor));
+    }
     if let Some(unresolved) = story.unresolved {
         out.line(&format!("  ! {}", listing::unresolved(unresolved)));
     }
@@ -47,12 +65,91 @@ pub(super) fn incident(document: &IncidentDocument, situation: &Situation, look:
     if !story.experiment.is_empty() {
         out.line(&format!("  during an experiment: {}", story.experiment));
     }
-    timeline(&mut out, &story);
-    evidence(&mut out, incident);
-    diagnosis(&mut out, &story);
-    attempts(&mut out, &story);
+    match extent {
+        Extent::Summary => summary(&mut out, incident, &story),
+        Extent::All => details(&mut out, document, &story),
+    }
+    out.heading("What comes next");
+    out.line(&format!("  {}", story.next));
+    commands(&mut out, &story, situation);
+    if extent == Extent::Summary {
+        out.whole(&format!(
+            "  {:<14}regraft describe incident {} --all",
+            "Read it all", incident.id
+        ));
+    }
+    out.into_text()
+}
+
+fn summary(out: &mut Page, incident: &Incident, story: &Story) {
+    let findings = incident
+        .targets
+        .values()
+        .flatten()
+        .flat_map(|finding| &finding.symptom.evidence);
+    let first = findings.min_by_key(|evidence| evidence.object.kind != "Pod");
+    if let Some(evidence) = first.filter(|evidence| !story.why.contains(&evidence.text)) {
+        out.line(&format!(
+            "  {}{}",
+            evidence.object,
+            after_colon(&quoted(&evidence.text))
+        ));
+    }
+    if let Some(causes) = &story.diagnosis {
+        out.line(&format!("  {}", causes.summary));
+    }
+    attempts(out, story);
+    if let Some(repair) = &story.repair {
+        let commit = repair
+            .commit
+            .as_ref()
+            .map(|commit| format!(" {}", commit.short()));
+        out.heading(&format!(
+            "Repair{}: {}",
+            commit.unwrap_or_default(),
+            repair.subject
+        ));
+        let is_header = |line: &&str| {
+            ["diff --git ", "index "]
+                .iter()
+                .any(|start| line.starts_with(start))
+        };
+        let lines = Vec::from_iter(
+            repair
+                .diff
+                .lines()
+                .filter(|line| !is_header(line))
+                .chain(repair.rendered.iter().map(String::as_str)),
+        );
+        // Nobody should approve a diff of which they saw only a part.
+        let shown = if repair.commit.is_some() {
+            MAX_LINES
+        } else {
+            lines.len()
+        };
+        lines
+            .iter()
+            .take(shown)
+            .for_each(|line| out.whole(&format!("    {line}")));
+        if lines.len() > shown {
+            out.line(&format!("    ({} more lines)", lines.len() - shown));
+        }
+    }
+    let objections = story
+        .guards
+        .iter()
+        .filter(|guard| guard.answer != Answer::Passed);
+    guards(out, &Vec::from_iter(objections.cloned()), &[]);
+}
+
+fn details(out: &mut Page, document: &IncidentDocument, story: &Story) {
+    let incident = &document.incident;
+    timeline(out, story);
+    evidence(out, incident);
+    diagnosis(out, story);
+    attempts(out, story);
     match incident.plan.as_ref().zip(story.repair.as_ref()) {
-        Some((plan, repair)) => self::plan(&mut out, plan, repair),
+        Some((plan, repair)) => self::plan(out, plan, repair),
         None if !story.attempts.is_empty() => {}
         None => {
             let what = match incident.is_open() {
@@ -62,7 +159,7 @@ pub(super) fn incident(document: &IncidentDocument, situation: &Situation, look:
             out.heading(what);
         }
     }
-    guards(&mut out, &story.guards, &story.rejected);
+    guards(out, &story.guards, &story.rejected);
     if let Some(lock) = &document.lock {
         out.heading("Lock");
         out.line(&format!(
@@ -80,10 +177,6 @@ pub(super) fn incident(document: &IncidentDocument, situation: &Situation, look:
         let message = &hindsight.message;
         out.line(&format!("  Was the last repair right? {answer}: {message}"));
     }
-    out.heading("What comes next");
-    out.line(&format!("  {}", story.next));
-    commands(&mut out, &story, situation);
-    out.into_text()
 }
 
 fn impact(out: &mut Page, situation: &Situation, look: Look) {

@@ -103,7 +103,19 @@ fn the_story_of_a_verified_incident_reads_from_fault_to_end() {
     insta::assert_snapshot!(story::incident(
         &document,
         &regraft_api::Situation::default(),
-        LOOK
+        LOOK,
+        story::Extent::All
+    ));
+}
+
+#[test]
+fn the_summary_of_an_incident_has_its_diff_and_no_passed_guard() {
+    let document: IncidentDocument = serde_json::from_value(verified_incident()).unwrap();
+    insta::assert_snapshot!(story::incident(
+        &document,
+        &Default::default(),
+        LOOK,
+        story::Extent::Summary
     ));
 }
 
@@ -115,6 +127,7 @@ fn the_story_of_an_incident_fits_a_terminal() {
         &document,
         &regraft_api::Situation::default(),
         listing::Look { width, ..LOOK },
+        story::Extent::All,
     );
     for line in shown.lines() {
         assert!(line.chars().count() <= 100, "{line}");
@@ -161,7 +174,12 @@ fn a_proposal_says_how_to_approve_it() {
     document["incident"]["outcome"] = json!(null);
     document["incident"]["endedAt"] = json!(null);
     let document: IncidentDocument = serde_json::from_value(document).unwrap();
-    let story = story::incident(&document, &regraft_api::Situation::default(), LOOK);
+    let story = story::incident(
+        &document,
+        &regraft_api::Situation::default(),
+        LOOK,
+        story::Extent::All,
+    );
     let next = story.lines().last().unwrap_or_default();
     insta::assert_snapshot!(next, @"  someone must run `regraft approve storefront-41 --diff 0123456789ab` or `regraft veto storefront-41 --reason ...`, before 2027-01-15T08:06:00.000Z");
 }
@@ -218,6 +236,7 @@ fn a_stored_reason_forges_no_line_and_no_command() {
                 &serde_json::from_value(vetoed).unwrap(),
                 &regraft_api::Situation::default(),
                 LOOK,
+                story::Extent::All,
             ),
             2,
         ),
@@ -282,7 +301,12 @@ fn a_mode_that_was_not_recorded_is_not_told() {
     document["mode"] = json!(null);
     document["incident"]["outcome"]["message"] = json!("");
     let document: IncidentDocument = serde_json::from_value(document).unwrap();
-    let story = story::incident(&document, &regraft_api::Situation::default(), LOOK);
+    let story = story::incident(
+        &document,
+        &regraft_api::Situation::default(),
+        LOOK,
+        story::Extent::All,
+    );
     let head: Vec<&str> = story.lines().skip(2).take(2).collect();
     insta::assert_snapshot!(head.join("\n"), @"
     Status:      Verified 1m10s ago (it took 20s)

@@ -2,7 +2,7 @@
 
 use super::page::Page;
 use super::table::{Width, table};
-use regraft_api::{Trust, Verdict, age, span};
+use regraft_api::{GroupVerdict, Trust, Verdict, age, span};
 use regraft_model::Timestamp;
 use regraft_model::text::counted;
 use std::collections::BTreeMap;
@@ -38,6 +38,15 @@ pub(super) fn write(out: &mut Page, verdicts: &[Verdict], now: Timestamp, width:
                 "WOULD HAVE SAVED",
             ],
             rows,
+        ));
+    }
+    if verdicts.len() > 1 && !shown.is_empty() {
+        let group = GroupVerdict::of(verdicts);
+        out.line(&format!(
+            "  All {} together: {}. Right: {}",
+            verdicts.len(),
+            group.trust,
+            group.precision()
         ));
     }
     if !quiet.is_empty() {

@@ -123,7 +123,9 @@ fn an_unanswered_rollback_proceeds_and_a_denied_one_is_never_committed() {
 
 fn describe(fleet: &Fleet, incident: &Value) -> String {
     let id = incident["id"].as_str().unwrap();
-    fleet.ask(1, &["describe", "incident", id]).unwrap()
+    fleet
+        .ask(1, &["describe", "incident", id, "--all"])
+        .unwrap()
 }
 
 fn forbid_the_good_image(fleet: &Fleet) {

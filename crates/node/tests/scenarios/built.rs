@@ -244,7 +244,10 @@ impl Built {
         let incident = self.incident("outlet", &bad, "Proposed");
         let id = incident["id"].as_str().unwrap();
         let branch = format!("regraft/{id}.1");
-        let described = self.fleet.ask(1, &["describe", "incident", id]).unwrap();
+        let described = self
+            .fleet
+            .ask(1, &["describe", "incident", id, "--all"])
+            .unwrap();
         for text in [
             described,
             self.fleet.git.repository().show(&branch).unwrap(),

@@ -77,7 +77,10 @@ impl Forge {
         let (id, branch) = self.proposed("storefront");
         let pushes = self.fleet.git.counts().receive_pack - before;
         assert_eq!(pushes, 2, "one to the branch, one for review");
-        let story = self.fleet.ask(1, &["describe", "incident", &id]).unwrap();
+        let story = self
+            .fleet
+            .ask(1, &["describe", "incident", &id, "--all"])
+            .unwrap();
         assert!(story.contains(WORDS), "{story}");
         let default_name = format!("regraft/{id}");
         assert!(

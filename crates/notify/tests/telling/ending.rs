@@ -5,7 +5,9 @@ use crate::world::Event::{Become, End, Open, Propose};
 use crate::world::{HOUR_MS, Listener, MINUTE_MS, World};
 use regraft_api::Severity::{Critical, Warning};
 use regraft_model::finding::{FailureClass, SyncState};
+use regraft_model::history::{Release, ReleaseVerdict};
 use regraft_model::incident::OutcomeKind::{Escalated, Expired, Recovered, Superseded, Vetoed};
+use regraft_model::version::{BadVersion, Version};
 use regraft_model::{Class, Health, Mode, ObjectKey, Signal, SignalClass, Trouble};
 use regraft_notify::Style::{Alerts, Feed, Pager};
 use regraft_notify::{Known, Record, Standing, subjects};
@@ -229,4 +231,40 @@ fn a_pager_gets_the_end_after_an_outage_of_days() {
     leave_unanswered(&mut world, &mut pager, 1);
     world.pass(72 * HOUR_MS);
     assert_eq!(pager.hear(&world), PAGE_ENDS);
+}
+
+#[test]
+fn a_bad_version_warns_from_its_arrival_until_its_verdict() {
+    let mut world = World::new(Mode::Auto);
+    let (mut chat, mut pager) = (
+        Listener::new(&world, Feed, Warning),
+        Listener::new(&world, Pager, Critical),
+    );
+    let version = Version::of_image("web:2").unwrap();
+    let mut release = Box::new(Release {
+        has_bad_version: true,
+        ..Release::default()
+    });
+    release.set_versions(&[version.clone()].into());
+    let mark = BadVersion {
+        version: version.clone(),
+        symptom: "NotReady".to_owned(),
+        at: Default::default(),
+        origin: None,
+        is_weakened: false,
+    };
+    world.view.bad_versions.insert(version, mark);
+    for result in [ReleaseVerdict::Pending, ReleaseVerdict::Good] {
+        release.result = result;
+        world.status("east").release = Some(release.clone());
+        assert_eq!(
+            (chat.hear(&world).len(), pager.hear(&world).len()),
+            (1, 0),
+            "{result}"
+        );
+        assert_eq!(
+            chat.records.contains_key("version/shop"),
+            result == ReleaseVerdict::Pending
+        );
+    }
 }

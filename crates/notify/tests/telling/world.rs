@@ -354,6 +354,7 @@ fn plan(delivery: Delivery, hash: char) -> Plan {
         action: Action::Rollback(Rollback {
             also_restores: Default::default(),
             bot: None,
+            versions: Vec::new(),
             restores: Revision("a".repeat(40)),
             suspects: vec![Revision("b".repeat(40))],
             suspect_inputs: BTreeMap::new(),

@@ -17,6 +17,8 @@ mod versions;
 pub(crate) use authors::is_by_bot;
 pub use authors::undone_by_bot;
 pub use files::BotSearch;
+pub use versions::named_versions;
+pub(crate) use versions::undone as undone_versions;
 
 use crate::case::Case;
 use crate::edit::fingerprint;

@@ -4,6 +4,8 @@ use crate::case::Case;
 use crate::partial::{text_after, version};
 use crate::revert::Revert;
 use regraft_model::Object;
+pub(super) use regraft_model::version::Artifact;
+use regraft_model::version::{self as fleet, VersionChange, name_and_tag, short_name};
 use regraft_render::values_of;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -14,12 +16,7 @@ const MAX_VERSIONS: usize = 8;
 /// Longest name or tag in bytes, as registries limit names.
 const MAX_NAME_BYTES: usize = 255;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Artifact {
-    Image,
-    Chart,
-}
-
+/// A version as the files spell it, which is how a bot knows it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Version {
     pub(super) artifact: Artifact,
@@ -45,6 +42,13 @@ impl Version {
         })
     }
 
+    fn in_fleet(&self) -> Option<fleet::Version> {
+        match self.artifact {
+            Artifact::Image => fleet::Version::of_image(&self.to_string()),
+            Artifact::Chart => fleet::Version::of_chart(&self.name, &self.tag),
+        }
+    }
+
     /// Whether a reference names this image, with any tag.
     pub(super) fn is_of(&self, reference: &str) -> bool {
         self.artifact == Artifact::Image
@@ -67,6 +71,48 @@ impl fmt::Display for Version {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.name, self.tag)
     }
+}
+
+/// The versions that the definition of an application names, in its values or as its chart.
+#[must_use]
+pub fn named_versions(definition: &Value) -> Vec<fleet::Version> {
+    versions_in([definition])
+        .iter()
+        .filter_map(Version::in_fleet)
+        .collect()
+}
+
+/// The changes of versions that a revert undoes.
+pub(crate) fn undone(case: &Case<'_>, revert: &Revert<'_>) -> Vec<VersionChange> {
+    let in_fleet = |versions: BTreeSet<Version>| {
+        BTreeSet::from_iter(versions.iter().filter_map(Version::in_fleet))
+    };
+    let (mut bad, mut good) = (in_fleet(reverted(case, revert)), BTreeSet::new());
+    for (failing, restored) in revert
+        .failing
+        .iter()
+        .filter_map(|key| revert.objects.get(key))
+    {
+        bad.extend(
+            failing
+                .iter()
+                .flat_map(fleet::Version::all_in)
+                .filter(fleet::Version::is_digest),
+        );
+        good.extend(restored.iter().flat_map(fleet::Version::all_in));
+    }
+    for edit in &revert.edits {
+        let text = text_after(case.history, edit)
+            .map(|text| text.bytes)
+            .unwrap_or_default();
+        let mut named = in_fleet(in_file(&edit.path, &text));
+        named.retain(|version| !good.iter().any(|known| known.is_related(version)));
+        good.append(&mut named);
+    }
+    VersionChange::between(&good, &bad)
+        .into_iter()
+        .take(MAX_VERSIONS)
+        .collect()
 }
 
 /// The failing workloads' images whose tags the revert removes from a file, and the charts that it removes.
@@ -173,20 +219,4 @@ pub(super) fn versions_in<'v>(documents: impl IntoIterator<Item = &'v Value>) ->
         }
     }
     found
-}
-
-fn name_and_tag(reference: &str) -> (&str, &str) {
-    let reference = reference.split('@').next().unwrap_or_default();
-    let parts = reference.rsplit_once(':');
-    parts
-        .filter(|(_, tag)| !tag.contains('/'))
-        .unwrap_or((reference, ""))
-}
-
-/// An image's name without the parts that Docker Hub implies.
-fn short_name(name: &str) -> &str {
-    let implied = ["index.docker.io/", "docker.io/", "library/"];
-    implied.iter().fold(name, |name, prefix| {
-        name.strip_prefix(prefix).unwrap_or(name)
-    })
 }

@@ -94,6 +94,7 @@ pub(super) fn clues(case: &Case<'_>, finding: &Finding, change: Change) -> Vec<C
     // The health of a suspect says nothing of its callers.
     if change == Change::Changed && !case.incident.is_outage() {
         clues.extend(healthy_elsewhere(case));
+        clues.extend(failed_before(case));
         clues.extend(other_onset(case, finding));
     }
     match external_cause(case, finding) {
@@ -186,6 +187,17 @@ fn healthy_elsewhere(case: &Case<'_>) -> Option<Clue> {
             ..clue
         },
     })
+}
+
+fn failed_before(case: &Case<'_>) -> Option<Clue> {
+    let mut releases = case
+        .incident
+        .targets
+        .keys()
+        .filter_map(|cluster| status(case, cluster)?.release.as_ref());
+    let is_known = releases
+        .any(|release| release.has_bad_version && release.tree == case.incident.suspect_tree);
+    is_known.then(|| Observation::VersionFailedBefore.about(Cause::Change))
 }
 
 fn about_commit(observation: Observation, subject: &str) -> Clue {

@@ -80,6 +80,9 @@ pub(super) fn rank<'a>(
             weigh_time(&mut odds, change, outage, restarted_at);
             experiment.weigh(&mut odds, (status, change), outage);
             weigh_outcomes(&mut odds, change, outage, &incidents);
+            if change.object.reaches_pods() && status.has_bad_version_from(change) {
+                odds.add(BadVersion);
+            }
             let suspect = Suspect::of(status, change, odds, outage);
             let known = found.entry((
                 application,

@@ -126,6 +126,7 @@ fn undo_rollback<'a>(case: &Case<'_>, attempt: &Attempt) -> Result<Change<'a>, S
             .collect(),
         suspect_inputs: digests(&revert.suspect_inputs),
         restored_inputs: digests(&revert.restored_inputs),
+        versions: Vec::new(),
         bot: bots::allowed_again(case, &attempt.plan, &revert.edits),
         ..Rollback::default()
     };

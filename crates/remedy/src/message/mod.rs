@@ -17,6 +17,7 @@ use crate::ladder::owed;
 use crate::revert::Revert;
 pub(crate) use regraft_model::git::{INCIDENT_TRAILER, INSTALLATION_TRAILER, PLAN_TRAILER};
 use regraft_model::plan::{Action, Answer, Delivery, Footprint, Purpose, Touch};
+use regraft_model::sources::is_commit_id;
 use regraft_model::text::{counted, one_line, printable, quoted, redact, truncate};
 use regraft_model::{ClusterName, Commit, Evidence, Guard, Mode, ObjectKey, Plan, SignalClass};
 use std::collections::BTreeSet;
@@ -131,14 +132,54 @@ fn subject(case: &Case<'_>, revert: &Revert<'_>, plan: &Plan) -> String {
             format!("restore {object} to {to}")
         }
     };
-    candidates
-        .iter()
-        .map(|object| one_line(&format!("revert({application}): {}", action(object))))
+    telling_actions(case, revert, plan)
+        .into_iter()
+        .chain(candidates.iter().map(|object| action(object)))
+        .map(|action| one_line(&format!("revert({application}): {action}")))
         .find(|subject| subject.chars().count() <= MAX_SUBJECT_CHARS)
         .unwrap_or_else(|| {
             let cut: String = application.chars().take(MAX_SUBJECT_CHARS / 2).collect();
             format!("revert({cut}…): {}", action("files"))
         })
+}
+
+/// Names a revert by its versions, or else by the subject of its suspect. The best comes first.
+fn telling_actions(case: &Case<'_>, revert: &Revert<'_>, plan: &Plan) -> Vec<String> {
+    let tag = |tag: &str| {
+        if is_commit_id(tag) {
+            format!("{tag:.8}")
+        } else {
+            tag.to_owned()
+        }
+    };
+    let versions = plan.undoes().versions.iter().filter_map(|change| {
+        Some(format!(
+            "{} {} → {}",
+            change.to.title(),
+            tag(&change.to.tag),
+            tag(change.from.as_ref()?)
+        ))
+    });
+    let (versions, mut actions) = (Vec::from_iter(versions), Vec::new());
+    if let [first, others @ ..] = versions.as_slice() {
+        actions.push(format!("restore {}", versions.join(", ")));
+        actions.push(format!("restore {first}, and {} more", others.len()));
+    }
+    // The replay of an older decision must give its old message.
+    if let ([suspect], Some(_)) = (revert.suspects.as_slice(), &case.incident.details)
+        && !suspect.subject().is_empty()
+    {
+        let room = MAX_SUBJECT_CHARS
+            .saturating_sub(format!("revert({}): undo ''", case.application.name).len());
+        actions.push(format!(
+            "undo \"{}\"",
+            cut(
+                &quoted(&quote(&suspect.short_subject())),
+                room.max(MAX_SUBJECT_CHARS / 4)
+            )
+        ));
+    }
+    actions
 }
 
 /// Writes a workload's signals, by cluster.

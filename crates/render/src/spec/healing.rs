@@ -43,6 +43,8 @@ maps! {
         /// Whether an older version can take over the data of a newer one. With `Review`, a person decides about a revert if the
         /// new version has served, has a volume or a database, and no pod would keep serving.
         downgrades: OneOf<Downgrades> = "Review", "Safe";
+        /// Whether regraft's own sync holds a commit that brings an image or chart version which has failed in the fleet.
+        holdBadVersions: bool = "false", "true";
         /// The share of an application's objects that one commit may delete without `regraft confirm-delete`.
         deleteCapPercent: Range<0, 100> = "30", "10";
         /// The most replicas that a surge of load gives a workload, or its autoscaler's maximum, as a multiple of those that a

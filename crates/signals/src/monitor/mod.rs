@@ -265,6 +265,18 @@ impl Monitor {
         })
     }
 
+    /// The newest value of a metric, if it was measured in this period.
+    #[must_use]
+    pub fn value(
+        &self,
+        workload: &ObjectKey,
+        metric: Metric,
+        period: &std::ops::Range<Timestamp>,
+    ) -> Option<f64> {
+        let (at, row, _) = self.services.get(workload)?.last.as_ref()?;
+        row.number(metric).filter(|_| period.contains(at))
+    }
+
     /// The workloads with an alarm, each with its anomaly.
     pub fn alarms(&self) -> impl Iterator<Item = (&ObjectKey, &Anomaly)> {
         let live = self.services.iter().filter(|(_, service)| service.is_live);

@@ -176,6 +176,7 @@ pub(crate) fn advance(
         note_detail(details, &transition, detail);
     }
     apply_transition(transaction, &mut incident, transition)?;
+
     Ok(Response::Done)
 }
 
@@ -434,6 +435,9 @@ pub(crate) fn end(
         kind: outcome,
         message,
     });
+    if outcome == OutcomeKind::Verified {
+        crate::bad_versions::mark(transaction, incident)?;
+    }
     for tree in closed {
         close(transaction, incident, tree)?;
     }
@@ -496,6 +500,7 @@ pub(crate) fn record(
 }
 
 pub(crate) fn save(transaction: &mut Transaction<'_>, incident: &Incident) -> Result<(), Halt> {
+    crate::history::blame(transaction, incident)?;
     transaction.put(table::incident(prefix::INCIDENTS, &incident.id), incident)
 }
 

@@ -42,6 +42,7 @@ impl View {
             statuses,
             incidents,
             locks,
+            bad_versions,
             vetoes,
             closed,
             suspensions,
@@ -96,6 +97,21 @@ impl View {
                     .any(|name| names.contains(name))
         });
         locks.retain(|incident, _| incidents.contains_key(incident));
+        // A team learns that a version of its own images failed, but not where.
+        let releases = statuses
+            .values()
+            .filter_map(|status| status.release.as_ref());
+        let used = BTreeSet::from_iter(
+            releases
+                .flat_map(|release| &release.versions)
+                .map(|version| (version.artifact, &version.name)),
+        );
+        bad_versions.retain(|version, mark| {
+            mark.origin.take_if(|origin| {
+                !targets.contains(&TargetKey::new(&origin.application, &origin.cluster))
+            });
+            mark.origin.is_some() || used.contains(&(version.artifact, &version.name))
+        });
         vetoes.retain(|_, veto| names.contains(&veto.application));
         closed.retain(|(name, _), _| names.contains(name));
         syncs.retain(|name, _| names.contains(name));

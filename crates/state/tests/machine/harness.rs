@@ -212,6 +212,7 @@ pub(crate) fn plan_for(id: &IncidentId, application: &str) -> Plan {
         action: Action::Rollback(Rollback {
             also_restores: Default::default(),
             bot: None,
+            versions: Vec::new(),
             restores: Revision::from("good"),
             suspects: vec![Revision::from("bad0")],
             suspect_inputs: Default::default(),

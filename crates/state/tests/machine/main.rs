@@ -9,6 +9,7 @@
 mod baselines;
 mod client;
 mod harness;
+mod history;
 mod incidents;
 mod installation;
 mod locks;

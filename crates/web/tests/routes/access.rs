@@ -12,7 +12,8 @@ const OF_VIEWERS: &str = "GET /api/session, POST /api/sign-out, GET /api/stream,
     GET /api/applications/{name}/drift, GET /api/services/{name}/{workload}, GET /api/incidents, \
     GET /api/incidents/{id}, GET /api/score, GET /api/audit, GET /api/clusters, GET /api/members, \
     GET /api/applications/{name}/tree, GET /api/applications/{name}/events, GET /api/applications/{name}/logs, \
-    GET /api/applications/{name}/manifest, GET /api/applications/{name}/rollback";
+    GET /api/applications/{name}/manifest, GET /api/applications/{name}/rollback, \
+    GET /api/applications/{name}/history, GET /api/applications/{name}/gate";
 const OF_OPERATORS: &str = "POST /api/incidents/{id}/approve, POST /api/incidents/{id}/veto, \
     POST /api/applications/{name}/sync, POST /api/applications/{name}/suspend, POST /api/applications/{name}/resume, \
     POST /api/suspend, POST /api/resume, POST /api/repositories/{name}/resume, \

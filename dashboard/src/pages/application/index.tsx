@@ -14,30 +14,16 @@ import { IncidentList } from "../../parts/incidents";
 import { Loaded, Notice } from "../../parts/notice";
 import { Card, Page } from "../../parts/page";
 import { RollBack } from "../../parts/rollback";
-import { type Column, Table } from "../../parts/table";
 import { TargetTable } from "../../parts/targets";
-import { count, OwnWords, Repository, Revision, sentence, TeamLinks, Words } from "../../parts/text";
-import { Age } from "../../parts/time";
+import { OwnWords, Repository, sentence, TeamLinks, Words } from "../../parts/text";
 import { parameter } from "../../shell/router";
 import { AuditTable } from "../audit";
 import { InCluster } from "./cluster";
 import { CoverageTable } from "./coverage";
+import { Releases } from "./releases";
 
 /** Rows of each list on this page; links lead to the rest. */
 const SHOWN_MAX = 10;
-
-const REVISIONS: Column<ApplicationDetail["revisions"][number]>[] = [
-  { title: "Commit", kind: "name", cell: (it) => <Revision id={it.commit.revision} /> },
-  { title: "Subject", kind: "text", cell: (it) => it.commit.subject },
-  { title: "Author", cell: (it) => it.commit.author.split(" <")[0] },
-  { title: "Runs in", kind: "value", cell: (it) => count(it.applied, "cluster") },
-  {
-    title: "Verified in",
-    kind: "value",
-    cell: (it) => count(it.verified, "cluster") + (it.verifiedByPods ? ` (${it.verifiedByPods} by ready pods only)` : ""),
-  },
-  { title: "Since", kind: "value", cell: (it) => <Age at={it.at} /> },
-];
 
 export function ApplicationPage({ name }: { name: string }) {
   const reading = useDocument<ApplicationDetail>(path`/api/applications/${name}`);
@@ -133,6 +119,7 @@ function Sections({ application }: { application: ApplicationDetail }) {
         </Card>
       )}
       <AlertCard of={application.alerts} />
+      <Releases name={name} />
       {cluster && (
         <InCluster
           name={name}
@@ -142,15 +129,6 @@ function Sections({ application }: { application: ApplicationDetail }) {
           mayReadLogs={application.may.readLogs}
         />
       )}
-      <Card title="Revisions">
-        <Table
-          label="Revisions"
-          columns={REVISIONS}
-          rows={application.revisions}
-          id={(it) => it.commit.revision}
-          empty={`regraft has ${deployer ? "seen" : "applied"} no commit yet. The table of clusters says why.`}
-        />
-      </Card>
       <History name={name} />
     </>
   );

@@ -96,13 +96,19 @@ export function Events({ place: { name, cluster }, object, limit }: { place: Pla
 function Logs({ place: { name, cluster }, object, node }: Subject) {
   const [container, setContainer] = useState("");
   const [isPrevious, setPrevious] = useState(false);
+  const [search, setSearch] = useState("");
   const query = { cluster, object, container, previous: isPrevious ? "true" : "" };
   const reading = useDocument<LogsDocument>(withQuery(path`/api/applications/${name}/logs`, query), "beats");
   const containers = node?.containers ?? [];
   const shown = reading.document;
+  const lines = shown?.lines.filter(({ text }) => text.toLowerCase().includes(search.trim().toLowerCase())) ?? [];
   return (
     <>
       <div class="tools">
+        <label class="choice">
+          Search
+          <input type="search" value={search} onInput={(event) => setSearch(event.currentTarget.value)} />
+        </label>
         {containers.length > 1 && (
           <label class="choice">
             Container
@@ -124,9 +130,9 @@ function Logs({ place: { name, cluster }, object, node }: Subject) {
         )}
       </div>
       <Loaded reading={reading}>
-        {({ lines, isCut }) =>
+        {({ isCut }) =>
           lines.length === 0 ? (
-            <Empty>The container has written nothing.</Empty>
+            <Empty>{search ? "None of the last lines has that text." : "The container has written nothing."}</Empty>
           ) : (
             <Output label="Log" followsEnd>
               {(isCut ? "The log is cut to its last lines; kubectl logs has more.\n" : "") +

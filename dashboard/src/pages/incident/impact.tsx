@@ -14,8 +14,8 @@ import { Age, Clock, now } from "../../parts/time";
 import { keyOf } from "../application/inspector";
 import { Graph } from "./graph";
 
-/** The plots show this much before the fault, and after the end. */
-const [BEFORE_MS, AFTER_MS] = [2 * 3_600_000, 30 * 60_000];
+/** The plots show half of the incident's time before and after it, and at least this much. */
+const MARGIN_MIN_MS = 30_000;
 const PLOTS_MAX = 2;
 
 interface Place {
@@ -109,7 +109,9 @@ function Plots({ story, place }: { story: Story; place: Place }) {
     [story.endedAt, story.outcome ?? "Ended"],
   ];
   const marks = moments.flatMap(([at, label]): Mark[] => (at ? [{ at, label }] : []));
-  const period = zoomed.since ? zoomed : { since: began - BEFORE_MS, until: Math.min(end + AFTER_MS, at) };
+  const start = Math.min(began, arrival?.at ?? began);
+  const margin = Math.max((end - start) / 2, MARGIN_MIN_MS);
+  const period = zoomed.since ? zoomed : { since: start - margin, until: Math.min(end + margin, at) };
   // A point covers the step after it, and the step before the fault still shows how it began.
   const covers = ({ course = [] }: MetricDocument) =>
     course.some((point) => point.value !== null && point.at + 2 * STEP_MS >= began && point.at <= end);

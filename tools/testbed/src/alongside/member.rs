@@ -77,10 +77,27 @@ pub fn start_member(
     alongside: &Value,
     sources: &[String],
 ) -> Result<Installation, Error> {
+    let sources = Vec::from_iter(sources.iter().map(|url| json!({"url": url})));
+    start_configured(
+        dir,
+        clusters,
+        &json!({"alongside": alongside, "sources": sources}),
+    )
+}
+
+/// The same with any sections of `regraft.yaml`.
+///
+/// # Errors
+/// If the member does not start.
+pub fn start_configured(
+    dir: &Path,
+    clusters: BTreeMap<String, PathBuf>,
+    sections: &Value,
+) -> Result<Installation, Error> {
     let options = InstallationOptions {
         members: 1,
         repository: String::new(),
-        credentials: alongside.get("git").map(|_| credentials()),
+        credentials: sections["alongside"].get("git").map(|_| credentials()),
         poll_interval_s: 0,
         clusters,
         log_level: "info".to_owned(),
@@ -88,8 +105,9 @@ pub fn start_member(
     Installation::start_edited(dir, &options, &|_, config| {
         let mut config: Value = serde_json::from_str(&config).expect("the testbed wrote JSON");
         config["repositories"] = json!([]);
-        config["alongside"] = alongside.clone();
-        config["sources"] = sources.iter().map(|url| json!({"url": url})).collect();
+        for (name, section) in sections.as_object().into_iter().flatten() {
+            config[name] = section.clone();
+        }
         if let Some(listeners) = config["listen"].as_object_mut() {
             listeners.remove("webhook");
         }

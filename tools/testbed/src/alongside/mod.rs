@@ -25,7 +25,8 @@ use std::fmt::{self, Display, Formatter};
 pub use self::client::{Client, Folder};
 pub use self::controllers::Controllers;
 pub use self::member::{
-    GIT_PASSWORD, GIT_USER, git_server, healing, policy, start_member, write_policies,
+    GIT_PASSWORD, GIT_USER, git_server, healing, policy, start_configured, start_member,
+    write_policies,
 };
 pub use self::remote::Remote;
 pub use self::rights::{User, forbidden_writes};

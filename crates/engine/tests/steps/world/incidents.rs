@@ -54,6 +54,7 @@ impl World {
             action: Action::Rollback(Rollback {
                 also_restores: Default::default(),
                 bot: None,
+                versions: Vec::new(),
                 restores: FIRST.into(),
                 suspects: vec![FIRST.into()],
                 suspect_inputs: Default::default(),

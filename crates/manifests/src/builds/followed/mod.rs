@@ -120,6 +120,7 @@ impl Builds {
             revision: revision.clone(),
             id: TreeId(id),
             built: Some(Arc::new(built)),
+            versions: regraft_remedy::named_versions(&definition.definition.object.0["spec"]),
             ..SourceTree::default()
         };
         tree.beyond.files = files.into_iter().map(listed).collect();

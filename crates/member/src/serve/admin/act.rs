@@ -262,7 +262,7 @@ pub(super) fn require_on_call(member: &Member) -> Result<(), Refusal> {
     require(member, Feature::OnCall)
 }
 
-fn require(member: &Member, feature: Feature) -> Result<(), Refusal> {
+pub(super) fn require(member: &Member, feature: Feature) -> Result<(), Refusal> {
     let known = member.replica.check_format(feature.since());
     Ok(known.map_err(|error| Undecided {
         kind: UndecidedKind::NotProposed,

@@ -1,6 +1,7 @@
 //! The calls of this API, for the dashboard: the same rules, roles and refusals as for the command line.
 
 pub(in crate::serve) use super::deployment::{objects, services};
+pub(in crate::serve) use super::history::Visible;
 pub(in crate::serve) use super::inspect::{count_pods, situation};
 pub(in crate::serve) use super::verdicts::of as verdicts;
 
@@ -10,7 +11,9 @@ use super::refusal::Refusal;
 use super::{act, clusters, deployment, read, rollback};
 use crate::serve::member::Member;
 use crate::serve::rights::Rights;
-use regraft_api::{ClusterDocument, DiffDocument, RollbackDocument};
+use regraft_api::{
+    ClusterDocument, DiffDocument, GateDocument, GateQuery, HistoryDocument, RollbackDocument,
+};
 use regraft_model::id::{ApplicationName, ClusterName, IncidentId, MemberId, TargetKey};
 use regraft_model::incident::Incident;
 use regraft_process::clock;
@@ -129,6 +132,23 @@ fn subject_of(action: &Action) -> permit::Subject<'_> {
         } => permit::Subject::Application(name.as_str()),
         Action::Suspend(None, _) | Action::Resume(None) | Action::Thaw(_) => permit::Subject::Fleet,
     }
+}
+
+pub(in crate::serve) async fn history(
+    member: &Member,
+    application: Visible,
+) -> Answer<HistoryDocument> {
+    Ok(application.history(member).await?)
+}
+
+/// A member without a majority may have missed an incident, so it passes nothing.
+pub(in crate::serve) async fn gate(
+    member: &Member,
+    application: Visible,
+    query: &GateQuery,
+) -> Answer<GateDocument> {
+    read::barrier(member).await.map_err(Refusal::from)?;
+    Ok(application.gate(member, query).await?)
 }
 
 /// What a rollback would commit.

@@ -16,6 +16,7 @@ pub(super) mod dashboard;
 mod deployment;
 mod diff;
 mod doctor;
+mod history;
 mod inspect;
 pub(super) mod leader;
 mod listen;
@@ -135,6 +136,39 @@ impl Admin for Service {
     async fn verdicts(&self, request: Request<wire::VerdictsRequest>) -> Answer<wire::Document> {
         let (rights, request) = self.reader(request)?;
         respond(verdicts::verdicts(&self.0, &rights, request).await)
+    }
+
+    async fn history(&self, request: Request<wire::HistoryRequest>) -> Answer<wire::Document> {
+        let (rights, request) = self.reader(request)?;
+        let visible =
+            history::Visible::read(&self.0, &rights, &request.application, request.consistency)
+                .await?;
+        respond(read::document(&self.0, &visible.history(&self.0).await?))
+    }
+
+    async fn gate(&self, request: Request<wire::GateRequest>) -> Answer<wire::Document> {
+        let (rights, request) = self.reader(request)?;
+        respond(history::gate(&self.0, &rights, request).await)
+    }
+
+    async fn bad_versions(
+        &self,
+        request: Request<wire::BadVersionsRequest>,
+    ) -> Answer<wire::Document> {
+        let (rights, request) = self.reader(request)?;
+        let view = read::fresh(&self.0, &rights, request.consistency).await?;
+        respond(read::document(
+            &self.0,
+            &Vec::from_iter(view.bad_versions.values()),
+        ))
+    }
+
+    async fn clear_version(
+        &self,
+        request: Request<wire::ClearVersionRequest>,
+    ) -> Answer<wire::Accepted> {
+        let (rights, request) = self.reader(request)?;
+        respond(history::clear_version(&self.0, &rights, request).await)
     }
 
     async fn rollback(&self, request: Request<wire::RollbackRequest>) -> Answer<wire::Document> {

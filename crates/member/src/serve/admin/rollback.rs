@@ -4,6 +4,7 @@ use super::permit::{Subject, permit, within_rights};
 use super::refusal::Refusal;
 use super::{act, inspect, peers, read, replay};
 use crate::serve::member::Member;
+use crate::serve::releases::Commits;
 use crate::serve::rights::Rights;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use regraft_api::{CommitDocument, HASH_CHARS_MIN, RollbackDocument};
@@ -119,7 +120,18 @@ async fn prepare(
     if let Some(refusal) = act::suspension(view, &application.name, "is not rolled back") {
         return Err(refusal);
     }
-    let prepared = ask_holders(member, view, application, request).await;
+    let mut prepared = ask_holders(member, view, application, request).await;
+    if let Some(Prepared { preview, .. }) = prepared.as_mut().ok().filter(|_| !rights.sees_all()) {
+        // The revision to go back to may be another team's commit.
+        let own = match Commits::of(member, &application.name).await {
+            Some(commits) => commits.own(&preview.to.revision).await,
+            None => None,
+        };
+        let revision = preview.to.revision.clone();
+        preview.to = own
+            .filter(|own| own.revision == revision)
+            .unwrap_or_else(|| CommitDocument::unknown(revision));
+    }
     let undone = prepared
         .as_ref()
         .ok()

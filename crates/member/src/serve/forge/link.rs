@@ -3,7 +3,9 @@
 use crate::serve::git::Git;
 use crate::serve::member::Member;
 use regraft_config as config;
+use regraft_forge::status::{Budget, State, Status, Write};
 use regraft_forge::{Error, Forge};
+use regraft_model::Revision;
 use regraft_model::time::Timestamp;
 use regraft_model::words;
 use regraft_process::{clock, failure};
@@ -23,6 +25,7 @@ words! {
         Proposals => "proposals",
         Statuses => "statuses",
         DryRuns => "dry_runs",
+        Verdicts => "verdicts",
     }
 }
 
@@ -70,6 +73,63 @@ impl Link {
             silent_until: Mutex::default(),
             failures: Mutex::default(),
         })
+    }
+
+    /// Whether regraft reads its `.regraft/`. It does not in a repository that it found through a deployer.
+    pub(super) fn is_configured(&self) -> bool {
+        self.member
+            .config
+            .repositories
+            .iter()
+            .any(|configured| configured.name == self.repository.name)
+    }
+
+    /// The address of a page of the dashboard, if people can reach it.
+    pub(super) fn page(&self, path: &str) -> Option<String> {
+        Some(
+            self.member
+                .config
+                .dashboard
+                .url
+                .as_ref()?
+                .join(path)
+                .ok()?
+                .into(),
+        )
+    }
+
+    /// The state that the forge shows in the place of a status.
+    pub(super) async fn shown(
+        &self,
+        work: Work,
+        commit: &Revision,
+        status: &Status,
+    ) -> Result<Option<State>, ForgeFailure> {
+        let commit = commit.clone();
+        let all = self
+            .call(work, move |forge| forge.statuses(&commit))
+            .await?;
+        Ok(all
+            .into_iter()
+            .find(|(context, _)| *context == status.context)
+            .map(|(_, state)| state))
+    }
+
+    /// Writes a status once the budget pays for it.
+    pub(super) async fn set_status(
+        &self,
+        work: Work,
+        budget: &Mutex<Budget>,
+        branch: String,
+        write: Write,
+    ) -> Result<(), ForgeFailure> {
+        while !locked(budget).spend(clock::now()) {
+            clock::pause(WAIT_PERIOD).await;
+        }
+        self.call(work, move |forge| {
+            forge.set_status(&write.commit, &branch, &write.status)
+        })
+        .await
     }
 
     /// Whether only proposals should use what is left of the rate limit.

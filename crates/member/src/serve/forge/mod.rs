@@ -3,16 +3,18 @@
 //! ```text
 //! view, memos ─> proposals ─┐
 //! view, head ──> statuses ──┼─> link (a thread for each call, rate limit, log) ─> regraft_forge::Forge
+//! releases ────> verdicts ──┤
 //! own clone ───> reviews ───┘
 //! ```
 //!
-//! Guarantees: the three loops of a repository wait for no other, and a dead forge delays no repair but one that would
+//! Guarantees: the four loops of a repository wait for no other, and a dead forge delays no repair but one that would
 //! proceed past its own pull request. Each loop starts from the state and from the forge whenever this member begins to lead.
 
 mod link;
 mod proposals;
 mod reviews;
 mod statuses;
+mod verdicts;
 
 use super::member::Member;
 use link::Link;
@@ -54,10 +56,11 @@ pub(super) async fn run(member: Arc<Member>) {
                 .or_insert((link, Arc::clone(budget)));
         }
         let loops = links.values().map(|(link, budget)| {
-            futures::future::join3(
+            futures::future::join4(
                 proposals::run(link, follower.clone()),
                 statuses::run(link, follower.clone(), budget),
-                reviews::run(link, follower.clone()),
+                verdicts::run(link, follower.clone(), budget),
+                reviews::run(link, follower.clone(), budget),
             )
         });
         tokio::select! {

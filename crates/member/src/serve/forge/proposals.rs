@@ -20,6 +20,7 @@ use regraft_model::time::Timestamp;
 use regraft_process::clock;
 use regraft_process::failure;
 use regraft_state::command::{Command, Response};
+use regraft_state::compat::Feature;
 use regraft_state::view::View;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -335,8 +336,7 @@ impl Entry {
         if follower.read(|view| view.incidents.get(&incident.id) != Some(incident)) {
             return;
         }
-        let login = truncate(&one_line(login), LOGIN_BYTES_MAX);
-        let actor = format!("{}/{login}", link.settings.project.kind);
+        let actor = actor(link, login);
         let command = Command::Veto {
             incident: incident.id.clone(),
             fingerprint: incident.plan.as_ref().map(regraft_remedy::identity),
@@ -358,6 +358,34 @@ impl Entry {
         if record.number == 0 || self.memo.as_ref().is_some_and(|it| it.value == *record) {
             return;
         }
+        let is_audited = self
+            .memo
+            .as_ref()
+            .is_some_and(|memo| memo.value.merged_by.is_some());
+        if let Some(login) = record.merged_by.as_ref().filter(|_| !is_audited)
+            && link
+                .member
+                .replica
+                .check_format(Feature::History.since())
+                .is_ok()
+        {
+            let command = Command::RecordMerge {
+                incident: self.incident.id.clone(),
+                url: record.url.clone(),
+            };
+            if let Err(undecided) = link
+                .member
+                .people
+                .propose(&actor(link, login), &command)
+                .await
+            {
+                return tracing::debug!(
+                    error = undecided.reason,
+                    key,
+                    "a merge is not audited yet"
+                );
+            }
+        }
         let expected = self.memo.as_ref().map(|it| it.revision);
         match memos::put(&link.member, &key, expected, record).await {
             Ok(revision) => {
@@ -370,6 +398,15 @@ impl Entry {
             Err(Unwritten::Failed(error)) => tracing::debug!(error, key, "a memo is not written"),
         }
     }
+}
+
+/// A user of the forge, as the audit names them.
+fn actor(link: &Link, login: &str) -> String {
+    format!(
+        "{}/{}",
+        link.settings.project.kind,
+        truncate(&one_line(login), LOGIN_BYTES_MAX)
+    )
 }
 
 /// The last look before a merge: a linearizable read, so that it misses no veto and no suspension.

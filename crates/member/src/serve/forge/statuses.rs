@@ -26,7 +26,7 @@ struct Judged {
 }
 
 pub(super) async fn run(link: &Link, mut follower: Follower, budget: &Mutex<Budget>) {
-    if !link.settings.commit_status {
+    if !link.settings.commit_status || !link.is_configured() {
         return;
     }
     let (mut board, mut retry) = (Board::default(), Retry::default());
@@ -118,8 +118,6 @@ fn judge(link: &Link, view: &View, loaded: Arc<Loaded>) -> Option<Judged> {
     if head.revision != loaded.revision || clock::now().millis_since(head.recorded_at) < SETTLE_MS {
         return None;
     }
-    let dashboard = &link.member.config.dashboard;
-    let page = |path: &str| Some(dashboard.url.as_ref()?.join(path).ok()?.into());
     let applications = loaded
         .applications
         .iter()
@@ -132,12 +130,12 @@ fn judge(link: &Link, view: &View, loaded: Arc<Loaded>) -> Option<Judged> {
             .map(|cluster| (cluster, status(cluster)))
             .collect();
         let mut verdict = status::verdict(&it.name, (&head.revision, it.inputs.as_ref()), &targets);
-        verdict.status.link = page(&format!("applications/{}", it.name));
+        verdict.status.link = link.page(&format!("applications/{}", it.name));
         verdict
     });
     let verdicts: Vec<Verdict> = verdicts.collect();
     let mut summary = status::summary(&verdicts, loaded.problem.as_deref());
-    summary.link = page("");
+    summary.link = link.page("");
     Some(Judged {
         loaded,
         summary,

@@ -3,14 +3,16 @@
 use super::viewers::Viewers;
 use super::{Dashboard, admin, audit, beat};
 use crate::serve::documents::{self, Asked, GIT_BOUND};
+use crate::serve::releases::Commits;
 use crate::serve::rights::Rights;
 use axum::http::StatusCode;
 use regraft_api::{
-    ConnectionState, IncidentFilter, RevisionRow, Score, ScoreFilter, Search, Story, TargetFilter,
-    Window,
+    ConnectionState, GateDocument, GateQuery, GateResult, IncidentFilter, RevisionRow, Score,
+    ScoreFilter, Search, Story, TargetFilter, Window,
 };
+use regraft_model::Seconds;
 use regraft_model::finding::TargetStatus;
-use regraft_model::id::{ApplicationName, ClusterName, IncidentId, RepositoryName, TargetKey};
+use regraft_model::id::{ApplicationName, ClusterName, IncidentId, TargetKey};
 use regraft_model::text::printable;
 use regraft_process::clock;
 use regraft_state::view::View;
@@ -26,6 +28,8 @@ use serde_json::{Value, json};
 const TARGETS: Window = Window::first(50);
 /// Incidents on the page of an application.
 const INCIDENTS: Window = Window::first(20);
+/// How often a waiting gate looks.
+const GATE_PERIOD: std::time::Duration = std::time::Duration::from_secs(1);
 /// Revisions on the page of an application.
 const REVISIONS_MAX: usize = 10;
 /// The list of clusters costs each member a read of the whole state, so viewers share it for this long.
@@ -61,6 +65,13 @@ impl Dashboard {
             Question::Incident(id) => written(&self.incident(viewers, rights, &id).await?),
             Question::Score(filter) => {
                 written(&viewers.read(rights, |view, _| self.score(view, &filter)))
+            }
+            Question::History(name) => written(
+                &admin::history(member, self.application_for(viewers, rights, &name).await?)
+                    .await?,
+            ),
+            Question::Gate(query, wait) => {
+                written(&self.gate(viewers, rights, &query, wait).await?)
             }
             Question::Rollback(name, to) => {
                 written(&admin::preview_rollback(member, rights, name, to).await?)
@@ -178,19 +189,54 @@ impl Dashboard {
         };
         page.revisions.truncate(REVISIONS_MAX);
         // Commits that Git does not give in time are still named.
-        let explained = self.explain(&page.repository, &mut page.revisions);
+        let explained = self.explain(name, &mut page.revisions);
         let _ = tokio::time::timeout(GIT_BOUND, explained).await;
         Ok(json!(page))
     }
 
-    async fn explain(&self, repository: &RepositoryName, revisions: &mut [RevisionRow]) {
-        let Some(git) = self.member.git.get(repository) else {
+    async fn explain(&self, name: &ApplicationName, revisions: &mut [RevisionRow]) {
+        let Some(commits) = Commits::of(&self.member, name).await else {
             return;
         };
         for row in revisions {
-            if let Ok(commit) = git.about(row.commit.revision.clone()).await {
-                row.commit = commit.into();
+            if let Some(commit) = commits.own(&row.commit.revision).await {
+                row.commit = commit;
             }
+        }
+    }
+
+    async fn gate(
+        &self,
+        viewers: &Viewers,
+        rights: &Rights,
+        query: &GateQuery,
+        wait: Seconds,
+    ) -> Result<GateDocument, Refusal> {
+        let started = clock::instant();
+        loop {
+            let application = self
+                .application_for(viewers, rights, &query.application)
+                .await?;
+            let gate = admin::gate(&self.member, application, query).await?;
+            if gate.result != GateResult::Pending
+                || started.elapsed().as_secs() >= wait.0
+                || self.stop.is_cancelled()
+            {
+                return Ok(gate);
+            }
+            clock::pause(GATE_PERIOD).await;
+        }
+    }
+
+    async fn application_for(
+        &self,
+        viewers: &Viewers,
+        rights: &Rights,
+        name: &ApplicationName,
+    ) -> Result<admin::Visible, Refusal> {
+        match viewers.read(rights, |view, _| admin::Visible::of(view, name)) {
+            Some(visible) => Ok(visible),
+            None => Err(self.no_application(viewers, rights, name).await),
         }
     }
 

@@ -4,6 +4,7 @@
 
 mod case;
 mod flagger;
+mod promotion;
 mod rollouts;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -30,11 +30,11 @@ type Rows = &'static [(&'static str, &'static [&'static str])];
 
 const ADMIN_CALLS: Rows = &[
     (
-        "Status List Describe Replay Diff Objects Services Target Audit AuditChain Inspect Verdicts Rollback",
+        "Status List Describe Replay Diff Objects Services Target Audit AuditChain Inspect Verdicts Rollback History Gate BadVersions",
         &[VIEWER, OPERATOR, ADMIN, MEMBER, OUTSIDER],
     ),
     (
-        "Sync Suspend Resume Approve Veto ConfirmDelete ForgetCluster Acknowledge Retry",
+        "Sync Suspend Resume Approve Veto ConfirmDelete ForgetCluster Acknowledge Retry ClearVersion",
         &[OPERATOR, ADMIN],
     ),
     ("Doctor", &[OPERATOR, ADMIN, MEMBER, OUTSIDER]),

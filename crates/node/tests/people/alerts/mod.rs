@@ -102,7 +102,9 @@ impl Stage {
             self.alertmanager.fire(&labels, &summary).unwrap();
         }
         self.wait_for_incident("shop", "CheckoutFails");
-        let page = self.fleet.ask(1, &["describe", "incident", incident]);
+        let page = self
+            .fleet
+            .ask(1, &["describe", "incident", incident, "--all"]);
         let page = page
             .unwrap()
             .split_whitespace()

@@ -140,6 +140,13 @@ impl Stage {
             let is_named = told["pullRequest"]["mergedBy"] == "alice";
             is_named.then_some(()).ok_or(told.to_string())
         });
+        let audit = self
+            .installation
+            .json(&["audit", "--limit", "1000"])
+            .unwrap();
+        let merge = list(&audit)
+            .find(|entry| entry["reason"] == "Merged" && entry["subject"] == incident["id"]);
+        assert_eq!(merge.unwrap()["actor"], "gitea/alice");
     }
 
     fn the_dashboard_links_to(&self, pull: &Value, incident: &str) {

@@ -76,7 +76,7 @@ fn the_tree_shows_old_pods_that_serve_beside_new_ones_that_crash(
         "https://wiki.example.com/catalog/eu-west"
     );
     assert_has(
-        &stage.run(&["describe", "incident", incident]),
+        &stage.run(&["describe", "incident", incident, "--all"]),
         &["still serve", "ready older pod"],
     );
 }
@@ -113,7 +113,7 @@ fn events_logs_and_manifests_hide_secrets(stage: &Stage) {
 }
 
 fn an_observed_plan_is_committed_on_a_persons_word(stage: &Stage, incident: &str) {
-    let plan = &stage.json(&["describe", "incident", incident])["incident"]["plan"];
+    let plan = &stage.json(&["describe", "incident", incident, "--all"])["incident"]["plan"];
     stage.run(&[
         "approve",
         incident,

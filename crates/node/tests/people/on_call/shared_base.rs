@@ -165,6 +165,6 @@ fn assert_hidden(stage: &Stage, name: &str, id: &str) {
             assert!(!shown.contains(secret), "{command}: {secret}: {shown}");
         }
     }
-    let described = stage.finish(name, &["describe", "incident", id]);
+    let described = stage.finish(name, &["describe", "incident", id, "--all"]);
     assert_eq!(described.code, Some(3), "{described:?}");
 }

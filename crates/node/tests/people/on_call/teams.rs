@@ -63,6 +63,8 @@ pub(super) fn another_team_is_refused_and_sees_nothing(stage: &mut Stage, incide
         "report incident ID",
         "replay ID",
         "diff catalog",
+        "history catalog",
+        "gate catalog --version catalog:1 --timeout 0",
         "tree catalog",
         "events catalog",
         "logs catalog",
@@ -155,7 +157,7 @@ pub(super) fn a_team_acts_on_its_own_and_needs_a_right_for_logs(stage: &mut Stag
     }
     assert_has(
         &stage
-            .as_person("cat", &["describe", "incident", incident])
+            .as_person("cat", &["describe", "incident", incident, "--all"])
             .unwrap(),
         &["token/cat takes care of it"],
     );

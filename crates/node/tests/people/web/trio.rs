@@ -209,6 +209,7 @@ impl Stage {
             let path = path.replace("{id}", id).replace("{workload}", "{name}");
             let path = path
                 .replace("{name}", "storefront")
+                .replace("/gate", "/gate?version=storefront:1")
                 .replace("/manifest", "/manifest?object=secret/login");
             let reply = self.get(2, &path);
             // Ada has no right to logs, and a suspended application takes no rollback.

@@ -554,6 +554,15 @@ impl Point {
         }
     }
 
+    /// All answers, and the successful ones. A proxy's own answers may be meant for any service.
+    pub(super) fn answers(&self) -> (f64, f64) {
+        let good = self.succeeded + self.redirected;
+        (
+            f64::from(good + self.rejected + self.failed),
+            f64::from(good),
+        )
+    }
+
     pub(super) fn unseen(at: Timestamp, step: Seconds) -> Self {
         Self {
             is_unseen: true,

@@ -161,6 +161,28 @@ impl Counters {
         &self.proxies
     }
 
+    /// The answers of a workload in a period of the last hour, and the successful ones. Of its pods and its proxy, the one that
+    /// saw more counts.
+    #[must_use]
+    pub fn answers(&self, workload: &ObjectKey, period: &Range<Timestamp>) -> Option<(f64, f64)> {
+        let tracks = self
+            .tracks
+            .get(workload)?
+            .iter()
+            .zip(VIEWS)
+            .filter(|(_, view)| *view != View::Queue);
+        let sums = tracks.filter_map(|(track, _)| {
+            let points = track
+                .points
+                .iter()
+                .filter(|point| period.contains(&point.at));
+            points
+                .map(Point::answers)
+                .reduce(|sum, more| (sum.0 + more.0, sum.1 + more.1))
+        });
+        sums.max_by(|one, other| one.0.total_cmp(&other.0))
+    }
+
     /// Whether any workload has counts.
     #[must_use]
     pub fn has_counts(&self) -> bool {

@@ -27,7 +27,7 @@ pub(crate) fn write(world: &World<'_>, verdict: &Verdict) -> Result<()> {
     chapter("services", regraft(&["get", "services"]))?;
     for incident in world.incidents().unwrap_or_default() {
         let id = incident["id"].as_str().unwrap_or_default();
-        chapter("incident", regraft(&["describe", "incident", id]))?;
+        chapter("incident", regraft(&["describe", "incident", id, "--all"]))?;
     }
     chapter("commits", world.history())?;
     chapter("pods", world.kubectl("get pods -o wide"))?;

@@ -58,6 +58,10 @@ struct Run<'a> {
 /// Adds the clusters' refusals to a review.
 pub(super) async fn dry_run(link: &Link, follower: &Follower, examined: &mut Examined) {
     let changes = std::mem::take(&mut examined.changes);
+    examined
+        .review
+        .unchecked
+        .append(&mut examined.without_dry_run);
     let brought: Vec<ObjectKey> = changes
         .iter()
         .flat_map(|it| &it.changed)

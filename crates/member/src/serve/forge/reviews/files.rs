@@ -3,6 +3,7 @@
 //! Both are measured against the commit where the branch left the tracked one. Older mistakes are not its author's.
 
 use super::Coverage;
+use super::effects::{Built, Difference, differences};
 use crate::serve::git::Reader;
 use regraft_forge::dry_run::Review;
 use regraft_manifests::{Builds, errors, is_unfinished};
@@ -14,11 +15,13 @@ use regraft_model::source::links::Lead;
 use regraft_model::source::{Revision, TreeId};
 use regraft_model::sources::{is_unavailable, lock_file};
 use regraft_model::text::counted;
+use regraft_model::version::{Artifact, Version};
 use regraft_process::{clock, failure};
 use regraft_render::{
     Rendered, RenderedObject, Wiring, checked_manifests, configuration, wiring_problems,
 };
 use regraft_repo::{Error, Fetched, Repository};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Time for the builds of one pull request. Applications whose folder changes come first.
@@ -36,6 +39,11 @@ pub(super) struct Examined {
     pub(super) review: Review,
     pub(super) coverage: Coverage,
     pub(super) changes: Vec<Change>,
+    /// A line for each change that found no room.
+    pub(super) without_dry_run: Vec<String>,
+    pub(super) differences: Vec<Difference>,
+    /// The versions that it brings into an application.
+    pub(super) versions: BTreeSet<Version>,
     /// The wiring of the compared applications, at the base and at the head.
     before: Vec<Wiring>,
     after: Vec<Wiring>,
@@ -50,6 +58,16 @@ pub(super) struct Change {
     pub(super) changed: Vec<RenderedObject>,
 }
 
+/// The applications that a repository has.
+pub(super) struct Scope<'a> {
+    /// Whether its `.regraft/` counts.
+    pub(super) is_configured: bool,
+    /// Those of other tools.
+    pub(super) followed: &'a [Application],
+    /// Has their builds of the tracked branch at hand. It builds nothing else.
+    pub(super) tracked_builds: &'a Builds,
+}
+
 /// One of the two commits.
 struct Side {
     snapshot: Snapshot,
@@ -61,6 +79,7 @@ struct Side {
 pub(super) fn examine(
     repository: &mut Repository,
     builds: &Builds,
+    scope: &Scope<'_>,
     branch: &str,
 ) -> Result<Option<Examined>, Error> {
     let Some(fork) = repository.fetch_branch(branch)? else {
@@ -71,14 +90,21 @@ pub(super) fn examine(
     };
     let _open = repository.keep_open();
     let (base, head) = (
-        Side::read(repository, &fork.base)?,
-        Side::read(repository, &fork.tip)?,
+        Side::read(repository, scope, &fork.base)?,
+        Side::read(repository, scope, &fork.tip)?,
     );
     let mut examined = Examined::default();
     examined.review.head = fork.tip;
     examined.add_new(errors(&head.problems), &base.problems);
     let mut applications: Vec<&Application> = head.fleet.applications.values().collect();
     applications.sort_by_key(|it| is_same_folder(it, &base, &head));
+    let known = Reader {
+        repository,
+        builds: scope.tracked_builds,
+    };
+    applications.extend(scope.followed.iter().filter(|application| {
+        may_change(&known, application, &tracked, [&base, &head]).unwrap_or(true)
+    }));
     let (reader, started) = (Reader { repository, builds }, clock::instant());
     for (index, application) in applications.iter().enumerate() {
         if started.elapsed() > BUILD_BOUND {
@@ -90,10 +116,17 @@ pub(super) fn examine(
             break;
         }
         if let Err(error) = examined.compare(&reader, application, &tracked, &base, &head) {
-            examined.skip(application, &failure::chain(&error));
+            // The error of another tool's build may quote values from the cluster.
+            let why = application.deployer.as_ref().map_or_else(
+                || failure::chain(&error),
+                |_| "its build has not ended".to_owned(),
+            );
+            examined.skip(application, &why);
+            examined.coverage = Coverage::Interrupted;
         }
     }
-    examined.check_wiring(&reader, &base, &head);
+    examined.note_deleted(&reader, &base, &head);
+    examined.check_wiring(&head);
     Ok(Some(examined))
 }
 
@@ -106,6 +139,22 @@ impl Examined {
         base: &Side,
         head: &Side,
     ) -> Result<(), Error> {
+        if application.deployer.is_some() {
+            return self.compare_followed(reader, application, base, head);
+        }
+        let before = base.fleet.applications.get(&application.name);
+        let known = BTreeSet::from_iter(
+            before
+                .iter()
+                .flat_map(|before| before.build.sources.charts()),
+        );
+        self.versions.extend(
+            application
+                .build
+                .sources
+                .charts()
+                .filter(|chart| !known.contains(chart)),
+        );
         // A lock file and a submodule's commit say what regraft downloads, and with which credentials.
         let lock = |at: &Revision| file_id(reader, at, &lock_file(&application.name));
         let pins = lock(&head.snapshot.revision)?;
@@ -117,7 +166,6 @@ impl Examined {
             return Ok(());
         }
         // The base proves nothing: a merge also brings commits into the history that nobody has reviewed one by one.
-        let before = base.fleet.applications.get(&application.name);
         let obstacle = if before
             .into_iter()
             .chain([application])
@@ -153,6 +201,16 @@ impl Examined {
         let both = before.zip(rendered.as_ref());
         self.before
             .extend(both.map(|(before, rendered)| Wiring::of(before, rendered)));
+        // The objects of a broken file are not deleted.
+        if errors(&after.problems).count()
+            <= rendered
+                .iter()
+                .flat_map(|before| errors(&before.problems))
+                .count()
+            && !after.problems.iter().any(is_of_machine)
+        {
+            self.note_effect(both, Some((application, &after)));
+        }
         let before = rendered.unwrap_or_default();
         if let Some(problem) = after.problems.iter().find(|it| is_of_machine(it)) {
             self.skip(application, &problem.message);
@@ -164,15 +222,68 @@ impl Examined {
         Ok(())
     }
 
-    /// Finds mistakes between applications. An unchecked or misconfigured one may have the object or the port.
-    fn check_wiring(&mut self, reader: &Reader<'_>, base: &Side, head: &Side) {
-        let (mut before, after) = (
-            std::mem::take(&mut self.before),
-            std::mem::take(&mut self.after),
+    /// Without a build, the definition of another tool's application still names versions.
+    fn compare_followed(
+        &mut self,
+        reader: &Reader<'_>,
+        application: &Application,
+        base: &Side,
+        head: &Side,
+    ) -> Result<(), Error> {
+        let [before, after] =
+            [base, head].map(|side| reader.source(&side.snapshot.revision, application));
+        let ((_, before), (_, after)) = (before?, after?);
+        self.versions.extend(
+            after
+                .versions
+                .iter()
+                .filter(|version| !before.versions.contains(version))
+                .cloned(),
         );
-        if !self.review.unchecked.is_empty() || errors(&head.problems).next().is_some() {
-            return;
+        let [old, new] =
+            [&before, &after].map(|files| regraft_render::manifests(application, files));
+        match after.why_not_built().or(before.why_not_built()) {
+            _ if before.id == after.id => {}
+            // The reason may quote values from the cluster.
+            Some(_) => self.skip(
+                application,
+                "regraft cannot build it, or the pull request removes it",
+            ),
+            // It may be another team's private chart.
+            None if after.versions.iter().any(|new| {
+                new.artifact == Artifact::Chart
+                    && !before.versions.iter().any(|old| old.is_related(new))
+            }) =>
+            {
+                self.skip(application, "it gets another chart")
+            }
+            None => self.note_effect(Some((application, &old)), Some((application, &new))),
         }
+        if old
+            .problems
+            .iter()
+            .chain(&new.problems)
+            .any(|problem| problem.reason == regraft_model::deployer::NOT_DOWNLOADED)
+        {
+            self.coverage = Coverage::Interrupted;
+        }
+        Ok(())
+    }
+
+    fn note_effect(&mut self, before: Built<'_>, after: Built<'_>) {
+        let [old, new] = [before, after].map(|side| {
+            BTreeSet::from_iter(
+                side.iter()
+                    .flat_map(|(_, rendered)| &rendered.objects)
+                    .flat_map(|found| Version::all_in(&found.object)),
+            )
+        });
+        self.versions.extend(&new - &old);
+        self.differences.extend(differences(before, after));
+    }
+
+    /// After a mistake in the configuration, a missing application is not a deleted one.
+    fn note_deleted(&mut self, reader: &Reader<'_>, base: &Side, head: &Side) {
         let downloads = |application: &Application| {
             let pins = file_id(
                 reader,
@@ -182,19 +293,30 @@ impl Examined {
             application.build.sources.submodules || !matches!(pins, Ok(None))
         };
         let deleted = base.fleet.applications.values().filter(|application| {
-            !head.fleet.applications.contains_key(&application.name) && !downloads(application)
+            errors(&head.problems).next().is_none()
+                && !head.fleet.applications.contains_key(&application.name)
+                && !downloads(application)
         });
-        let wiring = |application| {
-            Some(Wiring::of(
-                application,
-                &base.render(reader, application).ok()?,
-            ))
-        };
-        before.extend(deleted.filter_map(wiring));
-        self.add_new(
-            &wiring_problems(&before, &after),
-            &wiring_problems(&[], &before),
+        for application in deleted {
+            if let Ok(rendered) = base.render(reader, application) {
+                self.before.push(Wiring::of(application, &rendered));
+                self.note_effect(Some((application, &rendered)), None);
+            }
+        }
+    }
+
+    /// Finds mistakes between applications. An unchecked or misconfigured one may have the object or the port.
+    fn check_wiring(&mut self, head: &Side) {
+        let (before, after) = (
+            std::mem::take(&mut self.before),
+            std::mem::take(&mut self.after),
         );
+        if self.review.unchecked.is_empty() && errors(&head.problems).next().is_none() {
+            self.add_new(
+                &wiring_problems(&before, &after),
+                &wiring_problems(&[], &before),
+            );
+        }
     }
 
     /// A mistake that only moved to another line is not new.
@@ -206,7 +328,7 @@ impl Examined {
                 it.message.clone(),
             )
         };
-        let known: std::collections::BTreeSet<_> = before.iter().map(words).collect();
+        let known: BTreeSet<_> = before.iter().map(words).collect();
         let room = FINDINGS_MAX.saturating_sub(self.review.findings.len());
         for problem in problems
             .into_iter()
@@ -230,18 +352,20 @@ impl Examined {
             known.get(&key) != Some(&object) && key.kind != "Secret" && !is_unreal
         };
         let changed: Vec<RenderedObject> = after.objects.iter().filter(is_sent).cloned().collect();
-        match (changed.is_empty(), self.changes.len() < CHANGES_MAX) {
-            (true, _) => {}
-            (false, true) => self.changes.push(Change {
-                application: application.clone(),
-                objects: after.objects.into_iter().map(|it| it.object).collect(),
-                changed,
-            }),
-            (false, false) => self.skip(
-                application,
-                &format!("only {CHANGES_MAX} applications get a dry run"),
-            ),
+        if changed.is_empty() {
+            return;
         }
+        if self.changes.len() == CHANGES_MAX {
+            return self.without_dry_run.push(format!(
+                "{}: only {CHANGES_MAX} applications get a dry run",
+                application.name
+            ));
+        }
+        self.changes.push(Change {
+            application: application.clone(),
+            objects: after.objects.into_iter().map(|it| it.object).collect(),
+            changed,
+        });
     }
 
     pub(super) fn skip(&mut self, application: &Application, why: &str) {
@@ -252,9 +376,17 @@ impl Examined {
 }
 
 impl Side {
-    fn read(repository: &Repository, revision: &Revision) -> Result<Self, Error> {
+    fn read(
+        repository: &Repository,
+        scope: &Scope<'_>,
+        revision: &Revision,
+    ) -> Result<Self, Error> {
         let snapshot = repository.snapshot(revision)?;
-        let (fleet, problems) = configuration(&repository.config().name, &snapshot.config);
+        let (fleet, problems) = if scope.is_configured {
+            configuration(&repository.config().name, &snapshot.config)
+        } else {
+            Default::default()
+        };
         Ok(Self {
             snapshot,
             fleet,
@@ -290,6 +422,32 @@ impl Side {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Whether a branch changes a file of another tool's application.
+fn may_change(
+    reader: &Reader<'_>,
+    application: &Application,
+    tracked: &Revision,
+    sides: [&Side; 2],
+) -> Result<bool, Error> {
+    let mut folders = application
+        .recipe()
+        .into_iter()
+        .flat_map(|recipe| recipe.source.paths.iter().chain(&recipe.parent.paths));
+    if folders.any(|path| sides[0].snapshot.trees.get(path) != sides[1].snapshot.trees.get(path)) {
+        return Ok(true);
+    }
+    let files = reader
+        .source(tracked, application)?
+        .1
+        .beyond
+        .files
+        .into_keys()
+        .collect();
+    let [before, after] =
+        sides.map(|side| reader.repository.listed(&side.snapshot.revision, &files));
+    Ok(before? != after?)
 }
 
 fn file_id(reader: &Reader<'_>, at: &Revision, path: &str) -> Result<Option<String>, Error> {

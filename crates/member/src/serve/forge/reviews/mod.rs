@@ -1,32 +1,37 @@
-//! Reviews people's pull requests, and comments on those that would break something.
+//! Reviews people's pull requests, for mistakes, for their effect, and for versions that have failed.
 //!
 //! Expected flow: list the open pull requests; for each new head, [`files`] checks what it changes, [`clusters`] asks for
 //! dry runs, and one comment shows the result.
 //! Guarantees: nobody has reviewed such a head. It comes only from a branch of the repository itself, into a clone of its
-//! own. Its builds get no key and no new source. Its dry runs have the limits of the tracked branch, and write nothing.
+//! own. Its builds get no key. Only those of another tool's applications download, from where the configuration allows.
+//! Its dry runs have the limits of the tracked branch, and write nothing.
 //! One pull request is reviewed at a time.
 
 mod clusters;
+mod effects;
 mod files;
 #[cfg(test)]
 mod tests;
+mod versions;
 
 use super::link::{ForgeFailure, Link, Retry, Work, locked};
 use crate::serve::git;
 use crate::serve::live::Follower;
 use regraft_forge::Pull;
+use regraft_forge::status::{Budget, State};
 use regraft_model::source::Revision;
 use regraft_process::clock;
 use regraft_process::failure;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
+use versions::VersionCheck;
 
 /// How often the pull requests are listed: 360 of GitHub's 5,000 calls an hour.
 const PERIOD: Duration = Duration::from_secs(10);
 /// Reviews before the list is read again.
 const REVIEWS_MAX: usize = 5;
-/// Pause before a review is repeated that lacked a cluster or a download.
+/// Longest pause before a review is repeated that lacked a cluster or a download.
 const AGAIN: Duration = Duration::from_secs(600);
 
 /// Whether repeating a review may find more.
@@ -41,18 +46,32 @@ enum Coverage {
 #[derive(Default)]
 struct Reviewed {
     head: Revision,
-    interrupted_at: Option<Instant>,
+    /// When a review lacked something, and the pause until the next.
+    interrupted: Option<(Instant, Duration)>,
+    versions: Option<VersionCheck>,
     retry: Retry,
 }
 
-pub(super) async fn run(link: &Link, follower: Follower) {
-    if !link.settings.dry_run_comments {
+pub(super) async fn run(link: &Link, follower: Follower, budget: &Mutex<Budget>) {
+    if !comments(link) && !link.settings.commit_status {
         return;
     }
     let mut reviewed: BTreeMap<u64, Reviewed> = BTreeMap::new();
     let mut listing = Retry::default();
     loop {
-        if listing.is_due() && !link.is_scarce() {
+        let has_failed_one = reviewed
+            .values()
+            .flat_map(|known| &known.versions)
+            .any(|check| check.shown == Some(State::Failure));
+        let is_needed = comments(link)
+            || has_failed_one
+            || follower.read(|view| versions::is_exposed(link, view));
+        if is_needed && listing.is_due() && !link.is_scarce() {
+            let turn = locked(budget).turn_to_list(clock::now());
+            clock::pause(
+                Duration::from_millis(turn.millis_since(clock::now()).unsigned_abs()).min(AGAIN),
+            )
+            .await;
             let base = link.repository.branch.clone();
             match link
                 .call(Work::DryRuns, move |forge| forge.open_pulls(base.as_str()))
@@ -60,7 +79,7 @@ pub(super) async fn run(link: &Link, follower: Follower) {
             {
                 Ok(pulls) => {
                     listing.succeeded();
-                    review_some(link, &follower, &pulls, &mut reviewed).await;
+                    review_some(link, &follower, budget, &pulls, &mut reviewed).await;
                 }
                 Err(failure) => listing.failed(failure),
             }
@@ -72,65 +91,165 @@ pub(super) async fn run(link: &Link, follower: Follower) {
     }
 }
 
+fn comments(link: &Link) -> bool {
+    link.settings.dry_run_comments || link.settings.effect_comments
+}
+
 async fn review_some(
     link: &Link,
     follower: &Follower,
+    budget: &Mutex<Budget>,
     pulls: &[Pull],
     reviewed: &mut BTreeMap<u64, Reviewed>,
 ) {
-    reviewed.retain(|number, _| pulls.iter().any(|it| it.number == *number));
-    let is_due = |pull: &&Pull| {
-        let is_again = |it: &Reviewed| {
-            it.head != pull.head || it.interrupted_at.is_some_and(|at| at.elapsed() >= AGAIN)
-        };
-        let known = reviewed.get(&pull.number);
-        link.repository
-            .branch_template
-            .plan_of(&pull.branch)
-            .is_none()
-            && known.is_none_or(|it| it.retry.is_due() && is_again(it))
-    };
-    let due: Vec<&Pull> = pulls.iter().filter(is_due).take(REVIEWS_MAX).collect();
-    for pull in due {
-        let outcome = review(link, follower, pull).await;
+    reviewed.retain(|number, _| pulls.iter().any(|pull| pull.number == *number));
+    let mut reviews = 0;
+    for pull in pulls {
         let known = reviewed.entry(pull.number).or_default();
+        if !known.retry.is_due() {
+            continue;
+        }
+        let is_due = known.head != pull.head
+            || known
+                .interrupted
+                .is_some_and(|(at, pause)| at.elapsed() >= pause);
+        let mut outcome = Ok(());
+        if is_due && reviews < REVIEWS_MAX {
+            reviews += 1;
+            outcome = known.review(link, follower, pull).await;
+        }
+        if let Some(check) = known
+            .versions
+            .as_mut()
+            .filter(|_| link.settings.commit_status)
+        {
+            outcome = outcome.and(check.report(link, follower, budget, &pull.branch).await);
+        }
         match outcome {
-            Ok(coverage) => {
-                known.head = pull.head.clone();
-                known.interrupted_at = (coverage == Coverage::Interrupted).then(clock::instant);
-                known.retry.succeeded();
-            }
+            Ok(()) => known.retry.succeeded(),
             Err(failure) => known.retry.failed(failure),
         }
     }
 }
 
-async fn review(link: &Link, follower: &Follower, pull: &Pull) -> Result<Coverage, ForgeFailure> {
-    let (config, branch, number) = (link.repository.clone(), pull.branch.clone(), pull.number);
-    let folder = link.member.config.data_dir.join(git::REVIEW_CLONES);
-    let (builds, clone) = (
-        link.git.builds().without_keys(),
-        Arc::clone(&link.review_clone),
+impl Reviewed {
+    /// A proposal of regraft's own gets no comment. It gets the status, which a branch may require.
+    async fn review(
+        &mut self,
+        link: &Link,
+        follower: &Follower,
+        pull: &Pull,
+    ) -> Result<(), ForgeFailure> {
+        let mut coverage = Coverage::Final;
+        if let Some(mut examined) = examine(link, follower, pull).await? {
+            self.versions = Some(VersionCheck {
+                commit: examined.review.head.clone(),
+                versions: std::mem::take(&mut examined.versions),
+                unchecked: examined.review.unchecked.len(),
+                is_interrupted: examined.coverage == Coverage::Interrupted,
+                shown: None,
+            });
+            coverage = examined.coverage;
+            if comments(link)
+                && link
+                    .repository
+                    .branch_template
+                    .plan_of(&pull.branch)
+                    .is_none()
+            {
+                coverage = comment(link, follower, pull.number, examined).await?;
+            }
+        }
+        let pause = self
+            .interrupted
+            .filter(|_| self.head == pull.head)
+            .map_or(PERIOD, |(_, pause)| AGAIN.min(pause * 2));
+        self.interrupted = (coverage == Coverage::Interrupted).then(|| (clock::instant(), pause));
+        self.head = pull.head.clone();
+        Ok(())
+    }
+}
+
+async fn examine(
+    link: &Link,
+    follower: &Follower,
+    pull: &Pull,
+) -> Result<Option<files::Examined>, ForgeFailure> {
+    let (config, branch, is_configured) = (
+        link.repository.clone(),
+        pull.branch.clone(),
+        link.is_configured(),
     );
+    let folder = link.member.config.data_dir.join(git::REVIEW_CLONES);
+    let names: Vec<_> = follower.read(|view| {
+        let followed = view
+            .discovered
+            .applications
+            .values()
+            .filter(|application| application.repository == config.name);
+        followed
+            .map(|application| application.name.clone())
+            .collect()
+    });
+    let followed = link.member.engine.applications(names.clone()).await;
+    if followed.len() < names.len() {
+        return Err(ForgeFailure {
+            error: "this member has not read the deployer's applications yet".to_owned(),
+            next: "nothing; regraft retries",
+            is_objection: false,
+        });
+    }
+    let (tracked, clone) = (link.git.clone(), Arc::clone(&link.review_clone));
     let examined = link.on_thread(move || {
         let _alone = locked(&clone);
         let mut repository = git::open(&config, &folder)?;
         repository.replace_credentials(regraft_repo::Credentials::load(&config.credentials)?)?;
-        files::examine(&mut repository, &builds, &branch)
+        let scope = files::Scope {
+            is_configured,
+            followed: &followed,
+            tracked_builds: tracked.builds(),
+        };
+        files::examine(
+            &mut repository,
+            &tracked.builds().without_keys(),
+            &scope,
+            &branch,
+        )
     });
-    let examined = examined.await?.map_err(|error| ForgeFailure {
+    examined.await?.map_err(|error| ForgeFailure {
         error: format!(
-            "cannot review pull request {number}: {}",
+            "cannot review pull request {}: {}",
+            pull.number,
             failure::chain(&error)
         ),
         next: error.next_action(),
         is_objection: false,
-    })?;
-    let Some(mut examined) = examined else {
-        return Ok(Coverage::Final);
-    };
-    clusters::dry_run(link, follower, &mut examined).await;
-    let (review, coverage) = (examined.review, examined.coverage);
+    })
+}
+
+async fn comment(
+    link: &Link,
+    follower: &Follower,
+    number: u64,
+    mut examined: files::Examined,
+) -> Result<Coverage, ForgeFailure> {
+    if link.settings.dry_run_comments {
+        clusters::dry_run(link, follower, &mut examined).await;
+    }
+    let files::Examined {
+        mut review,
+        differences,
+        coverage,
+        ..
+    } = examined;
+    if link.settings.effect_comments {
+        review.effects = follower.read(|view| {
+            differences
+                .into_iter()
+                .map(|difference| difference.with_callers(view))
+                .collect()
+        });
+    }
     link.call(Work::DryRuns, move |forge| review.tell(forge, number))
         .await?;
     Ok(coverage)

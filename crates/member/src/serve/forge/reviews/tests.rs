@@ -1,6 +1,6 @@
 //! Branches of a real repository, built by the real helper.
 
-use super::files::examine;
+use super::files::{Examined, Scope, examine};
 use regraft_manifests::Builds;
 use regraft_repo::{Config, Repository};
 use regraft_testbed::{Author, BareRepository, TestDir};
@@ -13,6 +13,18 @@ const DROPPED_LOCK: &str = ".regraft/locks/cart.lock";
 
 /// What a branch with these files gives: its findings, what is not checked, and the objects of its dry run.
 fn check(files: &[(&str, &str)]) -> Vec<String> {
+    let found = examined(files);
+    let findings = found.review.findings.iter();
+    let findings = findings.map(|it| format!("{} {}", it.problem.location, it.problem.reason));
+    let sent = found.changes.iter().flat_map(|it| &it.changed);
+    let sent = sent.map(|it| it.object.key().to_string());
+    findings
+        .chain(found.review.unchecked.clone())
+        .chain(sent)
+        .collect()
+}
+
+fn examined(files: &[(&str, &str)]) -> Examined {
     let dir = TestDir::new("reviews").unwrap();
     let remote = BareRepository::create(&dir.path().join("fleet.git")).unwrap();
     let clone = remote
@@ -71,18 +83,51 @@ fn check(files: &[(&str, &str)]) -> Vec<String> {
     );
     let config = Config::new("fleet", remote.file_url(), "main", dir.path().join("clone"));
     let (mut repository, builds) = (Repository::open(config).unwrap(), Builds::default());
-    assert!(examine(&mut repository, &builds, "*").unwrap().is_none());
-    let found = examine(&mut repository, &builds, "theirs")
+    let scope = Scope {
+        is_configured: true,
+        followed: &[],
+        tracked_builds: &builds,
+    };
+    assert!(
+        examine(&mut repository, &builds, &scope, "*")
+            .unwrap()
+            .is_none()
+    );
+    examine(&mut repository, &builds, &scope, "theirs")
         .unwrap()
-        .unwrap();
-    let findings = found.review.findings.iter();
-    let findings = findings.map(|it| format!("{} {}", it.problem.location, it.problem.reason));
-    let sent = found.changes.iter().flat_map(|it| &it.changed);
-    let sent = sent.map(|it| it.object.key().to_string());
-    findings
-        .chain(found.review.unchecked.clone())
-        .chain(sent)
-        .collect()
+        .unwrap()
+}
+
+#[test]
+fn the_effect_begins_with_deletions_and_shows_no_secret() {
+    let secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: c}\nstringData: {a: hunter2}\n";
+    let job = JOB.replace(
+        "image: a,",
+        "image: 'a:2', env: [{name: DB_PASSWORD, value: hunter2}],",
+    );
+    let mut found = examined(&[("blog/map.yaml", secret), ("shop/job.yaml", &job)]);
+    assert_eq!(
+        Vec::from_iter(found.versions.iter().map(ToString::to_string)),
+        ["a:2"]
+    );
+    found.review.effects.extend(
+        found
+            .differences
+            .into_iter()
+            .map(|difference| difference.with_callers(&Default::default())),
+    );
+    let comment = found.review.comment();
+    let places = [
+        "`ConfigMap blog/a` in eu",
+        "# Secret blog/c",
+        "shop in eu:",
+        "a:2",
+    ]
+    .map(|words| comment.find(words));
+    assert!(
+        places[0].is_some() && places.is_sorted() && !comment.contains("hunter2"),
+        "{comment}"
+    );
 }
 
 #[test]

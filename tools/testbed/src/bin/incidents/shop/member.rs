@@ -200,7 +200,7 @@ impl<'a> ShopMember<'a> {
         ];
         chapters.extend(self.incidents_of(namespace).map(|(_, incident)| {
             let id = incident["id"].as_str().unwrap_or_default();
-            ("incident", regraft(&["describe", "incident", id]))
+            ("incident", regraft(&["describe", "incident", id, "--all"]))
         }));
         let commits = ["log", "--all", "--stat", "--format=%n%h %aI %an: %s"];
         chapters.extend([

@@ -1,0 +1,211 @@
+//! Whether a release may go on to the next stage.
+//!
+//! Guarantees: only the release's own verdict passes it. A later release that replaced it, such as its revert, does not.
+
+use crate::history::{Releases, explanation};
+use regraft_model::history::{Release, ReleaseVerdict};
+use regraft_model::{ApplicationName, ClusterName, Revision, words};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+words! {
+    /// The answer of a gate, from the best to the worst.
+    pub enum GateResult {
+        /// The release is verified in each cluster.
+        Passed => "passed",
+        /// A cluster has no verdict yet.
+        Pending => "pending",
+        /// A cluster will never have a verdict that passes it.
+        Inconclusive => "inconclusive",
+        /// It is bad in a cluster.
+        Failed => "failed",
+    }
+}
+
+/// A question to a gate. It has either a revision or a version.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GateQuery {
+    /// The application.
+    pub application: ApplicationName,
+    /// A commit of its branch.
+    pub revision: String,
+    /// As `NAME:TAG`.
+    pub version: String,
+    /// All that the caller sees, if empty.
+    pub clusters: Vec<ClusterName>,
+    /// Whether `TooLittleTraffic` is inconclusive.
+    pub requires_traffic: bool,
+}
+
+/// The release that a gate waits for.
+#[derive(Clone, Debug)]
+pub enum Awaited {
+    /// That of an own commit, with the clusters that run a later one.
+    Commit(Revision, BTreeSet<ClusterName>),
+    /// That of the query's version.
+    Version,
+    /// regraft cannot tell yet, for this reason.
+    Unknown(String),
+}
+
+/// The answer to `regraft gate`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct GateDocument {
+    /// The worst result of its clusters.
+    pub result: GateResult,
+    /// The reason for it.
+    pub message: String,
+    /// Each cluster.
+    pub clusters: Vec<ClusterGate>,
+}
+
+/// A gate in one cluster.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ClusterGate {
+    /// The cluster.
+    pub cluster: ClusterName,
+    /// Its result.
+    pub result: GateResult,
+    /// Absent until the release arrives.
+    pub verdict: Option<ReleaseVerdict>,
+    /// The reason for the result.
+    pub message: String,
+}
+
+impl GateQuery {
+    /// Judges all clusters of `releases`.
+    #[must_use]
+    pub fn answer(&self, awaited: &Awaited, releases: &Releases) -> GateDocument {
+        let judge = |(cluster, own): (&ClusterName, &Vec<Release>)| {
+            let release = match awaited {
+                Awaited::Commit(commit, _) => own
+                    .iter()
+                    .find(|release| releases.commit_of(release) == commit),
+                Awaited::Version => self.release_of_version(own),
+                Awaited::Unknown(_) => None,
+            };
+            let (result, message) = match (release, awaited) {
+                (Some(release), _) => (self.result(release.verdict()), explanation(release)),
+                (None, Awaited::Commit(_, ahead)) if ahead.contains(cluster) => (
+                    GateResult::Inconclusive,
+                    "a later release runs, and the history has no verdict on this one".to_owned(),
+                ),
+                (None, Awaited::Unknown(why)) => (GateResult::Pending, why.clone()),
+                (None, _) => (GateResult::Pending, "it has not arrived".to_owned()),
+            };
+            ClusterGate {
+                cluster: cluster.clone(),
+                result,
+                verdict: release.map(Release::verdict),
+                message,
+            }
+        };
+        let clusters = Vec::from_iter(releases.clusters.iter().map(judge));
+        let (result, message) = match clusters.iter().max_by_key(|gate| gate.result) {
+            Some(worst) => (
+                worst.result,
+                format!("{}: {}", worst.cluster, worst.message),
+            ),
+            None => (
+                GateResult::Inconclusive,
+                format!("{} runs in no cluster", self.application),
+            ),
+        };
+        GateDocument {
+            result,
+            message,
+            clusters,
+        }
+    }
+
+    /// A later commit may have fixed the settings of a version. Otherwise the release that brought it counts.
+    fn release_of_version<'a>(&self, releases: &'a [Release]) -> Option<&'a Release> {
+        let running = releases.first().filter(|release| {
+            release
+                .versions
+                .iter()
+                .any(|version| version.is_meant_by(&self.version))
+        });
+        let first = releases.iter().find(|release| {
+            release
+                .changes
+                .iter()
+                .any(|change| change.to.is_meant_by(&self.version))
+        });
+        let has_fix = running.is_some_and(|release| release.verdict() == ReleaseVerdict::Good);
+        first
+            .filter(|release| !has_fix && release.verdict() != ReleaseVerdict::Replaced)
+            .or(running)
+            .or(first)
+    }
+
+    fn result(&self, verdict: ReleaseVerdict) -> GateResult {
+        match verdict {
+            ReleaseVerdict::TooLittleTraffic if self.requires_traffic => GateResult::Inconclusive,
+            ReleaseVerdict::Good | ReleaseVerdict::TooLittleTraffic => GateResult::Passed,
+            ReleaseVerdict::Pending => GateResult::Pending,
+            ReleaseVerdict::Replaced => GateResult::Inconclusive,
+            ReleaseVerdict::Bad => GateResult::Failed,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::GateResult::*;
+    use super::*;
+    use regraft_model::version::Version;
+
+    /// Each cluster has its tags, oldest first. A tag is also the commit.
+    fn check(clusters: &[&[(&str, ReleaseVerdict)]], requires_traffic: bool) -> GateResult {
+        let mut releases = Releases::default();
+        for (index, history) in clusters.iter().enumerate() {
+            let own = history.iter().rev().map(|&(tag, result)| {
+                let mut release = Release {
+                    revision: tag.into(),
+                    result,
+                    ..Release::default()
+                };
+                release.set_versions(
+                    &Version::of_image(&format!("acme/web:{tag}"))
+                        .into_iter()
+                        .collect(),
+                );
+                release
+            });
+            releases
+                .clusters
+                .insert(index.to_string().into(), own.collect());
+        }
+        let query = GateQuery {
+            version: "web:2".to_owned(),
+            requires_traffic,
+            ..GateQuery::default()
+        };
+        let result = query
+            .answer(&Awaited::Commit("2".into(), BTreeSet::new()), &releases)
+            .result;
+        assert_eq!(query.answer(&Awaited::Version, &releases).result, result);
+        result
+    }
+
+    #[test]
+    fn only_its_own_verdict_in_every_cluster_passes_a_release() {
+        use ReleaseVerdict::{Bad, Good, Replaced, TooLittleTraffic};
+        assert_eq!(
+            check(
+                &[&[("2", Good), ("3", Bad)], &[("2", TooLittleTraffic)]],
+                false
+            ),
+            Passed
+        );
+        assert_eq!(check(&[&[("2", TooLittleTraffic)]], true), Inconclusive);
+        assert_eq!(check(&[&[("2", Good)], &[("1", Good)]], false), Pending);
+        assert_eq!(check(&[&[("2", Bad), ("1", Good)], &[]], false), Failed);
+        assert_eq!(
+            check(&[&[("2", Replaced), ("1", Good)]], false),
+            Inconclusive
+        );
+        assert_eq!(check(&[], false), Inconclusive);
+    }
+}

@@ -1,0 +1,240 @@
+//! The releases of an application in all its clusters.
+
+use crate::CommitDocument;
+use regraft_model::history::{Comparison, Figures, Release, ReleaseVerdict};
+use regraft_model::version::{BadVersion, VersionChange};
+use regraft_model::{
+    ApplicationName, ClusterName, IncidentId, RepositoryName, Revision, Timestamp,
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// What the state and Git know of an application's releases.
+#[derive(Clone, Debug, Default)]
+pub struct Releases {
+    /// Those of each cluster, newest first.
+    pub clusters: BTreeMap<ClusterName, Vec<Release>>,
+    /// The application's own commit behind the revision of a release.
+    pub commits: BTreeMap<Revision, CommitDocument>,
+}
+
+/// The answer to `regraft history`.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct HistoryDocument {
+    /// The application.
+    pub application: ApplicationName,
+    /// Newest first.
+    pub releases: Vec<ReleaseDocument>,
+    /// The versions of its images and charts that have failed in the fleet.
+    pub bad_versions: Vec<BadVersion>,
+}
+
+/// One change of an application.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ReleaseDocument {
+    /// The application's own commit. Without an author, it only has the release's files.
+    pub commit: CommitDocument,
+    /// The repository of the commit; empty if regraft does not read it.
+    pub repository: RepositoryName,
+    /// What it changed, for people.
+    pub summary: String,
+    /// Its new versions.
+    pub changes: Vec<VersionChange>,
+    /// The worst verdict of its clusters.
+    pub verdict: ReleaseVerdict,
+    /// The clusters that it reached, in that order.
+    pub arrivals: Vec<Arrival>,
+}
+
+/// A release in one cluster.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Arrival {
+    /// The cluster.
+    pub cluster: ClusterName,
+    /// When it arrived.
+    pub at: Timestamp,
+    /// Whether it still runs.
+    pub is_running: bool,
+    /// Its verdict.
+    pub verdict: ReleaseVerdict,
+    /// The reason for the verdict.
+    pub message: String,
+    /// The incident that blames it.
+    pub incident: Option<IncidentId>,
+    /// Its workloads before and after it.
+    pub figures: Vec<Comparison>,
+    /// The same for people.
+    pub rows: Vec<FigureRow>,
+}
+
+/// One figure of a workload, with its unit. An unmeasured side is empty.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct FigureRow {
+    /// As `namespace/name`.
+    pub workload: String,
+    /// The name of the figure.
+    pub figure: String,
+    /// Before the release.
+    pub before: String,
+    /// After it.
+    pub after: String,
+}
+
+type Shown = fn(&Figures) -> Option<String>;
+
+const FIGURES: [(&str, Shown); 7] = [
+    ("Successes", successes),
+    ("Latency (p95)", |figures| figures.latency_us.map(duration)),
+    ("CPU per request", |figures| {
+        figures.cpu_per_request_us.map(duration)
+    }),
+    ("Memory per pod", |figures| figures.memory_kib.map(size)),
+    ("Memory per request/s", |figures| {
+        figures.memory_per_request_kib.map(size)
+    }),
+    ("Restarts", |figures| Some(figures.restarts?.to_string())),
+    ("New error lines", |figures| {
+        Some(figures.new_error_lines?.to_string())
+    }),
+];
+
+impl Releases {
+    /// The own commit of a release, or else its revision.
+    #[must_use]
+    pub fn commit_of<'a>(&'a self, release: &'a Release) -> &'a Revision {
+        self.commits
+            .get(&release.revision)
+            .map_or(&release.revision, |commit| &commit.revision)
+    }
+
+    /// One document for each change, newest first.
+    #[must_use]
+    pub fn documents(&self) -> Vec<ReleaseDocument> {
+        let all = self.clusters.iter().flat_map(|(cluster, releases)| {
+            releases.iter().enumerate().map(|(index, release)| {
+                (
+                    release,
+                    Arrival {
+                        is_running: index == 0,
+                        ..Arrival::of(cluster, release)
+                    },
+                )
+            })
+        });
+        let mut all = Vec::from_iter(all);
+        all.sort_by_key(|(release, _)| release.at);
+        let mut documents = BTreeMap::new();
+        for (release, arrival) in all {
+            let document = documents
+                .entry((self.commit_of(release), &release.tree))
+                .or_insert_with(|| self.document(release));
+            document.verdict = document.verdict.max(arrival.verdict);
+            document.arrivals.push(arrival);
+        }
+        let mut documents = Vec::from_iter(documents.into_values());
+        documents
+            .sort_by_key(|document| Reverse(document.arrivals.first().map(|arrival| arrival.at)));
+        documents
+    }
+
+    fn document(&self, release: &Release) -> ReleaseDocument {
+        let unknown = || CommitDocument::unknown(release.revision.clone());
+        ReleaseDocument {
+            commit: self
+                .commits
+                .get(&release.revision)
+                .cloned()
+                .unwrap_or_else(unknown),
+            repository: release.repository.clone(),
+            summary: release.summary(),
+            changes: release.changes.clone(),
+            verdict: release.verdict(),
+            arrivals: Vec::new(),
+        }
+    }
+}
+
+impl Arrival {
+    fn of(cluster: &ClusterName, release: &Release) -> Self {
+        Self {
+            cluster: cluster.clone(),
+            at: release.at,
+            is_running: false,
+            verdict: release.verdict(),
+            message: explanation(release),
+            incident: release.blame.as_ref().map(|blame| blame.incident.clone()),
+            figures: release.figures.clone(),
+            rows: release.figures.iter().flat_map(rows).collect(),
+        }
+    }
+}
+
+/// The reason for the verdict on a release.
+pub(crate) fn explanation(release: &Release) -> String {
+    let busiest = release
+        .figures
+        .iter()
+        .map(|comparison| comparison.after)
+        .max_by_key(|after| after.requests)
+        .unwrap_or_default();
+    match (&release.blame, release.result) {
+        (Some(blame), _) => format!("{} (incident {})", blame.symptom, blame.incident),
+        (_, ReleaseVerdict::Good) => match successes(&busiest) {
+            Some(share) => format!("{share} requests succeeded"),
+            None => "the requests of its callers succeeded".to_owned(),
+        },
+        (_, ReleaseVerdict::TooLittleTraffic) => match busiest.requests {
+            Some(requests) => format!(
+                "it stayed healthy, but had too little traffic to tell (requests: {requests})"
+            ),
+            None => "it stayed healthy, but no metric shows its requests".to_owned(),
+        },
+        (_, ReleaseVerdict::Replaced) => "another release came before a verdict".to_owned(),
+        (_, ReleaseVerdict::Pending | ReleaseVerdict::Bad) => {
+            "regraft is still watching it".to_owned()
+        }
+    }
+}
+
+fn rows(comparison: &Comparison) -> impl Iterator<Item = FigureRow> {
+    let rows = FIGURES.iter().map(|(figure, shown)| FigureRow {
+        workload: comparison.workload.clone(),
+        figure: (*figure).to_owned(),
+        before: shown(&comparison.before).unwrap_or_default(),
+        after: shown(&comparison.after).unwrap_or_default(),
+    });
+    rows.filter(|row| !row.before.is_empty() || !row.after.is_empty())
+}
+
+/// It rounds down, so that one failure never reads as 100 %.
+fn successes(figures: &Figures) -> Option<String> {
+    let requests = figures.requests?;
+    let permille = figures
+        .successes?
+        .saturating_mul(1000)
+        .checked_div(requests)?;
+    Some(format!(
+        "{}.{} % of {requests}",
+        permille / 10,
+        permille % 10
+    ))
+}
+
+fn duration(micros: u32) -> String {
+    match micros {
+        ..10_000 => format!("{:.2} ms", f64::from(micros) / 1e3),
+        10_000..1_000_000 => format!("{} ms", micros / 1000),
+        _ => format!("{:.1} s", f64::from(micros) / 1e6),
+    }
+}
+
+fn size(kib: u32) -> String {
+    match kib {
+        ..1024 => format!("{kib} KiB"),
+        _ => format!("{:.1} MiB", f64::from(kib) / 1024.0),
+    }
+}

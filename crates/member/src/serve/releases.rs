@@ -1,0 +1,70 @@
+//! Reads the releases of an application from the state, and their commits from Git.
+
+use super::git::Git;
+use super::member::Member;
+use regraft_api::{CommitDocument, Releases};
+use regraft_model::{Application, ApplicationName, ClusterName, Revision, TargetKey};
+use regraft_state::history;
+use regraft_state::store::ReadError;
+use std::collections::BTreeSet;
+
+/// An application with the clone that holds its commits.
+pub(super) struct Commits {
+    pub(super) application: Application,
+    pub(super) git: Git,
+}
+
+pub(super) fn read(
+    member: &Member,
+    name: &ApplicationName,
+    clusters: &[ClusterName],
+) -> Result<Releases, ReadError> {
+    let clusters = member.replica.read(|read| {
+        let of = |cluster: &ClusterName| {
+            Ok((
+                cluster.clone(),
+                history::releases(read, &TargetKey::new(name, cluster))?,
+            ))
+        };
+        clusters.iter().map(of).collect::<Result<_, ReadError>>()
+    })??;
+    Ok(Releases {
+        clusters,
+        ..Releases::default()
+    })
+}
+
+impl Commits {
+    /// None if this member does not read the application's repository.
+    pub(super) async fn of(member: &Member, name: &ApplicationName) -> Option<Self> {
+        let application = member.engine.applications(vec![name.clone()]).await.pop()?;
+        Some(Self {
+            git: member.git.get(&application.repository)?,
+            application,
+        })
+    }
+
+    pub(super) async fn own(&self, at: &Revision) -> Option<CommitDocument> {
+        self.git.own_commit(&self.application, at).await.ok()?
+    }
+
+    /// Adds the commits of releases, the newest first. Returns the first error, after it has tried all.
+    pub(super) async fn explain(&self, releases: &mut Releases) -> Result<(), String> {
+        let all = releases
+            .clusters
+            .values()
+            .flatten()
+            .filter(|release| release.repository == self.application.repository);
+        let all = BTreeSet::from_iter(all.map(|release| (release.at, release.revision.clone())));
+        let mut outcome = Ok(());
+        for (_, revision) in all.into_iter().rev() {
+            let found = self.git.own_commit(&self.application, &revision).await;
+            outcome = outcome.and(found.map(|commit| {
+                releases
+                    .commits
+                    .extend(commit.map(|commit| (revision, commit)))
+            }));
+        }
+        outcome
+    }
+}

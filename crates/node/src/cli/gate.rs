@@ -1,0 +1,101 @@
+//! `regraft gate`: waits for the verdict on a release, and answers with its exit code.
+
+use super::read::{document, look, read};
+use super::table::table;
+use super::{Exit, Failure, Format, complete, output, print};
+use clap::Args;
+use clap_complete::engine::ArgValueCandidates;
+use regraft_api::{GateDocument, GateResult};
+use regraft_member::client::Client;
+use regraft_process::clock;
+use regraft_wire::admin::v1 as wire;
+use std::time::Duration;
+
+pub(super) const HELP: &str = "The exit code is 0 if the release has passed in each cluster, 1 if it is bad in one, and 6 without a verdict.";
+
+const POLL_PERIOD: Duration = Duration::from_secs(2);
+
+#[derive(Args)]
+pub(crate) struct GateArgs {
+    /// The application
+    #[arg(add = ArgValueCandidates::new(complete::applications))]
+    application: String,
+    /// The release of this commit. If it does not change the application, the last one before it that does
+    #[arg(
+        long,
+        value_name = "COMMIT",
+        required_unless_present = "tag",
+        conflicts_with = "tag"
+    )]
+    revision: Option<String>,
+    /// The release of this version of an image or a chart
+    #[arg(long = "version", value_name = "NAME:TAG")]
+    tag: Option<String>,
+    /// Only these clusters, separated by commas [default: all of the application]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', add = ArgValueCandidates::new(complete::clusters))]
+    cluster: Vec<String>,
+    /// Do not pass a release that had too little traffic to tell
+    #[arg(long)]
+    require_traffic: bool,
+    /// How long to wait; 0s asks once
+    #[arg(long, value_name = "DURATION", default_value = "30m", value_parser = super::sync::seconds)]
+    timeout: u64,
+    /// How to print
+    #[arg(short, long, value_enum, default_value_t)]
+    output: Format,
+}
+
+pub(super) async fn run(mut client: Client, args: &GateArgs) -> Result<(), Failure> {
+    let answer = wait(&mut client, args).await?;
+    let gate: GateDocument = read(&answer)?;
+    print(&output::render(&answer, args.output, |_| {
+        let rows = gate.clusters.iter().map(|row| {
+            [
+                row.cluster.to_string(),
+                row.result.to_string(),
+                row.message.clone(),
+            ]
+        });
+        Ok(table(look().width, ["CLUSTER", "RESULT", "REASON"], rows))
+    })?)?;
+    let (exit, reason) = match gate.result {
+        GateResult::Passed => return Ok(()),
+        GateResult::Failed => (Exit::Failed, "BadRelease"),
+        GateResult::Inconclusive => (Exit::Unknown, "Inconclusive"),
+        GateResult::Pending => (Exit::Unknown, "NoVerdictYet"),
+    };
+    Err(Failure::new(
+        exit,
+        reason,
+        gate.message,
+        format!("see `regraft history {}`", args.application),
+    ))
+}
+
+/// An election or a restart of the member must not fail a pipeline that has time left.
+async fn wait(client: &mut Client, args: &GateArgs) -> Result<serde_json::Value, Failure> {
+    let request = wire::GateRequest {
+        application: args.application.clone(),
+        revision: args.revision.clone().unwrap_or_default(),
+        version: args.tag.clone().unwrap_or_default(),
+        clusters: args.cluster.clone(),
+        requires_traffic: args.require_traffic,
+    };
+    let (started, mut shown) = (clock::instant(), String::new());
+    loop {
+        let answer = document(client.gate(request.clone()).await);
+        let why = match answer.as_ref().map(read::<GateDocument>) {
+            _ if started.elapsed().as_secs() >= args.timeout => return answer,
+            Ok(Ok(gate)) if gate.result == GateResult::Pending => gate.message,
+            Err(failure) if failure.exit == Exit::Unreachable => {
+                "the member: it does not answer".to_owned()
+            }
+            _ => return answer,
+        };
+        if why != shown {
+            output::complain(&format!("Waiting for {why}\n"));
+            shown = why;
+        }
+        clock::pause(POLL_PERIOD).await;
+    }
+}

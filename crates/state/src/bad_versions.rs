@@ -1,0 +1,110 @@
+//! The fleet's memory of the versions whose revert helped.
+//!
+//! Guarantees: only a measured failure marks a version, so no team can mark one by asking for a rollback. A veto of the revert
+//! removes its marks (I9).
+
+use crate::command::{RejectionReason, Response};
+use crate::machine::{Halt, rejected};
+use crate::table::{self, prefix};
+use crate::transaction::Transaction;
+use crate::{audit, history};
+use regraft_model::history::Release;
+use regraft_model::version::{BadVersion, FailedIn, Version};
+use regraft_model::{Incident, IncidentId};
+
+/// Marks the versions that a verified repair has reverted.
+pub(crate) fn mark(transaction: &mut Transaction<'_>, incident: &Incident) -> Result<(), Halt> {
+    let (Some(plan), Some((cluster, findings)), None) = (
+        &incident.plan,
+        incident.targets.first_key_value(),
+        &incident.request,
+    ) else {
+        return Ok(());
+    };
+    for change in &plan.undoes().versions {
+        // The first team keeps its say over the mark.
+        if transaction
+            .get::<BadVersion>(&table::bad_version(&change.to))?
+            .is_some_and(|known| !known.is_weakened)
+        {
+            continue;
+        }
+        let mark = BadVersion {
+            version: change.to.clone(),
+            symptom: history::symptom(incident, findings),
+            at: transaction.now,
+            origin: Some(FailedIn {
+                application: incident.application.clone(),
+                repository: incident.repository.clone(),
+                cluster: cluster.clone(),
+                incident: incident.id.clone(),
+            }),
+            is_weakened: false,
+        };
+        transaction.put(table::bad_version(&mark.version), &mark)?;
+        let all = transaction.all::<BadVersion>(prefix::BAD_VERSIONS)?;
+        if all.len() > BadVersion::MAX
+            && let Some((key, _)) = all.into_iter().min_by_key(|(_, mark)| mark.at)
+        {
+            transaction.delete(key);
+        }
+    }
+    Ok(())
+}
+
+/// Weakens the marks of the versions that a good release has brought.
+pub(crate) fn weaken(transaction: &mut Transaction<'_>, release: &Release) -> Result<(), Halt> {
+    for change in &release.changes {
+        let key = table::bad_version(&change.to);
+        if let Some(mark) = transaction.get::<BadVersion>(&key)? {
+            transaction.put(
+                key,
+                &BadVersion {
+                    is_weakened: true,
+                    ..mark
+                },
+            )?;
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn clear(
+    transaction: &mut Transaction<'_>,
+    version: &Version,
+    reason: &str,
+) -> Result<Response, Halt> {
+    let key = table::bad_version(version);
+    let Some(origin) = transaction
+        .get::<BadVersion>(&key)?
+        .and_then(|mark| mark.origin)
+    else {
+        return Ok(rejected(
+            RejectionReason::NotFound,
+            format!("{version} is not marked as bad"),
+        ));
+    };
+    transaction.delete(key);
+    audit::append(
+        transaction,
+        "VersionCleared",
+        origin.incident.as_str(),
+        format!("{version}: {reason}"),
+    )?;
+    Ok(Response::Done)
+}
+
+pub(crate) fn clear_all_of(
+    transaction: &mut Transaction<'_>,
+    incident: &IncidentId,
+) -> Result<(), Halt> {
+    for (key, mark) in transaction.all::<BadVersion>(prefix::BAD_VERSIONS)? {
+        if mark
+            .origin
+            .is_some_and(|origin| origin.incident == *incident)
+        {
+            transaction.delete(key);
+        }
+    }
+    Ok(())
+}
