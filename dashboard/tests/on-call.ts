@@ -28,7 +28,7 @@ scenario("an incident that still fails leads to its pods, their logs, events and
   await sees(card(page, "Objects in eu-west").getByRole("row", { name: "Pod" }), "catalog:2.7.3");
 });
 
-scenario("an operator rolls an application back in three clicks", async ({ page }) => {
+scenario("an operator rolls an application back in three clicks", async ({ page, expectFailed }) => {
   await signIn(page, "operator");
   await link(page.getByRole("table"), "cart").click();
   await button(page, "Roll back").click();
@@ -39,8 +39,10 @@ scenario("an operator rolls an application back in three clicks", async ({ page 
   await heading(page, /rolled back cart.*verified/);
   await sees(card(page, "In short"), "token/ada");
   await inspect(page, "incident-rollback");
+  expectFailed(/status of 409.*\/rollback/);
   await page.goto(new URL("/applications/cart", page.url()).href);
   await button(page, "Roll back").click();
+  await sees(dialog, "is already committed");
   await dialog.getByRole("option", { name: /cart 3\.0\.1 → / }).waitFor({ state: "attached" });
 });
 

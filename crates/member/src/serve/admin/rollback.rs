@@ -175,7 +175,7 @@ fn refuse_repeat(
         (is_same && stands).then(|| Refusal::not_possible(
             "AlreadyRequested",
             format!("the rollback to {} is already {state}", earlier.to.short()),
-            format!("see `regraft describe incident {id}`; to go further, give a commit id with --to"),
+            format!("see `regraft describe incident {id}`; to go further, choose an earlier release (--to)"),
         ))
     });
     refusal.map_or(Ok(()), Err)
