@@ -72,6 +72,9 @@ pub struct MetricDocument {
     /// The last hours, the oldest first, and the next ones; only where one service is described.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub course: Vec<PointDocument>,
+    /// The single samples around faults in those hours, and the newest ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub samples: Vec<PointDocument>,
 }
 
 /// A metric of a person's own.

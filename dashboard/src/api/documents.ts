@@ -887,6 +887,7 @@ export interface MemberList {
 export interface MetricDocument {
   course?: PointDocument[];
   name: Metric;
+  samples?: PointDocument[];
   /**
    * @minItems 2
    * @maxItems 2

@@ -2,7 +2,7 @@
 
 import uPlot from "uplot";
 import type { PointDocument } from "../api/documents";
-import { minuteOf } from "./time";
+import { clockOf, minuteOf } from "./time";
 import type { Unit } from "./units";
 
 const HEIGHT_PX = 168;
@@ -64,7 +64,7 @@ export function chart(parent: HTMLElement, { format, ticks }: Unit, { point, zoo
       },
     },
     axes: [
-      { ...axis, size: 24, space: 64, grid: { show: false }, values: (_, all) => minutes(all) },
+      { ...axis, size: 24, space: 64, grid: { show: false }, values: (_, all) => clocks(all) },
       {
         ...axis,
         ...(ticks && { incrs: ticks }),
@@ -188,10 +188,7 @@ function mark(plot: uPlot, { points, marks }: Course, colours: Palette, family: 
   ctx.restore();
 }
 
-/** A short period has several ticks in each minute. Only the first gets a label. */
-function minutes(ticks: number[]): string[] {
-  const labels = ticks.map(minuteOf);
-  return labels.map((label, index) =>
-    label === labels[index - 1] && (ticks[index] ?? 0) - (ticks[index - 1] ?? 0) < 60_000 ? "" : label,
-  );
+/** A short period has several ticks in each minute. */
+function clocks(ticks: number[]): string[] {
+  return ticks.map(ticks.some((at) => at % 60_000 !== 0) ? clockOf : minuteOf);
 }

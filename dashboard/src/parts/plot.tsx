@@ -8,6 +8,8 @@ import { range, type Unit, unitOf } from "./units";
 
 /** A point holds the highest and the lowest value of this much time, from its moment on. */
 export const STEP_MS = 300_000;
+/** A period up to this length shows single samples, where the member has them. */
+const CLOSE_UP_MS = 3 * 3_600_000;
 
 export function Plot({ metric, course }: { metric: MetricDocument; course: Course }) {
   const parent = useRef<HTMLDivElement>(null);
@@ -51,14 +53,20 @@ export function Legend({ hasForecast }: { hasForecast: boolean }) {
   );
 }
 
-/** The part of a metric's course within a period. It reaches one step further, so that a short period still has a line. */
+/** The part of a metric's course within a period. It reaches one point further, so that a short period still has a line. */
 export function within(metric: MetricDocument, { since = 0, until = Infinity }: Period, marks: Mark[], now: number): Course {
   // A value stands at the end of its step, so a fault never shows before it began.
   const ended = withGaps(metric.course).map((point) => ({
     ...point,
     at: point.at > now ? point.at + STEP_MS : Math.min(point.at + STEP_MS, now),
   }));
-  const points = ended.filter(({ at }) => at > since - STEP_MS && at < until + STEP_MS);
+  const samples = Math.min(until, now) - since <= CLOSE_UP_MS ? (metric.samples ?? []) : [];
+  const sampled = new Set(samples.map(({ at }) => Math.floor(at / STEP_MS)));
+  const coarse = ended.filter(({ at }) => !sampled.has(Math.ceil(at / STEP_MS) - 1));
+  const all = [...coarse, ...samples].sort((a, b) => a.at - b.at);
+  const points = all.filter(
+    ({ at }, index) => (all[index + 1]?.at ?? at + STEP_MS) > since && (all[index - 1]?.at ?? at) < until,
+  );
   const from = Math.max(since, points[0]?.at ?? now);
   return { points, marks: marks.filter(({ at }) => at >= from && at <= until), now, from, until };
 }

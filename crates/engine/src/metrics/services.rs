@@ -29,6 +29,8 @@ pub struct ServiceMetrics {
     pub impact: Option<Impact>,
     /// Its metrics over the last hours, for [`Scope::Hours`].
     pub course: Vec<(Metric, Vec<Point>)>,
+    /// The single samples around its faults in that time.
+    pub samples: Vec<(Metric, Vec<Point>)>,
     /// Its custom metrics.
     pub own: Vec<OwnReading>,
     /// Why no new samples arrive; empty while they do.
@@ -97,6 +99,10 @@ pub(crate) fn services(target: Target<'_>, scope: Scope) -> Result<Vec<ServiceMe
             impact: target
                 .reported()
                 .and_then(|status| status.traffic.service(key)?.impact.clone()),
+            samples: match scope {
+                Scope::Now => Vec::new(),
+                Scope::Hours => measured.monitor.samples(key),
+            },
             course: match scope {
                 Scope::Now => Vec::new(),
                 Scope::Hours => measured.monitor.course(key),

@@ -113,6 +113,7 @@ mod tests {
             value: 240.0,
             usual: Some((50.0, 70.0)),
             course: (0..168).map(point).collect(),
+            samples: vec![],
         };
         let drawn = chart(&metric, Width::Columns(70)).join("\n");
         insta::assert_snapshot!(drawn, @"
@@ -133,6 +134,7 @@ mod tests {
             value: 0.0,
             usual: None,
             course: vec![],
+            samples: vec![],
         };
         assert!(chart(&metric, Width::Columns(80)).is_empty());
         metric.course.push(PointDocument {

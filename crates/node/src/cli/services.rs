@@ -219,6 +219,7 @@ mod tests {
         let check = |name, value, usual, expected| {
             let course = vec![];
             let metric = MetricDocument {
+                samples: vec![],
                 name,
                 value,
                 usual,

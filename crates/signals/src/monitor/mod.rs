@@ -19,6 +19,7 @@
 
 mod ahead;
 mod calls;
+mod close_up;
 mod counts;
 mod coverage;
 mod custom;
@@ -312,6 +313,15 @@ impl Monitor {
             service.ahead.fill_forecast(points);
         }
         course
+    }
+
+    /// The single samples around a workload's recent faults, and its newest ones.
+    #[must_use]
+    pub fn samples(&self, workload: &ObjectKey) -> Vec<(Metric, Vec<Point>)> {
+        let service = self.services.get(workload);
+        service
+            .map(|service| service.close_up.points(&service.watch))
+            .unwrap_or_default()
     }
 
     /// The baselines to share with other clusters, with the time of their newest sample. None until enough is known, and while

@@ -1,6 +1,7 @@
 //! Passes each row of one workload's metrics to everything that learns from it or judges it.
 
 use super::ahead::Ahead;
+use super::close_up::CloseUp;
 use super::custom::CustomMetrics;
 use super::impact::ImpactTracker;
 use super::load::Load;
@@ -37,6 +38,7 @@ pub(super) struct Service {
     pub(super) memory: Memory,
     pub(super) strained: StrainTracker,
     pub(super) recent: Recent,
+    pub(super) close_up: CloseUp,
     pub(super) last: Option<(Timestamp, Row, Verdict)>,
     /// When its request rate was last measured.
     pub(super) load_seen_at: Option<Timestamp>,
@@ -65,6 +67,7 @@ impl Service {
             memory: Memory::new(),
             strained: StrainTracker::default(),
             recent: Recent::default(),
+            close_up: CloseUp::default(),
             last: None,
             load_seen_at: None,
             is_live: false,
@@ -161,6 +164,10 @@ impl Service {
         if learning == Learning::On && !self.is_restored(at) {
             self.carried.learn(at, &row, workload.raised_from.is_some());
         }
+        if learning != Learning::On {
+            self.close_up.note_fault();
+        }
+        self.close_up.take(at, &row, super::is_alarm(&verdict));
         self.recent.take(at, &row, &verdict);
         self.last = Some((at, row, verdict));
     }

@@ -116,7 +116,8 @@ function Plots({ story, place }: { story: Story; place: Place }) {
   const covers = ({ course = [] }: MetricDocument) =>
     course.some((point) => point.value !== null && point.at + 2 * STEP_MS >= began && point.at <= end);
   // A single point shows no course.
-  const hasLine = ({ course = [] }: MetricDocument) => course.length > 1 && course.some(({ value }) => value);
+  const hasLine = ({ course = [], samples = [] }: MetricDocument) =>
+    course.length + samples.length > 1 && course.some(({ value }) => value);
   const metrics = mostTelling(detail?.service?.metrics.filter(covers).filter(hasLine) ?? [], story.class);
   return metrics.length === 0 ? null : (
     <>

@@ -13,6 +13,7 @@ use regraft_config::Peer;
 use regraft_engine::{Scope, ServiceMetrics};
 use regraft_model::id::{MemberId, TargetKey};
 use regraft_model::impact::ImpactStage;
+use regraft_model::measure::Metric;
 use regraft_signals::metrics::{Grade, Unknown, Verdict, figure};
 use regraft_signals::monitor::{self, OwnReading, Point};
 use regraft_state::view::View;
@@ -118,7 +119,8 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
         signals,
         worse,
         impact,
-        mut course,
+        course,
+        samples,
         own,
         problem,
         no_pods_ahead,
@@ -164,11 +166,8 @@ fn document(target: &TargetKey, service: ServiceMetrics) -> ServiceDocument {
         name: *name,
         value: *value,
         usual: band.map(|band| (band.low, band.high)),
-        course: course
-            .iter_mut()
-            .find(|(it, _)| it == name)
-            .map(|(_, points)| points.drain(..).map(point).collect())
-            .unwrap_or_default(),
+        course: points(&course, *name),
+        samples: points(&samples, *name),
     });
     ServiceDocument {
         name: format!("{}/{}", target.application, workload.name),
@@ -215,6 +214,14 @@ fn describe_reading(own: &OwnReading) -> String {
     });
     let (name, value) = (&own.name, figure(own.value));
     format!("{name} is {value}{}", usual.unwrap_or_default())
+}
+
+fn points(all: &[(Metric, Vec<Point>)], name: Metric) -> Vec<PointDocument> {
+    let own = all.iter().filter(|(metric, _)| *metric == name);
+    own.flat_map(|(_, points)| points)
+        .copied()
+        .map(point)
+        .collect()
 }
 
 fn point(point: Point) -> PointDocument {
