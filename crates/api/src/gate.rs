@@ -91,7 +91,13 @@ impl GateQuery {
                     "a later release runs, and the history has no verdict on this one".to_owned(),
                 ),
                 (None, Awaited::Unknown(why)) => (GateResult::Pending, why.clone()),
-                (None, _) => (GateResult::Pending, "it has not arrived".to_owned()),
+                (None, _) => {
+                    let why = releases.obstacles.get(cluster).map_or("", String::as_str);
+                    (
+                        GateResult::Pending,
+                        format!("it has not arrived{}", crate::after_colon(why)),
+                    )
+                }
             };
             ClusterGate {
                 cluster: cluster.clone(),

@@ -18,6 +18,8 @@ pub struct Releases {
     pub clusters: BTreeMap<ClusterName, Vec<Release>>,
     /// The application's own commit behind the revision of a release.
     pub commits: BTreeMap<Revision, CommitDocument>,
+    /// Why a cluster is not synced.
+    pub obstacles: BTreeMap<ClusterName, String>,
 }
 
 /// The answer to `regraft history`.
@@ -193,7 +195,7 @@ pub(crate) fn explanation(release: &Release) -> String {
             ),
             None => "it stayed healthy, but no metric shows its requests".to_owned(),
         },
-        (_, ReleaseVerdict::Replaced) => "another release came before a verdict".to_owned(),
+        (_, ReleaseVerdict::Replaced) => "another release came before it had passed".to_owned(),
         (_, ReleaseVerdict::Pending | ReleaseVerdict::Bad) => {
             "regraft is still watching it".to_owned()
         }

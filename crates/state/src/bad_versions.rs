@@ -1,7 +1,7 @@
 //! The fleet's memory of the versions whose revert helped.
 //!
-//! Guarantees: only a measured failure marks a version, so no team can mark one by asking for a rollback. A veto of the revert
-//! removes its marks (I9).
+//! Guarantees: only a measured failure marks a version, so no team can mark one by asking for a rollback. `regraft veto`
+//! removes the marks of its incident.
 
 use crate::command::{RejectionReason, Response};
 use crate::machine::{Halt, rejected};
@@ -9,19 +9,60 @@ use crate::table::{self, prefix};
 use crate::transaction::Transaction;
 use crate::{audit, history};
 use regraft_model::history::Release;
-use regraft_model::version::{BadVersion, FailedIn, Version};
-use regraft_model::{Incident, IncidentId};
+use regraft_model::version::{BadVersion, FailedIn, Version, VersionChange};
+use regraft_model::{Incident, IncidentId, TargetKey};
 
 /// Marks the versions that a verified repair has reverted.
 pub(crate) fn mark(transaction: &mut Transaction<'_>, incident: &Incident) -> Result<(), Halt> {
-    let (Some(plan), Some((cluster, findings)), None) = (
-        &incident.plan,
-        incident.targets.first_key_value(),
-        &incident.request,
-    ) else {
+    let reverted = incident
+        .plan
+        .iter()
+        .flat_map(|plan| &plan.undoes().versions);
+    mark_all(transaction, incident, reverted)
+}
+
+/// Marks the versions of a bad release that people have replaced with the earlier ones, now that those have `passed`.
+pub(crate) fn mark_reverted_by_people(
+    transaction: &mut Transaction<'_>,
+    target: &TargetKey,
+    passed: &Release,
+) -> Result<(), Halt> {
+    let key = table::release(target, passed.number.saturating_sub(1));
+    let Some(Release {
+        blame: Some(blame),
+        changes,
+        ..
+    }) = transaction.get(&key)?
+    else {
         return Ok(());
     };
-    for change in &plan.undoes().versions {
+    let incident =
+        transaction.get::<Incident>(&table::incident(prefix::INCIDENTS, &blame.incident))?;
+    // regraft's own revert has its own verification.
+    let Some(incident) = incident.filter(|incident| incident.repairs().next().is_none()) else {
+        return Ok(());
+    };
+    let is_reverted = |bad: &&VersionChange| {
+        let is_back = |new: &VersionChange| {
+            new.to.is_related(&bad.to) && Some(&new.to.tag) == bad.from.as_ref()
+        };
+        let mut planned = incident.plan.iter().map(|plan| &plan.undoes().versions);
+        passed.changes.iter().any(is_back)
+            && planned.all(|versions| versions.iter().any(|change| change.to == bad.to))
+    };
+    mark_all(transaction, &incident, changes.iter().filter(is_reverted))
+}
+
+fn mark_all<'a>(
+    transaction: &mut Transaction<'_>,
+    incident: &Incident,
+    reverted: impl Iterator<Item = &'a VersionChange>,
+) -> Result<(), Halt> {
+    let (Some((cluster, findings)), None) = (incident.targets.first_key_value(), &incident.request)
+    else {
+        return Ok(());
+    };
+    for change in reverted {
         // The first team keeps its say over the mark.
         if transaction
             .get::<BadVersion>(&table::bad_version(&change.to))?

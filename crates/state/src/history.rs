@@ -1,7 +1,7 @@
 //! The releases of each target, with their verdicts.
 //!
 //! Expected flow: a target reports its newest release in its status, and the state copies it here. An incident adds its blame.
-//! Guarantees: a target keeps at most [`MAX_RELEASES`]. No [`crate::view::View`] holds them, so they cost a member no memory.
+//! Guarantees: a target keeps at most [`MAX_RELEASES`]. No [`crate::view::View`] holds them: a member reads them from its disk.
 
 use crate::bad_versions;
 use crate::machine::Halt;
@@ -58,6 +58,9 @@ pub(crate) fn record(transaction: &mut Transaction<'_>, status: &TargetStatus) -
     if has_passed && blame.is_none() && reported.result == ReleaseVerdict::Good {
         bad_versions::weaken(transaction, reported)?;
     }
+    if has_passed && blame.is_none() {
+        bad_versions::mark_reverted_by_people(transaction, &status.key, reported)?;
+    }
     let release = Release {
         blame,
         versions: Vec::new(),
@@ -101,6 +104,10 @@ pub(crate) fn blame(transaction: &mut Transaction<'_>, incident: &Incident) -> R
         );
         for (key, mut release) in all {
             let blame = match &release.blame {
+                // A measured failure says more than the rollback that a person asks for.
+                Some(known) if incident.request.is_some() && known.incident != incident.id => {
+                    continue;
+                }
                 _ if blamed.contains(&release.number) => Some(ReleaseBlame {
                     incident: incident.id.clone(),
                     symptom: symptom(incident, findings),
@@ -108,6 +115,26 @@ pub(crate) fn blame(transaction: &mut Transaction<'_>, incident: &Incident) -> R
                 other => other.clone().filter(|blame| blame.incident != incident.id),
             };
             if std::mem::replace(&mut release.blame, blame) != release.blame {
+                transaction.put(key, &release)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A veto clears the releases of an incident, also after its end.
+pub(crate) fn clear_all_of(
+    transaction: &mut Transaction<'_>,
+    incident: &Incident,
+) -> Result<(), Halt> {
+    for cluster in incident.targets.keys() {
+        let prefix = table::releases(&TargetKey::new(&incident.application, cluster));
+        for (key, mut release) in transaction.all::<Release>(&prefix)? {
+            if release
+                .blame
+                .take_if(|blame| blame.incident == incident.id)
+                .is_some()
+            {
                 transaction.put(key, &release)?;
             }
         }

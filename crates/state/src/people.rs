@@ -158,7 +158,13 @@ pub(crate) fn veto(
     reason: String,
 ) -> Result<Response, Halt> {
     let by = transaction.actor.clone();
-    end_by_veto(transaction, id, fingerprint, by, reason)
+    let response = end_by_veto(transaction, id, fingerprint, by, reason)?;
+    // A veto by a commit clears nothing: it may be a second try, and only its own verdict speaks for the version.
+    if let Ok(incident) = incident::known(transaction, id)? {
+        crate::bad_versions::clear_all_of(transaction, id)?;
+        crate::history::clear_all_of(transaction, &incident)?;
+    }
+    Ok(response)
 }
 
 /// A commit by somebody else undid ours (I9).
@@ -343,7 +349,6 @@ fn end_by_veto(
             at: transaction.now,
         };
         transaction.put(table::veto(&veto.fingerprint), &veto)?;
-        crate::bad_versions::clear_all_of(transaction, id)?;
     }
     audit::append(
         transaction,

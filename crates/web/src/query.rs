@@ -59,6 +59,8 @@ pub(crate) fn logs(call: &Call) -> Result<Question, Refusal> {
 }
 
 pub(crate) fn gate(call: &Call) -> Result<Question, Refusal> {
+    // A misspelt condition would let a release pass.
+    call.allow_only(&["revision", "version", "cluster", "requireTraffic", "wait"])?;
     let wait = call
         .parameter("wait")
         .map_or(Some(Seconds(0)), Seconds::parse)

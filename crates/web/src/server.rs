@@ -216,6 +216,21 @@ impl Call {
             .filter(|value| !value.is_empty())
     }
 
+    /// Refuses any other parameter than these.
+    pub(crate) fn allow_only(&self, known: &[&str]) -> Result<(), Refusal> {
+        if self
+            .parameters
+            .iter()
+            .all(|(name, _)| known.contains(&name.as_str()))
+        {
+            return Ok(());
+        }
+        Err(Refusal::invalid(
+            "the request has an unknown parameter",
+            format!("use only {}", known.join(", ")),
+        ))
+    }
+
     /// Each value of a parameter that may be repeated.
     pub(crate) fn parameters<'a, 'n>(
         &'a self,

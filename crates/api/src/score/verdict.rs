@@ -321,6 +321,19 @@ mod tests {
     }
 
     #[test]
+    fn applications_with_too_few_plans_each_are_safe_together() {
+        let none = Verdict::of(
+            &Application::default(),
+            None,
+            std::iter::empty(),
+            &ScoreFilter::default(),
+        );
+        let three = vec![Verdict { right: 3, ..none }; 3];
+        assert_eq!(GroupVerdict::of(&three[..1]).trust, Trust::TooFew);
+        assert_eq!(GroupVerdict::of(&three).trust, Trust::Safe);
+    }
+
+    #[test]
     fn one_wrong_plan_makes_nothing_unsafe() {
         assert_eq!(
             [trust(0, 1), trust(1, 2), trust(9, 0)],

@@ -154,6 +154,12 @@ pub(super) fn why(
     incident: &Incident,
 ) -> String {
     let plan = incident.plan.as_ref();
+    let measured = incident
+        .outages()
+        .find(|(_, blame)| blame.impact.size.0 > 0);
+    let impact = measured
+        .map(|(_, blame)| format!("{}: {}. ", blame.origin.name, blame.impact.evidence))
+        .unwrap_or_default();
     let fault = seen.first().map(|first| {
         let alike = || seen.iter().filter(|it| it.class == first.class);
         let workloads: BTreeSet<_> = alike().map(|it| it.workload.name.clone()).collect();
@@ -186,7 +192,7 @@ pub(super) fn why(
                 listed(clusters.into_iter())
             ),
             (class, _) => format!(
-                "{} failed with {class} in {}.",
+                "{impact}{} failed with {class} in {}.",
                 listed(workloads.into_iter()),
                 listed(clusters.into_iter())
             ),

@@ -7,7 +7,7 @@ use crate::metrics::workloads;
 use crate::{Rendered, Target};
 use regraft_model::finding::{AppliedInputs, TargetStatus};
 use regraft_model::history::{Comparison, Figures, Release, ReleaseVerdict};
-use regraft_model::impact::VerifiedBy;
+use regraft_model::impact::{ImpactKind, ImpactStage, VerifiedBy};
 use regraft_model::sources::is_commit_id;
 use regraft_model::{ObjectKey, RepositoryName, Seconds, Timestamp};
 use std::collections::BTreeSet;
@@ -80,7 +80,7 @@ pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BT
     if is_pending {
         measure(target, rendered, &mut release);
     }
-    if is_verified {
+    if is_verified && has_served(status, rendered, &release) {
         release.result = verdict(target, &release, status.verified_by);
     }
     status.release = Some(release);
@@ -215,6 +215,24 @@ fn measure(target: Target<'_>, rendered: &Rendered, release: &mut Release) {
     }
 }
 
+/// A verification also passes a revision that has always failed, and a version that no pod runs.
+fn has_served(status: &TargetStatus, rendered: &Rendered, release: &Release) -> bool {
+    let mut impacts = status
+        .traffic
+        .services
+        .iter()
+        .filter_map(|service| service.impact.as_ref());
+    let fails = impacts
+        .any(|impact| impact.kind == ImpactKind::Errors && impact.stage != ImpactStage::Ending)
+        || release.figures.iter().any(|Comparison { after, .. }| {
+            after.requests >= Some(MIN_REQUESTS) && after.successes == Some(0)
+        });
+    let replicas =
+        workloads(rendered).map(|key| rendered.digests.get(&key.scale()).map(String::as_str));
+    let is_scaled_to_zero = BTreeSet::from_iter(replicas) == [Some("0")].into();
+    !fails && (release.changes.is_empty() || !is_scaled_to_zero)
+}
+
 /// A workload without request metrics, such as a database, is judged by its callers.
 fn verdict(target: Target<'_>, release: &Release, evidence: Option<VerifiedBy>) -> ReleaseVerdict {
     let requests = release
@@ -223,10 +241,9 @@ fn verdict(target: Target<'_>, release: &Release, evidence: Option<VerifiedBy>) 
         .filter_map(|comparison| comparison.after.requests)
         .reduce(u64::saturating_add);
     let is_reached = |comparison: &Comparison| {
-        target.measured.is_some_and(|measured| {
-            measured.reached.contains(&comparison.workload)
-                || measured.counters.proxies().contains(&comparison.workload)
-        })
+        target
+            .measured
+            .is_some_and(|measured| measured.reaches(&comparison.workload))
     };
     let has_callers = || release.figures.is_empty() || release.figures.iter().any(is_reached);
     if evidence == Some(VerifiedBy::Requests)

@@ -94,9 +94,9 @@ pub(super) fn renew_digests(target: Target<'_>, status: &mut TargetStatus) {
 /// Whether measured requests pass through a target's workloads or routes.
 fn evidence(target: Target<'_>, status: &TargetStatus) -> VerifiedBy {
     let is_reached = |name: &String| {
-        target.measured.is_some_and(|measured| {
-            measured.reached.contains(name) || measured.counters.proxies().contains(name)
-        })
+        target
+            .measured
+            .is_some_and(|measured| measured.reaches(name))
     };
     let mut routed = status
         .traffic

@@ -92,6 +92,11 @@ impl Measured {
         self.requested.as_ref().map(|(spec, _)| spec)
     }
 
+    /// Whether measured requests pass through a workload or a Service, given as `namespace/name`.
+    pub(crate) fn reaches(&self, name: &str) -> bool {
+        self.reached.contains(name) || self.counters.proxies().contains(name)
+    }
+
     /// Logs each anomaly once.
     pub(crate) fn log_anomalies(&mut self, cluster: &ClusterName, out: &mut Outbox) {
         let mut unusual = BTreeSet::new();

@@ -10,7 +10,9 @@ use crate::deployed::{SyncResult, rollback_of};
 use crate::{Outbox, Rendered, Target};
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::order::{Dependency, Hold, WindowKind};
+use regraft_model::version::Version;
 use regraft_model::{Application, Incident, Object, Seconds, TargetKey, Timestamp};
+use regraft_remedy::identity;
 use regraft_render::closed;
 
 /// Pause before a target checks the targets that it waits for again.
@@ -98,8 +100,26 @@ fn bad_version(target: Target<'_>, application: &Application) -> Option<(Hold, S
         .versions()
         .into_iter()
         .filter(|version| running.is_none_or(|release| !release.versions.contains(version)));
+    // A person's revert of a repair must arrive where the repair did (I9).
+    let is_vetoed = |version: &Version| {
+        let mut plans = target
+            .incidents()
+            .filter_map(|incident| incident.plan.as_ref());
+        plans.any(|plan| {
+            plan.undoes()
+                .versions
+                .iter()
+                .any(|change| change.to == *version)
+                && target.state.vetoes.contains_key(&identity(plan))
+        })
+    };
     let mark = new
-        .find_map(|version| target.state.bad_version(&version))?
+        .find_map(|version| {
+            target
+                .state
+                .bad_version(&version)
+                .filter(|_| !is_vetoed(&version))
+        })?
         .for_anybody();
     Some((
         Hold::BadVersion,

@@ -2,6 +2,7 @@
 
 use crate::scenarios::services::{Services, deployment};
 use crate::scenarios::storefront::{Storefront, manifest};
+use crate::world::objects::deployment_status;
 use crate::world::{World, assert_contains};
 use regraft_model::TargetKey;
 use regraft_model::history::Release;
@@ -83,6 +84,13 @@ fn a_revert_that_did_not_help_leaves_no_blame_and_no_mark() {
     shop.seconds_until(|shop| shop.git.requests.len() == 2);
     shop.pass(900);
     assert_eq!(verdicts(&shop, "cart")[0], "cart 1 → 2: Replaced");
+    assert!(
+        releases(&shop, "cart")
+            .iter()
+            .rev()
+            .skip(1)
+            .all(|release| !release.result.is_verified())
+    );
     assert_eq!(marks(&shop), []);
 }
 
@@ -165,9 +173,58 @@ fn a_policy_holds_a_bad_version_until_a_person_clears_it() {
 }
 
 #[test]
-fn a_veto_of_the_revert_clears_the_mark_and_is_not_held() {
+fn a_second_try_arrives_where_the_version_failed_and_nowhere_else() {
     let mut world = promoted_after_revert(", holdBadVersions: true");
     world.push(&[("staging", deployment("staging", "acme/web:2", ""))]);
     world.until(|world| releases(world, "staging").len() == 4);
+    world.wait(5);
+    assert_eq!(marks(&world), [("acme/web:2".to_owned(), false)]);
+    assert_eq!(verdicts(&world, "production"), [""; 0]);
+}
+
+#[test]
+fn a_veto_by_command_clears_the_mark_and_the_verdict() {
+    let mut world = promoted_after_revert("");
+    let incident = world.incidents_of("staging")[0].id.clone();
+    world.replicate(&Command::Veto {
+        incident,
+        fingerprint: None,
+        reason: "the database was down".to_owned(),
+    });
     assert_eq!(marks(&world), []);
+    assert_eq!(verdicts(&world, "staging")[0], "web 1 → 2: Replaced");
+}
+
+#[test]
+fn a_revert_by_people_marks_the_version_too() {
+    let file = |image| [("web", deployment("web", image, ""))];
+    let mut world = Services::with("observe", "", &file("web:1"));
+    world.push(&file("web:2"));
+    world.crash("web", "panic");
+    world.until(|world| verdicts(world, "web") == ["web 1 → 2: Bad"]);
+    world.push(&file("web:1"));
+    world.settle("web");
+    assert_eq!(marks(&world), []);
+    world.until(|world| marks(world) == [("web:2".to_owned(), false)]);
+}
+
+#[test]
+fn a_version_without_replicas_does_not_pass() {
+    let mut world = Services::with("observe", "", &[("web", deployment("web", "web:1", ""))]);
+    world.push(&[(
+        "web",
+        deployment("web", "web:2", "").replace("replicas: 2", "replicas: 0"),
+    )]);
+    world.drop_older_pods("web");
+    world.change("Deployment", "web", |web| {
+        web["status"] = deployment_status(0, 0, "NewReplicaSetAvailable")
+    });
+    world.until(|world| {
+        world
+            .view()
+            .statuses
+            .values()
+            .all(|status| status.verified == status.applied)
+    });
+    assert_eq!(verdicts(&world, "web"), ["web 1 → 2: Pending"]);
 }

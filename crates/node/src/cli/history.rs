@@ -180,12 +180,7 @@ fn marks_table(marks: &[BadVersion]) -> String {
     let rows = marks.iter().map(|mark| {
         [
             mark.version.to_string(),
-            if mark.is_weakened {
-                "good since"
-            } else {
-                "bad"
-            }
-            .to_owned(),
+            if mark.is_weakened { "weakened" } else { "bad" }.to_owned(),
             age(mark.at, look.now),
             or_dash(
                 mark.origin

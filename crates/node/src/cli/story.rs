@@ -114,7 +114,7 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
                 .iter()
                 .any(|start| line.starts_with(start))
         };
-        let lines = Vec::from_iter(
+        let mut lines = Vec::from_iter(
             repair
                 .diff
                 .lines()
@@ -127,6 +127,9 @@ fn summary(out: &mut Page, incident: &Incident, story: &Story) {
         } else {
             lines.len()
         };
+        if lines.len() > shown {
+            lines.retain(|line| !line.starts_with(' ') || !repair.diff.contains(line));
+        }
         lines
             .iter()
             .take(shown)

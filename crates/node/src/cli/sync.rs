@@ -9,6 +9,7 @@ use regraft_member::client::Client;
 use regraft_model::finding::SyncState;
 use regraft_model::health::Health;
 use regraft_model::id::{ApplicationName, Fence};
+use regraft_model::order::Hold;
 use regraft_model::source::Revision;
 use regraft_model::text::counted;
 use regraft_model::time::Seconds;
@@ -108,6 +109,12 @@ fn to_ask(targets: &[ApplicationDocument]) -> (BTreeSet<ApplicationName>, String
             Some(why) => drop(paused.insert(&target.name, why)),
             None => drop(names.insert(target.name.clone())),
         }
+    }
+    // A requested sync would release a version that has failed.
+    let is_held = |target: &&ApplicationDocument| target.reason == Hold::BadVersion.as_str();
+    for target in targets.iter().filter(is_held) {
+        names.remove(&target.name);
+        paused.insert(&target.name, &target.message);
     }
     let lines = paused.into_iter();
     let lines = lines.map(|(name, why)| format!("{name} is left out: {why}\n"));
@@ -325,5 +332,13 @@ mod tests {
         let (names, left_out) = to_ask(&targets);
         assert_eq!(names, BTreeSet::from(["shop".into()]));
         assert_eq!(left_out, "cart is left out: suspended in Git\n");
+    }
+
+    #[test]
+    fn a_sync_of_all_releases_no_bad_version() {
+        let mut held = target("us", "OutOfSync", "Healthy", 0);
+        held.reason = Hold::BadVersion.to_string();
+        let (names, left_out) = to_ask(&[target("eu", "Synced", "Healthy", 0), held]);
+        assert!(names.is_empty() && left_out.starts_with("shop is left out"));
     }
 }

@@ -144,10 +144,16 @@ pub(in crate::serve) async fn history(
 /// A member without a majority may have missed an incident, so it passes nothing.
 pub(in crate::serve) async fn gate(
     member: &Member,
-    application: Visible,
+    rights: &Rights,
     query: &GateQuery,
 ) -> Answer<GateDocument> {
-    read::barrier(member).await.map_err(Refusal::from)?;
+    let application = Visible::read(
+        member,
+        rights,
+        query.application.as_str(),
+        wire::Consistency::Linearizable.into(),
+    )
+    .await?;
     Ok(application.gate(member, query).await?)
 }
 

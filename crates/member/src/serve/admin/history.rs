@@ -7,6 +7,7 @@ use crate::serve::member::Member;
 use crate::serve::releases::{self, Commits};
 use crate::serve::rights::Rights;
 use regraft_api::{Awaited, GateDocument, GateQuery, HistoryDocument, Releases};
+use regraft_model::finding::SyncState;
 use regraft_model::git::Relation;
 use regraft_model::history::ReleaseVerdict;
 use regraft_model::version::{BadVersion, Version};
@@ -32,6 +33,7 @@ pub(in crate::serve) struct Visible {
     /// Without those that Git suspends.
     active: Vec<ClusterName>,
     head: Option<Revision>,
+    obstacles: BTreeMap<ClusterName, String>,
     /// The inputs that open incidents suspect.
     suspects: Vec<TreeId>,
     bad_versions: Vec<BadVersion>,
@@ -63,8 +65,13 @@ impl Visible {
                 .is_some_and(|origin| origin.application == *name)
                 || used.iter().any(|version| version.is_related(&mark.version))
         };
+        let obstacle = |cluster: &ClusterName| {
+            let sync = &view.statuses.get(&TargetKey::new(name, cluster))?.sync;
+            (sync.state != SyncState::Synced).then(|| (cluster.clone(), sync.message.clone()))
+        };
         Some(Self {
             name: name.clone(),
+            obstacles: running.keys().filter_map(obstacle).collect(),
             suspects: view
                 .open_incidents(name)
                 .flat_map(Incident::blamed)
@@ -127,6 +134,7 @@ impl Visible {
             &query.clusters
         };
         let mut releases = releases::read(member, &self.name, clusters)?;
+        releases.obstacles = std::mem::take(&mut self.obstacles);
         for (cluster, own) in &mut releases.clusters {
             if let Some((newest, versions)) = own.first_mut().zip(self.running.remove(cluster)) {
                 if self.suspects.contains(&newest.tree) {

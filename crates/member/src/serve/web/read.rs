@@ -70,9 +70,7 @@ impl Dashboard {
                 &admin::history(member, self.application_for(viewers, rights, &name).await?)
                     .await?,
             ),
-            Question::Gate(query, wait) => {
-                written(&self.gate(viewers, rights, &query, wait).await?)
-            }
+            Question::Gate(query, wait) => written(&self.gate(rights, &query, wait).await?),
             Question::Rollback(name, to) => {
                 written(&admin::preview_rollback(member, rights, name, to).await?)
             }
@@ -200,24 +198,24 @@ impl Dashboard {
         };
         for row in revisions {
             if let Some(commit) = commits.own(&row.commit.revision).await {
-                row.commit = commit;
+                // The row still names the revision that runs.
+                row.commit = regraft_api::CommitDocument {
+                    revision: row.commit.revision.clone(),
+                    ..commit
+                };
             }
         }
     }
 
     async fn gate(
         &self,
-        viewers: &Viewers,
         rights: &Rights,
         query: &GateQuery,
         wait: Seconds,
     ) -> Result<GateDocument, Refusal> {
         let started = clock::instant();
         loop {
-            let application = self
-                .application_for(viewers, rights, &query.application)
-                .await?;
-            let gate = admin::gate(&self.member, application, query).await?;
+            let gate = admin::gate(&self.member, rights, query).await?;
             if gate.result != GateResult::Pending
                 || started.elapsed().as_secs() >= wait.0
                 || self.stop.is_cancelled()
