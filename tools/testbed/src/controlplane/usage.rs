@@ -24,6 +24,7 @@ pub(super) fn configuration() -> String {
 /// What a container uses now, by names of our own besides `cpu` and `memory`.
 fn usage() -> Value {
     let (requests, errors) = (number("requests"), number("errors"));
+    let errors = format!("({errors} > {requests} ? {requests} : {errors})");
     let capacity = annotation("capacity", "double", "1e9");
     let memory = annotation("memory", "Quantity", "\"100Mi\"");
     let leak = annotation("leak", "Quantity", "\"0\"");

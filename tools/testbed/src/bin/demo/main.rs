@@ -1,7 +1,7 @@
 //! `cargo xtask demo`: the whole promise with real parts, told as a story.
 //!
 //! ```text
-//! World (clusters, Git, three members) -> acts (start, two repairs, a surge, a leak, a new cluster) -> Facts -> report
+//! World (clusters, Git, three members) -> acts (start, two repairs, a promotion, a surge, a leak, a new cluster) -> Facts -> report
 //! ```
 //!
 //! It ends with success only when everything that it tells held.
@@ -12,6 +12,7 @@ mod alongside;
 mod facts;
 mod memory;
 mod newcomer;
+mod promotion;
 mod repair;
 mod story;
 mod surge;
@@ -84,6 +85,7 @@ fn tell(dir: &TestDir, story: &Story, facts: &mut Facts, options: &Options) -> R
     newcomer::a_cluster_joins(dir.path(), &mut world, story, facts)?;
     acts::a_bad_commit_is_healed(&mut world, story, facts)?;
     acts::a_repair_survives_the_leader(&mut world, story, facts)?;
+    promotion::a_bad_release_is_stopped(&mut world, story)?;
     surge::load_rises_and_pods_follow(&mut world, story, facts)?;
     memory::a_leak_is_replaced_before_it_kills(dir.path(), &mut world, story, facts)?;
     newcomer::it_knows_what_is_usual(&mut world, story, facts)?;

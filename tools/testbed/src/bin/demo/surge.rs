@@ -76,6 +76,11 @@ pub(crate) fn add_search(person: &WorkClone) -> Result<()> {
         );
         person.write(&format!(".regraft/{SEARCH}-{cluster}.yaml"), &application)?;
     }
+    person.replace(
+        ".regraft/policies.yaml",
+        "spec:\n",
+        "spec:\n  holdBadVersions: true\n",
+    )?;
     person.publish("Add search, with an Application for each cluster")?;
     Ok(())
 }
