@@ -202,6 +202,12 @@ enum Bench {
         #[arg(long, default_value_t = 0)]
         config_maps: u32,
     },
+    /// A backtest of 200 services and 1,000 releases in 14 days, with a real Prometheus
+    Backtest {
+        /// Passed on, such as --services 20
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        args: Vec<String>,
+    },
     /// One repository with very many applications in three clusters, and with a tenth of them
     Repository {
         /// Applications of one ConfigMap each
@@ -440,6 +446,7 @@ fn bench(workspace: &Workspace, what: &Bench, profile: Option<Profile>) -> Resul
                 &args,
             );
         }
+        Bench::Backtest { args } => [&["backtest".to_owned()], &args[..]].concat(),
         Bench::Repository { apps } => vec!["repository".to_owned(), format!("--apps={apps}")],
         Bench::Heal { rounds } => vec!["heal".to_owned(), format!("--rounds={rounds}")],
         Bench::Build

@@ -14,6 +14,7 @@
 
 mod advice;
 mod application;
+pub mod backtest;
 mod backup;
 mod baseline;
 mod board;

@@ -48,6 +48,7 @@ mod sync;
 mod unpruned;
 
 pub use assess::ObjectHealth;
+pub use assess::rerun;
 pub use assess::tree::TreeNode;
 pub use effect::{BuildRequest, Effect, Level};
 pub use event::{Event, Proof, ProposalId, ProposeOutcome, Role};

@@ -99,11 +99,29 @@ impl Reader<'_> {
                 )),
                 reads => Ok(reads),
             };
-        let Reads { id, mut paths, .. } = inputs(at, application)?;
+        let Reads { id, paths, .. } = inputs(at, application)?;
         let is_same = |at: &Revision| match self.as_configured(at, application)? {
             Some(before) => inputs(at, &before).map(|reads| reads.id == id),
             None => Ok(false),
         };
+        let mut at = at.clone();
+        for _ in 0..MAX_SHARED_COMMITS {
+            let commit = self.newest_change(&at, application, paths.clone())?;
+            match commit.as_ref().and_then(|commit| commit.parent.clone()) {
+                Some(parent) if is_same(&parent)? => at = parent,
+                _ => return Ok(commit),
+            }
+        }
+        Ok(None)
+    }
+
+    /// The newest commit up to a revision that changed an application's folder, its definition, or the `paths` that it reads.
+    pub fn newest_change(
+        &self,
+        at: &Revision,
+        application: &Application,
+        mut paths: BTreeSet<String>,
+    ) -> Result<Option<Commit>, String> {
         match application.recipe() {
             Some(recipe) => paths.extend(recipe.source.paths.iter().cloned()),
             None if application.build.is_nothing() => paths.extend([application.path.clone()]),
@@ -113,15 +131,10 @@ impl Reader<'_> {
                 lock_file(&application.name),
             ]),
         }
-        let (paths, mut at) = (Vec::from_iter(paths.iter().map(String::as_str)), at.clone());
-        for _ in 0..MAX_SHARED_COMMITS {
-            let commit = chained(self.repository.newest_change(&at, &paths))?;
-            match commit.as_ref().and_then(|commit| commit.parent.clone()) {
-                Some(parent) if is_same(&parent)? => at = parent,
-                _ => return Ok(commit),
-            }
-        }
-        Ok(None)
+        chained(
+            self.repository
+                .newest_change(at, &Vec::from_iter(paths.iter().map(String::as_str))),
+        )
     }
 
     /// The path and the build options in `.regraft/` are inputs too.

@@ -45,7 +45,7 @@ pub enum Waiting {
 
 /// Fetches sources for all builds of a process.
 #[derive(Clone)]
-pub struct Fetcher(Arc<Shared>);
+pub struct Fetcher(Arc<Shared>, Waiting);
 
 struct Shared {
     config: Config,
@@ -62,14 +62,22 @@ impl Fetcher {
     /// Touches neither disk nor network.
     #[must_use]
     pub fn new(config: Config) -> Self {
-        Self(Arc::new(Shared {
+        let waiting = config.waiting;
+        let shared = Shared {
             store: Store::new(config.folder.clone(), config.clock),
             config,
             downloads: Mutex::default(),
             listed: Mutex::default(),
             hanging: Mutex::default(),
             asked: Mutex::default(),
-        }))
+        };
+        Self(Arc::new(shared), waiting)
+    }
+
+    /// The same downloads, for builds that wait for them.
+    #[must_use]
+    pub fn patient(&self) -> Self {
+        Self(Arc::clone(&self.0), Waiting::ForDownloads)
     }
 
     /// Rises whenever a build that lacked a source is worth repeating.
@@ -184,7 +192,7 @@ impl Fetcher {
         }
         let ask = || locked(&self.0.downloads).ask(download, self.now());
         let server = server_of(&download.url);
-        match (ask(), self.config().waiting) {
+        match (ask(), self.1) {
             ((error, Worker::NotNeeded), _) => Err(error),
             ((error, Worker::Needed), Waiting::Never) => {
                 self.start_worker(server);

@@ -1,6 +1,7 @@
 //! Answers of Prometheus' HTTP API, read without a copy of the whole.
 
 use crate::error::Error;
+use crate::past::PodSeries;
 use crate::query::{Gives, Query};
 use crate::source::Protocol;
 use regraft_model::Timestamp;
@@ -189,6 +190,21 @@ pub(crate) fn samples(place: &str, body: &[u8], gauge: Gauge) -> Result<Vec<Samp
         .collect())
 }
 
+/// The values of each pod or container.
+pub(crate) fn pods(place: &str, body: &[u8]) -> Result<Vec<PodSeries>, Error> {
+    let series = matrix(place, body)?
+        .result
+        .into_iter()
+        .map(|row| PodSeries {
+            namespace: row.metric.namespace.into_owned(),
+            pod: row.metric.pod.into_owned(),
+            container: row.metric.container.into_owned(),
+            reason: row.metric.reason.into_owned(),
+            values: row.values.0,
+        });
+    Ok(series.collect())
+}
+
 /// The values that a label has.
 pub(crate) fn label_values(place: &str, body: &[u8]) -> Result<Vec<String>, Error> {
     read(place, body)
@@ -243,6 +259,8 @@ struct Labels<'a> {
     pod: Cow<'a, str>,
     #[serde(borrow, default)]
     container: Cow<'a, str>,
+    #[serde(borrow, default)]
+    reason: Cow<'a, str>,
     #[serde(borrow, default)]
     persistentvolumeclaim: Cow<'a, str>,
     #[serde(borrow, default)]

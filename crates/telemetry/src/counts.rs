@@ -82,7 +82,9 @@ impl CountReader {
             .filter(|(namespaces, _)| !namespaces.is_empty())
         {
             all.push(Counts {
-                series: service.counts(&namespaces, range).await?,
+                series: service
+                    .counts(&service.known_names(), &namespaces, range)
+                    .await?,
                 namespaces,
                 after: Timestamp(range.start.0 - range.step.as_millis()),
                 until: range.end,
@@ -97,20 +99,20 @@ impl CountReader {
 }
 
 impl Prometheus {
-    async fn counts(
+    pub(crate) async fn counts(
         &self,
+        names: &BTreeSet<String>,
         namespaces: &BTreeSet<String>,
         range: Range,
     ) -> Result<Vec<Series<Counted>>, Error> {
-        let names = self.known_names();
         let scope = |namespaces| Scope {
             counts_raw: true,
-            ..self.scope(&names, namespaces, range)
+            ..self.scope(names, namespaces, range)
         };
 
         let mut all = Vec::new();
         // A person's own queries say what a failed request is.
-        let families = Family::of_servers(&names).filter(|_| !self.has_own_requests());
+        let families = Family::of_servers(names).filter(|_| !self.has_own_requests());
         let families = Vec::from_iter(families);
         let groups = query::groups_within(namespaces, MAX_NAMESPACES_BYTES);
         for group in &groups {

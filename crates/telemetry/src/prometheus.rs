@@ -79,6 +79,16 @@ impl Prometheus {
         self
     }
 
+    /// The same service, with its requests passed through `wrap`.
+    #[must_use]
+    pub fn through(&self, wrap: impl FnOnce(Ask) -> Ask) -> Self {
+        Self {
+            labels: self.labels.clone(),
+            own: self.own.clone(),
+            ..Self::new(wrap(Arc::clone(&self.ask)), &self.place, &self.base)
+        }
+    }
+
     /// All metrics of all workloads in these namespaces, for a few moments: a series for each controller and metric, in this
     /// order.
     ///

@@ -151,7 +151,7 @@ impl<'a> Git<'a> {
         Ok(snapshot)
     }
 
-    fn reader(&self) -> Reader<'_> {
+    pub(crate) fn reader(&self) -> Reader<'_> {
         Reader {
             repository: &self.repository,
             builds: self.builds,

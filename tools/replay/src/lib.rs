@@ -17,5 +17,5 @@ mod score;
 
 pub use regraft_plays::recordings;
 
-pub use crate::member::replay;
+pub use crate::member::{backtest, replay};
 pub use crate::score::{Outcome, Score};

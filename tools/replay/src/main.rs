@@ -8,7 +8,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use clap::{Parser, ValueEnum};
 use regraft_manifests::Builds;
 use regraft_plays::Recording;
-use regraft_replay::{Outcome, Score, recordings, replay};
+use regraft_replay::{Outcome, Score, backtest, recordings, replay};
 
 /// Replays recorded plays with default settings, and prints the score
 #[derive(Parser)]
@@ -22,6 +22,9 @@ struct Options {
     /// Print each play's steps, and what regraft saw and decided
     #[arg(long)]
     story: bool,
+    /// Score `regraft backtest`, which has only Git and the metrics
+    #[arg(long)]
+    backtest: bool,
     /// How the score is printed
     #[arg(short, long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -48,7 +51,12 @@ fn main() -> Result<()> {
         Output::Table => println!("\n{score}"),
         Output::Json => println!("{:#}", serde_json::json!({"plays": plays, "score": score})),
     }
-    ensure!(score.passes(), "the score misses a bar");
+    let passes = if options.backtest {
+        score.passes_as_backtest()
+    } else {
+        score.passes()
+    };
+    ensure!(passes, "the score misses a bar");
     Ok(())
 }
 
@@ -57,7 +65,8 @@ fn replay_all(options: &Options, files: &[PathBuf]) -> Result<Vec<Outcome>> {
     let work = || -> Result<Vec<Outcome>> {
         let mut outcomes = Vec::new();
         while let Some(file) = files.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let outcome = replay(Recording::read(file)?, &builds);
+            let play = if options.backtest { backtest } else { replay };
+            let outcome = play(Recording::read(file)?, &builds);
             let outcome = outcome.with_context(|| format!("replay {}", file.display()))?;
             match options.output {
                 Output::Table if options.story => println!("{outcome:#}"),

@@ -3,6 +3,7 @@
 use anyhow::{Result, bail, ensure};
 use prost::Message;
 use regraft_alongside::{GitAccess, Rule, Signing};
+use regraft_backtest::{Backtest, Timelines};
 use regraft_engine::{
     Effect, Engine, Event, Proof, ProposeOutcome, Role, Settings, TrackedRepository,
 };
@@ -43,7 +44,59 @@ struct Member<'a> {
 ///
 /// # Errors
 /// If a program cannot start, or a build or a query fails.
-pub fn replay(mut recording: Recording, builds: &Builds) -> Result<Outcome> {
+pub fn replay(recording: Recording, builds: &Builds) -> Result<Outcome> {
+    with_member(recording, builds, |member, recording| {
+        member.run_until(Timestamp(recording.start_ms))?;
+        let statuses = &member.engine.view().statuses;
+        let is_ready =
+            !statuses.is_empty() && statuses.values().all(|status| status.verified.is_some());
+        ensure!(
+            is_ready,
+            "not all is verified in the calm:\n{:#}",
+            member.outcome
+        );
+        member.run_until(Timestamp(recording.end_ms))
+    })
+}
+
+/// Judges one recording by its Git and its metrics alone. The member only finds the applications, long before the play.
+///
+/// # Errors
+/// As [`replay`].
+pub fn backtest(recording: Recording, builds: &Builds) -> Result<Outcome> {
+    with_member(recording, builds, |member, recording| {
+        member.run_until(member.now.plus(POLL))?;
+        let backtest = Backtest {
+            cluster: CLUSTER.into(),
+            interval: member.meter.spec.interval,
+            since: Timestamp(recording.start_ms),
+            until: Timestamp(recording.end_ms),
+            applications: Default::default(),
+        };
+        let (reader, head, mut timelines) = (
+            member.git.reader(),
+            member.git.tip(backtest.until),
+            Timelines::default(),
+        );
+        let targets = member.engine.view().assignments.keys();
+        for application in targets.filter_map(|key| member.engine.application(&key.application)) {
+            timelines.read(application.clone(), Some((&reader, &head)), backtest.since);
+        }
+        let result = futures::executor::block_on(backtest.run(
+            timelines,
+            &member.meter.service,
+            |_, _, _| (),
+        ))?;
+        member.outcome = Outcome::of_backtest(&recording.truth, &result);
+        Ok(())
+    })
+}
+
+fn with_member(
+    mut recording: Recording,
+    builds: &Builds,
+    play: impl FnOnce(&mut Member<'_>, &Recording) -> Result<()>,
+) -> Result<Outcome> {
     calm::prolong(&mut recording);
     let dir = TestDir::new("replay")?;
     let cluster = Cluster::new(std::mem::take(&mut recording.objects), &recording.logs);
@@ -58,16 +111,7 @@ pub fn replay(mut recording: Recording, builds: &Builds) -> Result<Outcome> {
         now: Timestamp(recording.start_ms - calm::PAST_MS + FIRST_WINDOW_MS),
     };
     member.start()?;
-    member.run_until(Timestamp(recording.start_ms))?;
-    let statuses = &member.engine.view().statuses;
-    let is_ready =
-        !statuses.is_empty() && statuses.values().all(|status| status.verified.is_some());
-    ensure!(
-        is_ready,
-        "not all is verified in the calm:\n{:#}",
-        member.outcome
-    );
-    member.run_until(Timestamp(recording.end_ms))?;
+    play(&mut member, &recording)?;
     Ok(member.outcome)
 }
 

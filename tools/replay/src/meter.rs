@@ -16,7 +16,7 @@ use regraft_plays::{CLUSTER, Series};
 use regraft_telemetry::{AskError, CountReader, Prometheus, Range};
 
 pub(crate) struct Meter {
-    service: Prometheus,
+    pub(crate) service: Prometheus,
     pub(crate) spec: MetricsSpec,
     pub(crate) namespaces: BTreeSet<String>,
     counts: CountReader,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 
+use regraft_api::backtest::{ClusterBacktest, PastAction};
 use regraft_engine::{Effect, Level};
 use regraft_model::finding::TargetStatus;
 use regraft_model::git::CommitRequest;
@@ -16,6 +17,7 @@ use serde::Serialize;
 const NOTABLE_SHARE: f64 = 0.05;
 /// The least share of harmful commits that are reverted or proposed.
 const MIN_RECALL: f64 = 0.9;
+const MIN_BACKTEST_RECALL: f64 = 0.8;
 
 /// What regraft did in one play. `{:#}` prints its story too.
 #[derive(Debug, Serialize)]
@@ -28,6 +30,8 @@ pub struct Outcome {
     /// The seconds from the first failed visit to each page.
     pages: Vec<i64>,
     is_wrongly_verified: bool,
+    #[serde(skip)]
+    is_backtest: bool,
     #[serde(skip)]
     story: Vec<(i64, String)>,
     /// The newest line of the story about each subject.
@@ -59,9 +63,50 @@ impl Outcome {
             repairs: Vec::new(),
             pages: Vec::new(),
             is_wrongly_verified: false,
+            is_backtest: false,
             story: steps.chain(failure).collect(),
             told: BTreeMap::new(),
         }
+    }
+
+    pub(crate) fn of_backtest(truth: &Truth, result: &ClusterBacktest) -> Self {
+        let mut outcome = Self {
+            is_backtest: true,
+            ..Self::new(truth)
+        };
+        for release in &result.findings {
+            let Some(decision) = &release.regraft else {
+                continue;
+            };
+            let reverts_culprit = truth
+                .culprit()
+                .is_some_and(|push| push.commit == release.commit.revision.0);
+            let (action, after_s) = (decision.action, outcome.seconds_at(decision.at));
+            if action == PastAction::Page {
+                outcome.pages.push(after_s);
+            } else {
+                outcome.repairs.push(Repair {
+                    is_pushed: action == PastAction::Revert,
+                    reverts_culprit,
+                    reverts_innocent: !reverts_culprit,
+                    after_s,
+                });
+            }
+            outcome.story.push((
+                decision.at.0,
+                format!(
+                    "{action} {}: {}; {}",
+                    release.application, decision.impact, decision.reason
+                ),
+            ));
+        }
+        outcome.story.extend(
+            result
+                .unseen
+                .iter()
+                .map(|text| (truth.steps[0].0, format!("not seen: {text}"))),
+        );
+        outcome
     }
 
     /// Whether regraft did what the label asks for, and nothing else.
@@ -70,6 +115,8 @@ impl Outcome {
         let is_answered = match self.truth.label {
             Label::Harmful => self.has(|repair| repair.reverts_culprit) && self.pages.len() <= 1,
             Label::Harmless => self.pages.is_empty() && self.repairs.is_empty(),
+            // A backtest lists releases, and no other failures.
+            Label::Outside if self.is_backtest => self.repairs.is_empty(),
             Label::Outside => self.pages.len() == 1,
         };
         is_answered
@@ -298,6 +345,13 @@ impl Score {
             median_repair_s: median(repairs.map(|repair| repair.after_s)),
             median_page_s: median(faults.filter_map(|play| play.pages.first().copied())),
         }
+    }
+
+    /// Whether it meets the bars of a backtest. It must not even propose an innocent commit.
+    #[must_use]
+    pub fn passes_as_backtest(&self) -> bool {
+        self.innocent_pushed + self.innocent_proposed == 0
+            && self.reverted_or_proposed as f64 >= MIN_BACKTEST_RECALL * self.harmful as f64
     }
 
     /// Whether it meets the bars.

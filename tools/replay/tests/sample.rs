@@ -3,14 +3,18 @@
 use anyhow::{Result, ensure};
 use regraft_manifests::Builds;
 use regraft_plays::Recording;
-use regraft_replay::replay;
+use regraft_replay::{Outcome, backtest, replay};
 
 fn expect_right(names: &[&str]) -> Result<()> {
+    expect_right_by(replay, names)
+}
+
+fn expect_right_by(play: fn(Recording, &Builds) -> Result<Outcome>, names: &[&str]) -> Result<()> {
     let folder = regraft_testbed::checkout().join("tests/stacks/recordings");
     let builds = Builds::default();
     for name in names {
         let recording = Recording::read(&folder.join(format!("{name}.json.xz")))?;
-        let outcome = replay(recording, &builds)?;
+        let outcome = play(recording, &builds)?;
         ensure!(outcome.is_right(), "{outcome:#}");
     }
     Ok(())
@@ -58,4 +62,17 @@ fn a_workload_that_argo_cd_prunes_is_restored_and_a_good_release_before_a_bad_on
 fn a_good_release_is_not_pushed_back_for_a_commit_beside_it_or_an_accident_after_its_restart()
 -> Result<()> {
     expect_right(&["harmful-argocd-library-4105", "outside-argocd-alerts-5040"])
+}
+
+#[test]
+fn a_backtest_finds_harmful_commits_and_spares_the_others() -> Result<()> {
+    expect_right_by(
+        backtest,
+        &[
+            "harmful-argocd-forge-2075",
+            "harmful-own-library-4010",
+            "harmless-own-tracking-1047",
+            "outside-argocd-forge-1122",
+        ],
+    )
 }

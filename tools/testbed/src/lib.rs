@@ -43,6 +43,7 @@ mod load;
 mod mail;
 mod member;
 mod past;
+pub mod past_releases;
 mod pki;
 mod ports;
 mod process;

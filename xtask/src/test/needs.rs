@@ -44,6 +44,7 @@ const PARTS: [(Part, &[&str]); 14] = [
     (
         Part::Prometheus,
         &[
+            "node/healing::backtest",
             "node/healing::metrics",
             "node/people::alerts",
             "node/people::browser",

@@ -9,7 +9,7 @@ use crate::{Feature, Rendered, Target};
 use regraft_detect::is_live;
 use regraft_model::finding::{SyncState, TargetStatus};
 use regraft_model::impact::{InEffect, MOUNT_DELAY, ObjectChange, Traffic, Verification};
-use regraft_model::{Object, ObjectKey, Seconds, Timestamp, TreeId};
+use regraft_model::{Object, ObjectKey, Revision, Seconds, Timestamp, TreeId};
 use regraft_remedy::identity;
 use regraft_render::unmatched_ports;
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,42 +57,59 @@ impl LastApplied {
             .base()
             .and_then(|base| base.files.changed_by.as_ref());
         let (revision, at) = (changed_by.unwrap_or(&applied.revision), applied.at);
-        let changes = &mut status.traffic.changes;
-        let keys = BTreeSet::from_iter(old.keys().chain(rendered.digests.keys()));
-        for &key in &keys {
-            let (from, to) = (short(old.get(key)), short(rendered.digests.get(key)));
-            let undone = changes
-                .iter()
-                .position(|change| change.object == *key && change.before == to);
-            let is_verified_again = undone.is_some_and(|at| changes[at].verification.is_none());
-            if let Some(first) = undone {
-                let mut index = 0..;
-                changes.retain(|change| index.next() < Some(first) || change.object != *key);
-            }
-            if from != to
-                && !is_verified_again
-                && may_harm(key, from, to)
-                && !is_own_repair(target, rendered, key)
-                && !is_veto(target, before, rendered, key)
-            {
-                changes.push(ObjectChange {
-                    object: key.clone(),
-                    before: from.to_owned(),
-                    revision: revision.clone(),
-                    at,
-                    cuts_off: cuts_off(rendered, key, to)
-                        && (!key.is_route() || target.state.supports(Feature::Onsets)),
-                    verification: None,
-                    in_effect: None,
-                });
-            }
-        }
-        bound(changes);
-        keys.into_iter()
-            .filter(|key| old.get(key) != rendered.digests.get(key))
-            .cloned()
-            .collect()
+
+        let is_suspect = |change: &mut ObjectChange| {
+            let key = &change.object;
+            change.cuts_off = (change.cuts_off
+                || (super::is_service(key) && has_wrong_port(&rendered.objects, key)))
+                && (!key.is_route() || target.state.supports(Feature::Onsets));
+            !is_own_repair(target, rendered, key) && !is_veto(target, before, rendered, key)
+        };
+        record(
+            &mut status.traffic.changes,
+            (&old, &rendered.digests),
+            (revision, at),
+            is_suspect,
+        )
     }
+}
+
+/// Adds the changes of one apply that `admit` completes and accepts, and ends those that it undoes. Returns all objects that differ.
+pub(super) fn record(
+    changes: &mut Vec<ObjectChange>,
+    (old, new): (&Digests, &Digests),
+    (revision, at): (&Revision, Timestamp),
+    admit: impl Fn(&mut ObjectChange) -> bool,
+) -> BTreeSet<ObjectKey> {
+    let keys = BTreeSet::from_iter(old.keys().chain(new.keys()));
+    for &key in &keys {
+        let (from, to) = (short(old.get(key)), short(new.get(key)));
+        let undone = changes
+            .iter()
+            .position(|change| change.object == *key && change.before == to);
+        let is_verified_again = undone.is_some_and(|at| changes[at].verification.is_none());
+        if let Some(first) = undone {
+            let mut index = 0..;
+            changes.retain(|change| index.next() < Some(first) || change.object != *key);
+        }
+        if from != to && !is_verified_again && may_harm(key, from, to) {
+            let mut change = ObjectChange {
+                object: key.clone(),
+                before: from.to_owned(),
+                revision: revision.clone(),
+                at,
+                cuts_off: cuts_off(key, to),
+                verification: None,
+                in_effect: None,
+            };
+            changes.extend(admit(&mut change).then_some(change));
+        }
+    }
+    bound(changes);
+    keys.into_iter()
+        .filter(|key| old.get(key) != new.get(key))
+        .cloned()
+        .collect()
 }
 
 /// Whether the changes account for each object that is gone. A deployer removes one before it reports the commit.
@@ -265,18 +282,18 @@ fn is_veto(
         })
 }
 
-fn cuts_off(rendered: &Rendered, key: &ObjectKey, digest: &str) -> bool {
-    let is_service = super::health::is_service(key);
-    let has_wrong_port = || {
-        let objects = Vec::from_iter(rendered.objects.iter());
-        let service = objects.iter().find(|object| object.key() == *key);
-        service.is_some_and(|service| !unmatched_ports(service, &objects).is_empty())
-    };
+fn cuts_off(key: &ObjectKey, digest: &str) -> bool {
     match digest {
-        "" => is_service || key.is_route() || key.workload_kind().is_long_running(),
+        "" => super::is_service(key) || key.is_route() || key.workload_kind().is_long_running(),
         "0" => key.is_scale(),
-        _ => is_service && has_wrong_port(),
+        _ => false,
     }
+}
+
+pub(super) fn has_wrong_port(objects: &[Object], service: &ObjectKey) -> bool {
+    let objects = Vec::from_iter(objects);
+    let service = objects.iter().find(|object| object.key() == *service);
+    service.is_some_and(|service| !unmatched_ports(service, &objects).is_empty())
 }
 
 /// Keeps the newest changes. Of one commit's, those of workloads and Services stay longest.

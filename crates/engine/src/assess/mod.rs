@@ -15,6 +15,7 @@ mod proof;
 mod regression;
 mod release;
 mod requests;
+pub mod rerun;
 mod routes;
 mod traffic;
 pub(crate) mod tree;

@@ -37,7 +37,15 @@ pub(super) fn routes(
                 .iter()
                 .any(|change| change.object == route.object)
     };
-    for old in known.iter().filter(is_changed) {
+    with_earlier(routes, known.iter().filter(is_changed))
+}
+
+/// Adds what the `changed` routes led to before.
+pub(super) fn with_earlier<'a>(
+    mut routes: Vec<Route>,
+    changed: impl Iterator<Item = &'a Route>,
+) -> Vec<Route> {
+    for old in changed {
         let Some(new) = routes.iter_mut().find(|new| new.object == old.object) else {
             routes.push(old.clone());
             continue;

@@ -10,7 +10,7 @@ use crate::metrics::workloads;
 use crate::{ObservedCluster, Rendered, Target};
 use regraft_detect::clues::Suspect;
 use regraft_model::finding::{SyncState, TargetStatus};
-use regraft_model::impact::{ImpactStage, ServiceStatus};
+use regraft_model::impact::{Impact, ImpactStage, ServiceStatus};
 use regraft_model::measure::SCRAPES;
 use regraft_model::{Object, ObjectKey, Policy, Ratio, Seconds};
 use regraft_render::{references, selects};
@@ -181,10 +181,15 @@ fn observe(target: Target<'_>, known: Option<&ServiceStatus>, service: &mut Serv
     let Some((impact, application)) = service.impact.as_mut().zip(target.application()) else {
         return;
     };
-    impact.lag = impact.lag.max(lag(&application.policy, target.interval()));
+    let earlier = known.and_then(|known| known.impact.as_ref());
+    continue_from(impact, earlier, lag(&application.policy, target.interval()));
+}
+
+/// Gives an impact its lag, and the onset and the peak of its last report.
+pub(super) fn continue_from(impact: &mut Impact, earlier: Option<&Impact>, lag: Seconds) {
+    impact.lag = impact.lag.max(lag);
     impact.peak = impact.peak.max(impact.size);
     // A member that takes over has not seen the beginning.
-    let earlier = known.and_then(|known| known.impact.as_ref());
     if let Some(earlier) = earlier.filter(|earlier| earlier.kind == impact.kind) {
         match (earlier.not_before, impact.not_before) {
             (None, None) => impact.since = impact.since.min(earlier.since),

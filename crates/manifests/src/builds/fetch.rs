@@ -41,6 +41,15 @@ impl Builds {
         }
     }
 
+    /// Builds of old revisions. They have helpers of their own, so they delay no repair, and they wait for downloads.
+    pub fn of_the_past(&self) -> Self {
+        Self {
+            fetcher: self.fetcher.patient(),
+            keys: self.keys.clone(),
+            ..self.without_keys()
+        }
+    }
+
     pub(crate) fn new(sources: Config) -> Self {
         Self {
             fetcher: Fetcher::new(sources),

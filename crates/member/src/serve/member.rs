@@ -23,6 +23,7 @@ pub(super) struct Member {
     pub(super) engine: Engine,
     pub(super) git: Arc<Repositories>,
     pub(super) clusters: Arc<Clusters>,
+    pub(super) meter: Arc<super::meter::Meter>,
     /// Commands of people, under their own session.
     pub(super) people: People,
     /// Writes of memos, under another session, so that they hold up no person.

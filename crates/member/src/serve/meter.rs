@@ -52,6 +52,7 @@ pub(super) struct Meter {
 
 struct Followed {
     spec: MetricsSpec,
+    service: watch::Receiver<Option<Arc<Prometheus>>>,
     namespaces: watch::Sender<Namespaces>,
     suspects: watch::Sender<BTreeSet<ObjectKey>>,
     counted_closely: watch::Sender<BTreeSet<String>>,
@@ -119,7 +120,7 @@ impl Meter {
             spec: spec.clone(),
             namespaces: wanted,
             suspects: focused,
-            counted_service: service,
+            counted_service: service.clone(),
             count_problem: counter.problem.subscribe(),
             close_problem: None,
             survey_problem: None,
@@ -139,6 +140,7 @@ impl Meter {
             cluster,
             Followed {
                 spec,
+                service: service.subscribe(),
                 namespaces,
                 suspects,
                 counted_closely,
@@ -161,6 +163,13 @@ impl Meter {
         if let Some(known) = followed.get(cluster) {
             known.counted_closely.send_replace(namespaces);
         }
+    }
+
+    /// The Prometheus of a cluster with its interval, if this member reads one.
+    pub(super) fn service(&self, cluster: &ClusterName) -> Option<(Arc<Prometheus>, Seconds)> {
+        let followed = self.followed.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = followed.get(cluster)?;
+        Some((known.service.borrow().clone()?, known.spec.interval))
     }
 
     pub(super) fn leave(&self, cluster: &ClusterName) {

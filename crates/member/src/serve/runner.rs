@@ -21,7 +21,7 @@ pub(super) struct Runner {
     pub(super) proposer: Arc<Proposer>,
     pub(super) git: Arc<Repositories>,
     pub(super) clusters: Arc<Clusters>,
-    pub(super) meter: Meter,
+    pub(super) meter: Arc<Meter>,
     pub(super) recall: Recall,
     pub(super) admit: Admit,
     pub(super) recorder: Recorder,

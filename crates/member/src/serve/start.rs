@@ -303,16 +303,17 @@ fn build(
         proposer: Arc::new(proposer),
         git: Arc::clone(&repositories),
         clusters: Arc::clone(&clusters),
-        meter: Meter::new(
+        meter: Arc::new(Meter::new(
             Arc::clone(&clusters),
             engine.clone(),
             config.metrics.clone(),
             Arc::clone(receiver),
-        ),
+        )),
         recorder: super::records::Recorder::start(&config.data_dir),
         recall: Recall::new(replica, engine.clone()),
         metrics: metrics.clone(),
     };
+    let meter = Arc::clone(&runner.meter);
     let mut deciding = regraft_engine::Engine::new(settings(&config, installation));
     deciding.hear(alerts.known());
     deciding.enable_logs();
@@ -326,6 +327,7 @@ fn build(
     )?;
     let people = People::new(replica.clone(), config.member, boot);
     let member = Arc::new(Member {
+        meter,
         people,
         memos: People::new(replica.clone(), config.member, &format!("{boot}-memos")),
         live: Live::default(),

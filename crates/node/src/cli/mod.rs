@@ -10,6 +10,7 @@ mod access;
 mod act;
 mod agent;
 mod api_server;
+mod backtest;
 mod backup;
 mod baselines;
 mod certs;
@@ -161,6 +162,9 @@ enum Command {
     /// Wait for the verdict on a release, and answer with the exit code
     #[command(after_help = gate::HELP)]
     Gate(gate::GateArgs),
+    /// List the past releases that regraft would have reverted, from Git and Prometheus
+    #[command(after_help = backtest::HELP)]
+    Backtest(backtest::BacktestArgs),
     /// List the image and chart versions that have failed in the fleet, or clear one
     BadVersions(history::BadVersionsArgs),
     /// Show what differs between Git and the clusters; exit code 1 when something does
@@ -341,6 +345,9 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         }),
         Command::History(args) => connection::ask(&connection, async |client| {
             history::history(client, &args).await
+        }),
+        Command::Backtest(args) => connection::ask(&connection, async |client| {
+            backtest::run(client, &args).await
         }),
         Command::Gate(args) => {
             connection::ask(&connection, async |client| gate::run(client, &args).await)

@@ -7,6 +7,7 @@
 )]
 
 mod admission;
+mod backtest;
 mod metrics;
 mod nodes;
 mod operations;

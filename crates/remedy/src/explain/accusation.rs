@@ -5,7 +5,7 @@ use super::odds::Odds;
 use super::suspects::Suspect;
 use regraft_model::Observation::*;
 use regraft_model::impact::{Impact, ImpactKind, ObjectChange};
-use regraft_model::{ObjectKey, Ratio, Revision, Seconds, Timestamp};
+use regraft_model::{ApplicationName, ObjectKey, Ratio, Revision, Seconds, Timestamp};
 use std::collections::BTreeSet;
 
 /// From these odds on, regraft proposes a revert. The playbook says from which confidence on it commits one.
@@ -28,6 +28,23 @@ pub(super) struct Accusation<'a> {
     pub(super) odds: Odds,
 }
 
+/// The commit that an outage points to, before any guard.
+#[derive(Clone, Debug)]
+pub struct PrimeSuspect {
+    /// Its application.
+    pub application: ApplicationName,
+    /// The commit.
+    pub revision: Revision,
+    /// The confidence that a playbook reads.
+    pub confidence: Ratio,
+    /// The observations for it.
+    pub reasons: String,
+    /// Why a person has to decide, whatever the confidence.
+    pub doubt: Option<String>,
+    /// Whether another cause fits the counts as well. Other doubts are about the commit's purpose.
+    pub is_contested: bool,
+}
+
 impl Accusation<'_> {
     /// A doubt turns a push into a proposal, and never takes the suspect away.
     pub(super) fn confidence(&self) -> Ratio {
@@ -40,6 +57,23 @@ impl Accusation<'_> {
 }
 
 impl Outage {
+    /// The commit that regraft would revert.
+    #[must_use]
+    pub fn accused(&self) -> Option<PrimeSuspect> {
+        let found = self.accusation()?;
+        let has = |observation| found.odds.has(observation);
+        let is_contested = [Rival, HiddenOnset, OneOfMany].into_iter().any(has)
+            || (has(MayBeHarmless) && (has(AtCallee) || has(AtDependency)));
+        Some(PrimeSuspect {
+            application: found.suspect.application.clone(),
+            revision: found.suspect.change.revision.clone(),
+            confidence: found.confidence(),
+            doubt: found.odds.doubt().map(str::to_owned),
+            reasons: found.reasons,
+            is_contested,
+        })
+    }
+
     pub(super) fn possible_suspects(&self) -> impl Iterator<Item = &Suspect> {
         self.suspects
             .iter()
@@ -51,7 +85,8 @@ impl Outage {
     }
 
     /// A commit that has changed the prime suspect's objects again, so recently that metrics cannot show whether it is the fix.
-    pub(super) fn pending_fix(&self, now: Timestamp) -> Option<&Revision> {
+    #[must_use]
+    pub fn pending_fix(&self, now: Timestamp) -> Option<&Revision> {
         let later = self.prime_suspect()?.later.as_ref()?;
         let lag = self.origin.impact.lag;
         let mut due = later.at.plus(lag);

@@ -35,6 +35,7 @@ mod unexplained;
 mod verdict;
 mod victims;
 
+pub use accusation::PrimeSuspect;
 pub(crate) use blame::{began_with_blamed, blamed, findings, repaired, suspect_objects, troubles};
 pub use decision::is_repaired_by;
 pub(crate) use decision::{is_left_to_other, leave_to_outage};

@@ -89,8 +89,9 @@ fn of_revert(case: &Case<'_>, revert: &Revert<'_>) -> GuardResult {
     propose(Guard::DangerousObjects, reason)
 }
 
-/// The changes of objects that need a person.
-pub(crate) fn dangers(changes: &Changes) -> Vec<String> {
+/// The changes of objects that need a person. Each object comes as it is before and after the change.
+#[must_use]
+pub fn dangers(changes: &Changes) -> Vec<String> {
     changes
         .keys()
         .filter_map(|key| danger(changes, key))

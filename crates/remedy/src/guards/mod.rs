@@ -18,7 +18,7 @@ mod veto;
 pub(crate) use approval::{has_rights, is_approved, needs_person};
 pub use boundaries::boundaries_around;
 pub(crate) use boundaries::{also_changed, is_protected, within_caps};
-pub(crate) use dangerous::dangers;
+pub use dangerous::dangers;
 pub use deployer::{CHANGED_OUTSIDE_GIT, HOOK_FAILED};
 pub(crate) use deployer::{cannot_edit, outside_git, reported as deployer_status};
 pub(crate) use evidence::{

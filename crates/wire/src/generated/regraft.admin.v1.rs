@@ -130,6 +130,20 @@ pub struct GateRequest {
     #[prost(bool, tag = "5")]
     pub requires_traffic: bool,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct BacktestRequest {
+    /// Milliseconds since 1970.
+    #[prost(int64, tag = "1")]
+    pub since: i64,
+    /// Now when 0.
+    #[prost(int64, tag = "2")]
+    pub until: i64,
+    /// All when empty.
+    #[prost(string, repeated, tag = "3")]
+    pub clusters: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, repeated, tag = "4")]
+    pub applications: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct BadVersionsRequest {
     #[prost(enumeration = "Consistency", tag = "1")]
@@ -895,6 +909,31 @@ pub mod admin_client {
                 .insert(GrpcMethod::new("regraft.admin.v1.Admin", "Gate"));
             self.inner.unary(req, path, codec).await
         }
+        /// The past releases that regraft would have reverted: progress, and a result for each cluster. Closing the stream stops it.
+        pub async fn backtest(
+            &mut self,
+            request: impl tonic::IntoRequest<super::BacktestRequest>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::Document>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/regraft.admin.v1.Admin/Backtest",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("regraft.admin.v1.Admin", "Backtest"));
+            self.inner.server_streaming(req, path, codec).await
+        }
         /// The versions whose revert was verified, as a JSON array.
         pub async fn bad_versions(
             &mut self,
@@ -1416,6 +1455,17 @@ pub mod admin_server {
             &self,
             request: tonic::Request<super::GateRequest>,
         ) -> std::result::Result<tonic::Response<super::Document>, tonic::Status>;
+        /// Server streaming response type for the Backtest method.
+        type BacktestStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::Document, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// The past releases that regraft would have reverted: progress, and a result for each cluster. Closing the stream stops it.
+        async fn backtest(
+            &self,
+            request: tonic::Request<super::BacktestRequest>,
+        ) -> std::result::Result<tonic::Response<Self::BacktestStream>, tonic::Status>;
         /// The versions whose revert was verified, as a JSON array.
         async fn bad_versions(
             &self,
@@ -2116,6 +2166,52 @@ pub mod admin_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/regraft.admin.v1.Admin/Backtest" => {
+                    #[allow(non_camel_case_types)]
+                    struct BacktestSvc<T: Admin>(pub Arc<T>);
+                    impl<
+                        T: Admin,
+                    > tonic::server::ServerStreamingService<super::BacktestRequest>
+                    for BacktestSvc<T> {
+                        type Response = super::Document;
+                        type ResponseStream = T::BacktestStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::BacktestRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Admin>::backtest(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = BacktestSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.server_streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

@@ -8,6 +8,7 @@
 
 mod act;
 pub(super) mod admission;
+mod backtest;
 mod backup;
 mod baselines;
 mod caller;
@@ -149,6 +150,13 @@ impl Admin for Service {
     async fn gate(&self, request: Request<wire::GateRequest>) -> Answer<wire::Document> {
         let (rights, request) = self.reader(request)?;
         respond(history::gate(&self.0, &rights, request).await)
+    }
+
+    type BacktestStream = backtest::Updates;
+
+    async fn backtest(&self, request: Request<wire::BacktestRequest>) -> Answer<backtest::Updates> {
+        let (caller, request) = authenticate(request)?;
+        respond(backtest::start(Arc::clone(&self.0), caller, request).await)
     }
 
     async fn bad_versions(

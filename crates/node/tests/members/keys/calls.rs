@@ -30,7 +30,7 @@ type Rows = &'static [(&'static str, &'static [&'static str])];
 
 const ADMIN_CALLS: Rows = &[
     (
-        "Status List Describe Replay Diff Objects Services Target Audit AuditChain Inspect Verdicts Rollback History Gate BadVersions",
+        "Status List Describe Replay Diff Objects Services Target Audit AuditChain Inspect Verdicts Rollback History Gate Backtest BadVersions",
         &[VIEWER, OPERATOR, ADMIN, MEMBER, OUTSIDER],
     ),
     (

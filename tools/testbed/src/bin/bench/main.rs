@@ -6,6 +6,7 @@
 
 mod alone;
 mod alongside;
+mod backtest;
 mod dashboard;
 mod figures;
 mod fleet;
@@ -34,6 +35,8 @@ struct Options {
 enum What {
     /// One member beside real Flux or Argo CD with many applications
     Alongside(alongside::Shape),
+    /// One member judges past releases, with a real Prometheus
+    Backtest(regraft_testbed::past_releases::Shape),
     /// One member with many targets: the time of the dashboard's pages, and the memory of a viewer
     Dashboard {
         /// How many applications
@@ -101,6 +104,7 @@ fn run(options: &Options) -> Result<()> {
         What::Reconcile { shape, rounds } => {
             keeping_logs(|dir| reconcile::reconcile(dir, *shape, *rounds))
         }
+        What::Backtest(shape) => keeping_logs(|dir| backtest::backtest(dir, *shape)),
         What::Repository { apps } => keeping_logs(|dir| repository::repository(dir, *apps)),
         What::Alongside(shape) => {
             isolation::enter(shape.deployer)?;

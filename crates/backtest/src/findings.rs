@@ -1,0 +1,74 @@
+//! Collects the decisions about releases, from their pods and from their requests.
+
+use crate::timeline::{Release, Timeline};
+use regraft_api::backtest::{PastAction, PastDecision};
+use regraft_model::{
+    ApplicationName, Issue, ObjectKey, Policy, Ratio, Remedy, Revision, Timestamp,
+};
+use regraft_remedy::Outage;
+use std::collections::BTreeMap;
+
+/// The decisions so far.
+#[derive(Default)]
+pub(crate) struct Findings {
+    pub(crate) releases: BTreeMap<(ApplicationName, Revision), Finding>,
+    /// When the last outage of each workload was decided, and its suspect.
+    decided: BTreeMap<ObjectKey, (Timestamp, Revision)>,
+}
+
+pub(crate) struct Finding {
+    pub(crate) decision: PastDecision,
+    /// The failure was over by then.
+    pub(crate) ended_at: Option<Timestamp>,
+}
+
+impl Findings {
+    /// Whether an outage has had no other suspect. Once people revert the cause, an innocent change takes its place.
+    pub(crate) fn accuses_first(
+        &mut self,
+        outage: &Outage,
+        suspect: &Revision,
+        now: Timestamp,
+    ) -> bool {
+        let is_first = outage.failing().all(|failing| {
+            self.decided
+                .get(&failing.workload)
+                .is_none_or(|(at, known)| known == suspect || *at < failing.impact.since)
+        });
+        self.decided.extend(
+            outage
+                .failing()
+                .filter(|_| is_first)
+                .map(|failing| (failing.workload.clone(), (now, suspect.clone()))),
+        );
+        is_first
+    }
+
+    /// Of two decisions about a release, the stronger one counts, and then the earlier one.
+    pub(crate) fn add(&mut self, timeline: &Timeline, release: &Release, mut finding: Finding) {
+        if let (PastAction::Revert, Some(danger)) = (finding.decision.action, &release.danger) {
+            finding.decision.action = PastAction::Propose;
+            finding.decision.reason.push_str(&format!("; {danger}"));
+        }
+        let key = (
+            timeline.application.name.clone(),
+            release.commit.revision.clone(),
+        );
+        let rank = |finding: &Finding| (finding.decision.action, finding.decision.at);
+        if self
+            .releases
+            .get(&key)
+            .is_none_or(|known| rank(&finding) < rank(known))
+        {
+            self.releases.insert(key, finding);
+        }
+    }
+}
+
+pub(crate) fn allows_rollback(policy: &Policy, issue: Issue, confidence: Ratio) -> bool {
+    let first = policy
+        .playbook
+        .rules_for(issue)
+        .find(|rule| confidence >= rule.confidence);
+    first.is_some_and(|rule| rule.action == Remedy::RollbackDeployment)
+}
