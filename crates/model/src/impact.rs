@@ -316,6 +316,9 @@ pub struct ObjectChange {
     /// Set once its rollout is complete; since format 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub in_effect: Option<InEffect>,
+    /// The revision that ran until then; since format 5. It has no change of its own if it only undid an earlier one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous: Option<Revision>,
 }
 
 /// The time in which a change reached the requests.

@@ -58,7 +58,10 @@ impl LastApplied {
             .and_then(|base| base.files.changed_by.as_ref());
         let (revision, at) = (changed_by.unwrap_or(&applied.revision), applied.at);
 
+        let previous = before.applied.as_ref().map(|known| &known.revision);
+        let previous = previous.filter(|_| target.state.supports(Feature::Onsets));
         let is_suspect = |change: &mut ObjectChange| {
+            change.previous = previous.cloned();
             let key = &change.object;
             change.cuts_off = (change.cuts_off
                 || (super::is_service(key) && has_wrong_port(&rendered.objects, key)))
@@ -101,6 +104,7 @@ pub(super) fn record(
                 cuts_off: cuts_off(key, to),
                 verification: None,
                 in_effect: None,
+                previous: None,
             };
             changes.extend(admit(&mut change).then_some(change));
         }

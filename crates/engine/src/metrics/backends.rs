@@ -170,6 +170,7 @@ mod tests {
             cuts_off: false,
             verification: None,
             in_effect: None,
+            previous: None,
         });
         assert!(backends.add_reported(&[&status]).is_empty());
         assert_eq!(Vec::from_iter(backends.0.values()), ["web"]);

@@ -99,6 +99,19 @@ fn crashing_pods_go_back_to_an_unverified_release_that_has_served_requests() {
 }
 
 #[test]
+fn a_revert_does_not_bring_back_a_release_that_a_person_has_partly_undone() {
+    let notes = "\n---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: notes}, data: {a: b}}\n";
+    let with_notes = |image| manifest("cart", image) + notes;
+    let mut shop = Storefront::open();
+    shop.crashing_images.extend(["cart:2", "cart:3"]);
+    for (image, seconds) in [("2", 0), ("1", 120), ("3", 900)] {
+        shop.commit("cart", with_notes(image));
+        shop.pass(seconds);
+    }
+    assert_eq!(shop.file("cart"), with_notes("1"), "{:?}", shop.repairs());
+}
+
+#[test]
 fn a_harmless_commit_to_the_same_application_in_the_same_poll_stays() {
     const NOTES: &str = "apps/payment/notes.yaml";
     let notes = "{apiVersion: v1, kind: ConfigMap, metadata: {name: notes}, data: {a: b}}\n";

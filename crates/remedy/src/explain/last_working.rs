@@ -77,7 +77,7 @@ fn before(
                 .is_some_and(|effect| has_worked(other, effect))
     });
     have_worked.then(|| AppliedInputs {
-        revision: newest.revision.clone(),
+        revision: change.previous.as_ref().unwrap_or(&newest.revision).clone(),
         tree: Default::default(),
         at: newest.at,
     })

@@ -81,6 +81,7 @@ impl Fleet {
             cuts_off: false,
             verification: None,
             in_effect: None,
+            previous: None,
         });
         self
     }

@@ -19,6 +19,7 @@ fn release() -> [NearbyChange; 1] {
         at: at(0),
         cuts_off: false,
         verification: None,
+        previous: None,
         in_effect: Some(InEffect {
             from: at(0),
             until: at(10),
