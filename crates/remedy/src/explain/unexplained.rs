@@ -3,6 +3,7 @@
 //! Guarantees: a few outages in different namespaces stay apart, so each team gets its own page.
 
 use super::{Failing, Outage, began_together};
+use regraft_model::Observation::InCluster;
 use regraft_model::impact::ImpactKind;
 
 /// This many services that begin to fail together have one cause: in one namespace, and in one cluster.
@@ -14,14 +15,14 @@ pub(super) fn merge(mut all: Vec<Outage>) -> Vec<Outage> {
     all.sort_by_key(|outage| outage.origin.impact.since);
     let unexplained = all.iter().filter(|outage| is_unexplained(outage));
     let unexplained = Vec::from_iter(unexplained.map(|outage| outage.origin.clone()));
+    let unrelated = all.iter().filter(|outage| has_no_related_suspect(outage));
+    let unrelated = Vec::from_iter(unrelated.map(|outage| outage.origin.clone()));
     let mut merged: Vec<Outage> = Vec::new();
     for mut outage in all {
-        let together = unexplained.iter();
-        let together =
-            Vec::from_iter(together.filter(|other| fail_together(other, &outage.origin)));
-        let beside = together.iter();
+        let is_together = |other: &&Failing| fail_together(other, &outage.origin);
+        let beside = unexplained.iter().filter(is_together);
         let beside = beside.filter(|other| are_neighbours(other, &outage.origin));
-        let is_cluster_wide = together.len() >= MANY_IN_CLUSTER;
+        let is_cluster_wide = unrelated.iter().filter(is_together).count() >= MANY_IN_CLUSTER;
         outage.is_one_of_many = is_cluster_wide || beside.count() >= MANY_IN_NAMESPACE;
         let shares_cause = |first: &&mut Outage| {
             let are_many = outage.is_one_of_many
@@ -46,6 +47,12 @@ pub(super) fn merge(mut all: Vec<Outage>) -> Vec<Outage> {
 
 fn is_unexplained(outage: &Outage) -> bool {
     outage.prime_suspect().is_none()
+}
+
+/// The only recent change of a cluster is a suspect for each failure there, and explains none of them.
+fn has_no_related_suspect(outage: &Outage) -> bool {
+    let mut suspects = outage.possible_suspects();
+    suspects.all(|suspect| suspect.odds.has(InCluster))
 }
 
 /// Requests that do not arrive have another cause than requests that fail.

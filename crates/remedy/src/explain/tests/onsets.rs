@@ -183,6 +183,18 @@ fn a_release_within_a_long_scrape_is_only_proposed_if_the_failures_are_too_many_
 }
 
 #[test]
+fn the_only_release_of_a_cluster_is_in_doubt_if_ten_unrelated_services_fail_with_it() {
+    for (names, is_contested) in [("a b c z", false), ("a b c d e f g h i j z", true)] {
+        let fleet = Fleet::default().with("eu", names).counted(names);
+        let mut fleet = fleet.rolled_out("z", [-6, -1, -1]).apart();
+        fleet.status("eu", "z").traffic.changes[0].object.namespace = "z".to_owned();
+        let all = outages(&fleet.0, std::iter::empty());
+        let own = all.iter().find(|outage| outage.origin.workload.name == "z");
+        assert_eq!(own.unwrap().accused().unwrap().is_contested, is_contested);
+    }
+}
+
+#[test]
 fn a_service_that_nobody_names_is_only_proposed() {
     let mut fleet = shop()
         .counted("api")
