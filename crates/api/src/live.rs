@@ -5,7 +5,7 @@
 use crate::object::ObjectDocument;
 use regraft_model::confidential::hidden;
 use regraft_model::id::{ApplicationName, ClusterName};
-use regraft_model::text::{one_line, redact, truncate};
+use regraft_model::text::{one_line, redact, redact_value, truncate};
 use regraft_model::{Health, Object, ObjectKey, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -454,13 +454,7 @@ pub fn hide_settings(value: &mut Value) {
 /// Redacts each text as the value of its field. A variable has its name beside it, and a flag's value follows the flag.
 fn redact_values(name: &str, value: &mut Value) {
     match value {
-        Value::String(text) => {
-            let prefix = format!("{name}=");
-            let redacted = redact(&format!("{prefix}{text}"));
-            *text = redacted
-                .strip_prefix(&prefix)
-                .map_or_else(|| redact(text), str::to_owned);
-        }
+        Value::String(text) => *text = redact_value(name, text),
         Value::Array(items) => {
             let mut flag = String::new();
             for item in items {
@@ -534,6 +528,20 @@ mod tests {
             "(hidden)"
         );
         assert!(!shown_object(pod, &secret).to_string().contains("shop:1.2"));
+    }
+
+    #[test]
+    fn a_secret_value_is_hidden_with_all_its_words_and_lines() {
+        let mark = |word: &str| format!("-----{word} PRIVATE KEY-----");
+        let key = format!("{}\nhunter2\n{}\n", mark("BEGIN"), mark("END"));
+        let data =
+            json!({"tls.key": key, "password": "one hunter2\nhunter2", "colour": "dark red"});
+        let settings = Object(json!({"kind": "ConfigMap", "data": data}));
+        let shown = shown_object(settings.clone(), &settings).to_string();
+        assert!(
+            shown.contains("dark red") && !shown.contains("hunter2"),
+            "{shown}"
+        );
     }
 
     #[test]

@@ -68,6 +68,16 @@ pub fn redact(text: &str) -> String {
     redactor.out
 }
 
+/// The same for the whole value of a field. A name such as `password` hides all its words and lines.
+#[must_use]
+pub fn redact_value(name: &str, value: &str) -> String {
+    if is_sensitive(name) && !value.is_empty() {
+        REDACTED.to_owned()
+    } else {
+        redact(value)
+    }
+}
+
 /// The text on one line: every run of white space and control characters is one space.
 pub fn one_line(text: &str) -> String {
     text.split(|c: char| c.is_whitespace() || c.is_control())
