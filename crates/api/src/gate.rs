@@ -85,6 +85,13 @@ impl GateQuery {
                 Awaited::Unknown(_) => None,
             };
             let (result, message) = match (release, awaited) {
+                (Some(release), _)
+                    if release.verdict() == ReleaseVerdict::Pending
+                        && let Some(id) = releases.suspicions.get(cluster) =>
+                {
+                    let message = format!("the incident {id} suspects it");
+                    (GateResult::Pending, message)
+                }
                 (Some(release), _) => (self.result(release.verdict()), explanation(release)),
                 (None, Awaited::Commit(_, ahead)) if ahead.contains(cluster) => (
                     GateResult::Inconclusive,

@@ -20,6 +20,8 @@ pub struct Releases {
     pub commits: BTreeMap<Revision, CommitDocument>,
     /// Why a cluster is not synced.
     pub obstacles: BTreeMap<ClusterName, String>,
+    /// The open incidents that suspect the newest release of a cluster.
+    pub suspicions: BTreeMap<ClusterName, IncidentId>,
 }
 
 /// The answer to `regraft history`.
@@ -109,8 +111,8 @@ impl Releases {
     #[must_use]
     pub fn commit_of<'a>(&'a self, release: &'a Release) -> &'a Revision {
         self.commits
-            .get(&release.revision)
-            .map_or(&release.revision, |commit| &commit.revision)
+            .get(release.credited())
+            .map_or(release.credited(), |commit| &commit.revision)
     }
 
     /// One document for each change, newest first.
@@ -144,11 +146,11 @@ impl Releases {
     }
 
     fn document(&self, release: &Release) -> ReleaseDocument {
-        let unknown = || CommitDocument::unknown(release.revision.clone());
+        let unknown = || CommitDocument::unknown(release.credited().clone());
         ReleaseDocument {
             commit: self
                 .commits
-                .get(&release.revision)
+                .get(release.credited())
                 .cloned()
                 .unwrap_or_else(unknown),
             repository: release.repository.clone(),
@@ -196,9 +198,12 @@ pub(crate) fn explanation(release: &Release) -> String {
             None => "it stayed healthy, but no metric shows its requests".to_owned(),
         },
         (_, ReleaseVerdict::Replaced) => "another release came before it had passed".to_owned(),
-        (_, ReleaseVerdict::Pending | ReleaseVerdict::Bad) => {
-            "regraft is still watching it".to_owned()
-        }
+        (_, ReleaseVerdict::Pending | ReleaseVerdict::Bad) => match successes(&busiest) {
+            Some(share) if busiest.successes < busiest.requests => {
+                format!("regraft is still watching it; only {share} requests succeeded")
+            }
+            _ => "regraft is still watching it".to_owned(),
+        },
     }
 }
 

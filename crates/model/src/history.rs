@@ -27,7 +27,7 @@ pub struct Release {
     /// Its new versions.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<VersionChange>,
-    /// The first objects that it changed, as `Kind name`.
+    /// The first objects that it changed, as `Kind name` or `deleted Kind name`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub objects: Vec<String>,
     /// Whether one of its new versions was known to be bad when it arrived.
@@ -71,6 +71,9 @@ pub struct ReleaseBlame {
     pub incident: IncidentId,
     /// How the release failed.
     pub symptom: String,
+    /// The newest suspect, if the release's own commit is none: one sync may bring several commits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commit: Option<Revision>,
 }
 
 /// One workload before and after a release.
@@ -124,6 +127,13 @@ impl Release {
         self.blame
             .as_ref()
             .map_or(self.result, |_| ReleaseVerdict::Bad)
+    }
+
+    /// The revision whose author answers for it.
+    #[must_use]
+    pub fn credited(&self) -> &Revision {
+        let suspect = self.blame.as_ref().and_then(|blame| blame.commit.as_ref());
+        suspect.unwrap_or(&self.revision)
     }
 
     /// Takes the versions that run now. Without a build, they show only once the deployer has written them.

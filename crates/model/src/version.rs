@@ -175,6 +175,12 @@ impl Version {
 }
 
 impl VersionChange {
+    /// Whether it returns to the version before an earlier change.
+    #[must_use]
+    pub fn undoes(&self, earlier: &Self) -> bool {
+        self.to.is_related(&earlier.to) && Some(&self.to.tag) == earlier.from.as_ref()
+    }
+
     /// The versions that only `after` has.
     #[must_use]
     pub fn between(before: &BTreeSet<Version>, after: &BTreeSet<Version>) -> Vec<Self> {

@@ -119,18 +119,29 @@ impl View<'_> {
         at: &Revision,
         paths: &[&str],
     ) -> Result<Option<Commit>, Error> {
-        let mut current = self.commit(at)?;
+        let Some(change) = self.first_with_same_files(self.commit(at)?, paths)? else {
+            return Ok(None);
+        };
+        let mut commit = told(&change, change.parent_ids().next(), SourceTree::default());
+        // The author of a merge commit only pressed the button.
+        if let Some(branch) = change.parents().nth(1)
+            && let Some(written) = self.first_with_same_files(branch, paths)?
+        {
+            commit.author = told(&written, None, SourceTree::default()).author;
+        }
+        Ok(Some(commit))
+    }
+
+    fn first_with_same_files<'v>(
+        &'v self,
+        mut current: git2::Commit<'v>,
+        paths: &[&str],
+    ) -> Result<Option<git2::Commit<'v>>, Error> {
         let newest = self.ids(&current, paths)?;
         for _ in 0..MAX_WALKED_COMMITS {
             match current.parents().next() {
                 Some(parent) if self.ids(&parent, paths)? == newest => current = parent,
-                parent => {
-                    return Ok(Some(told(
-                        &current,
-                        parent.map(|parent| parent.id()),
-                        SourceTree::default(),
-                    )));
-                }
+                _ => return Ok(Some(current)),
             }
         }
         Ok(None)

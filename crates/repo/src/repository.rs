@@ -237,6 +237,7 @@ impl Repository {
     }
 
     /// The commit that gave these paths their content at a revision, by first parents; none if it is too far back.
+    /// A merge commit gets the author of the change that it brought.
     ///
     /// # Errors
     /// [`Error::RevisionMissing`], [`Error::Corrupt`].

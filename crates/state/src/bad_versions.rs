@@ -43,11 +43,8 @@ pub(crate) fn mark_reverted_by_people(
         return Ok(());
     };
     let is_reverted = |bad: &&VersionChange| {
-        let is_back = |new: &VersionChange| {
-            new.to.is_related(&bad.to) && Some(&new.to.tag) == bad.from.as_ref()
-        };
         let mut planned = incident.plan.iter().map(|plan| &plan.undoes().versions);
-        passed.changes.iter().any(is_back)
+        passed.changes.iter().any(|new| new.undoes(bad))
             && planned.all(|versions| versions.iter().any(|change| change.to == bad.to))
     };
     mark_all(transaction, &incident, changes.iter().filter(is_reverted))

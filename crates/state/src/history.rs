@@ -111,6 +111,8 @@ pub(crate) fn blame(transaction: &mut Transaction<'_>, incident: &Incident) -> R
                 _ if blamed.contains(&release.number) => Some(ReleaseBlame {
                     incident: incident.id.clone(),
                     symptom: symptom(incident, findings),
+                    commit: (incident.suspects().last().cloned())
+                        .filter(|_| !incident.suspects().contains(&release.revision)),
                 }),
                 other => other.clone().filter(|blame| blame.incident != incident.id),
             };

@@ -2,6 +2,7 @@
 
 use crate::Target;
 use regraft_detect::logs::{Verdict, compare_versions};
+use regraft_detect::{is_live, is_ready};
 use regraft_model::history::Figures;
 use regraft_model::measure::Metric;
 use regraft_model::{Object, ObjectKey, Timestamp};
@@ -27,9 +28,6 @@ pub(super) fn figures(target: Target<'_>, key: &ObjectKey, since: Timestamp) -> 
         });
     let per_request =
         |all: Option<f64>| Some(all? / value(Metric::Requests).filter(|rate| *rate > 0.0)?);
-    let all_memory = value(Metric::Memory)
-        .zip(value(Metric::Pods))
-        .map(|(bytes, pods)| bytes * pods);
     let (micros, kib) = (
         |seconds: f64| (seconds * 1e6).round() as u32,
         |bytes: f64| (bytes / 1024.0).round() as u32,
@@ -37,6 +35,13 @@ pub(super) fn figures(target: Target<'_>, key: &ObjectKey, since: Timestamp) -> 
     let view = target
         .observed
         .and_then(|observed| Some((observed, observed.view_of(observed.live.get(key)?))));
+    // The metrics count a replaced pod for minutes.
+    let all_memory = value(Metric::Memory)
+        .zip(view.as_ref())
+        .map(|(bytes, (_, view))| {
+            let serving = view.pods.iter().filter(|pod| is_live(pod) && is_ready(pod));
+            bytes * serving.count().max(1) as f64
+        });
     let lines = view.as_ref().and_then(|(observed, view)| {
         match compare_versions(
             view,

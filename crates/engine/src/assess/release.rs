@@ -81,7 +81,8 @@ pub(super) fn follow(target: Target<'_>, status: &mut TargetStatus, changed: &BT
         measure(target, rendered, &mut release);
     }
     if is_verified && has_served(status, rendered, &release) {
-        release.result = verdict(target, &release, status.verified_by);
+        let evidence = status.verified_by.filter(|_| !is_scaled_to_zero(rendered));
+        release.result = verdict(target, &release, evidence);
     }
     status.release = Some(release);
 }
@@ -152,13 +153,27 @@ fn begin(
         revision: commit(target, applied),
         tree: applied.tree.clone(),
         at: applied.at,
-        objects: changed.iter().take(MAX_OBJECTS).map(name).collect(),
+        objects: named(changed, rendered),
         figures,
         versions: previous.versions,
         ..Release::default()
     };
     note_versions(target, &mut release);
     release
+}
+
+/// The digest of a Service also follows the pods beside it, so a deleted workload hides whether the Service has changed.
+fn named(changed: &BTreeSet<ObjectKey>, rendered: &Rendered) -> Vec<String> {
+    let is_gone = |key: &ObjectKey| !rendered.digests.contains_key(key);
+    let loses_workload = changed.iter().any(|key| key.is_scale() && is_gone(key));
+    let names = changed.iter().filter_map(|key| {
+        if is_gone(key) {
+            (!key.is_scale()).then(|| format!("deleted {}", name(key)))
+        } else {
+            (!loses_workload || !super::is_service(key)).then(|| name(key))
+        }
+    });
+    names.take(MAX_OBJECTS).collect()
 }
 
 fn name(key: &ObjectKey) -> String {
@@ -227,10 +242,13 @@ fn has_served(status: &TargetStatus, rendered: &Rendered, release: &Release) -> 
         || release.figures.iter().any(|Comparison { after, .. }| {
             after.requests >= Some(MIN_REQUESTS) && after.successes == Some(0)
         });
+    !fails && (release.changes.is_empty() || !is_scaled_to_zero(rendered))
+}
+
+fn is_scaled_to_zero(rendered: &Rendered) -> bool {
     let replicas =
         workloads(rendered).map(|key| rendered.digests.get(&key.scale()).map(String::as_str));
-    let is_scaled_to_zero = BTreeSet::from_iter(replicas) == [Some("0")].into();
-    !fails && (release.changes.is_empty() || !is_scaled_to_zero)
+    BTreeSet::from_iter(replicas) == [Some("0")].into()
 }
 
 /// A workload without request metrics, such as a database, is judged by its callers.
@@ -241,9 +259,11 @@ fn verdict(target: Target<'_>, release: &Release, evidence: Option<VerifiedBy>) 
         .filter_map(|comparison| comparison.after.requests)
         .reduce(u64::saturating_add);
     let is_reached = |comparison: &Comparison| {
-        target
-            .measured
-            .is_some_and(|measured| measured.reaches(&comparison.workload))
+        // A workload that has stopped counting its own requests has lost them.
+        comparison.before.requests.is_none()
+            && target
+                .measured
+                .is_some_and(|measured| measured.reaches(&comparison.workload))
     };
     let has_callers = || release.figures.is_empty() || release.figures.iter().any(is_reached);
     if evidence == Some(VerifiedBy::Requests)

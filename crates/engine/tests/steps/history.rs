@@ -228,3 +228,33 @@ fn a_version_without_replicas_does_not_pass() {
     });
     assert_eq!(verdicts(&world, "web"), ["web 1 → 2: Pending"]);
 }
+
+#[test]
+fn the_suspect_answers_for_a_release_that_brought_two_commits() {
+    let mut shop = Storefront::open();
+    let notes = "{apiVersion: v1, kind: ConfigMap, metadata: {name: notes}, data: {a: b}}\n";
+    shop.git.commit("Break the cart", |files| {
+        drop(files.insert("apps/cart/all.yaml".to_owned(), manifest("cart", "bad")))
+    });
+    let culprit = shop.git.tip().revision.clone();
+    shop.git.commit("Add notes", |files| {
+        drop(files.insert("apps/cart/notes.yaml".to_owned(), notes.to_owned()))
+    });
+    shop.pass(1200);
+    let bad = &releases(&shop, "cart")[1];
+    assert_ne!(bad.revision, culprit);
+    assert_eq!(*bad.credited(), culprit, "{bad:?}");
+}
+
+#[test]
+fn a_release_names_the_workload_that_it_deletes() {
+    let web = deployment("web", "web:1", "");
+    let both = format!("{web}\n---\n{}", deployment("front", "web:1", ""));
+    let mut world = Services::with("observe", "", &[("web", both)]);
+    world.push(&[("web", web)]);
+    world.until(|world| releases(world, "web").len() == 2);
+    assert_eq!(
+        releases(&world, "web")[0].summary(),
+        "deleted Deployment front"
+    );
+}

@@ -12,6 +12,7 @@ fn tell(forge: &Forge) {
     let blame = Some(ReleaseBlame {
         incident: "shop-7".into(),
         symptom: "CrashLoopBackOff".to_owned(),
+        commit: None,
     });
     let release = Release {
         revision: "abc".into(),

@@ -55,7 +55,7 @@ impl Commits {
             .values()
             .flatten()
             .filter(|release| release.repository == self.application.repository);
-        let all = BTreeSet::from_iter(all.map(|release| (release.at, release.revision.clone())));
+        let all = BTreeSet::from_iter(all.map(|release| (release.at, release.credited().clone())));
         let mut outcome = Ok(());
         for (_, revision) in all.into_iter().rev() {
             let found = self.git.own_commit(&self.application, &revision).await;

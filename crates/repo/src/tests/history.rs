@@ -82,13 +82,26 @@ fn a_merge_stands_for_the_commits_it_brought() {
     let start = world.change("apps/web/a.yaml", b"image: 1\n");
     world.git(&["checkout", "-q", "-b", "feature"]);
     world.write("apps/web/a.yaml", b"image: 2\n");
-    world.git(&["commit", "-qam", "On the feature"]);
+    world.git(&[
+        "commit",
+        "-qam",
+        "On the feature",
+        "--author=Bob <bob@example.org>",
+    ]);
     world.git(&["checkout", "-q", "main"]);
     world.change("README.md", b"read me\n");
     world.git(&["merge", "-q", "--no-ff", "-m", "Merge feature", "feature"]);
     world.git(&["push", "-q", "origin", "HEAD:main"]);
     let history = between(&world.repository(), &start, &world.tip("main"));
     assert_eq!(subjects(&history), ["Merge feature"]);
+    let newest = world
+        .repository()
+        .newest_change(&world.tip("main"), &["apps/web"]);
+    let newest = newest.unwrap().unwrap();
+    assert_eq!(
+        [newest.subject(), &newest.author],
+        ["Merge feature", "Bob <bob@example.org>"]
+    );
 }
 
 #[test]

@@ -11,7 +11,7 @@ use regraft_model::finding::SyncState;
 use regraft_model::git::Relation;
 use regraft_model::history::ReleaseVerdict;
 use regraft_model::version::{BadVersion, Version};
-use regraft_model::{ApplicationName, ClusterName, Incident, Revision, TargetKey, TreeId};
+use regraft_model::{ApplicationName, ClusterName, IncidentId, Revision, TargetKey, TreeId};
 use regraft_state::command::Command;
 use regraft_state::compat::Feature;
 use regraft_state::view::View;
@@ -35,7 +35,7 @@ pub(in crate::serve) struct Visible {
     head: Option<Revision>,
     obstacles: BTreeMap<ClusterName, String>,
     /// The inputs that open incidents suspect.
-    suspects: Vec<TreeId>,
+    suspects: BTreeMap<TreeId, IncidentId>,
     bad_versions: Vec<BadVersion>,
 }
 
@@ -74,7 +74,10 @@ impl Visible {
             obstacles: running.keys().filter_map(obstacle).collect(),
             suspects: view
                 .open_incidents(name)
-                .flat_map(Incident::blamed)
+                .flat_map(|incident| {
+                    let blamed = incident.blamed().into_iter();
+                    blamed.map(|tree| (tree, incident.id.clone()))
+                })
                 .collect(),
             active: view.active_clusters(application).cloned().collect(),
             head: view
@@ -137,7 +140,8 @@ impl Visible {
         releases.obstacles = std::mem::take(&mut self.obstacles);
         for (cluster, own) in &mut releases.clusters {
             if let Some((newest, versions)) = own.first_mut().zip(self.running.remove(cluster)) {
-                if self.suspects.contains(&newest.tree) {
+                if let Some(id) = self.suspects.get(&newest.tree) {
+                    releases.suspicions.insert(cluster.clone(), id.clone());
                     newest.result = ReleaseVerdict::Pending;
                 }
                 // The status is a moment older, and may be that of the release before.
@@ -248,7 +252,7 @@ impl Visible {
         };
         let ahead = releases.clusters.iter().filter(|(_, all)| {
             all.first()
-                .and_then(|newest| releases.commits.get(&newest.revision))
+                .and_then(|newest| releases.commits.get(newest.credited()))
                 .is_some_and(|commit| descends(&own, &commit.revision))
         });
         let ahead = ahead.map(|(cluster, _)| cluster.clone()).collect();

@@ -125,7 +125,7 @@ async fn report(
     let commit_of = |release: &Release| {
         releases
             .commits
-            .get(&release.revision)
+            .get(release.credited())
             .map(|commit| commit.revision.clone())
     };
     for own in releases.clusters.values_mut() {
