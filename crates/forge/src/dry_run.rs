@@ -22,6 +22,8 @@ pub struct Review {
     pub unchecked: Vec<String>,
     /// What it changes, if the settings ask for that.
     pub effects: Vec<crate::effect::Effect>,
+    /// Whether they do. Without a comment, a reader would then take an unchecked change for none.
+    pub shows_effects: bool,
 }
 
 /// One mistake.
@@ -51,6 +53,8 @@ impl Review {
         let (mut page, head) = (Page::new(MARKER), self.head.short());
         if self.findings.is_empty() && !self.effects.is_empty() {
             page.headline(&format!("The effect of this pull request at {head}"));
+        } else if self.findings.is_empty() && !self.unchecked.is_empty() {
+            page.headline(&format!("regraft could not check everything at {head}"));
         } else if self.findings.is_empty() {
             page.headline(&format!("regraft finds no problem at {head} any more"));
         } else {
@@ -75,14 +79,16 @@ impl Review {
         page.finish()
     }
 
-    /// Writes or edits the comment. A pull request that never had a problem gets none.
+    /// Writes or edits the comment. A pull request that never had a problem or an effect gets none.
     ///
     /// # Errors
     /// Any [`Error`].
     pub fn tell(&self, forge: &Forge, number: u64) -> Result<(), Error> {
         let body = self.comment();
+        let may_have_effect = self.shows_effects && !self.unchecked.is_empty();
+        let has_news = !self.findings.is_empty() || !self.effects.is_empty() || may_have_effect;
         match forge.own_comment(number, MARKER)? {
-            None if self.findings.is_empty() && self.effects.is_empty() => Ok(()),
+            None if !has_news => Ok(()),
             None => forge.api().comment(number, &body),
             // GitLab drops the last line break.
             Some(known) if known.body.trim_end() == body.trim_end() => Ok(()),

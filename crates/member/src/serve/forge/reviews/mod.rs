@@ -242,7 +242,8 @@ async fn comment(
         coverage,
         ..
     } = examined;
-    if link.settings.effect_comments {
+    review.shows_effects = link.settings.effect_comments;
+    if review.shows_effects {
         review.effects = follower.read(|view| {
             differences
                 .into_iter()
