@@ -26,8 +26,33 @@ pub struct ClusterBacktest {
     pub findings: Vec<PastRelease>,
     /// What regraft could not see in this cluster.
     pub unseen: Vec<String>,
+    /// The releases behind those sentences.
+    pub unseen_releases: Vec<UnseenRelease>,
     /// Why the cluster has no result.
     pub error: Option<String>,
+}
+
+/// A release that a backtest could judge only in part.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct UnseenRelease {
+    /// Its application.
+    pub application: ApplicationName,
+    /// Its commit.
+    pub commit: CommitDocument,
+    /// What the backtest lacked.
+    pub reason: Lack,
+}
+
+words! {
+    /// What a backtest lacked for a release.
+    pub enum Lack {
+        /// Prometheus has no request counters of its namespace at its arrival.
+        Counters => "noCounters",
+        /// The period ends before a failure could have been confirmed.
+        Time => "periodEnds",
+        /// No new pod shows its arrival.
+        Arrival => "arrivalAssumed",
+    }
 }
 
 /// A past release, with regraft's decision beside that of people.

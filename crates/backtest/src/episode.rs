@@ -126,7 +126,7 @@ impl<'a> Episode<'a> {
     ) -> Option<()> {
         let (mut suspect, origin) = (outage.accused()?, &outage.origin);
         findings
-            .accuses_first(outage, &suspect.revision, now)
+            .accuses_first(outage, &suspect, now)
             .then_some(())?;
         let (timeline, release) = self.releases.iter().find(|(timeline, release)| {
             timeline.application.name == suspect.application
@@ -151,7 +151,9 @@ impl<'a> Episode<'a> {
                 impact,
                 reason,
             },
-            ended_at: screen.end_of(&origin.workload, origin.impact.since),
+            end: screen
+                .end_of(&origin.workload, origin.impact.since)
+                .map(|end| before(end, STEP)..end),
         };
         findings.add(timeline, release, finding);
         Some(())
@@ -236,6 +238,7 @@ fn action(suspect: PrimeSuspect, policy: &Policy) -> (PastAction, String) {
     };
     let doubt = suspect
         .doubt
+        .filter(|doubt| !suspect.reasons.contains(doubt))
         .map(|doubt| format!(", but {doubt}"))
         .unwrap_or_default();
     (

@@ -5,21 +5,22 @@ use regraft_api::backtest::{PastAction, PastDecision};
 use regraft_model::{
     ApplicationName, Issue, ObjectKey, Policy, Ratio, Remedy, Revision, Timestamp,
 };
-use regraft_remedy::Outage;
+use regraft_remedy::{Outage, PrimeSuspect};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 /// The decisions so far.
 #[derive(Default)]
 pub(crate) struct Findings {
     pub(crate) releases: BTreeMap<(ApplicationName, Revision), Finding>,
     /// When the last outage of each workload was decided, and its suspect.
-    decided: BTreeMap<ObjectKey, (Timestamp, Revision)>,
+    decided: BTreeMap<ObjectKey, (Timestamp, (ApplicationName, Revision))>,
 }
 
 pub(crate) struct Finding {
     pub(crate) decision: PastDecision,
-    /// The failure was over by then.
-    pub(crate) ended_at: Option<Timestamp>,
+    /// The failure ended within this time.
+    pub(crate) end: Option<Range<Timestamp>>,
 }
 
 impl Findings {
@@ -27,9 +28,10 @@ impl Findings {
     pub(crate) fn accuses_first(
         &mut self,
         outage: &Outage,
-        suspect: &Revision,
+        suspect: &PrimeSuspect,
         now: Timestamp,
     ) -> bool {
+        let suspect = &(suspect.application.clone(), suspect.revision.clone());
         let is_first = outage.failing().all(|failing| {
             self.decided
                 .get(&failing.workload)

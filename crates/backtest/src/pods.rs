@@ -20,6 +20,8 @@ const MAX_POD_DELAY: Seconds = Seconds(1800);
 const MAX_PAUSE: Seconds = Seconds(90);
 /// The apply came at most this long before the first new pod: an old one may take its grace period to stop.
 const APPLY_LEAD: Seconds = Seconds(40);
+/// The failures of pods are known to the minute.
+const TOGETHER: Seconds = Seconds(60);
 /// The kubelet's longest back-off, and a scrape.
 const BACK_OFF: Seconds = Seconds(360);
 
@@ -116,9 +118,8 @@ impl Pods {
                 let next = timeline.releases[index + 1..]
                     .iter()
                     .find(|next| next.changed.contains(&rollout.workload));
-                let found = self
-                    .of_rollout(rollout)
-                    .finding(rollout, &timeline.application.policy);
+                let policy = &timeline.application.policy;
+                let found = self.of_rollout(rollout).finding(rollout, policy, self);
                 if let Some(finding) = found
                     .filter(|found| next.is_none_or(|next| found.decision.at < next.arrival.at))
                 {
@@ -126,6 +127,20 @@ impl Pods {
                 }
             }
         }
+    }
+
+    /// Whether a pod of another workload had run for long, and began to fail in the same way at that time.
+    fn has_coinciding(&self, failure: &PodFailure) -> bool {
+        self.workloads.values().any(|pods| {
+            pods.failures.iter().any(|other| {
+                let is_old = |start: &Start| {
+                    start.pod == other.pod && start.at.plus(MAX_ROLLOUT) < other.since
+                };
+                other.reason == failure.reason
+                    && other.since.millis_since(failure.since).abs() <= TOGETHER.as_millis()
+                    && pods.starts.iter().any(is_old)
+            })
+        })
     }
 
     fn of_rollout(&self, rollout: &Rollout) -> &WorkloadPods {
@@ -240,7 +255,7 @@ impl WorkloadPods {
         }
     }
 
-    fn finding(&self, rollout: &Rollout, policy: &Policy) -> Option<Finding> {
+    fn finding(&self, rollout: &Rollout, policy: &Policy, all: &Pods) -> Option<Finding> {
         let first = rollout.first.as_ref()?;
         let is_new = |failure: &&PodFailure| {
             controller(&failure.pod) == controller(&first.pod) && failure.since >= first.at
@@ -262,6 +277,11 @@ impl WorkloadPods {
             .any(|other| other.since <= at && other.until >= before(first.at, BACK_OFF))
         {
             (PastAction::Page, "older pods fail too")
+        } else if all.has_coinciding(failure) {
+            (
+                PastAction::Page,
+                "an unchanged workload began to fail alike at the same time",
+            )
         } else if !allows_rollback(policy, issue, Ratio::ONE) {
             (PastAction::Page, "the playbook leaves that to a person")
         } else if rollout.is_shared {
@@ -292,7 +312,7 @@ impl WorkloadPods {
                 impact,
                 reason: reason.to_owned(),
             },
-            ended_at: Some(until.plus(MAX_PAUSE)),
+            end: Some(until..until.plus(MAX_PAUSE)),
         })
     }
 }

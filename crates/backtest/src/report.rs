@@ -3,11 +3,14 @@
 use crate::Backtest;
 use crate::findings::{Finding, Findings};
 use crate::pods::Pods;
-use crate::rollout::ASSUMED_WITHIN;
+use crate::rollout::{ASSUMED_WITHIN, MAX_ROLLOUT};
 use crate::screen::{MAX_LENGTH, Screen};
 use crate::timeline::{Release, Timeline};
-use regraft_api::backtest::{ClusterBacktest, PastAction, PastRelease, Reaction};
+use regraft_api::backtest::{
+    ClusterBacktest, Lack, PastAction, PastRelease, Reaction, UnseenRelease,
+};
 use regraft_model::text::{counted, redact};
+use regraft_model::version::VersionChange;
 use regraft_model::{ObjectKey, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +27,6 @@ pub(crate) fn of(
         cluster: backtest.cluster.clone(),
         ..ClusterBacktest::default()
     };
-    let (mut uncounted, mut undated) = (Vec::new(), Vec::new());
     let mut gaps: BTreeMap<&String, Vec<&str>> = BTreeMap::new();
 
     for timeline in timelines
@@ -45,42 +47,63 @@ pub(crate) fn of(
             report
                 .findings
                 .extend(row(timeline, index, finding, backtest.until));
-            if !release
-                .changed
-                .iter()
-                .any(|key| screen.has_counts(&key.namespace, release.arrival.at))
-            {
-                uncounted.push(name.as_str());
-            } else if release.arrival.is_assumed() {
-                undated.push(name.as_str());
-            }
+            let lacked = lack(release, screen, backtest.until).map(|reason| UnseenRelease {
+                application: name.clone(),
+                commit: release.commit.clone(),
+                reason,
+            });
+            report.unseen_releases.extend(lacked);
         }
     }
     report.findings.sort_by_key(|release| release.commit.at);
-    let about = |names: &[&str], text: &str| {
-        (!names.is_empty()).then(|| {
-            format!(
-                "{} ({}): {text}",
-                counted(names.len(), "release"),
-                some_of(names)
-            )
-        })
-    };
-    report.unseen.extend(about(
-        &uncounted,
-        "Prometheus has no request counters of that namespace and time",
-    ));
-    report.unseen.extend(about(&undated, &format!("no new pod shows the arrival, so regraft assumes it within {ASSUMED_WITHIN} of the commit")));
+    report.unseen = sentences(&report.unseen_releases);
     report.unseen.extend(
         gaps.iter()
             .map(|(gap, names)| format!("{}: {}", some_of(names), redact(gap))),
     );
     if !pods.shows_failures {
-        report
-            .unseen
-            .push("pods that could not start: Prometheus has no kube-state-metrics".to_owned());
+        report.unseen.push(
+            "pods that could not start: Prometheus has no kube-state-metrics of this period"
+                .to_owned(),
+        );
     }
     report
+}
+
+fn lack(release: &Release, screen: &Screen, until: Timestamp) -> Option<Lack> {
+    let (at, mut changed) = (release.arrival.at, release.changed.iter());
+    if !changed.any(|key| screen.has_counts(&key.namespace, at)) {
+        Some(Lack::Counters)
+    } else if until < at.plus(MAX_ROLLOUT) {
+        Some(Lack::Time)
+    } else {
+        release.arrival.is_assumed().then_some(Lack::Arrival)
+    }
+}
+
+fn sentences(unseen: &[UnseenRelease]) -> Vec<String> {
+    let mut names: BTreeMap<Lack, Vec<&str>> = BTreeMap::new();
+    for release in unseen {
+        let alike = names.entry(release.reason).or_default();
+        alike.push(release.application.as_str());
+    }
+    let sentence = |(reason, names): (Lack, Vec<&str>)| {
+        let text = match reason {
+            Lack::Counters => {
+                "Prometheus has no request counters of that namespace at the arrival".to_owned()
+            }
+            Lack::Time => format!("the period ends within {MAX_ROLLOUT} of the arrival"),
+            Lack::Arrival => format!(
+                "no new pod shows the arrival, so regraft assumes it within {ASSUMED_WITHIN} of the commit"
+            ),
+        };
+        format!(
+            "{} ({}): {text}",
+            counted(names.len(), "release"),
+            some_of(&names)
+        )
+    };
+    names.into_iter().map(sentence).collect()
 }
 
 /// None for a release that neither regraft nor people objected to.
@@ -90,10 +113,9 @@ fn row(
     finding: Option<Finding>,
     until: Timestamp,
 ) -> Option<PastRelease> {
-    let (release, ended_at) = (
-        &timeline.releases[index],
-        finding.as_ref().and_then(|finding| finding.ended_at),
-    );
+    let release = &timeline.releases[index];
+    let end = finding.as_ref().and_then(|finding| finding.end.clone());
+    let ended_at = end.as_ref().map(|end| end.end);
     let deadline = ended_at
         .unwrap_or_default()
         .max(release.arrival.at.plus(MAX_LENGTH));
@@ -125,7 +147,7 @@ fn row(
         answer
             .commit
             .at
-            .min(ended_at.unwrap_or(deadline))
+            .min(end.map_or(deadline, |end| end.start))
             .millis_since(repair.at)
             .max(0)
     });
@@ -140,11 +162,12 @@ fn row(
     })
 }
 
+/// Other commits may have changed the same objects meanwhile, so the return of the versions counts too.
 fn restores(later: &Release, release: &Release, earlier: &Release) -> bool {
-    release
-        .changed
-        .iter()
-        .all(|key| later.outline.digests.get(key) == earlier.outline.digests.get(key))
+    let is_back = |new: &VersionChange| later.versions.iter().any(|change| change.undoes(new));
+    let is_same = |key| later.outline.digests.get(key) == earlier.outline.digests.get(key);
+    release.changed.iter().all(is_same)
+        || (!release.versions.is_empty() && release.versions.iter().all(is_back))
 }
 
 fn some_of(names: &[&str]) -> String {

@@ -6,10 +6,9 @@ use regraft_telemetry::{PastPart, PodSeries};
 /// Each pod has its name, its start, and the time for which it crashes.
 fn check(images: &[(i64, &str)], started: &[(&str, i64, std::ops::Range<i64>)], expected: &[&str]) {
     let mut timeline = Timeline::of_images(images);
-    let (mut pods, mut findings) = (
-        Pods::of(&timeline.workloads().collect()),
-        Findings::default(),
-    );
+    let neighbour = regraft_model::workload::DEPLOYMENT.key("shop", "web-other");
+    let mut pods = Pods::of(&timeline.workloads().chain([&neighbour]).collect());
+    let mut findings = Findings::default();
     for (pod, start, crashes) in started {
         let series = |values| {
             vec![PodSeries {
@@ -116,5 +115,28 @@ fn a_release_is_not_reverted_while_older_pods_crash_too_or_for_a_short_crash() {
         &images,
         &[("bbbbb-a", 1, 0..0), ("ccccc-a", 100, 101..103)],
         &[],
+    );
+}
+
+#[test]
+fn a_release_is_not_reverted_if_an_unchanged_workload_begins_to_crash_with_it() {
+    for (since, expected) in [
+        (101, "web 1 → 2: page, noCommit, 0"),
+        (110, "web 1 → 2: revert, noCommit, 0"),
+    ] {
+        check(
+            &[(0, "web:1"), (100, "web:2")],
+            &[("other-bbbbb-a", 1, since..120), ("ccccc-a", 100, 101..120)],
+            &[expected],
+        );
+    }
+}
+
+#[test]
+fn the_saved_time_ends_with_the_failure_if_the_commit_comes_later() {
+    check(
+        &[(0, "web:1"), (100, "web:2"), (180, "web:1")],
+        &[("bbbbb-a", 1, 0..0), ("ccccc-a", 100, 101..116)],
+        &["web 1 → 2: revert, reverted, 12"],
     );
 }

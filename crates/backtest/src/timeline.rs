@@ -47,6 +47,7 @@ pub(crate) struct Release {
     /// The objects that the outline needs, until it is connected.
     objects: Packed,
     pub(crate) changed: BTreeSet<ObjectKey>,
+    pub(crate) versions: Vec<VersionChange>,
     pub(crate) summary: String,
     /// Why its revert needs a person.
     pub(crate) danger: Option<String>,
@@ -246,6 +247,7 @@ impl Release {
             outline,
             objects,
             changed: BTreeSet::new(),
+            versions: Vec::new(),
             summary: String::new(),
             danger: None,
             is_repair: false,
@@ -297,7 +299,7 @@ impl Release {
                 .collect(),
             ..Default::default()
         };
-        self.summary = named.summary();
+        (self.summary, self.versions) = (named.summary(), named.changes);
     }
 }
 

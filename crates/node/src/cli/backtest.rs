@@ -8,7 +8,9 @@ use super::table::table;
 use super::{Exit, Failure, Format, complete, output, print};
 use clap::Args;
 use clap_complete::engine::ArgValueCandidates;
-use regraft_api::backtest::{BacktestUpdate, ClusterBacktest, PastAction, PastRelease, Reaction};
+use regraft_api::backtest::{
+    BacktestUpdate, ClusterBacktest, Lack, PastAction, PastRelease, Reaction,
+};
 use regraft_api::span;
 use regraft_member::client::Client;
 use regraft_model::Timestamp;
@@ -20,7 +22,7 @@ use std::time::{Duration, Instant};
 
 pub(super) const HELP: &str =
     "A member does the work, and changes nothing. The exit code is 1 if a cluster has no result.";
-const NEVER_SEEN: &str = "A backtest sees no latency, readiness, logs, alerts, Jobs or removed applications. It tries no revert, and applies no limit or Boundary.";
+const NEVER_SEEN: &str = "A backtest sees no latency, readiness, logs, alerts, Jobs or removed applications. It misses failures that begin more than 15 minutes after a release, and releases that arrive days after their commit. It tries no revert, and applies no limit or Boundary. `-o json` lists each release that it has not seen.";
 /// A log gets a line of progress this often.
 const LOG_PERIOD: Duration = Duration::from_secs(5);
 const CLEAR_LINE: &str = "\r\x1b[K";
@@ -160,7 +162,7 @@ fn write(out: &mut Page, result: &ClusterBacktest) {
         out.indented(&table(
             look().width.indented(),
             columns,
-            findings.iter().map(row),
+            findings.iter().map(|release| row(release, result)),
         ));
         out.whole("");
     }
@@ -168,7 +170,10 @@ fn write(out: &mut Page, result: &ClusterBacktest) {
         if let Some(decision) = &release.regraft {
             out.row(
                 &format!("  {}  ", release.commit.revision.short()),
-                &format!("{}; {}", decision.impact, decision.reason),
+                &format!(
+                    "{}: {}; {}",
+                    release.application, decision.impact, decision.reason
+                ),
             );
         }
     }
@@ -186,7 +191,13 @@ fn minute(at: Timestamp) -> String {
         .collect()
 }
 
-fn row(release: &PastRelease) -> [String; 7] {
+fn row(release: &PastRelease, result: &ClusterBacktest) -> [String; 7] {
+    let is_unseen = result.unseen_releases.iter().any(|unseen| {
+        unseen.reason != Lack::Arrival
+            && (&unseen.application, &unseen.commit.revision)
+                == (&release.application, &release.commit.revision)
+    });
+    let undecided = if is_unseen { "not seen" } else { "nothing" };
     let after = |what: &str, at: Timestamp| {
         format!("{what} after {}", span(at.millis_since(release.commit.at)))
     };
@@ -197,7 +208,7 @@ fn row(release: &PastRelease) -> [String; 7] {
         release
             .regraft
             .as_ref()
-            .map_or("nothing".to_owned(), |decision| {
+            .map_or(undecided.to_owned(), |decision| {
                 after(decision.action.as_str(), decision.at)
             }),
         match (&release.people_commit, release.people) {

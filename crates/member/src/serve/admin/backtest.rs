@@ -124,7 +124,7 @@ async fn clusters(
             "cluster",
             unknown.as_str(),
             known.iter().map(ClusterName::as_str),
-            "see `regraft get applications`",
+            "see `regraft get clusters`",
         ));
     }
     Ok(if named.is_empty() { known } else { named })
