@@ -74,6 +74,8 @@ pub struct ModeChange {
 pub struct GroupVerdict {
     /// The answer.
     pub trust: Trust,
+    /// The applications that have a graded plan. The answer says nothing about the others.
+    pub applications: Vec<ApplicationName>,
     /// The plans that were right.
     pub right: u32,
     /// Those that were wrong.
@@ -89,8 +91,12 @@ impl GroupVerdict {
             .iter()
             .flat_map(|verdict| &verdict.wrong)
             .fold(0, |count, _| count + 1);
+        let graded = verdicts
+            .iter()
+            .filter(|verdict| verdict.right > 0 || !verdict.wrong.is_empty());
         Self {
             trust: trust(right, wrong),
+            applications: graded.map(|verdict| verdict.application.clone()).collect(),
             right,
             wrong,
         }
@@ -327,6 +333,11 @@ mod tests {
             None,
             std::iter::empty(),
             &ScoreFilter::default(),
+        );
+        assert!(
+            GroupVerdict::of(std::slice::from_ref(&none))
+                .applications
+                .is_empty()
         );
         let three = vec![Verdict { right: 3, ..none }; 3];
         assert_eq!(GroupVerdict::of(&three[..1]).trust, Trust::TooFew);

@@ -40,11 +40,11 @@ pub(super) fn write(out: &mut Page, verdicts: &[Verdict], now: Timestamp, width:
             rows,
         ));
     }
-    if verdicts.len() > 1 && !shown.is_empty() {
-        let group = GroupVerdict::of(verdicts);
+    let group = GroupVerdict::of(verdicts);
+    if group.applications.len() > 1 {
         out.line(&format!(
-            "  All {} together: {}. Right: {}",
-            verdicts.len(),
+            "  The {} with a graded plan, together: {}. Right: {}",
+            group.applications.len(),
             group.trust,
             group.precision()
         ));
