@@ -330,7 +330,7 @@ fn render_or_stop(
 
 /// A history is built with today's path and namespace. If the last verified revision now gives other objects than were
 /// verified, no restored file brings those back.
-fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), Stop> {
+pub(crate) fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), Stop> {
     if case.history.tip.built.is_none() || case.basis != Basis::Verified {
         return Ok(());
     }
@@ -352,14 +352,23 @@ fn check_base_build(case: &Case<'_>, states: &InputHistory<'_>) -> Result<(), St
             .peekable();
         if known.peek().is_some() && !known.any(|known| Some(known) == digest.as_ref()) {
             let (location, recipe) = (&case.application.location, case.application.recipe());
-            let hint = match recipe.and_then(|recipe| recipe.lineage.first()?.versions.first()) {
-                Some((_, version)) => format!(
-                    "a range or a branch in {location} now leads to version {version}; pin the one that worked"
+            let (reason, hint) = match recipe
+                .and_then(|recipe| recipe.lineage.first()?.versions.first())
+            {
+                Some((_, version)) => (
+                    crate::CHANGED_OUTSIDE_GIT,
+                    format!(
+                        "a range or a branch in {location} now leads to version {version}; pin the one that worked, and check the commits since {}",
+                        case.history.from.short()
+                    ),
                 ),
-                None => format!("look at `path` and `namespace` in {location}"),
+                None => (
+                    "BuiltOtherwise",
+                    format!("look at `path` and `namespace` in {location}"),
+                ),
             };
             return Err(Stop::escalate(
-                "BuiltOtherwise",
+                reason,
                 format!("the verified revision builds another {workload} today: {hint}"),
             ));
         }

@@ -222,7 +222,7 @@ impl Fetcher {
         let mut resolver = Resolver::new(self);
         self.work(server, |download| match &download.kind {
             Kind::Pin(source) => {
-                resolver.stored = self.stored_pin(&download.id).map(|(_, pin)| pin);
+                resolver.shares_versions = true;
                 // The index may be older than the version.
                 let pin = resolver
                     .pin(source)

@@ -8,6 +8,7 @@ use crate::git::select;
 use crate::lock::{Lock, Pin};
 use crate::mount::Mounted;
 use crate::revision::Revision;
+use crate::unlocked::pin_id;
 use crate::upstream::Upstream;
 use regraft_model::Problem;
 use regraft_model::config::Application;
@@ -19,8 +20,8 @@ pub struct Resolver<'a> {
     fetcher: &'a Fetcher,
     indexes: BTreeMap<String, Result<Index, Error>>,
     resolved: BTreeMap<Upstream, Result<Pin, Error>>,
-    /// A chart that needs no second download if a range leads to it again.
-    pub(crate) stored: Option<Pin>,
+    /// Whether all ranges that lead to a version share its stored pin, so that it needs no second download.
+    pub(crate) shares_versions: bool,
 }
 
 /// What happens to the pins that a lock file has.
@@ -49,7 +50,7 @@ impl<'a> Resolver<'a> {
             fetcher,
             indexes: BTreeMap::new(),
             resolved: BTreeMap::new(),
-            stored: None,
+            shares_versions: false,
         }
     }
 
@@ -133,9 +134,15 @@ impl<'a> Resolver<'a> {
                     .release(access, name, version)?
             }
         };
-        if let Some(pin) = self
-            .stored
-            .take_if(|pin| (&pin.url, &pin.version) == (&release.url, &release.version))
+        let mut exact = source.clone();
+        if let Source::Chart { version, .. } = &mut exact {
+            version.clone_from(&release.version);
+        }
+        let id = self
+            .shares_versions
+            .then(|| pin_id(&Upstream::Source(exact)));
+        if let Some((_, pin)) = id.as_ref().and_then(|id| self.fetcher.stored_pin(id))
+            && pin.url == release.url
         {
             return Ok(pin);
         }
@@ -144,12 +151,14 @@ impl<'a> Resolver<'a> {
         let digest = digest_of(&bytes);
         unpack(&bytes)?;
         store.add_archive(&digest, &bytes)?;
-        Ok(Pin {
+        let pin = Pin {
             version: release.version,
             url: release.url,
             digest,
             ..Pin::default()
-        })
+        };
+        id.map_or(Ok(()), |id| self.fetcher.store_pin(&id, &pin))?;
+        Ok(pin)
     }
 }
 

@@ -52,7 +52,7 @@ impl Fetcher {
         self.check_allowed(source)?;
         let download = Download {
             url: source.url(),
-            id: format!("pin-{}", digest_of(source.to_string().as_bytes())),
+            id: pin_id(source),
             kind: Kind::Pin(source.clone()),
         };
         let stored = || self.stored_pin(&download.id);
@@ -70,6 +70,10 @@ impl Fetcher {
         let text = serde_json::json!([self.now(), pin]).to_string();
         self.store().add_archive(id, text.as_bytes())
     }
+}
+
+pub(crate) fn pin_id(source: &Upstream) -> String {
+    format!("pin-{}", digest_of(source.to_string().as_bytes()))
 }
 
 fn is_fixed(source: &Upstream) -> bool {

@@ -2,6 +2,7 @@
 
 use regraft_testbed::alongside::{self, flux};
 use regraft_testbed::charts::ChartServer;
+use regraft_testbed::fleet::list;
 use serde_json::{Value, json};
 
 use crate::answers::is_proved;
@@ -27,6 +28,10 @@ pub(crate) const PLAYS: &[Play] = &[
         a_chart_from_elsewhere_is_not_downloaded_and_its_bot_gets_a_skip,
     ),
     ("range", a_new_chart_in_a_range_is_paged),
+    (
+        "moved-range",
+        a_harmless_commit_beside_a_new_chart_is_no_suspect,
+    ),
     (
         "scaled-unread",
         a_schedule_without_git_names_the_missing_access,
@@ -426,13 +431,43 @@ fn a_new_chart_in_a_range_is_paged(team: &Team<'_>) {
         listed["coverage"]["reverts"] == "propose" && listed["coverage"]["adjusts"] == "page"
     });
     publish(team, &team.world.charts, &["1.1.0"]);
+    refresh_charts(team);
+    team.expect_page("version 1.1.0, from a range");
+}
+
+fn a_harmless_commit_beside_a_new_chart_is_no_suspect(team: &Team<'_>) {
+    publish(team, &team.world.charts, &[GOOD]);
+    let values = json!({"store": "disk"});
+    let file = team.install_child(release_of(
+        team,
+        &team.world.charts.http_url(),
+        "1.x",
+        &values,
+    ));
+    team.expect_verified();
+    publish(team, &team.world.charts, &["1.1.0"]);
+    team.push_as("alice", "Use another store", &[file], ("disk", "tape"));
+    refresh_charts(team);
+    team.expect_page("version 1.1.0");
+    let requests = team.world.charts.requests_of_regraft();
+    let downloads = requests
+        .iter()
+        .filter(|request| request.contains("moved-range-1.1.0.tgz"));
+    assert_eq!(downloads.count(), 1, "{requests:?}");
+    let incident = team.next_incident(&Value::Null);
+    assert!(
+        list(&incident["diagnosis"]["suspects"]).next().is_none(),
+        "{incident}"
+    );
+}
+
+fn refresh_charts(team: &Team<'_>) {
     if team.is_flux() {
         team.client.refresh("HelmRepository", team.name).unwrap();
     } else {
         let patch = json!({"metadata": {"annotations": {"argocd.argoproj.io/refresh": "hard"}}});
         team.client.merge("Application", team.name, &patch).unwrap();
     }
-    team.expect_page("version 1.1.0, from a range");
 }
 
 fn the_options_of_kustomize_give_what_runs(team: &Team<'_>) {

@@ -21,7 +21,12 @@ pub fn suspects(case: &Case<'_>, diagnosis: &Diagnosis) -> Vec<Revision> {
     if diagnosis.cause != Cause::Change {
         return Vec::new();
     }
-    let commits = InputHistory::of(case, &repaired(case)).suspect_commits();
+    let states = InputHistory::of(case, &repaired(case));
+    // The commits do not account for all that has changed.
+    if crate::revert::check_base_build(case, &states).is_err() {
+        return Vec::new();
+    }
+    let commits = states.suspect_commits();
     let newest = &commits[commits.len().saturating_sub(Diagnosis::MAX_SUSPECTS)..];
     Vec::from_iter(newest.iter().map(|commit| commit.revision.clone()))
 }
