@@ -94,6 +94,16 @@ impl Settings {
         }
     }
 
+    /// The patterns of rules, and the names of Clusters, that fit no cluster.
+    pub fn unknown_clusters(&self) -> impl Iterator<Item = &str> {
+        let patterns = self.rules.iter().flat_map(|rule| &rule.clusters);
+        let names = self.fleet.clusters.keys().map(ClusterName::as_str);
+        patterns.map(String::as_str).chain(names).filter(|pattern| {
+            let mut known = self.destinations.values();
+            !known.any(|name| matches(pattern, name.as_str()))
+        })
+    }
+
     /// The rule for a unit that deploys to a cluster. A rule that ignores units also ignores previews.
     #[must_use]
     pub fn rule(&self, hub: &Hub, unit: &Unit, cluster: &str) -> Option<&Rule> {

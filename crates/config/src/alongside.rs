@@ -207,13 +207,15 @@ pub(super) fn read(
             .entry(name.to_owned())
             .or_insert_with(|| name.into());
     }
+    let before = check.problems();
     if let Some(file) = &written.policy_file {
         read_policies(check, file, &mut settings);
     }
-    settings.rules = written
-        .rules
-        .into_iter()
-        .map(|written| rule(check, written, &settings))
+    // A Policy with a mistake is missing, although the file has it.
+    let policies = (check.problems() == before).then_some(&settings.policies);
+    let rules = written.rules.into_iter();
+    settings.rules = rules
+        .map(|written| rule(check, written, policies))
         .collect();
     let prefixes = Vec::from_iter(
         written
@@ -276,19 +278,18 @@ fn prefix(check: &mut Check<'_>, written: Prefix) -> Option<Repository> {
     })
 }
 
-fn rule(check: &mut Check<'_>, written: Rule, settings: &Settings) -> regraft_alongside::Rule {
-    let names = || {
-        settings
-            .policies
-            .keys()
-            .map(String::as_str)
-            .chain(["default"])
-    };
-    if let Some(name) = written.policy.as_ref().filter(|_| check.looks_at_machine()) {
+fn rule(
+    check: &mut Check<'_>,
+    written: Rule,
+    policies: Option<&regraft_render::Policies>,
+) -> regraft_alongside::Rule {
+    if let Some((name, policies)) = written.policy.as_ref().zip(policies)
+        && check.looks_at_machine()
+    {
         check_known(
             check,
             name,
-            names(),
+            policies.keys().map(String::as_str).chain(["default"]),
             "there is no Policy",
             "add it to the file in `alongside.policyFile`",
         );
@@ -339,6 +340,9 @@ fn read_policies(check: &mut Check<'_>, named: &Spanned<String>, settings: &mut 
         .filter(|problem| problem.reason != regraft_render::HEALING_STOPPED)
     {
         problem.location.file = path.display().to_string();
+        problem.action = problem
+            .action
+            .replace(&format!("to {CONFIG_FOLDER},"), "to this file,");
         match problem.severity {
             Severity::Error => check.problems.push(problem),
             Severity::Warning => check.warnings.push(problem),

@@ -44,6 +44,14 @@ pub(super) fn run(args: &DoctorArgs, connection: &Connection) -> Result<(), Fail
                 &warning.action,
             )
         }));
+        checks.extend(config.alongside.settings.unknown_clusters().map(|name| {
+            Check::problem(
+                CheckResult::Warning,
+                ("configuration", name),
+                "a rule or a Cluster of `alongside` names it, but `clusters` has no such cluster",
+                "correct the name, or add the cluster",
+            )
+        }));
         checks.push(Check::problem(
             CheckResult::Failed,
             ("member", &config.name),

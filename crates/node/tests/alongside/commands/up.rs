@@ -146,6 +146,9 @@ fn doctor_needs_no_member(person: &Newcomer) {
     let good = std::fs::read_to_string(&file).unwrap();
     std::fs::write(&file, good.replace("confirmFor", "confirmAfter")).unwrap();
     person.check(home, "doctor", 2, &["policies.yaml", "confirmAfter"]);
+    let cluster = "{apiVersion: regraft.dev/v1alpha1, kind: Cluster, metadata: {name: eats}}";
+    std::fs::write(&file, format!("{good}---\n{cluster}\n")).unwrap();
+    person.check(home, "doctor", 4, &["eats", "no such cluster"]);
     std::fs::write(&file, good).unwrap();
 }
 

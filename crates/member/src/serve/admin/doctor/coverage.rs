@@ -74,7 +74,7 @@ pub(super) async fn registries(member: &Member) -> Vec<Check> {
                 tokio::task::spawn_blocking(move || fetcher.try_source(&first)),
             );
             let users = match users {
-                0 => "a dependency or a base".to_owned(),
+                0 => "a dependency, a base or an earlier revision".to_owned(),
                 _ => counted(users, "application"),
             };
             let failed = |why: String| {
